@@ -1,12 +1,12 @@
-# ESR Bridge. `make` alone lists what can be done.
+# ESR Bridge. Run `make` to list the targets.
 SHELL := /bin/bash
 .DEFAULT_GOAL := help
 UV := $(shell command -v uv 2>/dev/null || echo .tools/bin/uv)
 RUN := .venv/bin
-# Bytecode is kept, whatever the machine says: tests and commands start hundreds of processes.
+# Always cache bytecode: tests and commands start hundreds of processes.
 unexport PYTHONDONTWRITEBYTECODE
 
-# One more than there are cores: tests wait for servers much of their time.
+# One more worker than cores, up to 4: tests spend much of their time waiting for servers.
 WORKERS ?= $(shell cores=$$(getconf _NPROCESSORS_ONLN); echo $$((cores < 4 ? cores + 1 : 4)))
 TIERS ?= test
 PYTHON := $(RUN)/python
@@ -15,31 +15,31 @@ SOAK := $(RUN)/python -m pytest --timeout 0
 
 .PHONY: help install demo demo-console drill browser test test-system test-rabbitmq-installed coverage test-fast rabbitmq-4 e2e lint types check format openapi up bench bench-release bench-national bench-nation bench-week bench-search crash-points fuzz histories tenants five-years month cluster replicas million big-file faulty-files clean
 
-help: ## list what can be done
+help: ## list the targets
 	@grep -hE '^[a-z0-9-]+:.*## ' $(MAKEFILE_LIST) | awk -F ':.*## ' '{printf "  make %-15s %s\n", $$1, $$2}'
 
-install: .venv/.ready ## install everything the project needs into the project folder (.venv, .tools)
+install: .venv/.ready ## install all dependencies into the project folder (.venv, .tools)
 
 .venv/.ready: pyproject.toml uv.lock deploy/local/install
 	@deploy/local/install
 	@touch $@
 
-demo: .venv/.ready ## run three nights of an invented trust of 2,000 people, in one process (folder demo/)
+demo: .venv/.ready ## run three nights of a fictional trust of 2,000 people, in one process (folder demo/)
 	@$(RUN)/esrbridge demo demo
-	@echo "Its pages: make demo-console, then http://127.0.0.1:8106"
+	@echo "To see the console, run make demo-console and open http://127.0.0.1:8106"
 
-demo-console: .venv/.ready ## serve the operators' pages of the demo on http://127.0.0.1:8106
+demo-console: .venv/.ready ## serve the demo's console on http://127.0.0.1:8106
 	@$(RUN)/python -m esrbridge.console demo
 
-drill: .venv/.ready ## seed five incidents for an operator to clear, with a task sheet (folder .drill/); see docs/operating.md
+drill: .venv/.ready ## create five practice incidents and a task sheet for an operator (folder .drill/); see docs/operating.md
 	@$(RUN)/python -m esrbridge.drill .drill
 
-# A program that cannot be installed does not stop the run: pytest lists the tests that it left out, or fails them in CI.
-test: .venv/.ready ## run the main tests: units, services, the whole loop on RabbitMQ and PostgreSQL, one browser journey
+# A program that cannot be installed does not stop the run: pytest lists the skipped tests, or fails them in CI.
+test: .venv/.ready ## run the main tests: unit, service, end to end on RabbitMQ and PostgreSQL, one browser journey
 	@deploy/local/need-browser || true
 	@$(PYTEST) -m "not system" $(ARGS) $(ON_FAILURE)
 
-test-system: .venv/.ready ## run the other tests: kills, the cluster, soak tests, SFTP, LDAP, PgBouncer, all browser tests
+test-system: .venv/.ready ## run the system tests: process kills, the cluster, soak tests, SFTP, LDAP, PgBouncer, all browser tests
 	@deploy/local/need-system-tools
 	@$(PYTEST) -m system $(ARGS) $(ON_FAILURE)
 
@@ -56,19 +56,19 @@ coverage: .venv/.ready ## measure line and branch coverage of `make test`; with 
 	@$(RUN)/coverage json -o - | $(RUN)/python -c 'import json, sys; \
 		print("lines {percent_statements_covered:.1f} %, branches {percent_branches_covered:.1f} %".format(**json.load(sys.stdin)["totals"]))'
 
-browser: .venv/.ready ## use the operators' pages in a real Chromium, with axe and by keyboard
+browser: .venv/.ready ## test the console in Chromium, including axe and keyboard checks
 	@deploy/local/need-browser
 	@$(PYTEST) tests/browser $(ARGS)
 
 test-fast: .venv/.ready ## run the unit tests only
 	@$(RUN)/python -m pytest -n $(WORKERS) tests/unit -q $(ARGS)
 
-rabbitmq-4: .venv/.ready ## run everything that speaks to a broker against RabbitMQ 4, where the installed one is 3 (with micromamba, or as root)
+rabbitmq-4: .venv/.ready ## run the broker tests on RabbitMQ 4 when version 3 is installed (needs micromamba or root)
 	@command -v micromamba > /dev/null || deploy/local/need-rabbitmq
 	@server=$$(deploy/local/need-rabbitmq-4 .tools/rabbitmq-4) && ESRBRIDGE_RABBITMQ_SERVER=$$server \
 		$(PYTEST) tests/integration/messaging tests/e2e/test_loop_processes.py tests/e2e/test_loop_kills.py
 
-e2e: .venv/.ready ## run the end-to-end tests only: the whole loop, in one process and in many
+e2e: .venv/.ready ## run the end-to-end tests only, single-process and multi-process
 	@$(PYTEST) tests/e2e $(ARGS)
 
 lint: .venv/.ready ## check style and the import contracts
@@ -76,10 +76,10 @@ lint: .venv/.ready ## check style and the import contracts
 	@$(RUN)/ruff check .
 	@$(RUN)/lint-imports
 
-types: .venv/.ready ## check the types of the source
+types: .venv/.ready ## run the type checker
 	@$(RUN)/mypy
 
-check: lint types test test-system test-rabbitmq-installed ## everything CI checks
+check: lint types test test-system test-rabbitmq-installed ## run all CI checks
 
 format: .venv/.ready ## format the code
 	@$(RUN)/ruff format .
@@ -89,40 +89,40 @@ openapi: .venv/.ready ## update the OpenAPI snapshots in docs/openapi/ after cha
 	@for service in ingest people competency outbound confirmations console; do \
 		$(RUN)/esrbridge openapi $$service > docs/openapi/$$service.json || exit; done
 
-fuzz: .venv/.ready ## try every property on 5,000 examples instead of 100 (long)
+fuzz: .venv/.ready ## run the property tests with 5,000 examples instead of 100 (slow)
 	@ESRBRIDGE_TEST_EXAMPLES=5000 $(SOAK) tests/unit/shared/esr tests/unit/shared/lms tests/unit/sandbox/esr -q
 	@ESRBRIDGE_TEST_EXAMPLES=5000 $(SOAK) tests/service/confirmations/test_commute.py -q
 
-histories: .venv/.ready ## live through a million steps of invented histories, in no order (long)
+histories: .venv/.ready ## test a million steps of generated person histories, delivered out of order (slow)
 	@ESRBRIDGE_TEST_STEPS=1000000 ESRBRIDGE_TEST_PARTS=2 $(SOAK) tests/service/people/test_histories.py -q -s -n 2 --dist load
 
-tenants: .venv/.ready ## try 100,000 ways to reach one trust's data with another's rights (long)
+tenants: .venv/.ready ## test trust isolation with 100,000 attempts to access another trust's data (slow)
 	@ESRBRIDGE_TEST_ATTEMPTS=100000 $(SOAK) tests/e2e/test_tenants.py -q -s
 
-five-years: .venv/.ready ## live five years of nights with a thousand people, ESR and a Totara (long)
+five-years: .venv/.ready ## simulate five years with 1,000 people, ESR and Totara (slow)
 	@ESRBRIDGE_TEST_PEOPLE=1000 ESRBRIDGE_TEST_DAYS=1826 $(SOAK) tests/service/years/test_five_years.py -q -s
 
-month: .venv/.ready ## live a month of twenty trusts with lost, late and damaged files and sudden deaths (long)
+month: .venv/.ready ## simulate a month of 20 trusts with lost, late and damaged files and process crashes (slow)
 	@ESRBRIDGE_TEST_TRUSTS=20 ESRBRIDGE_TEST_PEOPLE=20 ESRBRIDGE_TEST_DAYS=31 $(SOAK) tests/service/month/test_month.py -q -s
 
-crash-points: .venv/.ready ## end the process before every single commit, publish and acknowledgement of the story (long)
+crash-points: .venv/.ready ## crash the process before each commit, publish and acknowledgement in the sample scenario (slow)
 	@ESRBRIDGE_TEST_CRASH_POINTS=0 $(SOAK) tests/e2e/test_crash_points.py
 
-cluster: .venv/.ready ## live nights of ten trusts on three RabbitMQ nodes, of which one dies and another is cut off (long)
+cluster: .venv/.ready ## run 10 trusts on three RabbitMQ nodes while one node is killed and another is partitioned (slow)
 	@ESRBRIDGE_TEST_CLUSTER_TRUSTS=$${ESRBRIDGE_TEST_CLUSTER_TRUSTS:-10} \
 		deploy/local/with-rabbitmq $(SOAK) tests/e2e/scale/test_broker_cluster.py -q
 
-replicas: .venv/.ready ## apply 300 files while replicas hang and die, and look for an account made of half a person (long)
+replicas: .venv/.ready ## apply 300 files while replicas hang and crash, and check that no account is built from partial data (slow)
 	@ESRBRIDGE_TEST_REPLICA_FILES=300 deploy/local/with-rabbitmq $(SOAK) tests/e2e/test_replicas.py -q
 
-million: .venv/.ready ## apply a file of a million records of which one is poison (long)
+million: .venv/.ready ## apply a file of a million records that includes one poison record (slow)
 	@ESRBRIDGE_TEST_RECORDS=1000000 $(SOAK) tests/e2e/scale/test_million.py
 
-big-file: .venv/.ready ## split a file of a gigabyte in 150 MiB of memory, and die 40 times while splitting another (long)
+big-file: .venv/.ready ## split a 1 GB file in 150 MiB of memory, and split another with 40 process kills (slow)
 	@ESRBRIDGE_TEST_MEGABYTES=1000 ESRBRIDGE_TEST_KILLS=40 \
 		deploy/local/with-rabbitmq $(SOAK) tests/e2e/scale/test_memory.py tests/e2e/scale/test_kill.py
 
-faulty-files: .venv/.ready ## account for 10,000 files with faults of every kind (long)
+faulty-files: .venv/.ready ## check that 10,000 files with every kind of error are accounted for (slow)
 	@ESRBRIDGE_TEST_FAULTY_FILES=10000 $(SOAK) tests/e2e/scale/test_faulty_files.py
 
 bench: .venv/.ready ## run the benchmarks and print ratios (not part of the tests)
@@ -134,22 +134,22 @@ bench: .venv/.ready ## run the benchmarks and print ratios (not part of the test
 	@$(RUN)/python -m bench.tracing
 	@$(MAKE) --no-print-directory bench-national
 
-bench-release: .venv/.bench ## compare the working tree with a former release, in turns in one run (five to fifteen minutes)
+bench-release: .venv/.bench ## compare the working tree with an earlier release in alternating runs (5 to 15 minutes)
 	@deploy/local/need-rabbitmq
 	@$(RUN)/python -m bench.release $(BENCH)
 
-bench-national: .venv/.bench ## measure the national night against peers and limits, and write docs/performance.md (a quarter of an hour)
+bench-national: .venv/.bench ## benchmark a national-scale night against other tools and limits, and write docs/performance.md (15 minutes)
 	@deploy/local/need-rabbitmq
 	@$(RUN)/python -m bench.national $(BENCH)
 
-bench-nation: .venv/.bench ## the same at the sizes that the goals speak of (a night)
+bench-nation: .venv/.bench ## run bench-national at the full target sizes (overnight)
 	@deploy/local/need-rabbitmq
 	@ESRBRIDGE_BENCH_RECORDS=10000,100000,1000000,5000000 ESRBRIDGE_BENCH_FULL_BESIDE=1000000 \
 		ESRBRIDGE_BENCH_CHANGES_QUIET=1000 ESRBRIDGE_BENCH_CHANGES_BESIDE=1000 ESRBRIDGE_BENCH_LETTERS=100000 \
 		ESRBRIDGE_BENCH_OUTAGE_SECONDS=3600 ESRBRIDGE_BENCH_OUTAGE_RECORDS=100000 ESRBRIDGE_BENCH_REPLICA_RECORDS=200000 \
 		$(RUN)/python -m bench.national $(BENCH)
 
-bench-week: .venv/.ready ## show whether services grow at rest: seven nights of 300 trusts, then a week's looks for work (hours)
+bench-week: .venv/.ready ## check whether idle services grow: seven nights of 300 trusts, then a week's worth of polling (hours)
 	@deploy/local/need-rabbitmq
 	@ESRBRIDGE_BENCH_NIGHTS=7 ESRBRIDGE_BENCH_NIGHTS_TRUSTS=300 ESRBRIDGE_BENCH_WEEK_SECONDS=$${ESRBRIDGE_BENCH_WEEK_SECONDS:-inf} \
 		$(RUN)/python -m bench.national --only nights,week --results bench/results/week $(BENCH)
@@ -164,5 +164,5 @@ bench-search: .venv/.ready ## time lists and searches of a million dead letters 
 up: .venv/.ready ## start PostgreSQL and RabbitMQ for development, in the foreground (folder .local/)
 	@$(RUN)/python -m esrbridge.local --dir .local
 
-clean: ## remove what was installed and made here; the demo's folder too
+clean: ## remove installed tools, caches and generated folders, including demo/
 	rm -rf .cache .venv .tools .local .drill demo .mypy_cache .pytest_cache .ruff_cache .hypothesis .import_linter_cache

@@ -64,7 +64,7 @@ class LazyCommands(Mapping[str, Any]):
 class LazyCommandGroup(TyperGroup):
     """The group of all commands."""
 
-    def __init__(self, **kwargs: Any) -> None:  # noqa: ANN401 - whatever the library says
+    def __init__(self, **kwargs: Any) -> None:  # noqa: ANN401 - passed through to Typer
         super().__init__(**kwargs)
         self.commands = LazyCommands()  # type: ignore[assignment]
 

@@ -49,7 +49,7 @@ async def serve_console(folder: Path, now: datetime | None, port: int, screen: C
     """
     clock, password = clock_at(now), secrets.token_urlsafe(9)
     greeting = [
-        f"The console: http://{HOST}:{port}/   (Ctrl-C ends it)",
+        f"Console:     http://{HOST}:{port}/   (press Ctrl-C to stop)",
         f"Accounts:    {', '.join(ACCOUNTS)}",
         f"Password:    {password}",
     ]
@@ -88,7 +88,7 @@ async def _watch_config(
         try:
             load_config(config)
         except ConfigurationError as error:
-            screen.print(f"The former settings stay in force. {error}")
+            screen.print(f"The previous settings are still active. {error}")
             continue
         server.should_exit = True
         return
@@ -105,13 +105,13 @@ async def _run_bridge(bridge: Bridge, clock: Clock) -> None:
 
 
 def console(
-    folder: Annotated[Path, typer.Argument(help="A folder that `esrbridge demo` or `once` has worked on.")] = Path(
+    folder: Annotated[Path, typer.Argument(help="A folder already processed by `esrbridge demo` or `once`.")] = Path(
         "demo"
     ),
     port: Annotated[int, typer.Option(min=1, max=65535)] = 8106,
-    now: Annotated[str, typer.Option(help="What time it is on the pages: a moment, or 'now'.")] = AFTER_THE_DEMO,
+    now: Annotated[str, typer.Option(help="Time to use in the console: a timestamp, or 'now'.")] = AFTER_THE_DEMO,
 ) -> None:
-    """Serve the console of a folder on this machine, with invented accounts."""
+    """Serve a folder's console on this machine, with demo accounts."""
     # uvicorn raises the signal again after its shutdown. The default action would leave PostgreSQL running.
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(0))
     with exit_on_error():

@@ -45,7 +45,7 @@ async def run_demo(folder: Path, people: int, seed: int, screen: Console) -> int
     _print_summary(report["trusts"][VPD], screen)
     screen.print(f"\nFiles from ESR:  {folder / VPD / 'from-esr'}\nFiles to ESR:    {folder / VPD / 'to-esr'}")
     screen.print(f"From the LMS:    {folder / VPD / 'from-lms'}\nState and log:   {folder / 'state'}")
-    screen.print(f"More: esrbridge status {folder}   esrbridge dead list {folder}")
+    screen.print(f"Next: esrbridge status {folder}   esrbridge dead list {folder}")
     return SUCCESS if all(file["adds_up"] for file in report["trusts"][VPD]["files"]) else ATTENTION
 
 
@@ -64,23 +64,23 @@ class _Scenario:
         from_esr, to_esr, from_lms = (self._trust / name for name in ("from-esr", "to-esr", "from-lms"))
         second, third = FIRST_DAY + timedelta(days=1), FIRST_DAY + timedelta(days=2)
         with progress_bars(self._screen, shown=True) as bars:
-            self._announce("ESR's full file: people, assignments, competences")
+            self._announce("ESR sends a full file: people, assignments and competences")
             self._esr.populate(self._people, FIRST_DAY)
             self._esr.write_full(from_esr, FIRST_DAY)
             await _list_certifications(bridge)
             await bridge.until_idle(bars)
-            self._announce("The first night: ESR's changes")
+            self._announce("Night 1: ESR sends changes")
             self.clock.set(datetime.combine(second, time(6, 0)))
             # ESR ends the competence without naming a successor: what learners complete of it will be refused.
             self._esr.end_competence(ENDED_COMPETENCE, FIRST_DAY)
             self._esr.write_changes(from_esr, second)
             await bridge.until_idle(bars)
-            self._announce("The day: learners complete certifications; they leave for ESR at the cut-off")
+            self._announce("Daytime: learners complete certifications, which are sent to ESR at the cut-off")
             self._lms.simulate_day(second)
             self._lms.export_completions(from_lms, datetime.combine(second, time(17, 30)))
             self.clock.set(datetime.combine(second, time(18, 0)))
             await bridge.until_idle(bars)
-            self._announce("The second night: ESR confirms, and sends the next changes")
+            self._announce("Night 2: ESR sends confirmations and more changes")
             self.clock.set(datetime.combine(third, time(6, 30)))
             self._esr.confirm_completions(to_esr, from_esr, datetime.combine(third, time(6, 12)))
             self._esr.write_changes(from_esr, third)
@@ -104,46 +104,50 @@ async def _list_certifications(bridge: Bridge) -> None:
 
 def _print_summary(trust: dict[str, Any], screen: Console) -> None:
     """Print what a trust manager wants to know."""
-    table = Table(title=f"Trust {VPD}, {trust['name']}, after three nights", title_justify="left", show_header=False)
+    table = Table(title=f"Trust {VPD}, {trust['name']}, after 3 nights", title_justify="left", show_header=False)
     table.add_column("what", style="bold")
-    table.add_column("how many", justify="right")
+    table.add_column("count", justify="right")
     table.add_column("meaning", style="dim")
     people, accounts, completions = trust["people"], trust["accounts"], trust["completions"]
     _add_count_rows(table, "People", people, {
-        "employee": "work here today", "applicant": "hold an offer", "leaver": "have left",
-        "out_of_scope": "applied, no offer yet",
+        "employee": "current employees", "applicant": "applicants with an offer", "leaver": "leavers",
+        "out_of_scope": "applicants with no offer yet",
     })  # fmt: skip
-    _add_count_rows(table, "Accounts", accounts, {
-        "permanent": "employees", "temporary": "applicants, from the offer on", "suspended": "leavers and withdrawn",
-        "none": "never had one and need none", "refused": "the LMS refused",
-    })  # fmt: skip
+    _add_count_rows(
+        table,
+        "Accounts",
+        accounts,
+        {
+            "permanent": "employees",
+            "temporary": "applicants with an offer",
+            "suspended": "leavers and withdrawn applicants",
+            "none": "no account needed",
+            "refused": "rejected by the LMS",
+        },
+    )
     table.add_row(
         "Certifications in the LMS", f"{trust['certifications'].get('delivered', 0):,}", "from ESR competences"
     )
-    table.add_row(
-        "Evidence in the LMS", f"{trust['evidence'].get('delivered', 0):,}", "competences that are not mapped"
-    )
+    table.add_row("Evidence in the LMS", f"{trust['evidence'].get('delivered', 0):,}", "from unmapped competences")
     table.add_section()
     sent = sum(completions.get(state, 0) for state in ("sent", "confirmed", "rejected"))
     table.add_row("Completions sent to ESR", f"{sent:,}", "")
-    table.add_row("  confirmed", f"{completions.get('confirmed', 0):,}", "ESR holds them")
-    table.add_row("  failed", f"{completions.get('rejected', 0):,}", "ESR refused them")
-    table.add_row("  open", f"{completions.get('sent', 0):,}", "not answered yet")
+    table.add_row("  confirmed", f"{completions.get('confirmed', 0):,}", "recorded in ESR")
+    table.add_row("  failed", f"{completions.get('rejected', 0):,}", "rejected by ESR")
+    table.add_row("  open", f"{completions.get('sent', 0):,}", "awaiting confirmation")
     table.add_section()
     sums = {group: sum(file["accounted"].get(group, 0) for file in trust["files"]) for group in GROUPS[1:]}
     lines = sum(file["records"] for file in trust["files"])
     table.add_row("Lines received", f"{lines:,}", f"in {len(trust['files'])} files")
     for group, number in sums.items():
         table.add_row(f"  {WORDS[group]}", f"{number:,}", "")
-    table.add_row(
-        "  accounted for", f"{sum(sums.values()):,}", "every one" if sum(sums.values()) == lines else "MISSING"
-    )
+    table.add_row("  accounted for", f"{sum(sums.values()):,}", "all" if sum(sums.values()) == lines else "MISSING")
     screen.print(table)
     for code, number in trust["refused_by_esr"].items():
-        screen.print(f"refused by ESR: {number} with {code}: {advice(code)}")
+        screen.print(f"rejected by ESR: {number} with {code}: {advice(code)}")
     for dead_letter in trust["dead_letter_list"]:
         screen.print(
-            f"record that failed: {dead_letter['file']} line {dead_letter['line']}: {dead_letter['code']}: "
+            f"failed record: {dead_letter['file']} line {dead_letter['line']}: {dead_letter['code']}: "
             f"{dead_letter['reason']}"
         )
 

@@ -39,7 +39,9 @@ def clock_at(now: datetime | None) -> Clock:
         try:
             now = datetime.fromisoformat(value)
         except ValueError:
-            raise ConfigurationError(f"{NOW} is {value!r}, which is no moment such as 2026-03-03T06:00") from None
+            raise ConfigurationError(
+                f"{NOW} is {value!r}, which is not a valid timestamp. Use the format 2026-03-03T06:00"
+            ) from None
     return FixedClock(now) if now else SystemClock()
 
 
@@ -47,7 +49,7 @@ def select_trusts(config: BridgeConfig, vpd: str) -> list[TrustConfig]:
     """Return the trust that is named, or all when none is. Raises ConfigurationError."""
     trusts = [trust for trust in config.trusts if vpd in ("", trust.vpd)]
     if vpd and not trusts:
-        raise ConfigurationError(f"bridge.yaml has no trust {vpd}, only {_format_vpds(config)}")
+        raise ConfigurationError(f"trust {vpd} not found in bridge.yaml. Configured trusts: {_format_vpds(config)}")
     return trusts
 
 
@@ -55,7 +57,7 @@ def select_single_vpd(config: BridgeConfig, vpd: str) -> str:
     """Return the VPD of the trust that is named, or of the only one there is. Raises ConfigurationError."""
     trusts = select_trusts(config, vpd)
     if len(trusts) != 1:
-        raise ConfigurationError(f"name one of the trusts of bridge.yaml with --trust: {_format_vpds(config)}")
+        raise ConfigurationError(f"use --trust to choose a trust from bridge.yaml: {_format_vpds(config)}")
     return trusts[0].vpd
 
 
@@ -77,7 +79,7 @@ def lock_folder(folder: Path) -> Iterator[None]:
         try:
             fcntl.flock(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
         except BlockingIOError:
-            raise ConfigurationError(f"another command is at work on {folder}; try again when it has ended") from None
+            raise ConfigurationError(f"another command is using {folder}. Try again when it has finished") from None
         yield
 
 

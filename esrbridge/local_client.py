@@ -37,7 +37,7 @@ def create_local_client(source: Bridge | Tables, who: str = "") -> ServiceClient
 def _build_service(tables: Tables, name: str, peers: Connect) -> Component:
     """Build a service for its routes only. Its consumers and jobs never run."""
     build: Build = import_module(f"services.{name}.main").build
-    # Nobody signs in or presents a token here, so a read must not fail because those secrets are unreadable.
+    # Local calls need no sign-in or token, so unreadable secrets must not make a read fail.
     console = tables.config.console.model_copy(update={"sign_in": None, "tokens": ()})
     return build(
         Context(

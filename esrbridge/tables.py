@@ -39,7 +39,7 @@ async def with_tables(folder: Path, clock: Clock, query: Callable[[Tables], Awai
     config = load_config(folder / CONFIG)
     with lock_folder(folder), log_file(folder), postgres(folder / STATE / "postgres", prefer_wheel=True) as server:
         async with AsyncExitStack() as stack:
-            # Readers take the role that sees one trust only, whoever logged in.
+            # Readers switch to the role restricted to one trust, regardless of the login role.
             engine = make_engine(server.url, name="esrbridge-tables")
             stack.push_async_callback(engine.dispose)
             if not await is_current(engine):

@@ -13,6 +13,7 @@ from rich.markup import escape
 from rich.progress import Progress
 
 from esrbridge.documents.codes import advice
+from shared.common.counts import format_count
 from shared.errors import ConfigurationError
 from shared.esr.faults import Fault, FileCode
 from shared.esr.profile import Profile, load_profile
@@ -71,18 +72,18 @@ def validate_path(path: Path, profile: str, vpd: str | None, bars: Progress, rep
             reporter.end({"file": entry.name, "profile": profile, "status": "unreadable", "reason": reason})
             all_valid = False
     if not checked:
-        raise ConfigurationError(f"{path} holds no files")
+        raise ConfigurationError(f"{path} contains no files")
     return all_valid
 
 
 def _skip_reason(entry: Path) -> str:
     """Return why the bridge would not take this from a folder; empty if it would."""
     if entry.is_dir():
-        return "a folder; name it to check what is in it"
+        return "this is a folder. Pass its path to check the files in it"
     if not entry.is_file():
         return "not a file"
     if is_ignored_name(entry.name):
-        return "its name says that it is not whole yet, or no data"
+        return "its name marks it as incomplete or not a data file"
     return ""
 
 
@@ -157,16 +158,20 @@ class TextReporter:
     def end(self, result: dict[str, Any]) -> None:
         """Print the result."""
         more = sum(result.get("faults_by_code", {}).values()) - self._printed_errors
-        if more:
-            typer.echo(f"  and {more} more faults")
-        text = result["reason"] if "reason" in result else f"{result['records']} records {result['records_by_type']}"
+        if more > 0:  # a file that becomes unreadable has no counts
+            typer.echo(f"  and {format_count(more, 'more error')}")
+        text = (
+            result["reason"]
+            if "reason" in result
+            else f"{format_count(result['records'], 'record')} {result['records_by_type']}"
+        )
         typer.echo(f"{result['file']}: {result['status']}, {text}")
 
 
 class JsonReporter:
-    """Prints one object, or a list of objects one after another; each lists so many faults at most.
+    """Prints one object, or a list of objects incrementally, each with a limited number of errors.
 
-    ``faults_not_listed`` says how many there are beyond.
+    ``faults_not_listed`` is the number of errors omitted.
     """
 
     def __init__(self, *, many: bool, max_faults: int) -> None:

@@ -53,7 +53,7 @@ def _size_and_mtime(path: Path) -> tuple[int, int]:
 
 
 def _is_open_for_writing(path: Path) -> bool:
-    """Tell whether a process of this machine has a file open to write: then nobody else may have a lease on it."""
+    """Return whether a local process has the file open for writing, in which case a file lease is denied."""
     if not hasattr(fcntl, "F_SETLEASE"):  # Linux has it
         return False
     try:

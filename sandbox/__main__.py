@@ -31,13 +31,13 @@ def main(arguments: Sequence[str] | None = None) -> int:
 
 
 def _build_parser() -> argparse.ArgumentParser:
-    parser = argparse.ArgumentParser(prog="python -m sandbox", description="An invented ESR and an invented LMS.")
+    parser = argparse.ArgumentParser(prog="python -m sandbox", description="Simulators for ESR and an LMS.")
     commands = parser.add_subparsers(required=True)
     lms = _add_command(commands, "lms", _serve_lms, "serve the LMS over HTTP")
-    lms.add_argument("--token-file", type=Path, required=True, help="file holding the bearer token")
+    lms.add_argument("--token-file", type=Path, required=True, help="file containing the bearer token")
     lms.add_argument("--port", type=int, required=True)
     lms.add_argument("--host", default="127.0.0.1")
-    learn = _add_command(commands, "learn", _simulate_learning, "let learners complete things on a day and export them")
+    learn = _add_command(commands, "learn", _simulate_learning, "simulate a day's completions and export them")
     _add_folder_and_day(learn)
     learn.add_argument("--share", type=float, default=0.02, help="share of active accounts, 0 to 1")
     learn.add_argument("--now", type=datetime.fromisoformat, required=True, help="time of the export")
@@ -47,24 +47,22 @@ def _build_parser() -> argparse.ArgumentParser:
 
 
 def _add_esr_commands(commands: "argparse._SubParsersAction[argparse.ArgumentParser]") -> None:
-    esr = commands.add_parser("esr", help="act as ESR").add_subparsers(required=True)
-    populate = _add_command(esr, "populate", _populate_trust, "invent the trust")
+    esr = commands.add_parser("esr", help="simulate ESR").add_subparsers(required=True)
+    populate = _add_command(esr, "populate", _populate_trust, "generate a fictional trust")
     populate.add_argument("--people", type=int, required=True)
     populate.add_argument("--day", type=date.fromisoformat, required=True)
     _add_folder_and_day(_add_command(esr, "full", _write_full_file, "write the full file"))
-    changes = _add_command(esr, "changes", _write_changes_file, "live a day and write the changes file")
+    changes = _add_command(esr, "changes", _write_changes_file, "simulate a day and write the changes file")
     _add_folder_and_day(changes)
-    changes.add_argument("--no-faults", action="store_true", help="leave out the record that can never be loaded")
-    answer = _add_command(esr, "answer", _confirm_files, "answer completion files")
+    changes.add_argument("--no-faults", action="store_true", help="omit the deliberately invalid record")
+    answer = _add_command(esr, "answer", _confirm_files, "confirm completion files")
     answer.add_argument("--to-esr", type=Path, required=True)
     answer.add_argument("--from-esr", type=Path, required=True)
     answer.add_argument("--now", type=datetime.fromisoformat, required=True)
-    watch_command = _add_command(esr, "watch", _watch_folder, "answer completion files as they come, until stopped")
-    watch_command.add_argument(
-        "--folder", type=Path, required=True, help="the trust's folder, with to-esr and from-esr"
-    )
-    watch_command.add_argument("--every", type=float, default=2.0, help="seconds between two looks")
-    watch_command.add_argument("--rounds", type=int, default=0, help="looks to take; 0 goes on until stopped")
+    watch_command = _add_command(esr, "watch", _watch_folder, "confirm completion files as they arrive, until stopped")
+    watch_command.add_argument("--folder", type=Path, required=True, help="trust folder containing to-esr and from-esr")
+    watch_command.add_argument("--every", type=float, default=2.0, help="seconds between polls")
+    watch_command.add_argument("--rounds", type=int, default=0, help="number of polls; 0 runs until stopped")
 
 
 def _add_command(
@@ -72,8 +70,8 @@ def _add_command(
 ) -> argparse.ArgumentParser:
     command = commands.add_parser(name, help=help_text)
     command.set_defaults(run=run)
-    command.add_argument("--state", type=Path, required=True, help="sqlite file")
-    command.add_argument("--vpd", required=True, help="three-digit number of the trust")
+    command.add_argument("--state", type=Path, required=True, help="SQLite state file")
+    command.add_argument("--vpd", required=True, help="the trust's 3-digit VPD")
     command.add_argument("--seed", type=int, default=1)
     return command
 
@@ -95,7 +93,9 @@ def _serve_lms(args: argparse.Namespace) -> list[str]:
     try:
         token = read_secret(args.token_file)
     except ConfigurationError as error:
-        raise ConfigurationError(f"{args.token_file} holds no token; write one into it first.") from error
+        raise ConfigurationError(
+            f"No token found in {args.token_file}. Add a token to the file, then try again."
+        ) from error
     uvicorn.run(create_app(_open_lms(args), token=token), host=args.host, port=args.port, log_level="warning")
     return []
 

@@ -42,7 +42,7 @@ def create_database(state: Path, schema: str, settings: dict[str, str]) -> None:
             (stored,) = connection.execute("select value from meta where name = ?", (name,)).fetchone()
             if stored != value:
                 raise ConfigurationError(
-                    f"The sandbox state was made with {name} {stored}, not {value}; use another file."
+                    f"This sandbox state file was created with {name} {stored}, not {value}. Use a different file."
                 )
 
 

@@ -25,12 +25,12 @@ def add_commands(commands: "argparse._SubParsersAction[argparse.ArgumentParser]"
     moodle.set_defaults(run=_serve_moodle)
     totara = commands.add_parser("totara", help="serve a Totara site's GraphQL API over HTTP")
     totara.set_defaults(run=_serve_totara)
-    importing = commands.add_parser("hr-import", help="let a Totara site import the files of csv/ready")
+    importing = commands.add_parser("hr-import", help="import the files in csv/ready into a Totara site")
     importing.set_defaults(run=_run_hr_import)
-    importing.add_argument("--files", type=Path, required=True, help="folder with csv/ready")
+    importing.add_argument("--files", type=Path, required=True, help="folder containing csv/ready")
     importing.add_argument("--log", type=Path, required=True, help="log report to write")
     for command in (moodle, totara, importing):
-        command.add_argument("--state", type=Path, required=True, help="sqlite file")
+        command.add_argument("--state", type=Path, required=True, help="SQLite state file")
     for command in (moodle, totara):
         command.add_argument("--port", type=int, required=True)
         command.add_argument("--host", default="127.0.0.1")

@@ -20,7 +20,7 @@ def simulate(folder: Path, *, trusts: int, people: int, days: int, seed: int, st
     the state was created with another seed.
     """
     if not 0 <= trusts <= _MAX_TRUSTS:
-        raise ConfigurationError(f"Between 0 and {_MAX_TRUSTS} trusts can be simulated, not {trusts}.")
+        raise ConfigurationError(f"The number of trusts must be between 0 and {_MAX_TRUSTS}, not {trusts}.")
     vpds = [str(_FIRST_VPD + index) for index in range(trusts)]
     for vpd in vpds:
         esr = SandboxEsr(folder / vpd / "sandbox-esr.sqlite", vpd, seed=seed)

@@ -67,29 +67,29 @@ GROUPS: Final = ("pending", "applied", "unchanged", "superseded", "parked", "ign
 
 WORDS: Final = {
     "applied": "applied",
-    "unchanged": "nothing new",
+    "unchanged": "no change",
     "superseded": "replaced by newer data",
     "parked": "waiting for another record",
     "ignored": "not used",
     "dead_lettered": "failed",
-    "pending": "at work",
+    "pending": "in progress",
 }
 """The name of each group for operators."""
 
 REASONS: Final = {
-    Fate.PENDING: "not handled yet",
-    Fate.APPLIED: "stored and acted on",
-    Fate.UNCHANGED: "said what was already held",
-    Fate.SUPERSEDED: "a newer record or a deletion was already held",
-    Fate.PARKED_PERSON_UNKNOWN: "waits for its person, whom no file has brought yet as applicant, employee or leaver",
-    Fate.PARKED_COMPETENCE_UNKNOWN: "waits for its competence, whose definition no file has brought yet",
-    Fate.PARKED_NOTHING_SENT: "answers something this bridge has not sent",
-    Fate.IGNORED_LIST_OF_VALUES: "record type that the profile says to ignore",
-    Fate.IGNORED_UNKNOWN_TYPE: "record type that the profile does not know (R105)",
-    Fate.IGNORED_HELD_BY_ESR: "ESR already holds this achievement, so it is not sent back",
-    Fate.IGNORED_UNMAPPED_CERTIFICATION: "the certification is mapped to no ESR competence",
-    Fate.IGNORED_NOT_USED: "nothing here has a use for such a record",
-    Fate.DEAD_LETTERED: "cannot succeed as it stands; see the dead letter",
+    Fate.PENDING: "not processed yet",
+    Fate.APPLIED: "stored and applied",
+    Fate.UNCHANGED: "the same as the data already stored",
+    Fate.SUPERSEDED: "a newer record or a deletion was already stored",
+    Fate.PARKED_PERSON_UNKNOWN: "waiting for the person to appear in a file as an applicant, employee or leaver",
+    Fate.PARKED_COMPETENCE_UNKNOWN: "waiting for the competence definition to arrive in a file",
+    Fate.PARKED_NOTHING_SENT: "a confirmation for a record that this bridge has not sent",
+    Fate.IGNORED_LIST_OF_VALUES: "the profile ignores this record type",
+    Fate.IGNORED_UNKNOWN_TYPE: "the record type is not in the profile (R105)",
+    Fate.IGNORED_HELD_BY_ESR: "ESR already has this achievement, so it is not sent back",
+    Fate.IGNORED_UNMAPPED_CERTIFICATION: "the certification is not mapped to an ESR competence",
+    Fate.IGNORED_NOT_USED: "the bridge does not use this type of record",
+    Fate.DEAD_LETTERED: "could not be processed (see the failed record)",
 }
 
 

@@ -27,32 +27,32 @@ class LmsCode(Code):
     L001 = (
         "L001",
         "the file is not text in the profile's encoding",
-        "Set the export's encoding to the profile's (UTF-8 unless it says otherwise) and export again.",
+        "Set the export to use the profile's encoding (UTF-8 by default), then export again.",
     )
     L002 = (
         "L002",
-        "the header row does not hold the columns of the profile",
-        "Compare the export's columns with the profile (docs/lms-files.md); change the one or the other.",
+        "the header row does not match the columns in the profile",
+        "Compare the export's columns with the profile (docs/lms-files.md). Change one of them so that they match.",
     )
     L003 = (
         "L003",
-        "a row has the wrong number of columns; the file may be cut short",
-        "Fetch the file again; if it stays so, look at the row that is named.",
+        "a row has the wrong number of columns, so the file may be incomplete",
+        "Get the file again. If the problem continues, check the row shown.",
     )
     L004 = (
         "L004",
-        "a quoted value is not closed, or a value is too long; the file may be cut short",
-        "Fetch the file again; if it stays so, look at the row that is named.",
+        "a value has no closing quote or is too long, so the file may be incomplete",
+        "Get the file again. If the problem continues, check the row shown.",
     )
     L005 = (
         "L005",
         "the request is not a JSON object with a list of 1 to 5000 completions",
-        "Compare the request with docs/lms-files.md.",
+        "Check the request against docs/lms-files.md.",
     )
     L006 = (
         "L006",
         "the file is empty",
-        "The export or the transfer probably failed; make the file again.",
+        "The export or transfer probably failed. Create the file again.",
     )
     L007 = (
         "L007",
@@ -62,23 +62,26 @@ class LmsCode(Code):
     L008 = (
         "L008",
         "the file is too large",
-        "Split it, or save a workbook as CSV UTF-8, which may be much larger.",
+        "Split the file. If it is a workbook, you can save it as CSV UTF-8, which has a much higher limit.",
     )
     L009 = (
         "L009",
         "dates have the month before the day",
-        "Write them as 31/01/2026 or 2026-01-31, or name their form in the profile (docs/lms-files.md).",
+        "Write dates as 31/01/2026 or 2026-01-31, or add their format to the profile (docs/lms-files.md).",
     )
-    L101 = ("L101", "a mandatory column is empty", "Fill the column in the LMS, or edit the record and replay it.")
+    L101 = ("L101", "a mandatory column is empty", "Fill in the column in the LMS, or edit the record and replay it.")
     L102 = (
         "L102",
-        "the user's id number is not '<trust>-<person ID>' of this trust",
-        "Check the account's id number in the LMS, or discard the record if the person is not ESR staff.",
+        "the user's ID number is not in the format '<trust>-<person ID>' for this trust",
+        "Check the account's ID number in the LMS, or discard the record if the person is not in ESR.",
     )
     L103 = (
         "L103",
-        "not a date or time in a form of the profile",
-        "Correct the value (a date as 2026-03-03, a time as 2026-03-03T14:22:10+00:00) and replay the record.",
+        "the date or time is not in a format that the profile allows",
+        (
+            "Correct the value, then replay the record. Write a date as 2026-03-03 and a time as "
+            "2026-03-03T14:22:10+00:00."
+        ),
     )
     L104 = (
         "L104",
@@ -87,61 +90,67 @@ class LmsCode(Code):
     )
     L105 = (
         "L105",
-        "a field is not known, is not text, or contradicts another",
-        "Give each field of docs/lms-files.md as text, and one of user_idnumber and person_id; then send again.",
+        "a field is unknown, is not text, or conflicts with another field",
+        "Send each field in docs/lms-files.md as text, with either user_idnumber or person_id. Then try again.",
     )
     L106 = (
         "L106",
-        "the same reference stands twice in the request with different content",
-        "Find out in the LMS which of the two is right, and send the other under its own reference or not at all.",
+        "the same reference appears twice in the request with different content",
+        "Check in the LMS which one is correct. Give the other its own reference, or leave it out.",
     )
     L107 = (
         "L107",
-        "the certification's status is none of the profile's texts",
-        "Add the text to 'statuses' of the profile (docs/lms-files.md), then replay the record.",
+        "the certification status is not listed in the profile",
+        "Add the status to 'statuses' in the profile (docs/lms-files.md), then replay the record.",
     )
     L108 = (
         "L108",
-        "the field 'withdrawn' says neither yes nor no",
-        "Write yes for a completion that the LMS has taken back, else no or nothing; then replay the record.",
+        "the 'withdrawn' field must be yes or no",
+        (
+            "Enter yes if the LMS has withdrawn the completion. Otherwise enter no or leave it blank. Then replay the "
+            "record."
+        ),
     )
     L109 = (
         "L109",
-        "a spreadsheet has spoilt the value: a number cut short (1.2E+07), an error (#N/A), or two columns merged",
-        "Enter the value again as text, in a cell of its own, and send the file again; or edit and replay the record.",
+        "a spreadsheet has damaged the value: a shortened number (1.2E+07), an error (#N/A) or 2 merged columns",
+        "Enter the value as text in its own cell and send the file again, or edit the record and replay it.",
     )
     L110 = (
         "L110",
-        "the date cannot be right",
-        "Look at its year, correct it and replay the record.",
+        "the date is not plausible",
+        "Check the year and correct the date, then replay the record.",
     )
     L201 = (
         "L201",
-        "like the reference of somebody who is known, but for zeros that spreadsheets drop or add",
-        "Write the reference as it is known, or give a new person another one; then replay the record.",
+        "the reference matches an existing person's, apart from zeros that spreadsheets drop or add",
+        "Use the existing reference, or give a new person a different one. Then replay the record.",
     )
     L202 = (
         "L202",
-        "the reference belongs to somebody with another name or date of birth",
+        "the reference belongs to someone with a different name or date of birth",
         (
-            "Is this another person? Give them a reference of their own in the list, and discard the record. "
-            "If it is the same person, change one detail at a time, each in a list of its own."
+            "If this is a different person, give them their own reference in the list and discard the record. If it "
+            "is the same person, change 1 detail at a time and send a separate list for each change."
         ),
     )
     L301 = (
         "L301",
-        "columns of the file are ignored (warning)",
-        "Nothing, unless one of them is meant to be read: then give it the heading that the manual names.",
+        "some columns in the file are ignored (warning)",
+        (
+            "If one of these columns should be read, give it the heading shown in the manual. Otherwise no action is "
+            "needed."
+        ),
     )
     L302 = (
         "L302",
-        "the file's code page was guessed (warning)",
-        "Check names with accents, and save the file as CSV UTF-8 in future.",
+        "the file's character encoding had to be guessed (warning)",
+        "Check any names with accents. In future, save the file as CSV UTF-8.",
     )
     L303 = (
         "L303",
-        "a name holds a symbol where a letter was probably meant; it is kept as it is (warning)",
-        "Correct the name, and save the file as CSV UTF-8 or as a workbook: other formats lack some letters.",
+        "a name contains a symbol that should probably be a letter, and was loaded unchanged (warning)",
+        "Correct the name and save the file as CSV UTF-8 or as a workbook. Other formats cannot store some letters.",
     )
 
 
@@ -150,23 +159,33 @@ class AccountCode(Code):
 
     A101 = (
         "A101",
-        "the person has no first name; the account has their preferred name or a hyphen",
-        "Nothing, if the person has only one name. Otherwise have it entered at the source; the account follows.",
+        "the person has no first name, so the account uses their preferred name or a hyphen",
+        (
+            "If the person has only 1 name, no action is needed. Otherwise add the first name in the source system. "
+            "The "
+            "account will update automatically."
+        ),
     )
     A102 = (
         "A102",
-        "the user name had characters that an LMS refuses, or was too long or reserved; the account has another",
-        "Tell the person their user name. With single sign-on, check that it still matches.",
+        (
+            "the username was too long, was reserved or had characters that an LMS rejects, so the account uses a "
+            "different one"
+        ),
+        "Tell the person their username. If you use single sign-on, check that it still matches.",
     )
     A103 = (
         "A103",
-        "a name had angle brackets or control characters, or more than 100 characters; the account has it without",
-        "Have the name corrected at the source if it is wrong; the account follows.",
+        (
+            "a name had angle brackets, control characters or more than 100 characters, so it was cleaned up for the "
+            "account"
+        ),
+        "If the name is wrong, correct it in the source system. The account will update automatically.",
     )
     A104 = (
         "A104",
-        "the e-mail address is not one that an LMS takes; the account has one that takes no mail",
-        "Have the address corrected at the source; the account follows.",
+        "an LMS would reject the e-mail address, so the account uses a placeholder that cannot receive e-mail",
+        "Correct the e-mail address in the source system. The account will update automatically.",
     )
 
 
@@ -175,38 +194,45 @@ class MessageCode(Code):
 
     R900 = (
         "R900",
-        "the message does not say which trust, file and line it comes from",
-        "Find out who else publishes to the bridge's exchanges; only ingest may. Then discard the letter.",
+        "the message does not identify its trust, file and line",
+        (
+            "Find out what else is publishing to the bridge's exchanges. Only ingest should do this. Then discard the "
+            "record."
+        ),
     )
     R901 = (
         "R901",
         "the message body cannot be read",
-        "Compare the releases that are running; replay the letter once all are of the newest.",
+        "Check which release each service is running. Replay the record when they are all on the latest one.",
     )
     R902 = (
         "R902",
-        "a column that is needed is missing or malformed",
-        "Edit the column that is named and replay the letter.",
+        "a required column is missing or not valid",
+        "Edit the column shown, then replay the record.",
     )
     R903 = (
         "R903",
-        "the service has no use for such a message",
-        "Compare profile and release: a record type is routed to a service that does not know it.",
+        "the service does not support this type of message",
+        "A record type is routed to a service that does not support it. Check that the profile matches this release.",
     )
     R904 = (
         "R904",
-        "the bridge has never served the trust that the message is about",
-        "Put the trust into bridge.yaml, or correct what is said of it there, and replay the letter.",
+        "the message is for a trust that has never been set up in the bridge",
+        "Add the trust to bridge.yaml, or correct its settings there. Then replay the record.",
     )
     UNEXPECTED = (
         "UNEXPECTED",
-        "handling failed in a way nobody foresaw",
-        "Report it with the letter's id; the log of the service names the place. Replay it after a corrected release.",
+        "an unexpected error occurred",
+        (
+            "Report the problem, quoting the failed record's ID. The service log shows where the error happened. "
+            "Replay "
+            "the record when a fix has been released."
+        ),
     )
     BROKER_DELIVERY_LIMIT = (
         "BROKER_DELIVERY_LIMIT",
         "the consumer stopped each time the message was delivered",
-        "Look at the service's memory and log, mend the cause, then replay the letter.",
+        "Check the service's memory use and log. Fix the cause, then replay the record.",
     )
 
 
@@ -215,38 +241,38 @@ class CompletionCode(Code):
 
     O101 = (
         "O101",
-        "the person is not on the staff of the trust, and ESR does not know them",
-        "Nothing is to be done. When they are hired, what they completed is sent by itself.",
+        "the person is not a member of the trust's staff and is not in ESR",
+        "No action is needed. If they are hired, their completions will be sent automatically.",
     )
     O102 = (
         "O102",
-        "the person has left, and the trust withholds what leavers completed",
-        "Nothing is to be done. It is sent when they are rehired, or when 'completions.leavers' says 'send'.",
+        "the person has left, and the trust does not send completions for leavers",
+        "No action is needed. It will be sent if they are rehired, or if 'completions.leavers' is set to 'send'.",
     )
     O103 = (
         "O103",
-        "ESR came to hold the same learning by itself before it was sent",
-        "Nothing is to be done.",
+        "ESR recorded the same training before this completion was sent",
+        "No action is needed.",
     )
     O104 = (
         "O104",
-        "ESR has sent nothing about the person yet",
-        "Wait for ESR's next file; if it stays so, look whether the person ID in the LMS is right.",
+        "ESR has not sent any details for this person yet",
+        "Wait for the next ESR file. If the problem continues, check the person ID in the LMS.",
     )
     O201 = (
         "O201",
-        "ESR has not answered, and it was sent again as often as the trust allows",
-        "Ask ESR whether the file arrived; then resend the reference, or settle it with a reason.",
+        "ESR has not confirmed the completion, and the trust's limit on resends has been reached",
+        "Ask ESR whether the file arrived. Then resend the reference, or settle it and give a reason.",
     )
     O202 = (
         "O202",
-        "an operator gave it up",
-        "Nothing is to be done. 'esrbridge completions settle --undo' takes it up again.",
+        "an operator abandoned it",
+        "No action is needed. To reopen it, run 'esrbridge completions settle --undo'.",
     )
     O203 = (
         "O203",
         "an operator withdrew it",
-        "Nothing is to be done. 'esrbridge completions withdraw --undo' lets it stand again.",
+        "No action is needed. To reinstate it, run 'esrbridge completions withdraw --undo'.",
     )
 
 
@@ -255,56 +281,59 @@ class ConfirmationCode(Code):
 
     C101 = (
         "C101",
-        "the answer names a completion file that was never sent",
-        "Ask ESR whose file it is. After a restore, see docs/operating.md; then acknowledge the issue.",
+        "the confirmation refers to a completion file that was never sent",
+        "Ask ESR who sent the file. If a database was restored, see docs/operating.md. Then acknowledge the issue.",
     )
     C102 = (
         "C102",
-        "the answer repeats a reference that was never sent",
-        "Ask ESR what it loaded under this reference, and have it taken back there if it is not the trust's.",
+        "the confirmation contains a reference that was never sent",
+        "Ask ESR what it loaded under this reference. If the record is not the trust's, ask ESR to remove it.",
     )
     C103 = (
         "C103",
-        "the answer repeats a reference that was sent, but not in the file it answers",
-        "Nothing was settled by it; ask ESR for the answers to that file again.",
+        "the confirmation contains a reference that was sent in a different file",
+        "No completion was updated. Ask ESR to send the confirmation for that file again.",
     )
     C104 = (
         "C104",
-        "the answer names another place in the file than the record had; the record is settled nevertheless",
-        "Compare one such record in ESR; if ESR took another for it, tell ESR, and send the two again.",
+        "the confirmation gives the wrong position in the file, but was still matched to the record",
+        "Check one of these records in ESR. If ESR confused it with another record, tell ESR and send both again.",
     )
     C105 = (
         "C105",
-        "the answer names another type of record than was sent; it settles nothing",
-        "Ask ESR for the answers to that file again.",
+        "the confirmation gives a different record type from the one sent, so it was not applied",
+        "Ask ESR to send the confirmation for that file again.",
     )
     C106 = (
         "C106",
-        "ESR had confirmed the record and refuses it now; the newer answer counts",
-        "Look in ESR whether the achievement is there, then act on the refusal's own code.",
+        "ESR has rejected a record that it confirmed earlier, and the rejection now applies",
+        "Check whether the achievement is in ESR, then follow the advice for the rejection code.",
     )
     C107 = (
         "C107",
-        "the counts of the confirmation differ from the records below it",
-        "Ask ESR for the confirmation again; what has no answer stays open.",
+        "the totals in the confirmation do not match the records it lists",
+        "Ask ESR to send the confirmation again. Unconfirmed records stay open.",
     )
     C108 = (
         "C108",
-        "the answer stands before any line that names a completion file",
-        "Nothing was settled by it; ask ESR for the confirmation again.",
+        "the confirmation line comes before any line that names a completion file",
+        "No completion was updated. Ask ESR to send the confirmation again.",
     )
     C109 = (
         "C109",
-        "ESR says that part of the file was loaded and not which part",
-        "Its records stay open; ask ESR for answers to each, or send the file's records again.",
+        "ESR loaded part of the file but did not report which records",
+        "The file's records stay open. Ask ESR to confirm each record, or send the records again.",
     )
     C110 = (
         "C110",
-        "ESR refuses a whole file of which it had confirmed records",
-        "What was confirmed stays so; look in ESR whether these achievements are there.",
+        "ESR rejected a whole file after confirming some of its records",
+        "The confirmed records stay confirmed. Check that these achievements are in ESR.",
     )
     C111 = (
         "C111",
-        "the answer names another person than the record with its reference; it settles nothing",
-        "Ask ESR for whom it loaded the record. If a database was restored from a backup, see docs/operating.md.",
+        "the confirmation is for a different person from the record with that reference, so it was not applied",
+        (
+            "Ask ESR which person it loaded the record for. If a database was restored from a backup, see "
+            "docs/operating.md."
+        ),
     )

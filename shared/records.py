@@ -42,13 +42,13 @@ def encode(fields: Mapping[str, str]) -> bytes:
 def decode(message: Message) -> Record:
     """Read a record message. Raises RecordError when it is not one of ours."""
     if not (message.vpd and message.file_no and (message.line or message.type in WITHOUT_LINE)):
-        raise RecordError(MessageCode.R900, "the message does not say which trust, file and line it comes from")
+        raise RecordError(MessageCode.R900, "the message does not identify its trust, file and line")
     try:
         fields = _FIELDS.decode(message.body)
     except msgspec.DecodeError as error:
-        raise RecordError(MessageCode.R901, "the message body is not a flat object of texts") from error
+        raise RecordError(MessageCode.R901, "the message body is not a flat object of strings") from error
     if b"\\u0000" in message.body and any("\x00" in value for value in fields.values()):
-        raise RecordError(RecordCode.R106, "a column holds a NUL character, which cannot be stored")
+        raise RecordError(RecordCode.R106, "a column contains a NUL character, which cannot be stored")
     entity, _, action = message.type.partition(".")
     return Record(message, entity, action, fields)
 

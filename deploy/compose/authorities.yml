@@ -1,10 +1,10 @@
-# Trusts your own certificate authorities beside the system's (docs/access.md). Set ESRBRIDGE_AUTHORITIES in .env, then:
+# Adds your certificate authorities to the system's (docs/access.md). Set ESRBRIDGE_AUTHORITIES in .env, then:
 #
 #   docker compose -f docker-compose.yml -f deploy/compose/authorities.yml up -d
 
 x-authorities: &authorities
   environment: {ESRBRIDGE_CA_FILE: /run/authorities/ca.crt}
-  volumes: ["${ESRBRIDGE_AUTHORITIES:?name a PEM file of this host}:/run/authorities/ca.crt:ro"]
+  volumes: ["${ESRBRIDGE_AUTHORITIES:?set it to the path of a PEM file on this host}:/run/authorities/ca.crt:ro"]
 
 services:
   migrate: *authorities

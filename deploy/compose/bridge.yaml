@@ -1,5 +1,5 @@
-# A first try: one trust, with the sandbox's LMS (docker compose --profile sandbox up). Put your own file in its place
-# with ESRBRIDGE_CONFIG_FILE. The schema is described in docs/cli.md.
+# Starter configuration: one trust with the sandbox LMS (docker compose --profile sandbox up). To use your own file, set
+# ESRBRIDGE_CONFIG_FILE. The schema is described in docs/cli.md.
 trusts:
   - vpd: "999"
     name: 999 Example Hospital
@@ -8,7 +8,7 @@ trusts:
       driver: sandbox
       url: http://sandbox-lms:8090
       token_file: /run/secrets/lms_token
-    # Which certification of the LMS stands for which competence of ESR, in both directions.
+    # Maps ESR competences to LMS certifications, in both directions.
     mappings:
       - {competence: "NHS|CSTF|Fire Safety - 2 Years|", certification: FIRE-2Y}
       - {competence: "NHS|CSTF|Safeguarding Adults - Level 1 - 3 Years|", certification: SGA-L1-3Y}

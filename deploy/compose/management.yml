@@ -1,4 +1,4 @@
-# Overlay: RabbitMQ's management pages on http://127.0.0.1:15672, with the login in the secret file rabbitmq_conf.
+# Overlay: RabbitMQ's management UI on http://127.0.0.1:15672. The login is in the secret file rabbitmq_conf.
 #   docker compose -f docker-compose.yml -f deploy/compose/management.yml up -d rabbitmq
 services:
   rabbitmq:

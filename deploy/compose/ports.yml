@@ -1,4 +1,4 @@
-# Overlay: publishes every service's API and metrics on 127.0.0.1 of this host. One replica of each only.
+# Overlay: publishes every service's API and metrics on the host's 127.0.0.1. Supports only one replica per service.
 #   docker compose -f docker-compose.yml -f deploy/compose/ports.yml up -d
 services:
   ingest:

@@ -4,7 +4,7 @@
 
 x-proxy: &proxy
   environment:
-    HTTP_PROXY: ${ESRBRIDGE_PROXY:?name the proxy by its URL}
+    HTTP_PROXY: ${ESRBRIDGE_PROXY:?set it to the URL of the proxy}
     HTTPS_PROXY: ${ESRBRIDGE_PROXY}
     NO_PROXY: sandbox-lms,${ESRBRIDGE_NO_PROXY:-}
 

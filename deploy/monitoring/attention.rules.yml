@@ -1,4 +1,4 @@
-# Prometheus alert rules for what needs somebody in a trust. docs/monitoring.md lists every alert.
+# Prometheus alert rules for issues that need attention in a trust. docs/monitoring.md lists every alert.
 groups:
   - name: esrbridge-attention
     rules:
@@ -10,8 +10,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "Trust {{ $labels.vpd }}: days whose file has not come: {{ $value }}"
-          description: "Ask ESR's service desk for it."
+          summary: "Trust {{ $labels.vpd }}: expected files that have not arrived: {{ $value }}"
+          description: "Ask the ESR service desk for the file."
           runbook_url: docs/operating.md#the-file-calendar
       - alert: FeedSilent
         expr: >-
@@ -21,8 +21,8 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: "Trust {{ $labels.vpd }}: ESR has sent no file for days"
-          description: "Check that the bridge gets at ESR's files; then ask ESR's service desk."
+          summary: "Trust {{ $labels.vpd }}: no files have arrived from ESR for several days"
+          description: "Check that the bridge can access the ESR files, then contact the ESR service desk."
           runbook_url: docs/operating.md#the-file-calendar
       - alert: FileHeld
         expr: >-
@@ -32,8 +32,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "Trust {{ $labels.vpd }}: files that wait and are not applied: {{ $value }} ({{ $labels.code }})"
-          description: "Get the file that is missing, or decide on this one."
+          summary: "Trust {{ $labels.vpd }}: files on hold: {{ $value }} ({{ $labels.code }})"
+          description: "Get the missing file, or release or discard this one."
           runbook_url: docs/operating.md#files-that-wait-for-somebody
       - alert: FilesHeldForADay
         expr: >-
@@ -43,8 +43,8 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: "Trust {{ $labels.vpd }}: a file has waited for a day, and others may wait for it"
-          description: "Get the file that is missing, or decide on this one."
+          summary: "Trust {{ $labels.vpd }}: a file has been on hold for a day and may be blocking later files"
+          description: "Get the missing file, or release or discard this one."
           runbook_url: docs/operating.md#files-that-wait-for-somebody
       - alert: FileRefused
         expr: >-
@@ -54,8 +54,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "Trust {{ $labels.vpd }}: files refused as a whole: {{ $value }} ({{ $labels.code }})"
-          description: "Have it sent again, or correct the profile and recheck it, or discard it."
+          summary: "Trust {{ $labels.vpd }}: quarantined files: {{ $value }} ({{ $labels.code }})"
+          description: "Ask for the file to be sent again, correct the profile and recheck the file, or discard it."
           runbook_url: docs/operating.md#files-that-wait-for-somebody
       - alert: FileStuck
         expr: >-
@@ -65,8 +65,8 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: "Trust {{ $labels.vpd }}: files that have stood still for more than an hour: {{ $value }}"
-          description: "See what the services wait for; when they wait for nothing, have the trust told again."
+          summary: "Trust {{ $labels.vpd }}: files with no progress for more than an hour: {{ $value }}"
+          description: "Check whether the services are waiting for anything. If they are not, resync the trust."
           runbook_url: docs/operating.md#a-file-stands-still
       - alert: FileLost
         expr: >-
@@ -76,10 +76,10 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "Trust {{ $labels.vpd }}: files that are needed and no longer in the archive: {{ $value }}"
-          description: "Ask its sender for the same file, and put it into its folder."
+          summary: "Trust {{ $labels.vpd }}: required files missing from the archive: {{ $value }}"
+          description: "Ask the sender for the same file, then put it in its folder."
           runbook_url: docs/operating.md#after-a-lost-disk
-      # A site that is tried again counts as there while it is tried.
+      # The metric drops out during each retry, so take its maximum over 15 minutes.
       - alert: LmsWaits
         expr: >-
           max by (vpd, code) (max_over_time(esrbridge_attention{what="lms-waits"}[15m])
@@ -88,8 +88,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "Trust {{ $labels.vpd }}: its LMS gets nothing: {{ $labels.code }}"
-          description: "Put right what the code names."
+          summary: "Trust {{ $labels.vpd }}: LMS updates are paused: {{ $labels.code }}"
+          description: "Fix the problem shown by the error code."
           runbook_url: docs/operating.md#when-the-lms-waits
       - alert: LmsShutForADay
         expr: >-
@@ -99,8 +99,8 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: "Trust {{ $labels.vpd }}: its LMS has got nothing for a day: starters have no account, and leavers keep theirs"
-          description: "Put right what the code names."
+          summary: "Trust {{ $labels.vpd }}: LMS updates have been paused for a day, so starters have no account and leavers are not suspended"
+          description: "Fix the problem shown by the error code."
           runbook_url: docs/operating.md#when-the-lms-waits
       - alert: SuspensionsWait
         expr: >-
@@ -110,8 +110,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "Trust {{ $labels.vpd }}: accounts that are not closed until somebody releases that: {{ $value }}"
-          description: "Ask the personnel office whether these people have left; then release or refuse."
+          summary: "Trust {{ $labels.vpd }}: account suspensions awaiting approval: {{ $value }}"
+          description: "Ask HR whether these people have left. Then approve or reject the suspensions."
           runbook_url: docs/operating.md#many-accounts-are-to-be-closed-in-one-day
       - alert: MatchesWait
         expr: >-
@@ -121,8 +121,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "Trust {{ $labels.vpd }}: people who may have an account already, and get none meanwhile: {{ $value }}"
-          description: "Say whether it is theirs."
+          summary: "Trust {{ $labels.vpd }}: people awaiting a decision on a possible existing account: {{ $value }}"
+          description: "Decide whether the account is theirs."
           runbook_url: docs/operating.md#decisions-that-wait-for-somebody
       - alert: AccountsMissing
         expr: >-
@@ -133,7 +133,7 @@ groups:
           severity: warning
         annotations:
           summary: "Trust {{ $labels.vpd }}: people without an account for more than a day: {{ $value }}"
-          description: "See why the LMS did not make it."
+          description: "Check why the LMS did not create the account."
           runbook_url: docs/operating.md#people-have-no-account
       - alert: AccountsRefused
         expr: >-
@@ -143,8 +143,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "Trust {{ $labels.vpd }}: accounts that the LMS refused: {{ $value }} ({{ $labels.code }})"
-          description: "Correct what the code names."
+          summary: "Trust {{ $labels.vpd }}: accounts rejected by the LMS: {{ $value }} ({{ $labels.code }})"
+          description: "Fix the problem shown by the error code."
           runbook_url: docs/operating.md#decisions-that-wait-for-somebody
       - alert: LearningRefused
         expr: >-
@@ -154,8 +154,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "Trust {{ $labels.vpd }}: entries of training that the LMS refused: {{ $value }} ({{ $labels.code }})"
-          description: "Correct what the code names."
+          summary: "Trust {{ $labels.vpd }}: training records rejected by the LMS: {{ $value }} ({{ $labels.code }})"
+          description: "Fix the problem shown by the error code."
           runbook_url: docs/operating.md#decisions-that-wait-for-somebody
       - alert: CompletionsNeedSomebody
         expr: >-
@@ -165,8 +165,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "Trust {{ $labels.vpd }}: completions that ESR does not hold: {{ $value }} ({{ $labels.code }})"
-          description: "Correct what the case's code names, then send it again or give it up."
+          summary: "Trust {{ $labels.vpd }}: completions not recorded in ESR: {{ $value }} ({{ $labels.code }})"
+          description: "Fix the problem shown by the error code. Then resend the completion or abandon it."
           runbook_url: docs/operating.md#esr-does-not-hold-what-was-sent-to-it
       - alert: ReplaysWait
         expr: >-
@@ -176,7 +176,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "Trust {{ $labels.vpd }}: replays of dead letters that are {{ $labels.code }}: {{ $value }}"
+          summary: "Trust {{ $labels.vpd }}: dead-letter replays that are {{ $labels.code }}: {{ $value }}"
           description: "Approve it, or fix the cause and resume it."
           runbook_url: docs/operating.md#many-records-failed-for-one-reason
       - alert: DuplicatesSuspected
@@ -187,8 +187,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "Trust {{ $labels.vpd }}: pairs of ESR's records that may be the same human: {{ $value }}"
-          description: "Say whether they are, and have it put right in ESR."
+          summary: "Trust {{ $labels.vpd }}: pairs of ESR records that may be the same person: {{ $value }}"
+          description: "Decide whether they are the same person. If they are, ask for ESR to be corrected."
           runbook_url: docs/operating.md#decisions-that-wait-for-somebody
       - alert: RestrictionNotApplied
         expr: >-
@@ -198,8 +198,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "Trust {{ $labels.vpd }}: a changed restriction is not applied yet"
-          description: "See whom it concerns, and apply it."
+          summary: "Trust {{ $labels.vpd }}: a changed restriction has not been applied yet"
+          description: "Check who it affects, then apply it."
           runbook_url: docs/operating.md#decisions-that-wait-for-somebody
       - alert: TrustRemoved
         expr: >-
@@ -209,8 +209,8 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: "Trust {{ $labels.vpd }} is no longer in the settings"
-          description: "Put it back, or acknowledge that it has left."
+          summary: "Trust {{ $labels.vpd }} has been removed from the settings"
+          description: "Add the trust again, or acknowledge that it has left."
           runbook_url: docs/operating.md#changing-the-settings-of-trusts
       - alert: NotificationsFailing
         expr: >-
@@ -220,7 +220,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "Trust {{ $labels.vpd }}: notification channels that fail: {{ $value }} ({{ $labels.code }})"
+          summary: "Trust {{ $labels.vpd }}: failing notification channels: {{ $value }} ({{ $labels.code }})"
           description: "Correct the recipient or the channel's settings, then run `esrbridge notify test`."
           runbook_url: docs/notices.md#a-channel-fails
       - alert: FullFileNeeded
@@ -231,7 +231,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "Trust {{ $labels.vpd }}: discarded files that no full file replaces: {{ $value }}"
+          summary: "Trust {{ $labels.vpd }}: discarded files not replaced by a full file: {{ $value }}"
           description: "Request a full file from ESR."
           runbook_url: docs/attention.md#a-discarded-file-is-not-replaced
       - alert: JobsRefused
@@ -242,8 +242,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "Trust {{ $labels.vpd }}: job assignments, organisations and positions that the LMS refused: {{ $value }} ({{ $labels.code }})"
-          description: "Correct what the code names."
+          summary: "Trust {{ $labels.vpd }}: job assignments, organisations and positions rejected by the LMS: {{ $value }} ({{ $labels.code }})"
+          description: "Fix the problem shown by the error code."
           runbook_url: docs/operating.md#decisions-that-wait-for-somebody
       - alert: NothingMapped
         expr: >-
@@ -253,7 +253,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "Trust {{ $labels.vpd }}: training arrives, but nothing is mapped"
+          summary: "Trust {{ $labels.vpd }}: training is arriving, but no competences are mapped"
           description: "Map competences to certifications."
           runbook_url: docs/mapping.md#from-nothing-to-an-applied-mapping
       - alert: MappingDraftWaits
@@ -264,7 +264,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "Trust {{ $labels.vpd }}: a draft of the mappings awaits approval"
+          summary: "Trust {{ $labels.vpd }}: a draft of the mappings needs approval"
           description: "Preview it, then apply or discard it."
           runbook_url: docs/mapping.md#in-the-browser
       - alert: MissingInEsr
@@ -275,8 +275,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "Trust {{ $labels.vpd }}: confirmed completions that ESR does not show: {{ $value }}"
-          description: "Ask ESR's service desk whether it was removed on purpose."
+          summary: "Trust {{ $labels.vpd }}: confirmed completions missing from ESR: {{ $value }}"
+          description: "Ask the ESR service desk whether it was removed on purpose."
           runbook_url: docs/attention.md#training-is-missing-on-the-other-side
       - alert: MissingInLms
         expr: >-
@@ -286,8 +286,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "Trust {{ $labels.vpd }}: uploaded training that the LMS does not show: {{ $value }}"
-          description: "Check that the files are submitted, and read the LMS's import log."
+          summary: "Trust {{ $labels.vpd }}: uploaded training records missing from the LMS: {{ $value }}"
+          description: "Check that the files are being submitted, and check the import log in the LMS."
           runbook_url: docs/attention.md#training-is-missing-on-the-other-side
       - alert: CompletionsParked
         expr: >-
@@ -297,6 +297,6 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "Trust {{ $labels.vpd }}: completions that wait for an unknown person: {{ $value }}"
+          summary: "Trust {{ $labels.vpd }}: completions waiting for ESR to send the person's record: {{ $value }}"
           description: "Check the learner's ID number in the LMS."
           runbook_url: docs/attention.md#a-completion-waits-for-its-person

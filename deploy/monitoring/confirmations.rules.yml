@@ -1,4 +1,4 @@
-# Prometheus alert rules for ESR's answers to completion files. docs/monitoring.md lists every alert.
+# Prometheus alert rules for ESR's confirmations of completion files. docs/monitoring.md lists every alert.
 groups:
   - name: esrbridge-confirmations
     rules:
@@ -10,8 +10,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "Trust {{ $labels.vpd }}: ESR has not answered {{ $value }} completions in time"
-          description: "Ask ESR's service desk what became of the file."
+          summary: "Trust {{ $labels.vpd }}: completions with an overdue confirmation from ESR: {{ $value }}"
+          description: "Ask the ESR service desk what happened to the file."
           runbook_url: docs/confirmations.md#an-answer-is-overdue
       - alert: CompletionsOpenForAWeek
         expr: >-
@@ -21,8 +21,8 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: "Trust {{ $labels.vpd }}: a completion has been open for more than a week"
-          description: "Ask ESR's service desk what became of the file; then have its completions sent again."
+          summary: "Trust {{ $labels.vpd }}: a completion has been awaiting confirmation for more than a week"
+          description: "Ask the ESR service desk what happened to the file, then resend its completions."
           runbook_url: docs/confirmations.md#an-answer-is-overdue
       - alert: ConfirmationsUnmatched
         expr: >-
@@ -32,17 +32,17 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "Trust {{ $labels.vpd }}: {{ $value }} answers of ESR fit nothing or contradict others"
-          description: "See what its code says."
+          summary: "Trust {{ $labels.vpd }}: unmatched or conflicting confirmations from ESR: {{ $value }}"
+          description: "Follow the advice for its code."
           runbook_url: docs/confirmations.md#an-answer-is-odd
       - alert: CompletionsRefused
-        # A counter appears with its first refusal, which is no increase to Prometheus.
+        # The counter first appears at the first rejection, and increase() does not count that.
         expr: >-
           sum by (vpd, code) (increase(esrbridge_completions_refused_total[1d])) > 0
           or sum by (vpd, code) (esrbridge_completions_refused_total unless esrbridge_completions_refused_total offset 1d)
         labels:
           severity: info
         annotations:
-          summary: "Trust {{ $labels.vpd }}: ESR refused completions with {{ $labels.code }}"
-          description: "See what its code says: most are sent again by themselves."
+          summary: "Trust {{ $labels.vpd }}: ESR rejected completions with {{ $labels.code }}"
+          description: "Follow the advice for the code. Most completions are resent automatically."
           runbook_url: docs/confirmations.md#a-completion-was-refused

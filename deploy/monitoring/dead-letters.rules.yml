@@ -10,8 +10,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "Trust {{ $labels.vpd }}: a dead letter has been open for longer than it may be"
-          description: "Fix the cause, and replay it."
+          summary: "Trust {{ $labels.vpd }}: a dead letter has been open for longer than the limit"
+          description: "Fix the cause, then replay the record."
           runbook_url: docs/dead-letters.md#an-alert-came
       - alert: DeadLettersForgotten
         expr: >-
@@ -21,6 +21,6 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: "Trust {{ $labels.vpd }}: a dead letter has been open for more than three days"
-          description: "Fix the cause and replay it, or hold it with a reason."
+          summary: "Trust {{ $labels.vpd }}: a dead letter has been open for more than 3 days"
+          description: "Fix the cause, then replay the record. Or put it on hold with a reason."
           runbook_url: docs/dead-letters.md#an-alert-came

@@ -1,4 +1,4 @@
-# Prometheus alert rules for the steps of the nightly cycle. docs/monitoring.md lists every alert.
+# Prometheus alert rules for scheduled steps. docs/monitoring.md lists every alert.
 groups:
   - name: esrbridge-nights
     rules:
@@ -10,8 +10,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "Trust {{ $labels.vpd }}: step {{ $labels.step }} of {{ $labels.service }} was not done in time"
-          description: "See what it waits for, fix that, then run it."
+          summary: "Trust {{ $labels.vpd }}: step {{ $labels.step }} in {{ $labels.service }} did not finish on time"
+          description: "Check what is blocking the step. Fix the cause, then run the step."
           runbook_url: docs/schedules.md#a-step-is-late
       - alert: CompletionFileLate
         expr: >-
@@ -21,6 +21,6 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: "Trust {{ $labels.vpd }}: tonight's completion file has not left for ESR"
-          description: "See what it waits for, fix that, then run it."
+          summary: "Trust {{ $labels.vpd }}: tonight's completion file has not been sent to ESR"
+          description: "Check what is blocking the step. Fix the cause, then run the step."
           runbook_url: docs/schedules.md#a-step-is-late

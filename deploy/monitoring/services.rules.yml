@@ -14,8 +14,8 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: "No process of {{ $labels.service }} answers"
-          description: "Start it; its log says why it ended."
+          summary: "{{ $labels.service }} is not responding"
+          description: "Check its log to see why it stopped, then start it."
           runbook_url: docs/operating.md#a-service-is-down
       - alert: ServiceHangs
         expr: max by (service, loop) (esrbridge_loop_stuck) > 0
@@ -23,8 +23,8 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: "{{ $labels.service }} makes no progress with {{ $labels.loop }}, and waits for nothing"
-          description: "Start the service again, and keep its log."
+          summary: "{{ $labels.service }} is stuck in {{ $labels.loop }} and is not waiting for a dependency"
+          description: "Save the service's log, then restart it."
           runbook_url: docs/operating.md#a-service-is-down
       - alert: ServiceWaits
         expr: max by (service, code) (esrbridge_loops_waiting_for) > 0
@@ -32,8 +32,8 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: "{{ $labels.service }} cannot work: {{ $labels.code }}"
-          description: "Mend what the code names (docs/codes.md). Work goes on by itself."
+          summary: "{{ $labels.service }} is blocked: {{ $labels.code }}"
+          description: "Fix the problem shown by the error code (docs/codes.md). Processing resumes automatically."
           runbook_url: docs/operating.md#when-something-is-down
       - alert: MessagesOld
         expr: max by (service, queue) (esrbridge_queue_seconds) > 3600
@@ -42,7 +42,7 @@ groups:
           severity: warning
         annotations:
           summary: "Queue {{ $labels.queue }} is behind by {{ $value | humanizeDuration }}"
-          description: "See what the service waits for. If it is only slow, run more replicas of it."
+          description: "Check whether the service is waiting for anything. If it is just slow, run more replicas."
           runbook_url: docs/operating.md#when-something-is-down
       - alert: MessagesUnpublished
         expr: max by (service) (esrbridge_outbox_seconds) > 900
@@ -50,8 +50,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.service }} has not got rid of a message for {{ $value | humanizeDuration }}"
-          description: "See in /health/ready of the service why the broker does not take it."
+          summary: "{{ $labels.service }} has been unable to publish a message for {{ $value | humanizeDuration }}"
+          description: "Check the service's /health/ready to see why the broker is not accepting it."
           runbook_url: docs/operating.md#when-something-is-down
       - alert: GatesShut
         expr: max by (vpd) (esrbridge_gates_waiting) > 0
@@ -59,19 +59,19 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "Trust {{ $labels.vpd }}: complete files that still wait for events on their way: {{ $value }}"
-          description: "See what the services wait for, and whether a queue is behind."
+          summary: "Trust {{ $labels.vpd }}: complete files still waiting for their events: {{ $value }}"
+          description: "Check whether the services are waiting for anything, and whether a queue is behind."
           runbook_url: docs/operating.md#when-something-is-down
       - alert: GatesForced
-        # A counter appears with its first file, which is no increase to Prometheus.
+        # The counter first appears with the first file, and increase() does not count that.
         expr: >-
           sum by (vpd) (increase(esrbridge_gates_forced_total[1d])) > 0
           or sum by (vpd) (esrbridge_gates_forced_total unless esrbridge_gates_forced_total offset 1d)
         labels:
           severity: warning
         annotations:
-          summary: "Trust {{ $labels.vpd }}: events of a file never came, and what rests on it has begun without them"
-          description: "Have the trust told again: accounts or training may be missing."
+          summary: "Trust {{ $labels.vpd }}: timed out waiting for a file's events and continued without them"
+          description: "Resync the trust. Accounts or training may be missing."
           runbook_url: docs/operating.md#after-a-lost-broker
       - alert: FiguresUnread
         expr: max by (service, kind) (esrbridge_figures_unread) > 0
@@ -79,8 +79,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.service }} cannot read its figures ({{ $labels.kind }}): other alerts may be missing"
-          description: "Look for `figures not read` in the service's log."
+          summary: "{{ $labels.service }} cannot collect its metrics ({{ $labels.kind }}), so other alerts may not fire"
+          description: "Search the service's log for `metrics collection failed`."
           runbook_url: docs/monitoring.md#metrics
       - alert: SettingsFaulty
         expr: >-
@@ -90,8 +90,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "Trust {{ $labels.vpd }} keeps its former settings: what the files say cannot be used"
-          description: "Run `esrbridge check`, and correct what it names."
+          summary: "Trust {{ $labels.vpd }}: the settings are not valid, so the previous settings are still active"
+          description: "Run `esrbridge check` and fix the errors it lists."
           runbook_url: docs/operating.md#changing-the-settings-of-trusts
       - alert: ConnectionWaits
         expr: max by (job, vpd, folder) (esrbridge_connection_waiting) > 0
@@ -99,6 +99,6 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "Trust {{ $labels.vpd }}: files for or from {{ $labels.folder }} cannot be carried ({{ $labels.job }})"
-          description: "See what the log says of the connection, and put that right with whoever runs the server."
+          summary: "Trust {{ $labels.vpd }}: cannot transfer files to or from {{ $labels.folder }} ({{ $labels.job }})"
+          description: "Find the connection error in the log, then fix it with the team that runs the server."
           runbook_url: docs/connections.md#when-something-fails

@@ -7,12 +7,12 @@ import typer
 from esrbridge.commands.options import Now, Trust, Why, create_target, run_and_print
 from shared.contracts.choices import MAX_ROWS
 
-app = typer.Typer(no_args_is_help=True, help="Show accounts, decide whose account is whose, release suspensions.")
+app = typer.Typer(no_args_is_help=True, help="Show accounts, match them to people and approve suspensions.")
 
 TargetArgument = Annotated[
-    str, typer.Argument(metavar="TARGET", help="Folder of a one-shot bridge, or the URL of outbound.")
+    str, typer.Argument(metavar="TARGET", help="A one-shot folder, or the URL of the outbound service.")
 ]
-Person = Annotated[str, typer.Argument(help="ESR's person ID.")]
+Person = Annotated[str, typer.Argument(help="ESR person ID.")]
 
 
 @app.command()
@@ -27,13 +27,13 @@ def show(target: TargetArgument, person: Person, trust: Trust = "") -> None:
 def waiting(
     target: TargetArgument,
     trust: Trust = "",
-    after: Annotated[str, typer.Option("--after", help="Go on after this person ID.")] = "",
-    limit: Annotated[int, typer.Option("--limit", min=1, max=MAX_ROWS, help="How many.")] = MAX_ROWS,
+    after: Annotated[str, typer.Option("--after", help="Continue after this person ID.")] = "",
+    limit: Annotated[int, typer.Option("--limit", min=1, max=MAX_ROWS, help="Maximum number of rows.")] = MAX_ROWS,
     warnings: Annotated[
         bool, typer.Option("--warnings", help="List accounts with a substituted value instead.")
     ] = False,
 ) -> None:
-    """List people whose account is not created yet or was refused, with the reason's code."""
+    """List people whose account has not been created yet or was rejected, with the reason code."""
     from shared.contracts import accounts as contract
 
     run_and_print(
@@ -45,7 +45,7 @@ def waiting(
 def matches(
     target: TargetArgument,
     trust: Trust = "",
-    reveal: Annotated[bool, typer.Option("--reveal", help="Show personal values instead of hiding them.")] = False,
+    reveal: Annotated[bool, typer.Option("--reveal", help="Show personal data unmasked.")] = False,
 ) -> None:
     """List people who may already have an account, with the candidate accounts."""
     from shared.contracts import accounts as contract
@@ -57,7 +57,7 @@ def matches(
 def link(
     target: TargetArgument,
     person: Person,
-    lms_id: Annotated[str, typer.Argument(help="The candidate's key in the LMS, as matches shows it.")],
+    lms_id: Annotated[str, typer.Argument(help="The candidate account's LMS ID, as shown by 'matches'.")],
     why: Why,
     trust: Trust = "",
     now: Now = None,
@@ -93,11 +93,11 @@ def undo(target: TargetArgument, person: Person, why: Why, trust: Trust = "", no
 def decisions(
     target: TargetArgument,
     trust: Trust = "",
-    subject: Annotated[str, typer.Option("--subject", help="A person ID, or suspensions.")] = "",
-    after: Annotated[int, typer.Option("--after", min=0, help="Go on after the decision of this number.")] = 0,
-    limit: Annotated[int, typer.Option("--limit", min=1, max=MAX_ROWS, help="How many.")] = MAX_ROWS,
+    subject: Annotated[str, typer.Option("--subject", help="Filter by person ID, or 'suspensions'.")] = "",
+    after: Annotated[int, typer.Option("--after", min=0, help="Continue after this decision number.")] = 0,
+    limit: Annotated[int, typer.Option("--limit", min=1, max=MAX_ROWS, help="Maximum number of rows.")] = MAX_ROWS,
 ) -> None:
-    """List what rules and operators decided, newest first."""
+    """List decisions made by rules and operators, newest first."""
     from shared.contracts import accounts as contract
 
     run_and_print(create_target(target, trust).read(contract.LIST_DECISIONS, subject=subject, after=after, limit=limit))
@@ -114,11 +114,11 @@ def guards(target: TargetArgument, trust: Trust = "") -> None:
 @app.command()
 def held(
     target: TargetArgument,
-    limit: Annotated[int, typer.Option(min=0, max=1000, help="People named.")] = 20,
+    limit: Annotated[int, typer.Option(min=0, max=1000, help="Maximum number of people to list.")] = 20,
     trust: Trust = "",
     now: Now = None,
 ) -> None:
-    """Show the suspensions on hold: how many, out of how many open accounts, and the first of them."""
+    """Show the suspensions on hold: their count, the number of active accounts and the first people affected."""
     from shared.contracts import accounts as contract
 
     run_and_print(create_target(target, trust, now).read(contract.GET_SUSPENSIONS, limit=limit))
@@ -128,11 +128,11 @@ def held(
 def refuse(
     target: TargetArgument,
     why: Why,
-    expected: Annotated[int, typer.Option(min=1, help="How many suspensions you saw waiting.")],
+    expected: Annotated[int, typer.Option(min=1, help="Number of suspensions you saw on hold.")],
     trust: Trust = "",
     now: Now = None,
 ) -> None:
-    """Refuse held suspensions; they stay held until their cause is corrected."""
+    """Reject the suspensions on hold. They stay on hold until the cause is fixed."""
     from shared.contracts import accounts as contract
 
     destination = create_target(target, trust, now)
@@ -143,11 +143,11 @@ def refuse(
 def release(
     target: TargetArgument,
     why: Why,
-    expected: Annotated[int, typer.Option(min=1, help="How many suspensions you saw waiting.")],
+    expected: Annotated[int, typer.Option(min=1, help="Number of suspensions you saw on hold.")],
     trust: Trust = "",
     now: Now = None,
 ) -> None:
-    """Release the suspensions that are on hold."""
+    """Approve the suspensions on hold."""
     from shared.contracts import accounts as contract
 
     destination = create_target(target, trust, now)

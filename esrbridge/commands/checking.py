@@ -10,8 +10,10 @@ from esrbridge.exit_codes import ATTENTION, SUCCESS
 
 
 def check(
-    path: Annotated[Path, typer.Argument(help="bridge.yaml, or the folder that it stands in.", exists=True)],
-    secrets: Annotated[bool, typer.Option(help="Whether to look at secret files too; a pipeline has none.")] = True,
+    path: Annotated[Path, typer.Argument(help="Path to bridge.yaml, or the folder that contains it.", exists=True)],
+    secrets: Annotated[
+        bool, typer.Option(help="Also check secret files. Turn off in a pipeline that has no secrets.")
+    ] = True,
     json_: JsonOption = False,
 ) -> None:
     """Check settings, profiles and secrets without changing anything.
@@ -28,7 +30,7 @@ def check(
     else:
         for error in errors:
             typer.echo(str(error))
-        typer.echo(f"trusts: {len(trusts)}, faults: {len(errors)}")
+        typer.echo(f"trusts: {len(trusts)}, errors: {len(errors)}")
     raise typer.Exit(ATTENTION if errors else SUCCESS)
 
 

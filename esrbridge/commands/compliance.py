@@ -14,6 +14,7 @@ from rich.text import Text
 
 from esrbridge.commands.options import Now, Trust, create_target, exit_on_error, print_json, run_async
 from shared.common.atomic_files import create_private_file
+from shared.common.counts import format_count
 from shared.contracts.choices import MAX_COMPLIANCE_ROWS, ComplianceGrouping, ComplianceStatus
 from shared.errors import ConfigurationError
 
@@ -34,28 +35,28 @@ _PERSON_COLUMNS: Final = (
 )  # fmt: skip
 
 TargetArgument = Annotated[
-    str, typer.Argument(metavar="TARGET", help="Folder of a one-shot bridge, or the URL of competency.")
+    str, typer.Argument(metavar="TARGET", help="A one-shot folder, or the URL of the competency service.")
 ]
 
 
 def compliance(
     target: TargetArgument,
-    by: Annotated[ComplianceGrouping, typer.Option("--by", help="What the figures are for.")] = "trust",
+    by: Annotated[ComplianceGrouping, typer.Option("--by", help="How to group the statistics.")] = "trust",
     list_: Annotated[
         ComplianceStatus | None,
-        typer.Option("--list", help="List the people behind the figures, of a status or of several."),
+        typer.Option("--list", help="List the people with this status or group of statuses."),
     ] = None,
-    organisation: Annotated[str | None, typer.Option("--organisation", help="Only of this organisation (ID).")] = None,
-    staff_group: Annotated[str | None, typer.Option("--staff-group", help="Only of this staff group.")] = None,
-    subject: Annotated[str | None, typer.Option("--subject", help="Only of this subject or competence.")] = None,
+    organisation: Annotated[str | None, typer.Option("--organisation", help="Filter by organisation ID.")] = None,
+    staff_group: Annotated[str | None, typer.Option("--staff-group", help="Filter by staff group.")] = None,
+    subject: Annotated[str | None, typer.Option("--subject", help="Filter by subject or competence.")] = None,
     day: Annotated[
-        datetime | None, typer.Option("--day", formats=["%Y-%m-%d"], help="On this day instead of today.")
+        datetime | None, typer.Option("--day", formats=["%Y-%m-%d"], help="Date to report on. Default: today.")
     ] = None,
-    form: Annotated[Format, typer.Option("--format", help="Format of the answer.")] = "text",
+    form: Annotated[Format, typer.Option("--format", help="Output format.")] = "text",
     output: Annotated[Path | None, typer.Option("--output", help="Write to this file.", dir_okay=False)] = None,
-    reveal: Annotated[bool, typer.Option("--reveal", help="List names too.")] = False,
+    reveal: Annotated[bool, typer.Option("--reveal", help="Include names in the list.")] = False,
     limit: Annotated[
-        int, typer.Option("--limit", min=1, max=MAX_COMPLIANCE_ROWS, help="Rows of a list at most.")
+        int, typer.Option("--limit", min=1, max=MAX_COMPLIANCE_ROWS, help="Maximum number of rows in a list.")
     ] = MAX_COMPLIANCE_ROWS,
     trust: Trust = "",
     now: Now = None,
@@ -65,7 +66,7 @@ def compliance(
 
     with exit_on_error():
         if form == "xlsx" and output is None:
-            raise ConfigurationError("a sheet is written into a file: name it with --output")
+            raise ConfigurationError("--format xlsx requires --output")
         destination = create_target(target, trust, now)
         filters: dict[str, Any] = {
             "day": destination.resolve_day(day),
@@ -90,7 +91,7 @@ def _write_report(report: dict[str, Any], form: Format, output: Path | None) -> 
         with create_private_file(part) as export:
             export.write(export_report(report, form) if form in ("csv", "xlsx") else _render(report, form).encode())
         part.replace(output)
-        typer.echo(f"{output}: {len(report['rows'])} rows")
+        typer.echo(f"{output}: {format_count(len(report['rows']), 'row')}")
     elif form == "csv":
         typer.echo(as_csv(report), nl=False)
     elif form == "json":
@@ -117,9 +118,9 @@ def _build_statistics_table(report: dict[str, Any], encoding: str) -> Table:
     table.add_column("", min_width=BAR_WIDTH)
     for heading in ("valid", "required", *_COUNT_COLUMNS, "people", "lacking"):
         table.add_column(heading.replace("_", " "), justify="right")
-    for row in [*report["rows"], {**report["total"], "name": "in all"}]:
+    for row in [*report["rows"], {**report["total"], "name": "total"}]:
         counts = (row["required"], *(row[column] for column in _COUNT_COLUMNS), row["people"], row["lacking_people"])
-        name = Text(row["name"] or "(not known)")
+        name = Text(row["name"] or "(unknown)")
         table.add_row(name, draw_bar(row, encoding), f"{row['percent']:.1f} %", *(f"{count:,}" for count in counts))
     return table
 

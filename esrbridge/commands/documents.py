@@ -30,7 +30,7 @@ def file_formats() -> None:
     typer.echo(as_document(), nl=False)
 
 
-def events(folder: Annotated[Path, typer.Argument(help="Where to write the pages.")]) -> None:
+def events(folder: Annotated[Path, typer.Argument(help="Folder to write the pages to.")]) -> None:
     """Write a Markdown page for each event."""
     from esrbridge.documents.event_pages import write
 

@@ -7,25 +7,30 @@ import typer
 from rich.console import Console
 
 from esrbridge.commands.options import JsonOption, Now, Trust, Why, create_target, print_json, run_and_print, run_async
+from shared.common.counts import format_count
 from shared.contracts.choices import DEFAULT_PAGE_SIZE, MAX_ROWS, FileStatus
 
 if TYPE_CHECKING:
     from esrbridge.targets.session import Session
 
-app = typer.Typer(no_args_is_help=True, help="List files, look up lines, let held files in, ask for full files.")
+app = typer.Typer(no_args_is_help=True, help="List files, look up lines, release files on hold and request full files.")
 
-Target = Annotated[str, typer.Argument(help="Folder of a one-shot bridge, or the URL of a running ingest.")]
-Name = Annotated[str, typer.Argument(help="The file's name.")]
-Sha = Annotated[str, typer.Option("--sha256", help="Checksum, or its beginning, of one of several files of a name.")]
+Target = Annotated[str, typer.Argument(help="A one-shot folder, or the URL of the ingest service.")]
+Name = Annotated[str, typer.Argument(help="File name.")]
+Sha = Annotated[str, typer.Option("--sha256", help="Checksum or checksum prefix, if several files have the same name.")]
 
 
 @app.command("list")
 def list_(
     target: Target,
     trust: Trust = "",
-    status: Annotated[FileStatus | None, typer.Option("--status", help="Only with this status.")] = None,
-    after: Annotated[str, typer.Option("--after", help="Go on after where the last page ended.")] = "",
-    limit: Annotated[int, typer.Option("--limit", min=1, max=MAX_ROWS, help="How many.")] = DEFAULT_PAGE_SIZE,
+    status: Annotated[FileStatus | None, typer.Option("--status", help="Filter by status.")] = None,
+    after: Annotated[
+        str, typer.Option("--after", help="Continue from this cursor, given with the previous page.")
+    ] = "",
+    limit: Annotated[
+        int, typer.Option("--limit", min=1, max=MAX_ROWS, help="Maximum number of rows.")
+    ] = DEFAULT_PAGE_SIZE,
     json_: JsonOption = False,
 ) -> None:
     """List received files, newest first, with the counts of their records' outcomes."""
@@ -41,10 +46,10 @@ def list_(
             f"{number} {group.replace('_', '-')}" for group, number in file["accounted"].items() if number
         )
         detail = f"{file['code']}: {file['reason']}" if file["code"] else counts
-        screen.print(f"{file['name']}  {file['status']}  {file['records']} records  {detail}")
+        screen.print(f"{file['name']}  {file['status']}  {format_count(file['records'], 'record')}  {detail}")
     if len(files) == limit:
         cursor = "~".join(files[-1][key] for key in ("received_at", "name", "sha256"))
-        screen.print(f"Older files, if there are any: --after '{cursor}'")
+        screen.print(f"To list any older files, use --after '{cursor}'")
 
 
 @app.command()

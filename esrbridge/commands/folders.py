@@ -4,21 +4,28 @@ import sys
 from datetime import date, datetime
 from functools import partial
 from pathlib import Path
-from typing import Annotated, Any, NoReturn
+from typing import Annotated, Any, Final, NoReturn
 
 import typer
 from rich.console import Console
 
 from esrbridge.commands.options import JsonOption, Now, create_target, exit_on_error, print_json, run_async
 from esrbridge.exit_codes import ATTENTION, SUCCESS
+from shared.common.counts import format_count
 from shared.contracts.choices import DEFAULT_MAX_ERRORS
 
-Folder = Annotated[Path, typer.Argument(help="Holds bridge.yaml and a folder per trust.", file_okay=False)]
+SIMULATION_START: Final = datetime(2026, 3, 2)  # noqa: DTZ001 - only the date is used
+
+Folder = Annotated[
+    Path, typer.Argument(help="Folder containing bridge.yaml and a subfolder for each trust.", file_okay=False)
+]
 
 
 def once(
     folder: Folder,
-    until_idle: Annotated[bool, typer.Option("--until-idle", help="Work until nothing is left; always so.")] = True,
+    until_idle: Annotated[
+        bool, typer.Option("--until-idle", help="Run until there is no work left. This is always on.")
+    ] = True,
     now: Now = None,
     json_: JsonOption = False,
 ) -> None:
@@ -30,8 +37,8 @@ def once(
 
 
 def status(
-    target: Annotated[str, typer.Argument(help="Folder of a one-shot bridge, or the URL of a running console.")],
-    trust: Annotated[str, typer.Option("--trust", help="VPD of the only trust to show.")] = "",
+    target: Annotated[str, typer.Argument(help="A one-shot folder, or the URL of the console.")],
+    trust: Annotated[str, typer.Option("--trust", help="Show only the trust with this VPD.")] = "",
     json_: JsonOption = False,
     now: Now = None,
 ) -> None:
@@ -82,10 +89,10 @@ def _print_report(report: dict[str, Any], folder: Path, *, json_: bool) -> None:
 
 def validate(
     path: Annotated[Path, typer.Argument(help="A file, or a folder of files.", exists=True)],
-    profile: Annotated[str, typer.Option(help="A built-in profile or the path of a profile file.")] = "esr-cstf",
-    vpd: Annotated[str, typer.Option(help="The trust the file must be for.")] = "",
+    profile: Annotated[str, typer.Option(help="Name of a built-in profile, or path to a profile file.")] = "esr-cstf",
+    vpd: Annotated[str, typer.Option(help="VPD of the trust that the file must belong to.")] = "",
     json_: JsonOption = False,
-    max_faults: Annotated[int, typer.Option(min=0, help="Faults of a file that --json lists.")] = DEFAULT_MAX_ERRORS,
+    max_faults: Annotated[int, typer.Option(min=0, help="Maximum errors per file with --json.")] = DEFAULT_MAX_ERRORS,
 ) -> None:
     """Check files offline without changing anything. Lists each error with its line, column, code and remedy."""
     from rich.progress import Progress
@@ -108,18 +115,21 @@ def validate(
 def simulate(
     folder: Folder,
     trusts: Annotated[int, typer.Option(min=1, max=99)] = 1,
-    people: Annotated[int, typer.Option(min=1, help="People in each trust.")] = 2000,
-    days: Annotated[int, typer.Option(min=0, help="Changes files after the full file.")] = 1,
+    people: Annotated[int, typer.Option(min=1, help="Number of people per trust.")] = 2000,
+    days: Annotated[int, typer.Option(min=0, help="Number of changes files after the full file.")] = 1,
     seed: int = 1,
-    start: Annotated[datetime, typer.Option(formats=["%Y-%m-%d"], help="Day of the full file.")] = datetime(2026, 3, 2),  # noqa: DTZ001
+    start: Annotated[datetime, typer.Option(formats=["%Y-%m-%d"], help="Date of the full file.")] = SIMULATION_START,
 ) -> None:
-    """Write ESR files for invented trusts, and a bridge.yaml for them. The same seed gives the same files."""
+    """Generate ESR files and a bridge.yaml for fictional trusts. The same seed produces the same files."""
     from esrbridge.simulation import write_simulation
 
     with exit_on_error():
         day = date(start.year, start.month, start.day)
         vpds = write_simulation(folder, trusts=trusts, people=people, days=days, seed=seed, start=day)
-    typer.echo(f"{folder}: {len(vpds)} trusts ({', '.join(vpds)}), {people} people each; next: esrbridge once {folder}")
+    typer.echo(
+        f"{folder}: {format_count(len(vpds), 'trust')} ({', '.join(vpds)}), {people} people each; next: esrbridge "
+        f"once {folder}"
+    )
 
 
 def demo(

@@ -27,7 +27,7 @@ if TYPE_CHECKING:
 app = typer.Typer(no_args_is_help=True, help="Show, draft, check, preview, apply and undo mappings.")
 
 TargetArgument = Annotated[
-    str, typer.Argument(metavar="TARGET", help="Folder of a one-shot bridge, or the URL of competency.")
+    str, typer.Argument(metavar="TARGET", help="A one-shot folder, or the URL of the competency service.")
 ]
 
 
@@ -65,7 +65,7 @@ def missing(target: TargetArgument, trust: Trust = "") -> None:
 
 @app.command()
 def explain(
-    target: TargetArgument, person_id: Annotated[str, typer.Argument(help="ESR's person ID.")], trust: Trust = ""
+    target: TargetArgument, person_id: Annotated[str, typer.Argument(help="ESR person ID.")], trust: Trust = ""
 ) -> None:
     """Explain the decisions and dates for all of a person's training."""
     from shared.contracts import competency as contract
@@ -77,7 +77,7 @@ def explain(
 def warnings(
     target: TargetArgument,
     trust: Trust = "",
-    limit: Annotated[int, typer.Option(min=0, max=1000, help="Warnings listed; all are counted.")] = 100,
+    limit: Annotated[int, typer.Option(min=0, max=1000, help="Maximum warnings to list. All are counted.")] = 100,
 ) -> None:
     """List where ESR and the LMS calculate different dates, for certifications with renewal settings."""
     from shared.contracts import mappings as contract
@@ -105,7 +105,9 @@ def history(target: TargetArgument, trust: Trust = "") -> None:
 def export_(
     target: TargetArgument,
     trust: Trust = "",
-    version: Annotated[int | None, typer.Option(min=0, help="A version; else the draft, or what is in force.")] = None,
+    version: Annotated[
+        int | None, typer.Option(min=0, help="Version to export. Default: the draft, or else the active one.")
+    ] = None,
 ) -> None:
     """Print mappings as YAML that import can read."""
     from shared.config.mappings import mappings_from_json, mappings_to_yaml
@@ -132,7 +134,7 @@ def import_(
         try:
             mappings = mappings_from_yaml(read_text(file))
         except NotTextError:
-            raise ConfigurationError(f"{file} is not text; save it as UTF-8") from None
+            raise ConfigurationError(f"{file} is not a text file. Save it as UTF-8") from None
     destination = create_target(target, trust)
     run_and_print(
         destination.act(contract.SAVE_DRAFT, who=destination.who, why=why, content=mappings_to_json(mappings))
@@ -142,19 +144,19 @@ def import_(
 @app.command()
 def add(
     target: TargetArgument,
-    certification: Annotated[str, typer.Option("--certification", help="Its id number in the LMS.")],
+    certification: Annotated[str, typer.Option("--certification", help="The certification's ID number in the LMS.")],
     why: Why,
-    competence: Annotated[str, typer.Option("--competence", help="Name as ESR writes it.")] = "",
-    competence_id: Annotated[str, typer.Option("--competence-id", help="ESR's id; beats the name.")] = "",
+    competence: Annotated[str, typer.Option("--competence", help="Competence name, as in ESR.")] = "",
+    competence_id: Annotated[str, typer.Option("--competence-id", help="ESR competence ID. Overrides the name.")] = "",
     direction: Annotated[str, typer.Option("--direction", help="both, to-lms or to-esr.")] = "both",
     starts: Annotated[
-        datetime | None, typer.Option("--from", formats=["%Y-%m-%d"], help="First day of achievement.")
+        datetime | None, typer.Option("--from", formats=["%Y-%m-%d"], help="Earliest achievement date covered.")
     ] = None,
     until: Annotated[
-        datetime | None, typer.Option("--until", formats=["%Y-%m-%d"], help="Last day of achievement.")
+        datetime | None, typer.Option("--until", formats=["%Y-%m-%d"], help="Latest achievement date covered.")
     ] = None,
-    expiry: Annotated[str, typer.Option("--expiry", help="Which expiry ESR is told of: lms, esr or local.")] = "lms",
-    period: Annotated[str, typer.Option("--period", help="With --expiry local: for example '2 years'.")] = "",
+    expiry: Annotated[str, typer.Option("--expiry", help="Expiry date to send to ESR: lms, esr or local.")] = "lms",
+    period: Annotated[str, typer.Option("--period", help="Period for --expiry local, for example '2 years'.")] = "",
     trust: Trust = "",
 ) -> None:
     """Add one mapping to the draft. A new draft starts from the active mappings."""
@@ -177,7 +179,7 @@ def add(
 @app.command()
 def remove(
     target: TargetArgument,
-    number: Annotated[int, typer.Argument(min=1, help="Number of the mapping in the draft, from 1.")],
+    number: Annotated[int, typer.Argument(min=1, help="Position of the mapping in the draft, starting at 1.")],
     why: Why,
     trust: Trust = "",
 ) -> None:
@@ -185,7 +187,7 @@ def remove(
 
     def remove_row(rows: list["MappingRow"]) -> list["MappingRow"]:
         if number > len(rows):
-            raise DecisionError(f"there are {len(rows)} mappings only")
+            raise DecisionError(f"mapping not found. Mappings in the draft: {len(rows)}")
         return rows[: number - 1] + rows[number:]
 
     _edit_draft(target, trust, why, remove_row)
@@ -214,7 +216,7 @@ def check(target: TargetArgument, trust: Trust = "", now: Now = None) -> None:
 def preview(
     target: TargetArgument,
     trust: Trust = "",
-    limit: Annotated[int, typer.Option(min=0, max=1000, help="Person IDs named for each change.")] = 10,
+    limit: Annotated[int, typer.Option(min=0, max=1000, help="Maximum person IDs to list per change.")] = 10,
     now: Now = None,
 ) -> None:
     """Show who would be affected by applying the draft, and how. Nothing is applied."""
@@ -228,7 +230,7 @@ def apply(
     target: TargetArgument,
     why: Why,
     starts: Annotated[
-        datetime | None, typer.Option("--from", formats=["%Y-%m-%d"], help="Business day on which it comes into force.")
+        datetime | None, typer.Option("--from", formats=["%Y-%m-%d"], help="Business day on which it becomes active.")
     ] = None,
     trust: Trust = "",
     now: Now = None,

@@ -16,10 +16,12 @@ from shared.errors import ConfigurationError
 if TYPE_CHECKING:
     from esrbridge.targets.session import Session
 
-app = typer.Typer(no_args_is_help=True, help="See what ran every night, what is due or late, and run a step again.")
+app = typer.Typer(
+    no_args_is_help=True, help="Show which scheduled steps have run or are due or late, and rerun a step."
+)
 
-Target = Annotated[str, typer.Argument(help="Folder of a one-shot bridge, or the URL of a running service.")]
-Day = Annotated[datetime | None, typer.Option("--day", formats=["%Y-%m-%d"], help="Which day; today, unless said.")]
+Target = Annotated[str, typer.Argument(help="A one-shot folder, or the URL of a running service.")]
+Day = Annotated[datetime | None, typer.Option("--day", formats=["%Y-%m-%d"], help="Business day. Default: today.")]
 
 _COLUMNS: Final = ("service", "step", "due", "state", "ended", "result")
 
@@ -43,7 +45,7 @@ def show(target: Target, trust: Trust = "", day: Day = None, json_: JsonOption =
         print_json(night_report)
     else:
         screen = Console(soft_wrap=True, width=max(Console().width, 120))
-        screen.print(_build_table(f"Steps of {night_report['day']}", night_report["steps"]))
+        screen.print(_build_table(f"Scheduled steps for {night_report['day']}", night_report["steps"]))
         if night_report["late"]:
             screen.print(_build_table("Late", night_report["late"]))
     raise typer.Exit(ATTENTION if night_report["late"] else SUCCESS)
@@ -67,7 +69,7 @@ def run(
         operation = contract.RUN_STEP.at(step, destination.resolve_day(day))
         services = session.list_services_with_step(step)
         if not services:
-            raise ConfigurationError(f"there is no step {step}; 'esrbridge nights show' lists them")
+            raise ConfigurationError(f"unknown step {step}. Run 'esrbridge nights show' to list the steps")
         results = [
             await session.fetch_json(operation.on(service), who=destination.who, why=why) for service in services
         ]

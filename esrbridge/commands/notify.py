@@ -17,21 +17,23 @@ def notify() -> None:
 
 @app.command("test")
 def send_test(
-    target: Annotated[str, typer.Argument(help="Folder of a one-shot bridge, or the URL of a running console.")],
+    target: Annotated[str, typer.Argument(help="A one-shot folder, or the URL of the console.")],
     trust: Trust = "",
-    hosting: Annotated[bool, typer.Option("--hosting", help="The hosting team's channels, not a trust's.")] = False,
+    hosting: Annotated[bool, typer.Option("--hosting", help="Test the hosting team's channels instead.")] = False,
 ) -> None:
-    """Send a test message to each channel of a trust. The exit code is 1 when one fails, or there is none."""
+    """Send a test message to each of a trust's channels. The exit code is 1 if any fails or none is configured."""
     from shared.contracts import console as contract
 
     if hosting and trust:
-        raise typer.BadParameter("give --trust or --hosting, not both")
+        raise typer.BadParameter("use --trust or --hosting, not both")
     destination, operation = (
         create_target(target, trust),
         contract.TEST_HOSTING_NOTIFICATIONS if hosting else contract.TEST_NOTIFICATIONS,
     )
     results = run_async(
-        destination.run_actions(lambda session: session.fetch_json(operation, who=destination.who, why="a test"))
+        destination.run_actions(
+            lambda session: session.fetch_json(operation, who=destination.who, why="test notification")
+        )
     )
     print_json(results)
     if not results:

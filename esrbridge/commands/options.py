@@ -20,15 +20,15 @@ if TYPE_CHECKING:
 
 Now = Annotated[
     datetime | None,
-    typer.Option(formats=["%Y-%m-%dT%H:%M", "%Y-%m-%dT%H:%M:%S"], help="Business time to work at, UK local time."),
+    typer.Option(formats=["%Y-%m-%dT%H:%M", "%Y-%m-%dT%H:%M:%S"], help="Run as if it were this UK local time."),
 ]
 Until = Annotated[
     datetime | None,
-    typer.Option(formats=["%Y-%m-%dT%H:%M:%S"], help="End of the file's window, if you know it: its header says it."),
+    typer.Option(formats=["%Y-%m-%dT%H:%M:%S"], help="End of the file's window, if known. See the file's header."),
 ]
-JsonOption = Annotated[bool, typer.Option("--json", help="Print one JSON object instead of text.")]
-Trust = Annotated[str, typer.Option("--trust", help="VPD; needed where the bridge serves several trusts.")]
-Why = Annotated[str, typer.Option("--why", help="Why; it is written down with your name.")]
+JsonOption = Annotated[bool, typer.Option("--json", help="Print JSON instead of text.")]
+Trust = Annotated[str, typer.Option("--trust", help="The trust's VPD. Required if there are several trusts.")]
+Why = Annotated[str, typer.Option("--why", help="Reason to record in the audit trail with your name.")]
 
 
 def create_target(address: str, trust: str, now: datetime | None = None) -> "Target":
@@ -72,9 +72,9 @@ def exit_on_error() -> Iterator[None]:
         from shared.common.transient_errors import get_error_code, is_transient
 
         if is_transient(error):
-            _fail(f"{get_error_code(error)}: the database did not do what was asked; docs/codes.md says what to do")
+            _fail(f"{get_error_code(error)}: the database request failed. See docs/codes.md for what to do")
         _log_error(error)
-        _fail(f"UNEXPECTED: the program failed ({type(error).__name__}); report it with the line above")
+        _fail(f"UNEXPECTED: internal error ({type(error).__name__}). Report it and include the line above")
 
 
 def _log_error(error: Exception) -> None:

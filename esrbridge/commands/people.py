@@ -13,40 +13,42 @@ from shared.errors import ConfigurationError
 if TYPE_CHECKING:
     from esrbridge.targets.session import Session
 
-app = typer.Typer(no_args_is_help=True, help="Who is what and why, who changes when, and which records are one human.")
-restriction = typer.Typer(no_args_is_help=True, help="Which of ESR's people a trust wants, and changes of that.")
+app = typer.Typer(
+    no_args_is_help=True, help="Show people's status and upcoming changes, and resolve duplicate records."
+)
+restriction = typer.Typer(no_args_is_help=True, help="Show and change which people in ESR are in scope for a trust.")
 app.add_typer(restriction, name="restriction")
 
-Target = Annotated[str, typer.Argument(help="Folder of a one-shot bridge, or the URL of a running people service.")]
-Reveal = Annotated[bool, typer.Option("--reveal", help="Show private values too.")]
-Limit = Annotated[int, typer.Option("--limit", min=1, max=1000, help="How many at most.")]
-PersonId = Annotated[str, typer.Argument(help="A person ID.")]
+Target = Annotated[str, typer.Argument(help="A one-shot folder, or the URL of the people service.")]
+Reveal = Annotated[bool, typer.Option("--reveal", help="Show personal data unmasked.")]
+Limit = Annotated[int, typer.Option("--limit", min=1, max=1000, help="Maximum number of rows.")]
+PersonId = Annotated[str, typer.Argument(help="Person ID.")]
 
 State = Literal["open", "gone", "same", "different"]
 
 
 @app.command()
 def file(
-    target: Annotated[str, typer.Argument(help="Folder of a one-shot bridge, or the URL of a running console.")],
+    target: Annotated[str, typer.Argument(help="A one-shot folder, or the URL of the console.")],
     person: PersonId,
     why: Why,
     trust: Trust = "",
-    form: Annotated[Literal["json", "csv"], typer.Option("--format", help="Format of the answer.")] = "json",
+    form: Annotated[Literal["json", "csv"], typer.Option("--format", help="Output format.")] = "json",
     output: Annotated[Path | None, typer.Option("--output", help="Write to this file.", dir_okay=False)] = None,
 ) -> None:
-    """Export everything held about one person, values included, for a subject access request."""
+    """Export all data stored about one person, unmasked, for a subject access request."""
     from services.console.subject_access import iter_values
     from shared.contracts import console as contract
     from shared.formats.spreadsheets import write_csv
 
     with exit_on_error():
         if not why.strip():
-            raise ConfigurationError("--why needs a reason")
+            raise ConfigurationError("--why must not be empty")
     destination = create_target(target, trust)
     data = run_async(destination.read(contract.EXPORT_PERSON, who=destination.who, why=why, person_id=person))
     with exit_on_error():
         if not data["services"]:
-            raise ConfigurationError("nothing is held of a person with that ID")
+            raise ConfigurationError("no data found for that person ID")
         header = ("service", "part", "row", "name", "value")
         text = json.dumps(data, indent=2) if form == "json" else write_csv([header, *iter_values(data)])
     if output is None:
@@ -59,7 +61,7 @@ def file(
 @app.command()
 def show(
     target: Target,
-    person: Annotated[str, typer.Argument(help="A person ID, or an employee number.")],
+    person: Annotated[str, typer.Argument(help="Person ID or employee number.")],
     trust: Trust = "",
     reveal: Reveal = False,
 ) -> None:
@@ -69,7 +71,7 @@ def show(
     async def read(session: "Session") -> list[object]:
         matches = await session.call(contract.SEARCH_PEOPLE, q=person)
         if not matches:
-            raise ConfigurationError("nobody of this trust has that person ID or employee number")
+            raise ConfigurationError("no one in this trust has that person ID or employee number")
         return [await session.fetch_json(contract.GET_PERSON.at(match.person_id), reveal=reveal) for match in matches]
 
     run_and_print(create_target(target, trust).run_reads(read))
@@ -90,7 +92,9 @@ def duplicates(
     state: State = "open",
     reveal: Reveal = False,
     limit: Limit = 100,
-    after: Annotated[str, typer.Option("--after", help="Go on after this pair of person IDs, as ONE~OTHER.")] = "",
+    after: Annotated[
+        str, typer.Option("--after", help="Continue after this pair of person IDs, written ONE~OTHER.")
+    ] = "",
 ) -> None:
     """List records that may be the same person, and which details match."""
     from shared.contracts import people as contract

@@ -6,7 +6,7 @@ import typer
 
 from esrbridge.commands.options import Now, Trust, Why, create_target, run_and_print
 
-Where = Annotated[str, typer.Argument(metavar="TARGET", help="Folder of a one-shot bridge, or the URL of console.")]
+Where = Annotated[str, typer.Argument(metavar="TARGET", help="A one-shot folder, or the URL of the console.")]
 
 
 def resync(target: Where, why: Why, trust: Trust = "", now: Now = None) -> None:

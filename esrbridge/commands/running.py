@@ -23,7 +23,7 @@ class ServiceName(StrEnum):
 
 def migrate(
     take_over: Annotated[
-        bool, typer.Option("--take-over-roles", help="This database replaces the one that the roles belong to.")
+        bool, typer.Option("--take-over-roles", help="Take over the roles from a database that this one replaces.")
     ] = False,
 ) -> None:
     """Create or update the database: a schema, a role and the tables of every service.
@@ -44,7 +44,7 @@ def migrate(
 
 def forget(
     vpd: Annotated[str, typer.Argument(help="The trust's VPD.")],
-    yes: Annotated[bool, typer.Option("--yes", help="Remove it. Without this, only say how much there is.")] = False,
+    yes: Annotated[bool, typer.Option("--yes", help="Delete the data. Without this, only count the rows.")] = False,
 ) -> None:
     """Delete all database records of a trust that has left.
 
@@ -58,7 +58,11 @@ def forget(
     rows = run_async(count_or_purge(url, vpd, remove=yes))
     for service, number in rows.items():
         typer.echo(f"{service:<14}{number:>12,}")
-    typer.echo(f"rows of trust {vpd} removed" if yes else f"rows of trust {vpd}; --yes removes them, for good")
+    typer.echo(
+        f"deleted these rows for trust {vpd}"
+        if yes
+        else f"these rows belong to trust {vpd}. Use --yes to delete them permanently"
+    )
 
 
 def serve(service: ServiceName) -> None:

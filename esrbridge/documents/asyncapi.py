@@ -12,13 +12,13 @@ from shared.messaging.topology import AUDIT, BUNDLES, DEAD, EVENTS, LMS, OUTCOME
 from shared.platform.bundles.bundle import Bundle
 
 _MEANINGS: Final = {
-    RECORDS: "One message per record of ESR's files that says something new; routing key <entity>.<action>.",
+    RECORDS: "One message per new or changed record in ESR's files; routing key <entity>.<action>.",
     LMS: "One message per completion that the LMS reports.",
     EVENTS: "Domain events; routing key <service>.<Event>.",
-    OUTCOMES: "What became of lines, told by the service that owns them.",
-    BUNDLES: "Records of a full file that follows another, many to a message; routing key <service>.bundles.",
+    OUTCOMES: "Line outcomes, published by the service that owns the lines.",
+    BUNDLES: "Batched records from a full file after the first; routing key <service>.bundles.",
     AUDIT: "Entries for the audit trail; routing key <service>.audit.",
-    DEAD: "Messages that were given up, each with code and reason; routing key <queue>.dead.",
+    DEAD: "Dead-lettered messages, each with a code and reason; routing key <queue>.dead.",
 }
 
 
@@ -31,19 +31,21 @@ def asyncapi() -> dict[str, Any]:
     messages = {name: _event(name, kind) for name, kind in sorted(events.TYPES.items())}
     messages["record"] = {
         "title": "A record",
-        "summary": "Columns of one record by their profile names; texts only, dates in ISO form.",
+        "summary": (
+            "The columns of one record, keyed by profile name. All values are strings, with dates in ISO format."
+        ),
         "contentType": "application/json",
         "headers": _headers(),
         "payload": {"type": "object", "additionalProperties": {"type": "string"}},
     }
     messages["outcomes"] = {
-        "title": "Fates of lines of one file",
+        "title": "Line outcomes for one file",
         "contentType": "application/json",
         "headers": _headers(),
         "payload": {"$ref": "#/components/schemas/Outcomes"},
     }
     messages["bundle"] = {
-        "title": "Records of one full file",
+        "title": "Records from one full file",
         "contentType": "application/json",
         "headers": _headers(),
         "payload": {"$ref": "#/components/schemas/Bundle"},
@@ -56,7 +58,7 @@ def asyncapi() -> dict[str, Any]:
     }
     return {
         "asyncapi": "3.0.0",
-        "info": {"title": "ESR Bridge", "version": version("esrbridge"), "description": "What is on the broker."},
+        "info": {"title": "ESR Bridge", "version": version("esrbridge"), "description": "The messages on the broker."},
         "defaultContentType": "application/json",
         "channels": {
             **{name: _exchange(topology, name, messages) for name in topology.exchanges},

@@ -19,19 +19,19 @@ _NUMBERED: Final = re.compile(r"(.*?)([0-9]+)")
 _FLOWS: Final = {"esr_to_lms": "ESR → LMS", "lms_to_esr": "LMS → ESR"}
 _USES: Final = {
     "M": "mandatory",
-    "C": "filled under conditions that the profile does not express; read like optional",
+    "C": "conditional, on rules that the profile does not express; treated as optional",
     "O": "optional",
-    "I": "may be filled, but is dropped by the parser: it is not checked, kept, sent on or logged",
+    "I": "may have a value, but the parser drops it: it is not checked, stored, forwarded or logged",
     "U": "not in use; dropped like I",
 }
 _TYPES: Final = {
     "X(n)": "text of at most n characters",
     "F(n)": "text of exactly n characters",
-    "N(n,m)": "number of at most n digits, m of them after the point; a minus sign may lead",
+    "N(n,m)": "number of at most n digits, m of them after the decimal point; may start with a minus sign",
     "L(n)": "number of exactly n digits, padded with zeros",
     "D": "date",
     "T": "timestamp",
-    "DT": "either of these",
+    "DT": "date or timestamp",
 }
 
 
@@ -39,8 +39,8 @@ def as_document() -> str:
     """Return the document."""
     introduction = resources.files("esrbridge.documents").joinpath("file_formats.md").read_text(encoding="utf-8")
     lines = [introduction.format(parts=MAX_PARTS, kilobytes=MAX_LINE_BYTES // 1024)]
-    lines += ["## How to read the tables", "", *_table(("Type", "What it holds"), _coded(_TYPES))]
-    lines += _table(("Use", "What it says"), _coded(_USES))
+    lines += ["## How to read the tables", "", *_table(("Type", "Content"), _coded(_TYPES))]
+    lines += _table(("Use", "Meaning"), _coded(_USES))
     for name in PROFILES:
         lines += _profile(load_profile(name))
     return "\n".join(lines).rstrip() + "\n"
@@ -60,18 +60,18 @@ def _profile(profile: Profile) -> list[str]:
     lines += _prose(f"Borrowed: {origins}.") if origins else []
     lines += ["### Names", "", *_names(profile)]
     lines += ["### Text", "", *_text(profile)]
-    lines += ["### Order and answers", "", *_control(profile)]
+    lines += ["### Ordering and confirmations", "", *_control(profile)]
     lines += ["### Kinds of file", "", *_kinds(profile)]
     lines += ["### Header and trailer", "", *_control_lines(profile)]
     lines += ["### Records", "", *_records(profile)]
     lines += ["### Lists", "", *_lists(profile)]
-    return [*lines, "### What is dropped by the parser", "", *_dropped(profile)]
+    return [*lines, "### Columns dropped by the parser", "", *_dropped(profile)]
 
 
 def _describe_status(profile: Profile) -> str:
     return (
-        f"Version {profile.version}. Standing: **{profile.standing}**. This is a reconstruction by this project from"
-        " public material, not an official interface specification."
+        f"Version {profile.version}. Status: **{profile.standing}**. This project reconstructed the profile from "
+        "public material. It is not an official interface specification."
     )
 
 
@@ -84,11 +84,11 @@ def _table(heads: Sequence[str], rows: Iterable[Sequence[str]]) -> list[str]:
 def _names(profile: Profile) -> list[str]:
     examples = ", ".join(f"`{_example(profile, kind)}`" for kind in profile.kinds.values())
     rule = (
-        f"`{profile.names.form}`, in any case of letters; the date as YYYYMMDD, the number with"
-        f" {profile.names.seq_digits} digits. Files of one counter are ordered by date and number, not by the name."
+        f"`{profile.names.form}`, case-insensitive. The date is YYYYMMDD and the number has "
+        f"{profile.names.seq_digits} digits. Files that share a counter are ordered by date and number, not by name."
     )
     expression = f"    {profile.names.pattern.pattern}"
-    return [*_prose(rule), *_prose(f"Examples: {examples}."), "As an expression:", "", expression, ""]
+    return [*_prose(rule), *_prose(f"Examples: {examples}."), "As a regular expression:", "", expression, ""]
 
 
 def _example(profile: Profile, kind: Kind) -> str:
@@ -99,32 +99,33 @@ def _text(profile: Profile) -> list[str]:
     syntax = profile.syntax
     ending = {"\r\n": "CR LF", "\n": "LF"}[syntax.line_ending]
     ends = " or ".join(f"`{value}`" if value else "empty" for value in syntax.open_end_dates)
-    count = {"strict": "refuses the file (F010)", "record": "is a fault of that record only (R111)"}[
-        syntax.column_count
-    ]
+    count = {"strict": "the file is rejected (F010)", "record": "only that record fails (R111)"}[syntax.column_count]
     rows = [
-        ("encoding", f"{syntax.encoding}; a character outside it is not written (R106)"),
-        ("delimiter", f"`{syntax.delimiter}`; no quoting and no escaping: a value that holds it is not written (R106)"),
+        ("encoding", f"{syntax.encoding}; other characters cannot be written (R106)"),
+        (
+            "delimiter",
+            f"`{syntax.delimiter}`; no quoting or escaping, so values containing it cannot be written (R106)",
+        ),
         (
             "line end",
-            f"LF or CR LF when reading, {ending} when writing; the last may be missing; blank lines are ignored",
+            f"LF or CR LF when reading, {ending} when writing; optional on the last line; blank lines are ignored",
         ),
-        ("column names", "no line of them"),
+        ("column names", "not included"),
         ("wrong number of columns", count),
-        ("dates", f"{syntax.dates.pattern}; an open end is {ends}"),
-        ("timestamps", f"{syntax.timestamps.pattern}, local time of Europe/London; none is `{syntax.null_timestamp}`"),
+        ("dates", f"{syntax.dates.pattern}; no end date is {ends}"),
+        ("timestamps", f"{syntax.timestamps.pattern}, Europe/London local time; null is `{syntax.null_timestamp}`"),
     ]
-    return _table(("Rule", "What it is"), rows)
+    return _table(("Rule", "Value"), rows)
 
 
 def _control(profile: Profile) -> list[str]:
     control = profile.control
     details = ", ".join(f"{kind}: {detail}" for kind, detail in control.confirm_detail.items())
     rows = [
-        ("`interface_versions`", ", ".join(control.interface_versions), "read; the first is written"),
+        ("`interface_versions`", ", ".join(control.interface_versions), "versions accepted; the first is written"),
         ("`trailer_count`", control.trailer_count, "what the trailer's number counts"),
         ("`sequence.start`", str(control.sequence.start), "number of the first file"),
-        ("`sequence.gap`", control.sequence.gap, "whether a file waits for those missing before it"),
+        ("`sequence.gap`", control.sequence.gap, "whether a file is held until missing earlier files arrive"),
         (
             "`sequence.reset_on_full`",
             str(control.sequence.reset_on_full).lower(),
@@ -134,7 +135,7 @@ def _control(profile: Profile) -> list[str]:
         ("`window.on_break`", control.window.on_break, "what happens when it does not"),
         ("`confirm_detail`", details or "none", "which records a confirmation lists"),
     ]
-    return _table(("Setting", "Value", "What it says"), rows)
+    return _table(("Setting", "Value", "Meaning"), rows)
 
 
 def _kinds(profile: Profile) -> list[str]:
@@ -149,7 +150,7 @@ def _kinds(profile: Profile) -> list[str]:
         )
         for kind in profile.kinds.values()
     ]
-    lines = _table(("Kind", "Direction", "Mode", "Counter", "Answered by", "Records"), rows)
+    lines = _table(("Kind", "Direction", "Mode", "Counter", "Confirmed by", "Records"), rows)
     for kind in profile.kinds.values():
         if kind.seed:
             lines += _prose(
@@ -157,7 +158,7 @@ def _kinds(profile: Profile) -> list[str]:
                 f" file, is read as a `{kind.seed}`."
             )
     ignored = ", ".join(f"`{code}`" for code in sorted(profile.ignored_types))
-    return [*lines, f"Passed over without a word: {ignored}.", ""] if ignored else lines
+    return [*lines, f"Silently skipped: {ignored}.", ""] if ignored else lines
 
 
 def _control_lines(profile: Profile) -> list[str]:
@@ -165,7 +166,7 @@ def _control_lines(profile: Profile) -> list[str]:
     lines = []
     for name in names:
         users = ", ".join(f"`{kind.code}`" for kind in profile.kinds.values() if name in (kind.header, kind.trailer))
-        lines += [f"**{name}**, of {users}", "", *_columns(profile.records[name])]
+        lines += [f"**{name}**, used by {users}", "", *_columns(profile.records[name])]
     return lines
 
 
@@ -175,12 +176,12 @@ def _records(profile: Profile) -> list[str]:
     lines = []
     for name, layout in layouts.items():
         if len(layout.columns) > 2:
-            description = f"`{layout.routing}`" if layout.routing else "read and checked; nothing uses it"
+            description = f"`{layout.routing}`" if layout.routing else "read and checked, but not used"
             lines += [f"**{name}**, {len(layout.columns)} columns: {description}", "", *_columns(layout)]
     short = [(f"`{name}`", f"`{item.columns[1].name}`", item.columns[1].form, item.routing or "not used")
              for name, item in layouts.items() if len(item.columns) == 2]  # fmt: skip
-    return [*lines, "Records of two columns, the record type and an id:", "", *_table(
-        ("Record", "Id", "Type", "What it is"), short)]  # fmt: skip
+    return [*lines, "Records with only a record type and an ID:", "", *_table(
+        ("Record", "ID", "Type", "Routing key"), short)]  # fmt: skip
 
 
 def _columns(layout: RecordLayout) -> list[str]:
@@ -232,10 +233,14 @@ def _continues(before: Column, column: Column) -> bool:
 
 def _lists(profile: Profile) -> list[str]:
     rows = [
-        (f"`{name}`", ", ".join(sorted(item.values)), "refused (R104)" if item.closed else "kept with a warning (R109)")
+        (
+            f"`{name}`",
+            ", ".join(sorted(item.values)),
+            "rejected (R104)" if item.closed else "accepted with a warning (R109)",
+        )
         for name, item in profile.lists.items()
     ]
-    return _table(("List", "Values", "Another value is"), rows)
+    return _table(("List", "Values", "Other values are"), rows)
 
 
 def _dropped(profile: Profile) -> list[str]:
@@ -244,4 +249,4 @@ def _dropped(profile: Profile) -> list[str]:
         spans = [_format_span(columns) for _, columns in _group_columns(layout.columns) if columns[0].use == "I"]
         if spans:
             rows.append((f"`{name}`", ", ".join(spans)))
-    return _table(("Record", "Columns that may be filled and never leave the parser"), rows)
+    return _table(("Record", "Columns dropped even if they have a value"), rows)

@@ -10,10 +10,10 @@ from esrbridge.drill.exercise import TASK_SHEET_FILE, IncidentSelection, begin, 
 
 
 def drill(
-    folder: Annotated[Path, typer.Argument(help="The drill's own folder; made anew.")] = Path(".drill"),
-    seed: Annotated[int, typer.Option(min=1, help="Another seed draws other incidents, with other numbers.")] = 1,
-    check_: Annotated[bool, typer.Option("--check", help="Tell which incidents are cleared, and which not.")] = False,
-    solve_: Annotated[bool, typer.Option("--solve", help="Clear them as the runbook says, showing how.")] = False,
+    folder: Annotated[Path, typer.Argument(help="Folder for the drill. It is recreated.")] = Path(".drill"),
+    seed: Annotated[int, typer.Option(min=1, help="Seed that selects the incidents and their numbers.")] = 1,
+    check_: Annotated[bool, typer.Option("--check", help="Show which incidents are resolved.")] = False,
+    solve_: Annotated[bool, typer.Option("--solve", help="Resolve them using the runbook and show the steps.")] = False,
 ) -> None:
     """Start a drill of 5 incidents for an operator, or check its progress."""
     with exit_on_error():

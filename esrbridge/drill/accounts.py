@@ -38,9 +38,8 @@ class Leavers(_MassSuspension):
     def task(self) -> str:
         """Return the operator's briefing."""
         return (
-            f"The personnel office writes: the {self._affected_count} people of the sexual health team went to "
-            "another trust; "
-            "Sunday was their last day. Their accounts in the learning system must be closed today."
+            f"HR writes that the {self._affected_count} people in the sexual health team have moved to another trust. "
+            "Sunday was their last day. Their LMS accounts must be suspended today."
         )
 
     def check(self, seen: TrustState) -> Verdict:
@@ -48,23 +47,23 @@ class Leavers(_MassSuspension):
         verdict = Verdict()
         verdict.require(
             seen.suspended_person_ids() == {str(person_id) for person_id in self._affected},
-            "exactly their accounts are closed",
+            "their accounts are suspended, and no others",
         )
-        verdict.require(not seen.report["operator"]["suspensions"], "no closing waits for anybody")
-        verdict.require(seen.is_complete(), "every line of every file has its fate, and nothing waits")
+        verdict.require(not seen.report["operator"]["suspensions"], "no suspensions are on hold")
+        verdict.require(seen.is_complete(), "every line has an outcome and nothing is pending")
         verdict.require_reasons(seen.find_decisions("release"))
         return verdict
 
     def solve(self, shell: Shell) -> None:
         """Clear it by the runbook."""
         held = shell.esrbridge("accounts", "held", "FOLDER", *self.trust, *self.now)
-        expected = ("--expected", str(held["suspensions"]), "--why", "team moved, personnel office")
+        expected = ("--expected", str(held["suspensions"]), "--why", "team moved, confirmed by HR")
         shell.esrbridge("accounts", "release", "FOLDER", *expected, *self.trust, *self.now)
         shell.esrbridge("accounts", "held", "FOLDER", *self.trust, *self.now)
 
 
 class MistakenLeavers(_MassSuspension):
-    """Nobody has left: a list was loaded into ESR with the wrong dates."""
+    """A list of leavers was loaded into ESR by mistake; all of them still work here."""
 
     kind: ClassVar[str] = "mistaken"
 
@@ -75,22 +74,21 @@ class MistakenLeavers(_MassSuspension):
     def task(self) -> str:
         """Return the operator's briefing."""
         return (
-            f"A matron is upset: the personnel office loaded a list of {self._affected_count} leavers into ESR, and "
-            "it was the "
-            "wrong list: they all still work here. ESR has been put right this morning, and the service desk made the "
-            f"next file at once. It lies in mail/{self.vpd}. Nobody must lose access; whoever looks at the guard today "
-            "must be able to read that this is known."
+            f"A matron reports that HR loaded the wrong list of {self._affected_count} leavers into ESR. They all "
+            "still work here. ESR was corrected this morning, and the service desk produced the next file straight "
+            f"away. It is in mail/{self.vpd}. No one must lose access. Anyone who checks the suspensions on hold "
+            "today must be able to see that this is a known issue."
         )
 
     def check(self, seen: TrustState) -> Verdict:
         """Check that the incident was resolved correctly."""
         verdict = Verdict()
-        verdict.require(not seen.suspended_person_ids(), "no account was closed")
-        verdict.require(not seen.report["operator"]["suspensions"], "no closing waits for anybody")
+        verdict.require(not seen.suspended_person_ids(), "no account was suspended")
+        verdict.require(not seen.report["operator"]["suspensions"], "no suspensions are on hold")
         ((name, _),) = self.mail()
         verdict.require(seen.file(name)["status"] == "complete", "the corrected file was applied")
-        verdict.require(not seen.find_decisions("release"), "nothing was released")
-        verdict.require(seen.is_complete(), "every line of every file has its fate, and nothing waits")
+        verdict.require(not seen.find_decisions("release"), "no suspensions were approved")
+        verdict.require(seen.is_complete(), "every line has an outcome and nothing is pending")
         verdict.require_reasons(seen.find_decisions("refuse"))
         return verdict
 

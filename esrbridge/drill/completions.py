@@ -39,13 +39,13 @@ class _MissingCompletions(Incident):
         verdict = Verdict()
         newest = _latest_items(seen)
         number = len(self._learners)
-        verdict.require(not seen.cases, "no completion waits for anybody")
+        verdict.require(not seen.cases, "no completion needs a decision")
         all_resent = len(newest) == number and all(item["sent"]["change"] == "resend" for item in newest.values())
-        verdict.require(all_resent, f"all {number} completions were sent again, marked so")
+        verdict.require(all_resent, f"all {number} completions were sent again, marked as resends")
         files = {item["sent"]["sent_file"] for item in newest.values()}
-        verdict.require(not files & self._earlier_files(), "they are in a file that ESR has not had yet")
-        verdict.require(not seen.find_decisions("settle", "withdraw"), "none was given up or withdrawn")
-        verdict.require(seen.is_complete(), "every line of every file has its fate, and nothing waits")
+        verdict.require(not files & self._earlier_files(), "they are in a file that ESR has not received before")
+        verdict.require(not seen.find_decisions("settle", "withdraw"), "none were abandoned or withdrawn")
+        verdict.require(seen.is_complete(), "every line has an outcome and nothing is pending")
         verdict.require_reasons(seen.find_decisions("resend"))
         return verdict
 
@@ -54,7 +54,7 @@ class _MissingCompletions(Incident):
         cases = shell.esrbridge("completions", "cases", "FOLDER", *self.trust)
         shell.esrbridge("completions", "files", "FOLDER", *self.trust)
         for file in sorted({case["sent_file"] for case in cases}):
-            why = ("--file", file, "--why", "mended at ESR, as their desk says")
+            why = ("--file", file, "--why", "fixed in ESR, confirmed by its service desk")
             shell.esrbridge("completions", "resend", "FOLDER", *why, *self.trust, *self.now)
         shell.esrbridge("completions", "cases", "FOLDER", *self.trust)
 
@@ -79,9 +79,9 @@ class Silence(_MissingCompletions):
     def task(self) -> str:
         """Return the operator's briefing."""
         return (
-            f"{len(self._learners)} people who did their fire training last Wednesday are shown in ESR as overdue. "
-            "ESR's service desk looked: their inbox for this trust was full from Wednesday to Sunday, and no file of "
-            "these days has arrived. It is emptied now."
+            f"ESR shows {len(self._learners)} people as overdue, although they did their fire training last "
+            "Wednesday. The ESR service desk found that its inbox for this trust was full from Wednesday to Sunday, "
+            "so no files arrived on those days. The inbox has now been emptied."
         )
 
 
@@ -122,7 +122,7 @@ class Refused(_MissingCompletions):
     def task(self) -> str:
         """Return the operator's briefing."""
         return (
-            f"{len(self._learners)} people who did their fire training on Friday are shown in ESR as overdue. ESR's "
-            "service desk says: our loader was set up for another trust that night and refused what it got from yours. "
-            "That is put right since Sunday."
+            f"ESR shows {len(self._learners)} people as overdue, although they did their fire training on Friday. The "
+            "ESR service desk says its loader was set up for another trust that night and rejected your file. This "
+            "was fixed on Sunday."
         )

@@ -35,20 +35,20 @@ class PoisonRecord(Incident):
     def task(self) -> str:
         """Return the operator's briefing."""
         return (
-            f"A ward manager rings: the new starter with the person ID {self._starter} cannot log in to the learning "
-            f"system. The personnel office reads from the contract: hired on {self._hired}. ESR will send nothing more "
-            "of this person for weeks."
+            f"A ward manager phones to say that the new starter with person ID {self._starter} cannot log in to the "
+            f"LMS. HR confirms that the hire date in the contract is {self._hired}. ESR will not send this person's "
+            "record again for weeks."
         )
 
     def check(self, seen: TrustState) -> Verdict:
         """Check that the incident was resolved correctly."""
         verdict = Verdict()
         dead_letter = next(iter(seen.letters))
-        verdict.require(dead_letter.state == "resolved", "the case is closed because its record succeeded")
+        verdict.require(dead_letter.state == "resolved", "the dead letter was resolved by a successful replay")
         verdict.require(dead_letter.outcome == "applied", "the record was applied")
-        verdict.require(_fields(dead_letter).get("hire_date") == self._hired, "it has the hire date of the contract")
+        verdict.require(_fields(dead_letter).get("hire_date") == self._hired, "its hire date matches the contract")
         verdict.require(str(self._starter) in seen.accounts, "the new starter has an account")
-        verdict.require(seen.is_complete(), "every line of every file has its fate, and nothing waits")
+        verdict.require(seen.is_complete(), "every line has an outcome and nothing is pending")
         verdict.require_reasons(seen.find_actions("edit", "replay"))
         return verdict
 
@@ -56,7 +56,7 @@ class PoisonRecord(Incident):
         """Clear it by the runbook."""
         (dead_letter,) = shell.esrbridge("dead", "list", "FOLDER", *self.trust, "--json")
         shell.esrbridge("dead", "show", "FOLDER", dead_letter["id"], *self.trust)
-        edit_options = ("--set", f"hire_date={self._hired}", "--why", "date as in the contract", "--replay")
+        edit_options = ("--set", f"hire_date={self._hired}", "--why", "date from the contract", "--replay")
         shell.esrbridge("dead", "edit", "FOLDER", dead_letter["id"], *edit_options, *self.trust, *self.now)
         shell.esrbridge("dead", "show", "FOLDER", dead_letter["id"], *self.trust)
 
@@ -98,10 +98,10 @@ class FailureBurst(Incident):
     def task(self) -> str:
         """Return the operator's briefing."""
         return (
-            "Since Sunday there are dead letters by the dozen, where there never were any. ESR's service desk says "
-            "that nothing is wrong with the files: since their last update a person's type "
-            "(user_person_type) may have 80 characters, which they announced. This trust's profile is a file of its "
-            f"own, {self._profile} in the drill's folder, and yours to change."
+            "Dozens of records have failed since Sunday, although none failed before. The ESR service desk says the "
+            "files are correct: since its last update, the person type (user_person_type) can have up to 80 "
+            f"characters, as announced. This trust has its own profile, {self._profile} in the drill folder, which "
+            "you can edit."
         )
 
     def check(self, seen: TrustState) -> Verdict:
@@ -110,12 +110,12 @@ class FailureBurst(Incident):
         outcomes = [(dead_letter.state, dead_letter.outcome) for dead_letter in seen.letters]
         expected = [("resolved", "applied")] * len(self._affected)
         verdict.require(
-            outcomes == expected, f"all {len(expected)} records were applied, and their cases closed by that"
+            outcomes == expected, f"all {len(expected)} records were applied, which resolved their dead letters"
         )
         as_sent = all(_fields(dead_letter).get("user_person_type") == LONG_TYPE for dead_letter in seen.letters)
-        verdict.require(as_sent, "they say what ESR sent: what is right was not edited away")
+        verdict.require(as_sent, "the records still match what ESR sent, with no correct values edited")
         verdict.require(not seen.find_actions("discard", "plan discard"), "nothing was discarded")
-        verdict.require(seen.is_complete(), "every line of every file has its fate, and nothing waits")
+        verdict.require(seen.is_complete(), "every line has an outcome and nothing is pending")
         verdict.require_reasons(seen.find_actions("plan replay", "replay"))
         return verdict
 
@@ -124,7 +124,7 @@ class FailureBurst(Incident):
         (group,) = shell.esrbridge("dead", "groups", "FOLDER", *self.trust, "--json")
         profile = shell.folder / self._profile
         profile.write_text(profile.read_text("utf-8").replace(WRONG, RIGHT), "utf-8")
-        why = ("--why", "profile mended, as ESR announced")
+        why = ("--why", "profile updated for the change ESR announced")
         plan = shell.esrbridge("dead", "plan", "FOLDER", "--all", "--code", group["code"], *why, *self.trust)
         number = str(plan["operation"])
         shell.esrbridge("dead", "runs", "FOLDER", number, "--letters", *self.trust)

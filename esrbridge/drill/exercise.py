@@ -81,7 +81,7 @@ def load_selection(folder: Path) -> IncidentSelection:
     try:
         stored = json.loads((folder / SELECTION_FILE).read_text("utf-8"))
     except FileNotFoundError:
-        raise ConfigurationError(f"{folder} holds no drill; begin one with: python -m esrbridge.drill") from None
+        raise ConfigurationError(f"no drill found in {folder}. Start one with: python -m esrbridge.drill") from None
     return IncidentSelection(stored["seed"], tuple(stored["kinds"]))
 
 
@@ -169,13 +169,13 @@ class Terminal:
             shutil.copy(path, self.folder / vpd / "from-esr" / path.name)
 
     def renew_secret(self, vpd: str) -> None:
-        """Put the token that was sent to the operator where the trust's old one stands."""
+        """Replace the trust's token with the one sent to the operator."""
         self.typed.append(f"cp FOLDER/{MAIL}/{vpd}/{TOKEN} FOLDER/{SECRETS}/lms-{vpd}")
         shutil.copy(self.folder / MAIL / vpd / TOKEN, self.folder / SECRETS / f"lms-{vpd}")
 
 
 def solve(folder: Path) -> list[str]:
-    """Clear every incident as the runbook says; return what was typed."""
+    """Resolve every incident by following the runbook; return the commands used."""
     shell = Terminal(folder)
     for item in load_selection(folder).incidents(folder):
         item.solve(shell)
@@ -189,15 +189,15 @@ def render_task_sheet(folder: Path, incidents: Sequence[Incident]) -> str:
     )
     return f"""# The drill
 
-It is Monday, 9 March 2026, 11:00, and stays so. You operate a bridge of {len(incidents)} trusts; something has
-gone wrong in each. Clear it, by what docs/operating.md says ("Runbook"). What others have sent you lies in mail/.
+The clock is fixed at 11:00 on Monday 9 March 2026. You run a bridge for {len(incidents)} trusts, and each has
+an incident. Resolve them using the runbook in docs/operating.md. Files that others have sent you are in mail/.
 
     export ESRBRIDGE_NOW={NOW}
-    esrbridge status {folder}              and every other command of esrbridge, with {folder} as its target
-    python -m esrbridge.console {folder} --now {NOW}     the pages, on http://127.0.0.1:8106
+    esrbridge status {folder}              or any other esrbridge command, with {folder} as the target
+    python -m esrbridge.console {folder} --now {NOW}     the console, at http://127.0.0.1:8106
 
-The pages and a command cannot work on the folder at the same time: end the one before the other.
-Are you done? `python -m esrbridge.drill {folder} --check` tells, and why not. Give reasons for what you do.
+The console and a command cannot use the folder at the same time. Stop one before you start the other.
+Give a reason for each action. To see what is left to do, run `python -m esrbridge.drill {folder} --check`.
 
 {tasks}
 """
@@ -206,7 +206,7 @@ Are you done? `python -m esrbridge.drill {folder} --check` tells, and why not. G
 def print_verdicts(verdicts: IncidentVerdicts) -> None:
     """Print each incident's verdict and checks."""
     for item, verdict in verdicts:
-        typer.echo(f"Trust {item.vpd}: {'cleared' if verdict.cleared else 'NOT cleared'}")
+        typer.echo(f"Trust {item.vpd}: {'resolved' if verdict.cleared else 'NOT resolved'}")
         for passed, message in verdict.points:
             typer.echo(f"  {'yes' if passed else 'NO '}  {message}")
-    typer.echo(f"{sum(verdict.cleared for _, verdict in verdicts)} of {len(verdicts)} incidents are cleared.")
+    typer.echo(f"{sum(verdict.cleared for _, verdict in verdicts)} of {len(verdicts)} incidents resolved.")

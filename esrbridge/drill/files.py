@@ -25,8 +25,8 @@ class MissingFile(Incident):
     def task(self) -> str:
         """Return the operator's briefing."""
         return (
-            "Nothing that was changed in ESR since Friday has reached the learning system. ESR's service desk looked: "
-            f"one file of theirs was not delivered. They sent it to you by secure mail; it lies in mail/{self.vpd}."
+            "No changes made in ESR since Friday have reached the LMS. The ESR service desk found that one of its "
+            f"files was not delivered, and has sent it to you by secure e-mail. It is in mail/{self.vpd}."
         )
 
     def check(self, seen: TrustState) -> Verdict:
@@ -34,10 +34,10 @@ class MissingFile(Incident):
         verdict = Verdict()
         files = [seen.file(self.place.feed_name(night, full=night == 0)) for night in range(LAST_NIGHT + 1)]
         verdict.require(files[LOST_NIGHT]["status"] == "complete", "the missing file was applied")
-        verdict.require(all(item["status"] == "complete" for item in files), "all files after it were applied, too")
-        verdict.require(not any(item["released"] for item in files), "no file was let in before its turn")
+        verdict.require(all(item["status"] == "complete" for item in files), "all later files were applied")
+        verdict.require(not any(item["released"] for item in files), "no file was released out of order")
         verdict.require(not seen.find_actions("discard"), "nothing was discarded")
-        verdict.require(seen.is_complete(), "every line of every file has its fate, and nothing waits")
+        verdict.require(seen.is_complete(), "every line has an outcome and nothing is pending")
         return verdict
 
     def solve(self, shell: Shell) -> None:
@@ -66,22 +66,21 @@ class TruncatedFullFile(Incident):
     def task(self) -> str:
         """Return the operator's briefing."""
         return (
-            "A file of last night was not applied. ESR's service desk says when you ring: the full file of this trust "
-            "broke off in the middle; do not use it. They will make another one, if they get a request for it through "
-            "the interface."
+            "One of last night's files was not applied. The ESR service desk tells you that this trust's full file "
+            "was truncated and must not be used. They will produce another if you request it through the interface."
         )
 
     def check(self, seen: TrustState) -> Verdict:
         """Check that the incident was resolved correctly."""
         verdict = Verdict()
         half = seen.file(self.place.feed_name(LAST_NIGHT, full=True))
-        verdict.require(half["status"] == "discarded", "the half file is ended without being applied")
-        verdict.require(not half["released"], "it was not let in")
+        verdict.require(half["status"] == "discarded", "the truncated file was discarded without being applied")
+        verdict.require(not half["released"], "it was not released")
         requests = [item for item in seen.report["requests"] if item["delivered"]]
-        verdict.require(requests, "a full file was asked for, and the request lies in to-esr")
-        verdict.require(not seen.report["absent"], "nobody counts as left out")
-        verdict.require(not seen.suspended_person_ids(), "no account was closed")
-        verdict.require(seen.is_complete(), "every line of every file has its fate, and nothing waits")
+        verdict.require(requests, "a full file was requested, and the request is in to-esr")
+        verdict.require(not seen.report["absent"], "no one is listed as absent")
+        verdict.require(not seen.suspended_person_ids(), "no account was suspended")
+        verdict.require(seen.is_complete(), "every line has an outcome and nothing is pending")
         verdict.require_reasons([*seen.find_actions("discard"), *requests])
         return verdict
 
@@ -90,7 +89,7 @@ class TruncatedFullFile(Incident):
         name = self.place.feed_name(LAST_NIGHT, full=True)
         shell.esrbridge("files", "list", "FOLDER", *self.trust)
         shell.esrbridge("files", "show", "FOLDER", name, *self.trust)
-        why = ("--why", "broke off at ESR, as their desk says")
+        why = ("--why", "truncated, confirmed by the ESR service desk")
         shell.esrbridge("files", "discard", "FOLDER", name, *why, *self.trust, *self.now)
         shell.esrbridge("files", "request", "FOLDER", *why, *self.trust, *self.now)
         shell.esrbridge("files", "requests", "FOLDER", *self.trust)

@@ -16,7 +16,7 @@ DEFAULT_REASON_SUFFIX: Final = "from the command line"
 
 
 class Shell(Protocol):
-    """What the model solution works with."""
+    """The commands available to the model solution."""
 
     folder: Path
 
@@ -27,7 +27,7 @@ class Shell(Protocol):
         """Copy what was sent to the operator into the trust's ``from-esr``."""
 
     def renew_secret(self, vpd: str) -> None:
-        """Put the token that was sent to the operator where the trust's old one stands."""
+        """Replace the trust's token with the one sent to the operator."""
 
 
 @dataclass(slots=True)
@@ -45,7 +45,7 @@ class Verdict:
         reasons = [str(entry["why"]).strip() for entry in entries]
         self.require(
             reasons and all(why and not why.endswith(DEFAULT_REASON_SUFFIX) for why in reasons),
-            "what was done is written down, with a reason",
+            "the actions were recorded with a reason",
         )
 
     @property
@@ -127,5 +127,5 @@ class Incident(ABC):
 
     @property
     def now(self) -> tuple[str, str]:
-        """The option that says when it is."""
+        """The ``--now`` option with the drill's time."""
         return "--now", NOW

@@ -9,7 +9,7 @@ from esrbridge.lms import TOKEN_FILE_SUFFIX
 
 SECRETS: Final = "secrets"
 TOKEN: Final = "lms-token"  # noqa: S105 - a file's name
-"""The file in the mail in which the new token stands."""
+"""The file in the mail folder that contains the new token."""
 
 
 class TokenRejected(Incident):
@@ -60,24 +60,24 @@ class TokenRejected(Incident):
     def task(self) -> str:
         """Return the operator's briefing."""
         return (
-            f"{len(self._starters)} people who are new in ESR since the weekend wait for their accounts in the "
-            "learning system. Its administrators write: on Sunday they exchanged the secrets of all interfaces, as "
-            f"every year, and the new one for you lies in mail/{self.vpd}. Nobody is to make accounts by hand."
+            f"{len(self._starters)} people added to ESR since the weekend still have no LMS account. The LMS "
+            "administrators write that they did their yearly rotation of all interface secrets on Sunday. Your new "
+            f"secret is in mail/{self.vpd}. Do not create accounts manually."
         )
 
     def check(self, seen: TrustState) -> Verdict:
         """Check that the incident was resolved correctly."""
         verdict = Verdict()
         expected = {str(person_id) for person_id in (*self.people, *self._starters)}
-        verdict.require(expected <= seen.accounts.keys(), "everybody who is new has an account")
-        verdict.require(not seen.suspended_person_ids(), "no account was closed")
-        verdict.require(self._secret.read_text("utf-8").strip() == self._new, "the bridge holds the new secret")
+        verdict.require(expected <= seen.accounts.keys(), "every new starter has an account")
+        verdict.require(not seen.suspended_person_ids(), "no account was suspended")
+        verdict.require(self._secret.read_text("utf-8").strip() == self._new, "the bridge has the new secret")
         token_file = self.place.lms.with_suffix(TOKEN_FILE_SUFFIX)
         verdict.require(
             token_file.exists() and token_file.read_text("utf-8").strip() == self._new,
-            "the learning system was left as it is",
+            "the LMS was not changed",
         )
-        verdict.require(seen.is_complete(), "every line of every file has its fate, and nothing waits")
+        verdict.require(seen.is_complete(), "every line has an outcome and nothing is pending")
         return verdict
 
     def solve(self, shell: Shell) -> None:

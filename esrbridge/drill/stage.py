@@ -180,7 +180,7 @@ class TrustState:
 
     def file(self, name: str) -> Mapping[str, Any]:
         """Return a file's status, or a placeholder if it was not received."""
-        none = {"status": "not there", "code": "", "released": False}
+        none = {"status": "not received", "code": "", "released": False}
         return next((item for item in self.report["files"] if item["name"] == name), none)
 
     def is_complete(self) -> bool:

@@ -1,7 +1,7 @@
-"""``python -m esrbridge.local --dir .local``: PostgreSQL and RabbitMQ in the foreground, for ``make up``.
+"""``python -m esrbridge.local --dir .local``: runs PostgreSQL and RabbitMQ in the foreground, for ``make up``.
 
-Prints two shell exports when both are ready, and stops both on Ctrl-C or SIGTERM. A backend whose URL already
-stands in the environment is not started but passed on.
+Prints two shell exports when both are ready, and stops both on Ctrl-C or SIGTERM. A backend whose URL is already set in
+the environment is not started; its URL is passed through.
 """
 
 import argparse
@@ -21,10 +21,12 @@ BROKER = "ESRBRIDGE_BROKER_URL"
 
 
 def main(arguments: list[str] | None = None) -> int:
-    """Run until told to stop. Exit codes: 0 stopped on request, 2 something could not be started or installed."""
-    parser = argparse.ArgumentParser(prog="python -m esrbridge.local", description="Run PostgreSQL and RabbitMQ here.")
+    """Run until stopped. The exit code is 0 after a requested stop, or 2 if a start or install failed."""
+    parser = argparse.ArgumentParser(
+        prog="python -m esrbridge.local", description="Run PostgreSQL and RabbitMQ locally."
+    )
     parser.add_argument("--dir", type=Path, default=Path(".local"), help="folder for data and logs (%(default)s)")
-    parser.add_argument("--need-rabbitmq", action="store_true", help="only make sure that a RabbitMQ can be started")
+    parser.add_argument("--need-rabbitmq", action="store_true", help="only make sure that RabbitMQ can be started")
     options = parser.parse_args(arguments)
     folder: Path = options.dir
     for number in (signal.SIGINT, signal.SIGTERM):

@@ -26,10 +26,10 @@ _log = logging.getLogger(__name__)
 def install_rabbitmq(apt_get: Path, log: Path, policy: Path = POLICY) -> None:
     """Install the package ``rabbitmq-server`` without starting the system's own broker.
 
-    What the package manager says goes to ``log``. Debian's package enables its service for the next boot all the
-    same; on a machine that is kept, disable it with ``systemctl disable rabbitmq-server``.
+    The package manager's output goes to ``log``. Debian's package still enables its service for the next boot; on a
+    long-lived machine, disable it with ``systemctl disable rabbitmq-server``.
 
-    Raises ``BackendUnavailableError`` with the end of apt-get's output when that fails.
+    Raises ``BackendUnavailableError`` with the end of apt-get's output on failure.
     """
     _log.warning("RabbitMQ is not installed; installing the package rabbitmq-server.")
     with _services_forbidden(policy), log.open("wb") as output:
@@ -49,7 +49,7 @@ def install_rabbitmq(apt_get: Path, log: Path, policy: Path = POLICY) -> None:
                 )
             except (subprocess.CalledProcessError, subprocess.TimeoutExpired) as error:
                 raise BackendUnavailableError(
-                    f"apt-get {command[0]} failed, so there is no RabbitMQ to start:\n{last_lines(log)}"
+                    f"apt-get {command[0]} failed, so RabbitMQ is not installed:\n{last_lines(log)}"
                 ) from error
 
 

@@ -109,7 +109,7 @@ class Cluster:
             self._init_data_folder(programs)
         if not wait_until(lambda: self._try_start(programs, port), START_SECONDS, interval=0.2):
             raise BackendUnavailableError(
-                f"A session of a PostgreSQL that was killed still works on {self.data}; end it and start again."
+                f"A session from a killed PostgreSQL server is still using {self.data}. Stop it, then try again."
             )
 
     def _try_start(self, programs: Path, port: int | None) -> bool:
@@ -136,9 +136,9 @@ class Cluster:
         # PostgreSQL's "fast" stop (no new work, open sessions ended, all written), then its "immediate" one.
         terminate_process(pid, self._marker, (signal.SIGINT, signal.SIGQUIT), STOP_SECONDS)
         if file.exists():
-            # Left by a crash. Its number may by now be another program's, or a dead process's nobody has reaped, and
-            # either would bar the start; so put a number no process has. The other lines stay: by them PostgreSQL
-            # itself finds out whether a session of the old server still works on the data.
+            # Left by a crash. Its PID may now belong to another program or a zombie, and either would block the start,
+            # so write an unused PID. Keep the other lines: PostgreSQL uses them to detect whether a session of the old
+            # server is still using the data.
             file.write_text(f"{UNUSED_PID}\n" + file.read_text().partition("\n")[2])
 
     def _init_data_folder(self, programs: Path) -> None:
@@ -159,11 +159,11 @@ class Cluster:
         unfinished.rename(self.data)
 
     def _run(self, data: Path, program: Path, *arguments: str) -> None:
-        """Run one of PostgreSQL's programs inside the folder ``data``, with the password file as its input.
+        """Run a PostgreSQL program in the folder ``data``, with the password file as its input.
 
-        It gets an environment of its own, so that PGPORT and the like mean nothing here. Under another account it
-        is told to use the folder it stands in: the path to it may lead through folders closed to that account, as
-        /root and pytest's are, and those stay as they are.
+        It gets a clean environment, so that PGPORT and similar variables have no effect. Under another account it uses
+        its working directory, because the absolute path may pass through folders that the account cannot enter, such as
+        /root or pytest's. Their permissions are left unchanged.
         """
         here = "/proc/self/cwd" if self.account else str(data)
         try:
@@ -183,7 +183,7 @@ class Cluster:
                 )
         except subprocess.TimeoutExpired as error:
             raise BackendUnavailableError(
-                f"PostgreSQL's {program.name} does not finish on {self.data}.\n{last_lines(self.log)}"
+                f"PostgreSQL's {program.name} timed out on {self.data}.\n{last_lines(self.log)}"
             ) from error
         except subprocess.CalledProcessError as error:
             raise BackendUnavailableError(

@@ -34,10 +34,10 @@ class ContainerError(BackendUnavailableError):
 
 
 def is_docker_available() -> bool:
-    """Say whether a Docker engine can be used, within about a second and without a word.
+    """Return whether a Docker engine is usable. Takes about a second at most and prints nothing.
 
-    Follows DOCKER_HOST and the current Docker context. An engine reached by another way than a socket or TCP (ssh,
-    named pipe) is one that somebody set up on purpose, so it counts as running.
+    Follows DOCKER_HOST and the current Docker context. An engine reached other than by socket or TCP (ssh, named pipe)
+    was set up deliberately, so it is assumed to be running.
     """
     if find_spec("testcontainers") is None:
         return False
@@ -84,7 +84,7 @@ class RunningContainer:
         """Raise ``ContainerError`` if the server in the container does not respond in time."""
         if not wait_until(lambda: self.ready(self.host, self.port), START_SECONDS):
             raise ContainerError(
-                f"{self.image} did not answer on {self.host}:{self.port} within {START_SECONDS:.0f} s."
+                f"{self.image} did not respond on {self.host}:{self.port} within {START_SECONDS:.0f} s."
             )
 
 
@@ -103,10 +103,10 @@ def choose_interface(client: "DockerClient") -> str:
 def container(
     image: str, port: int, env: dict[str, str], ready: Callable[[str, int], bool]
 ) -> Iterator[RunningContainer]:
-    """Run ``image`` while inside, with its ``port`` published.
+    """Run ``image`` for the duration of the context, with its ``port`` published.
 
-    ``ready(host, port)`` is asked until it says yes. The container and its data are removed at the end.
-    Raises ``ContainerError`` when the container does not start or does not become ready.
+    ``ready(host, port)`` is polled until it returns true. The container and its data are removed on exit. Raises
+    ``ContainerError`` if the container does not start or become ready.
     """
     from docker.errors import DockerException  # type: ignore[import-untyped]  # noqa: PLC0415
     from requests import RequestException  # noqa: PLC0415
@@ -120,14 +120,14 @@ def container(
         binding: Any = (choose_interface(running.get_docker_client()), free_ports(1)[0])
         running.ports[f"{port}/tcp"] = binding
     except failures as error:
-        raise ContainerError(f"The Docker engine did not answer: {type(error).__name__}.") from error
+        raise ContainerError(f"The Docker engine did not respond: {type(error).__name__}.") from error
     try:
         try:
             running.start()
             host, host_port = running.get_container_host_ip(), running.get_exposed_port(port)
         except failures as error:
             raise ContainerError(
-                f"Docker could not start {image}: {type(error).__name__}. Is the image to be had?"
+                f"Docker could not start {image}: {type(error).__name__}. Check that the image is available."
             ) from error
         started = RunningContainer(image, host, host_port, running.get_wrapped_container(), ready)
         started.wait_until_ready()

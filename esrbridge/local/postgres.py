@@ -58,7 +58,7 @@ def _open(stack: ExitStack, data_dir: Path, given: str | None, prefer_wheel: boo
             running = stack.enter_context(container(IMAGE, 5432, {"POSTGRES_PASSWORD": password}, _is_responding))
             return LocalPostgres(f"postgresql://postgres:{password}@{running.host}:{running.port}/postgres", "docker")
         except ContainerError as error:
-            _log.warning("%s Going on with the PostgreSQL from the wheel.", error)
+            _log.warning("%s Falling back to the PostgreSQL in the wheel.", error)
     return LocalPostgres(stack.enter_context(running_cluster(data_dir)), "wheel")
 
 

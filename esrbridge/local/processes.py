@@ -94,7 +94,7 @@ def terminate_process(pid: int, marker: str, signals: tuple[signal.Signals, ...]
             os.kill(pid, number)
         if wait_until(lambda: marker not in command_line(pid), seconds):
             return
-    raise BackendUnavailableError(f"Process {pid} does not end; end it by hand and start again.")
+    raise BackendUnavailableError(f"Process {pid} did not exit. Stop it manually, then try again.")
 
 
 @contextmanager

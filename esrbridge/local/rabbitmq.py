@@ -25,8 +25,8 @@ SERVER_PATHS = (
 )
 
 NOT_FOUND_MESSAGE = (
-    "RabbitMQ not found: give the URL of one, start Docker, or install it "
-    "(Debian and Ubuntu: apt-get install rabbitmq-server; macOS: brew install rabbitmq)."
+    "RabbitMQ not found. Provide its URL, start Docker, or install it (Debian and Ubuntu: apt-get install "
+    "rabbitmq-server; macOS: brew install rabbitmq)."
 )
 
 _log = logging.getLogger(__name__)
@@ -94,7 +94,7 @@ def _open(stack: ExitStack, work_dir: Path, given: str | None, prefer_installed:
                 container=ContainerNode(running),
             )
         except ContainerError as error:
-            _log.warning("%s Going on with a private node.", error)
+            _log.warning("%s Falling back to a private node.", error)
     node = stack.enter_context(running_node(work_dir, _find_or_install(work_dir)))
     return LocalRabbitMQ(f"amqp://guest:guest@127.0.0.1:{node.port}/", "private", node)
 

@@ -40,10 +40,10 @@ def is_broker_ready(host: str, port: int) -> bool:
 
 @contextmanager
 def running_node(folder: Path, server: Path) -> Iterator["PrivateNode"]:
-    """Run a node on the data in ``folder`` while inside; see ``esrbridge.local.rabbitmq``.
+    """Run a node on the data in ``folder`` for the duration of the context; see ``esrbridge.local.rabbitmq``.
 
-    ``server`` is the program ``rabbitmq-server``. The lock on the folder tells a node somebody uses from one whose
-    owner was killed: the system takes the lock back from the dead.
+    ``server`` is the program ``rabbitmq-server``. The folder lock distinguishes a node in use from an orphaned one,
+    because the operating system releases the lock when its owner dies.
     """
     folder.mkdir(parents=True, exist_ok=True)
     with (folder / "owner.lock").open("a") as lock:
@@ -51,7 +51,7 @@ def running_node(folder: Path, server: Path) -> Iterator["PrivateNode"]:
             fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
         except BlockingIOError:
             raise BackendUnavailableError(
-                f"Another process runs RabbitMQ in {folder}: use that one, or another folder."
+                f"Another process is running RabbitMQ in {folder}. Use that instance or a different folder."
             ) from None
         node = PrivateNode(folder.resolve(), server)
         node.stop_orphans()
@@ -100,7 +100,7 @@ class PrivateNode:
         if not is_broker_ready("127.0.0.1", self.port):
             self.stop()
             raise BackendUnavailableError(
-                f"RabbitMQ did not start within {START_SECONDS:.0f} s. Its last words:\n"
+                f"RabbitMQ did not start within {START_SECONDS:.0f} s. Last log lines:\n"
                 f"{last_lines(self.folder / 'server.out')}\n{last_lines(self.folder / 'rabbitmq.log')}"
             )
 
@@ -218,5 +218,5 @@ def _find_epmd(server: Path) -> str:
     """Look beside the server first: a conda environment has its own Erlang, which is not on the PATH."""
     executable = shutil.which("epmd", path=server.parent) or shutil.which("epmd")
     if executable is None:
-        raise BackendUnavailableError("RabbitMQ is installed, but Erlang's program epmd is not in PATH.")
+        raise BackendUnavailableError("RabbitMQ is installed, but Erlang's epmd was not found in PATH.")
     return executable

@@ -1,4 +1,4 @@
-"""What needs attention in a folder, read from the tables of all services as the console would read it."""
+"""Collects a folder's issues from the tables of all services, as the console would."""
 
 from __future__ import annotations
 

@@ -11,6 +11,7 @@ from esrbridge.reports.next_steps import next_step
 from esrbridge.reports.report import needs_attention
 from shared.accounting import WORDS
 from shared.codes import AccountCode
+from shared.common.counts import format_count
 from shared.contracts.issues import IssueKind
 from shared.esr.faults import is_warning
 
@@ -39,23 +40,25 @@ def print_report(report: dict[str, Any], screen: Console, target: str) -> None:
         for letter in letters[:MAX_DEAD_LETTERS_SHOWN]:
             where = f"{letter['file']} line {letter['line']}"
             screen.print(
-                f"  record that failed {letter['id'][:12]}  {where}  {letter['code']}: {letter['reason']}", style="red"
+                f"  failed record {letter['id'][:12]}  {where}  {letter['code']}: {letter['reason']}", style="red"
             )
         if len(letters) > MAX_DEAD_LETTERS_SHOWN:
             screen.print(f"  and {len(letters) - MAX_DEAD_LETTERS_SHOWN:,} more", style="red")
     if len(report["trusts"]) > 1:
         _print_trust_summary(report["trusts"], screen, target)
     if report["waiting_for"]:
-        screen.print(f"Waiting for something that is away: {report['waiting_for']}", style="yellow")
+        screen.print(f"Waiting for an unavailable system: {report['waiting_for']}", style="yellow")
 
 
 def _print_trust_summary(trusts: dict[str, dict[str, Any]], screen: Console, target: str) -> None:
     """List the trusts that need attention, last so that the list stays on screen."""
     needing_attention = {vpd: trust for vpd, trust in trusts.items() if needs_attention(trust)}
-    screen.print(f"\n[bold]{len(needing_attention)} of {len(trusts)} trusts need somebody[/bold]")
+    count = len(needing_attention)
+    summary = format_count(count, "trust needs", "trusts need") if count else "No trusts need"
+    screen.print(f"\n[bold]{summary} attention.[/bold]")
     for vpd, trust in needing_attention.items():
         meanings = dict.fromkeys(issue["meaning"] for issue in trust["needs_somebody"])
-        screen.print(f"  {vpd}  {'; '.join(meanings) or 'not everything is done yet'}", style="red", highlight=False)
+        screen.print(f"  {vpd}  {'; '.join(meanings) or 'processing is not finished'}", style="red", highlight=False)
     if needing_attention:
         _print_next_step(f"esrbridge status {shlex.quote(target)} --trust {next(iter(needing_attention))}", screen)
 
@@ -67,11 +70,11 @@ def _print_next_step(command: str, screen: Console) -> None:
 def print_service_report(report: dict[str, Any], screen: Console, target: str) -> None:
     """Print the status of each trust as reported by the running services."""
     for vpd, trust in report["trusts"].items():
-        title = f"Trust {vpd}" if vpd.isdecimal() else "The installation"
+        title = f"Trust {vpd}" if vpd.isdecimal() else "Installation"
         screen.print(f"\n[bold]{title}[/bold] {trust['name']}")
         _print_issues(vpd, trust, screen, target)
         for service in trust["unread"]:
-            screen.print(f"  {service} does not answer; see its log", style="red")
+            screen.print(f"  {service} did not respond. Check its log", style="red")
         if not trust["needs_somebody"] and not trust["unread"]:
             screen.print("  Nothing needs attention.")
 
@@ -91,7 +94,7 @@ def _print_issues(vpd: str, trust: dict[str, Any], screen: Console, target: str)
 
 
 def _describe_issue(issue: dict[str, Any]) -> str:
-    details = "; ".join(filter(None, (f"{issue['number']:,} in all" if issue["number"] > 1 else "", issue["code"])))
+    details = "; ".join(filter(None, (f"{issue['number']:,} in total" if issue["number"] > 1 else "", issue["code"])))
     return f"{issue['meaning'][:1].upper()}{issue['meaning'][1:]}{f' ({details})' if details else ''}."
 
 
@@ -101,27 +104,27 @@ def _print_warnings(trust: dict[str, Any], screen: Console) -> None:
         for warning in (fault for fault in file.get("faults", ()) if is_warning(fault["code"])):
             screen.print(f"  {file['name']}: {warning['code']}: {warning['text']}", style="yellow", markup=False)
         if file.get("warned_records"):
-            text = f"lines taken with a warning: {file['warned_records']:,}; 'esrbridge validate' lists them"
+            text = f"lines accepted with a warning: {file['warned_records']:,}. Run 'esrbridge validate' to list them"
             screen.print(f"  {file['name']}: {text}", style="yellow", markup=False)
     for code, number in trust.get("account_warnings", {}).items():
         screen.print(f"  accounts with warning {code}: {number:,} ({AccountCode[code].meaning})", style="yellow")
     for step in trust["late_steps"]:
         code = f", {step['code']}" if step["code"] else ""
-        screen.print(f"  step {step['step']} of {step['day']}: {step['state']}, not done in time{code}", style="yellow")
+        screen.print(f"  step {step['step']} for {step['day']}: {step['state']}, overdue{code}", style="yellow")
     if trust["absent"]:
-        screen.print(f"  {len(trust['absent'])} people were left out of a full file", style="yellow")
+        screen.print(f"  people missing from a full file: {len(trust['absent'])}", style="yellow")
 
 
 def _files_table(trust: dict[str, Any]) -> Table:
     all_accounted = all(file["adds_up"] for file in trust["files"] if file["accounted"])
-    title = "Every line accounted for" if all_accounted else "Lines are still at work"
+    title = "Every line accounted for" if all_accounted else "Some lines are still being processed"
     # Without a frame, the usual outcomes fit beside a full file name in 80 columns.
     table = Table(title=title, title_justify="left", box=SIMPLE_HEAD, show_edge=False, padding=(0, 1, 0, 0))
     widest = max((len(file["name"]) for file in trust["files"]), default=0)
     table.add_column("file", overflow="fold", width=min(widest, NAME_WIDTH) or None)
     table.add_column("status", no_wrap=True)
     table.add_column("lines", justify="right")
-    table.add_column("what became of them")
+    table.add_column("outcomes")
     for file in trust["files"]:
         outcomes = [f"{number:,} {WORDS[group]}" for group, number in file["accounted"].items() if number]
         table.add_row(file["name"], file["status"], f"{file['records']:,}", ", ".join(outcomes) or "not applied")
@@ -129,16 +132,16 @@ def _files_table(trust: dict[str, Any]) -> Table:
 
 
 def _state_table(trust: dict[str, Any]) -> Table:
-    table = Table(title="Where things stand", title_justify="left", show_header=False, box=None, padding=(0, 2, 0, 0))
+    table = Table(title="Current status", title_justify="left", show_header=False, box=None, padding=(0, 2, 0, 0))
     table.add_column("what", style="bold")
-    table.add_column("how many")
+    table.add_column("count")
     rows = (
         ("People", trust["people"]),
-        ("Accounts in the LMS", trust["accounts"]),
+        ("LMS accounts", trust["accounts"]),
         ("Certifications to the LMS", trust["certifications"]),
         ("Evidence to the LMS", trust["evidence"]),
         ("Completions to ESR", trust["completions"]),
-        ("Records that failed", trust["dead_letters"]),
+        ("Failed records", trust["dead_letters"]),
     )
     for name, counts in rows:
         summary = ", ".join(f"{number:,} {state.replace('_', ' ')}" for state, number in sorted(counts.items()))

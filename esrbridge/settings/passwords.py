@@ -25,7 +25,7 @@ def service_passwords(environment: Mapping[str, str]) -> tuple[str, dict[str, st
     if not url:
         missing.insert(0, ADMINISTRATORS_URL)
     if missing:
-        raise ConfigurationError(f"not set, neither in the environment nor in {folder}: {', '.join(missing)}")
+        raise ConfigurationError(f"not set in the environment or in {folder}: {', '.join(missing)}")
     return url, passwords
 
 
@@ -34,7 +34,7 @@ def administrators_url(environment: Mapping[str, str]) -> str:
     folder = _folder(environment)
     url = _secret(environment, folder, ADMINISTRATORS_URL)
     if not url:
-        raise ConfigurationError(f"not set, neither in the environment nor in {folder}: {ADMINISTRATORS_URL}")
+        raise ConfigurationError(f"not set in the environment or in {folder}: {ADMINISTRATORS_URL}")
     return url
 
 

@@ -39,7 +39,9 @@ def _check_console_secrets(reading: LoadedSettings) -> list[SettingsError]:
         try:
             use()
         except ConfigurationError as error:
-            errors.append(SettingsError(str(reading.path), 0, "console", error.sentence, "Put the secret there."))
+            errors.append(
+                SettingsError(str(reading.path), 0, "console", error.sentence, "Save the secret in that file.")
+            )
     return errors
 
 

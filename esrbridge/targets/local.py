@@ -19,8 +19,8 @@ if TYPE_CHECKING:  # imports every service
 _ERROR_CODE: Final = re.compile(r"[A-Z_]+: ")
 
 _OPTION_ERRORS: Final = {
-    "'after' or 'before' is not what a page ended with": "'--after' is not what a page ended with",
-    "'after' is not what a page ended with": "--after is not what a page ended with",
+    "'after' or 'before' is not a valid page cursor": "'--after' is not a valid page cursor",
+    "'after' is not a valid page cursor": "--after is not a valid page cursor",
 }
 """Refusals that name a query parameter, reworded to name the command's option."""
 

@@ -26,14 +26,14 @@ class RemoteSession(Session):
         """The HTTP client. Raises ConfigurationError without a token."""
         token = os.environ.get("ESRBRIDGE_API_TOKEN", "").strip()
         if not token:
-            raise ConfigurationError("set ESRBRIDGE_API_TOKEN to the token that the services share")
+            raise ConfigurationError("set ESRBRIDGE_API_TOKEN to the services' shared token")
         return ServiceClient.over_http(self._url, token, self._who, MIN_TIMEOUT_SECONDS)
 
     @property
     def vpd(self) -> str:
         """The trust that the user named. Raises ConfigurationError without one."""
         if not self.trust:
-            raise ConfigurationError("name the trust with --trust when you work on a running service")
+            raise ConfigurationError("--trust is required when the target is a running service")
         return self.trust
 
     def list_trusts(self) -> Sequence[str]:
@@ -43,7 +43,7 @@ class RemoteSession(Session):
     def convert_error(self, error: ServiceError) -> BaseException:
         """Return an error with the HTTP status and the service's reason."""
         if error.status:
-            return BridgeError(f"the service answered HTTP {error.status}: {error.detail or 'no reason given'}")
+            return BridgeError(f"the service returned HTTP {error.status}: {error.detail or 'no reason given'}")
         if isinstance(error.__cause__, Exception):
-            return BridgeError(f"the service did not answer ({describe_failure(error.__cause__)})")
+            return BridgeError(f"the service did not respond ({describe_failure(error.__cause__)})")
         return BridgeError(error.sentence)

@@ -48,5 +48,5 @@ def add_reveal_routes(console: Component, reader: TrustReader, config: BridgeCon
 async def _get_row(connection: AsyncConnection, vpd: str, letter: str) -> store.AnyRow:
     row = await store.find_letter(connection, vpd, letter)
     if row is None:
-        raise HTTPException(404, "no such dead letter in this trust")
+        raise HTTPException(404, "dead letter not found in this trust")
     return row

@@ -63,7 +63,9 @@ def read_confirmation(
     if sent_records is None:
         raise InvalidInboundFileError(f"confirms {confirmed.file}, which was never sent")
     if confirmed.status in ("SUCCESS", "PARTIAL") and confirmed.records_read != len(sent_records):
-        raise InvalidInboundFileError(f"{confirmed.records_read} records read, {len(sent_records)} were sent")
+        raise InvalidInboundFileError(
+            f"reports {confirmed.records_read} records read, but {len(sent_records)} were sent"
+        )
     return confirmed, _read_details(confirmed, records[1:], sent_records)
 
 
@@ -71,9 +73,9 @@ def check_name(name: str, kind: str, vpd: str) -> FileName:
     """Parse a file name and check its spelling, kind and VPD. Raises InvalidInboundFileError."""
     parts = parse_name(name)
     if parts is None or str(parts) != name or parts.kind != kind:
-        raise InvalidInboundFileError("the name is not spelt as the format has it")
+        raise InvalidInboundFileError("the file name does not match the required format")
     if parts.vpd != vpd:
-        raise InvalidInboundFileError(f"VPD {parts.vpd} is not this trust's")
+        raise InvalidInboundFileError(f"VPD {parts.vpd} does not match this trust")
     return parts
 
 
@@ -81,7 +83,7 @@ def split_crlf_lines(content: bytes) -> list[str]:
     """Split a file whose every line must end with CR LF. Raises InvalidInboundFileError."""
     *lines, rest = content.decode(ENCODING).split("\r\n")
     if rest or not all(lines) or any("\r" in line or "\n" in line for line in lines):
-        raise InvalidInboundFileError("not every line ends with CR LF, or one is blank")
+        raise InvalidInboundFileError("a line is blank or does not end with CR LF")
     return lines
 
 
@@ -91,19 +93,21 @@ def _parse_records(name: str, content: bytes, vpd: str) -> list[dict[str, str]]:
     lines = [split_record(line) for line in split_crlf_lines(content)]
     header = lines[0] if lines else []
     if len(header) != 7 or header[0] != "HDR" or header[6] != INTERFACE_VERSION:
-        raise InvalidInboundFileError("the header is not HDR with seven columns and version 01")
+        raise InvalidInboundFileError("the header must be an HDR record with 7 columns and version 01")
     _, stated, created, of_trust, previous, current, _ = header
     if stated != name or of_trust != vpd:
-        raise InvalidInboundFileError("the header names another file or trust")
+        raise InvalidInboundFileError("the header has the wrong file name or VPD")
     if not is_timestamp(created) or not is_timestamp(current) or not (previous == NEVER or is_timestamp(previous)):
-        raise InvalidInboundFileError("the header holds something that is no time")
+        raise InvalidInboundFileError("the header contains an invalid timestamp")
     if previous > current or current[:8] != f"{parts.day:%Y%m%d}":
-        raise InvalidInboundFileError("the header's runs go backwards, or end on another day than the name's")
+        raise InvalidInboundFileError(
+            "the header's run times are out of order, or the end date does not match the file name"
+        )
     body = lines[1:-1]
     if len(lines) < 2 or lines[-1] != ["TRL", str(len(body))]:
-        raise InvalidInboundFileError(f"the trailer does not count {len(body)} records")
+        raise InvalidInboundFileError(f"the trailer is missing or its record count is not {len(body)}")
     if not body or [fields[0] for fields in body] != ["CFH", *["CFD"] * (len(body) - 1)]:
-        raise InvalidInboundFileError("a confirmation is one CFH and then CFD only")
+        raise InvalidInboundFileError("a confirmation must contain one CFH record followed only by CFD records")
     return [_parse_record(position, fields) for position, fields in enumerate(body, start=1)]
 
 
@@ -115,7 +119,7 @@ def _parse_record(position: int, fields: list[str]) -> dict[str, str]:
         )
     record = dict(zip(columns, fields[1:], strict=True))
     if record["message_type"] not in _LEVELS or bool(record["message_type"]) != bool(record["message_code"]):
-        raise InvalidInboundFileError(f"record {position}: message type and code do not go together")
+        raise InvalidInboundFileError(f"record {position}: invalid combination of message type and code")
     if len(record["message_code"]) > _MAX_CODE_LENGTH or len(record["message_text"]) > _MAX_TEXT_LENGTH:
         raise InvalidInboundFileError(f"record {position}: message code or text is too long")
     return record
@@ -135,7 +139,7 @@ def _read_summary(name: str, record: dict[str, str]) -> FileConfirmation:
         "DUPLICATE": not read and record["message_type"] == "WARNING",
     }
     if not consistent.get(status, False):
-        raise InvalidInboundFileError(f"CFH: status {status or 'blank'} does not go with its counts and message")
+        raise InvalidInboundFileError(f"CFH: status {status or 'blank'} is inconsistent with the counts or message")
     return FileConfirmation(name, record["confirmed_file"], status, read, success, warning, failed)
 
 
@@ -151,13 +155,19 @@ def _read_details(
             raise InvalidInboundFileError(f"CFD: record {record['record_position']} is out of order or was never sent")
         last = position
         if (record["confirmed_record_type"], record["echoed_reference"]) != sent_records[position - 1]:
-            raise InvalidInboundFileError(f"CFD: another record than this was sent at place {position}")
+            raise InvalidInboundFileError(
+                f"CFD: type or reference does not match the record sent at position {position}"
+            )
         if record["load_status"] == "FAIL" and record["message_type"] == "ERROR" and not record["esr_record_id"]:
             refused.append(RejectedRecord(position, record["message_code"]))
         elif record["load_status"] == "SUCCESS" and record["message_type"] in ("WARNING", "INFO"):
             warned += record["message_type"] == "WARNING"
         else:
-            raise InvalidInboundFileError(f"CFD: record {position} is neither refused with an error nor warned of")
+            raise InvalidInboundFileError(
+                f"CFD: record {position} is neither a rejection with an error nor a success with a warning"
+            )
     if len(refused) != confirmed.records_failed or warned > confirmed.records_warning:
-        raise InvalidInboundFileError(f"CFH counts {confirmed.records_failed} failed, {len(refused)} are told")
+        raise InvalidInboundFileError(
+            f"CFH reports {confirmed.records_failed} failed, but the CFD records list {len(refused)}"
+        )
     return refused

@@ -87,14 +87,14 @@ class FeedResponses:
             return False
         self._db.execute("insert into heard values (?, ?)", (name, digest))
         if received:
-            self.record_violation(name, "came again with other bytes")
+            self.record_violation(name, "received again with different content")
         return not received
 
     def _save_confirmation(self, confirmed: FileConfirmation, refused: Iterable[RejectedRecord]) -> None:
         previous = self.get_confirmation(confirmed.file)
         if confirmed.status != "DUPLICATE" and previous is not None and previous.status in ("SUCCESS", "PARTIAL"):
             self.record_violation(
-                confirmed.confirmation, f"{previous.confirmation} has confirmed {confirmed.file} before"
+                confirmed.confirmation, f"{confirmed.file} was already confirmed by {previous.confirmation}"
             )
             return
         self._check_sequence(confirmed.confirmation)
@@ -110,7 +110,7 @@ class FeedResponses:
         row = self._db.execute("select confirmation from confirmed order by rowid desc").fetchone()
         last = parse_name(row["confirmation"]) if row else None
         if parts and last and parts.sequence != last.sequence + 1:
-            self.record_violation(name, f"number {last.sequence + 1:08d} was expected")
+            self.record_violation(name, f"expected sequence number {last.sequence + 1:08d}")
 
 
 def _record_key(fields: list[str]) -> tuple[str, str]:

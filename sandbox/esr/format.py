@@ -137,7 +137,7 @@ def add_months(day: date, months: int) -> date:
             return date(year, month0 + 1, min(day.day, last))
         except ValueError:
             continue
-    raise ValueError(f"no such month: {year}-{month0 + 1}")
+    raise ValueError(f"invalid month: {year}-{month0 + 1}")
 
 
 def format_record(kind: str, values: Mapping[str, str]) -> str:
@@ -151,7 +151,7 @@ def format_record(kind: str, values: Mapping[str, str]) -> str:
         raise ValueError(f"{kind} has no column {sorted(unknown)}")
     fields = [kind, *(values.get(column, "") for column in columns)]
     if any(map(_FORBIDDEN.search, fields)):
-        raise ValueError(f"{kind} holds a value that the format cannot carry")
+        raise ValueError(f"{kind} contains a value that the file format does not allow")
     return "~".join(fields)
 
 

@@ -294,5 +294,5 @@ def achievement_date(achievement: Mapping[str, str]) -> date:
     """Return the day a stored competence was achieved."""
     achieved_on = parse_day(achievement["date_from"])
     if achieved_on is None:
-        raise ValueError(f"element {achievement['competency_element_id']} holds an impossible date")
+        raise ValueError(f"element {achievement['competency_element_id']} has an invalid date")
     return achieved_on

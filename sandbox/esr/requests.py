@@ -20,17 +20,17 @@ def read_request(name: str, content: bytes, vpd: str, now: datetime, sent_up_to:
     parts = check_name(name, "CSR", vpd)
     lines = [split_record(line) for line in split_crlf_lines(content)]
     if len(lines) != 1 or len(lines[0]) != 3 or lines[0][:2] != ["HDR", name]:
-        raise InvalidInboundFileError("a request is one line: HDR, its own name, a moment")
+        raise InvalidInboundFileError("a request must be a single line: HDR, the file name and a timestamp")
     if parts.sequence != REQUEST_SEQUENCE:
-        raise InvalidInboundFileError(f"a request is numbered {REQUEST_SEQUENCE:08d}")
+        raise InvalidInboundFileError(f"a request must have sequence number {REQUEST_SEQUENCE:08d}")
     text = lines[0][2]
     if not is_timestamp(text):
-        raise InvalidInboundFileError("the moment is none")
+        raise InvalidInboundFileError("the requested time is not a valid timestamp")
     requested_at = datetime.strptime(text, "%Y%m%d %H%M%S")  # noqa: DTZ007 - UK local time, as the files have it
     if requested_at.time() != time.min:
-        raise InvalidInboundFileError("the moment is no midnight, and windows end at midnight")
+        raise InvalidInboundFileError("the requested time must be midnight, because windows end at midnight")
     if requested_at.date() != parts.day:
-        raise InvalidInboundFileError("the name tells another day than the moment")
+        raise InvalidInboundFileError("the date in the file name does not match the requested time")
     if now >= requested_at or (sent_up_to is not None and requested_at.date() < sent_up_to):
-        raise InvalidInboundFileError("the request came after its moment: that window is closed")
+        raise InvalidInboundFileError("the request arrived after the requested time, so that window is closed")
     return requested_at.date()

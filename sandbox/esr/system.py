@@ -143,7 +143,7 @@ class SandboxEsr:
         with self._open() as stores:
             definition = stores.ledger.get_latest("CDA", competence_id)
             if definition is None:
-                raise ConfigurationError(f"This ESR has no competence {competence_id}.")
+                raise ConfigurationError(f"Competence {competence_id} does not exist in the simulated ESR.")
             ended = format_day(last_day)
             if definition.get("date_to") != ended:
                 stores.ledger.put("CDA", definition | {"date_to": ended})
@@ -235,12 +235,12 @@ def _check_window(stores: _Stores, day: date, min_days: int) -> date:
     """Return the end of the last window. A changes file needs a previous window, and days must go forward."""
     last = _sent_up_to(stores.ledger)
     if last is None and min_days:
-        raise ConfigurationError("A changes file follows a full file; write the full file first.")
+        raise ConfigurationError("A changes file must follow a full file. Write the full file first.")
     if requested := stores.responses.list_requested_days(day - timedelta(days=1)):
-        raise ConfigurationError(f"A full file as at {requested[0]} was asked for; write it first (write_requested).")
+        raise ConfigurationError(f"A full file as at {requested[0]} was requested. Write it first (write_requested).")
     previous = last or day
     if (day - previous).days < min_days:
-        raise ConfigurationError(f"The last file went up to {previous}; choose a day after it, not {day}.")
+        raise ConfigurationError(f"The last file covered up to {previous}. Choose a later date, not {day}.")
     return previous
 
 

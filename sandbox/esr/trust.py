@@ -159,7 +159,7 @@ def _days_before(day: date, rng: Random, min_days: int, max_days: int) -> date:
 
 
 class TrustDay:
-    """One simulated day. Each person changes at most once, so the day's changes can be told apart."""
+    """One simulated day. Each person changes at most once, so that each change can be identified."""
 
     def __init__(self, ledger: Ledger, vpd: str, seed: int, today: date) -> None:
         self._ledger = ledger

@@ -44,7 +44,7 @@ def watch_folders(
         inbox.mkdir(parents=True, exist_ok=True)
     polls = 0
     while True:
-        yield from (f"took in {name}" for name in import_feed_files(state, vpd, from_esr))
+        yield from (f"imported {name}" for name in import_feed_files(state, vpd, from_esr))
         yield from (f"wrote {path.name}" for path in esr.confirm_completions(to_esr, from_esr, clock.now()))
         yield from (f"wrote {path.name}" for path in esr.write_requested(from_esr, clock.now()))
         polls += 1

@@ -55,7 +55,9 @@ def create_app(lms: SandboxLms, *, token: str) -> FastAPI:
     @app.post("/api/operations")
     def operations(batch: OperationBatch) -> BatchResults:
         if len(batch.operations) > MAX_OPERATIONS:
-            raise HTTPException(HTTPStatus.REQUEST_ENTITY_TOO_LARGE, f"At most {MAX_OPERATIONS} operations a request")
+            raise HTTPException(
+                HTTPStatus.REQUEST_ENTITY_TOO_LARGE, f"A request can contain at most {MAX_OPERATIONS} operations"
+            )
         return BatchResults(answers=lms.apply(batch.operations))
 
     _add_read_routes(app, lms)

@@ -81,7 +81,7 @@ def _put_job(db: sqlite3.Connection, operation: PutJob) -> SandboxResult:
         raise RejectedError("start-after-end", "A job cannot end before it starts")
     existing = db.execute("select * from job where idnumber = ?", (operation.job,)).fetchone()
     if existing is not None and existing["account"] != operation.idnumber:
-        raise RejectedError("job-of-another", "Another account has a job with this idnumber")
+        raise RejectedError("job-of-another", "A job with this idnumber belongs to another account")
     row = (
         operation.job,
         operation.idnumber,
@@ -103,10 +103,10 @@ def _require_manager(db: sqlite3.Connection, operation: PutJob) -> None:
     if not operation.manager and not operation.manager_job:
         return
     if operation.manager == operation.idnumber:
-        raise RejectedError("own-manager", "Nobody can be their own manager")
+        raise RejectedError("own-manager", "A person cannot be their own manager")
     query = "select 1 from job where idnumber = ? and account = ?"
     if not db.execute(query, (operation.manager_job, operation.manager)).fetchone():
-        raise RejectedError("unknown-manager", "The manager has no such job")
+        raise RejectedError("unknown-manager", "The manager's job does not exist")
 
 
 def _require_item(db: sqlite3.Connection, kind: str, idnumber: str) -> None:

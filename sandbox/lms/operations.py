@@ -196,7 +196,7 @@ def _put_account(db: sqlite3.Connection, operation: _Account) -> SandboxResult:
     """Create or update an account. Omitted profile fields and the suspension state are unchanged."""
     require_values(operation, *MAX_LENGTHS)
     if not _USERNAME.fullmatch(operation.username):
-        raise RejectedError("username-invalid", "username must be lower case, without spaces or other signs")
+        raise RejectedError("username-invalid", "username must be lower case, without spaces or special characters")
     _require_unique(db, operation)
     existing = db.execute("select * from account where idnumber = ?", (operation.idnumber,)).fetchone()
     fields = {**(json.loads(existing["fields"]) if existing else {}), **operation.fields}
@@ -237,7 +237,7 @@ def _adopt(db: sqlite3.Connection, operation: Adopt) -> SandboxResult:
     require_values(operation, "idnumber")
     row = db.execute("select idnumber from account where id = ?", (operation.account,)).fetchone()
     if row is None:
-        raise RejectedError("unknown-account", "There is no account with this id")
+        raise RejectedError("unknown-account", "There is no account with this ID")
     old_idnumber = row["idnumber"]
     if operation.idnumber == old_idnumber:
         return applied("unchanged")

@@ -76,4 +76,4 @@ def require_day(name: str, value: str) -> str:
 
 
 def _raise_invalid_date(name: str) -> NoReturn:
-    raise RejectedError("invalid-date", f"{name} is not a date of the form YYYY-MM-DD")
+    raise RejectedError("invalid-date", f"{name} must be a date in the format YYYY-MM-DD")

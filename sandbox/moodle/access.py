@@ -33,7 +33,7 @@ CAPABILITIES: Final = (
     *(USE, CREATE, UPDATE, DETAILS, ALL_DETAILS, IDENTITY, FULL_NAMES),
     *(GRADE, RATING_VIEW, COMPETENCY_VIEW, REPORT_VIEW, COMPLETION_VIEW, COURSE_VIEW),
 )
-"""What the service account needs in practice."""
+"""The capabilities that the service account needs in practice."""
 
 FUNCTIONS: Final = (
     "core_webservice_get_site_info",

@@ -109,7 +109,7 @@ def _json_response(result: Any) -> Response:  # noqa: ANN401 - whatever a functi
 
 
 def _xml_response(result: Any) -> Response:  # noqa: ANN401 - whatever a function returns
-    """Return a success as XML. All that matters here is that it is not JSON."""
+    """Return a success response as XML. Its content is irrelevant as long as it is not JSON."""
     text = json.dumps(result).replace("&", "&amp;").replace("<", "&lt;")
     head = '<?xml version="1.0" encoding="UTF-8" ?>'
     return Response(f"{head}\n<RESPONSE>{text}</RESPONSE>\n", media_type="application/xml")

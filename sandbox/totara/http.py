@@ -55,7 +55,7 @@ def _refuse_at_gateway(site: SandboxTotara, body: bytes) -> Response | None:
     settings = site.settings
     if settings.gateway_responses:
         (status, headers), settings.gateway_responses = settings.gateway_responses[0], settings.gateway_responses[1:]
-        return Response("A page of the gateway", status, headers)
+        return Response("Gateway error page", status, headers)
     if settings.max_request_bytes is not None and len(body) > settings.max_request_bytes:
         return Response("Request Entity Too Large", 413)
     return None

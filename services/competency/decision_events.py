@@ -60,7 +60,7 @@ def _build_withdrawal_event(
     if previous.verdict == "to_esr":
         return events.CertificationWithdrawn(
             vpd=vpd, cause=cause, person_id=person_id, key=previous.key, revision=revision,
-            reason="the LMS has taken the completion back",
+            reason="the LMS has withdrawn the completion",
         )  # fmt: skip
     if previous.verdict == "mirror":
         return _build_mirror_event(key, previous, revision, cause, ended=True)

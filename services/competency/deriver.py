@@ -62,7 +62,7 @@ class DecisionDeriver:
             )
         row = await versions.get_version(uow.connection, vpd, number)
         if row is None:
-            raise DecisionError(f"there is no version {number} of the mappings")
+            raise DecisionError(f"mappings version {number} does not exist")
         return mappings_from_json(row.content, stored=True)
 
     async def load_catalogue(self, uow: UnitOfWork, vpd: str, mappings: MappingSet) -> Catalogue:

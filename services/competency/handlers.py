@@ -136,7 +136,7 @@ class CompetencyHandlers:
     ) -> dict[PersonKey, Cause]:
         """Return the people this batch affects, each with a fallback cause for when no fact supplies one.
 
-        A new or changed definition affects everyone who holds the competence. A repeated one affects nobody.
+        A new or changed definition affects everyone who holds the competence. An unchanged definition is ignored.
         """
         affected = {(fact.vpd, fact.owner): NO_CAUSE for _, fact in changed_facts if fact.owner}
         definitions: dict[str, list[Record]] = defaultdict(list)

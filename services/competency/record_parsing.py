@@ -17,7 +17,7 @@ def parse_deletion(record: Record) -> Deletion:
     name = {"competence": "competence_id", "competency_element": "competency_element_id"}.get(record.entity, "")
     key = record.fields.get(name, "")
     if not key:
-        raise RecordError(RecordCode.R101, f"a deletion of a {record.entity} must name its id")
+        raise RecordError(RecordCode.R101, f"a {record.entity} deletion must include an ID")
     return Deletion(record.message.vpd, record.entity, key, record.version)
 
 
@@ -30,7 +30,7 @@ def parse_fact(record: Record, today: date | None = None) -> Fact:
     if record.entity == "competency_element":
         element = records.read(record, Element)
         if element.achieved and not (element.person_id and element.date_from):
-            raise RecordError(RecordCode.R101, "an achievement must name person_id and date_from")
+            raise RecordError(RecordCode.R101, "an achievement must include person_id and date_from")
         return Fact(vpd, record.entity, element.competency_element_id, "", element.person_id, record.version, data)
     if record.entity == "completion":
         completion = records.read(record, Completion)
@@ -47,13 +47,13 @@ def parse_fact(record: Record, today: date | None = None) -> Fact:
         # A history row can repeat the current completion while its renewal window is open, and must not overwrite it.
         effective = f"history {completed}" if row.status == "history" else completed
         return Fact(vpd, record.entity, key, effective, person_id, record.version, data)
-    raise RecordError(MessageCode.R903, f"{record.entity} is not a record that competency handles")
+    raise RecordError(MessageCode.R903, f"the competency service does not handle {record.entity} records")
 
 
 def _check_dates(completion: Completion, today: date | None) -> None:
     """Raise RecordError for impossible dates from any source. A completion with such dates can be withdrawn."""
     if not completion.has_day:
-        raise RecordError(LmsCode.L103, "completed_at is at the very edge of the calendar")
+        raise RecordError(LmsCode.L103, "completed_at is outside the supported date range")
     if not completion.withdrawn and (impossible := find_impossible_date(completion.day, completion.expires_on, today)):
         field, reason = impossible
         raise RecordError(LmsCode.L110, f"{field}: {LmsCode.L110.meaning}: it {reason}")
@@ -63,5 +63,5 @@ def _parse_person_id(vpd: str, user_idnumber: str) -> str:
     """Return the person ID in an account's idnumber. Raises RecordError unless it is one of this trust's."""
     trust, _, person_id = user_idnumber.partition("-")
     if trust != vpd or not person_id:
-        raise RecordError(LmsCode.L102, "user_idnumber is not '<trust>-<person ID>' of this trust")
+        raise RecordError(LmsCode.L102, "user_idnumber must be '<trust>-<person ID>' for this trust")
     return person_id

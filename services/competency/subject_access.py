@@ -26,9 +26,7 @@ from shared.platform.subject_access import (
     by_person,
 )
 
-_FACTS_DESCRIPTION: Final = (
-    "what ESR and the LMS said of the person's learning, each fact with the file and line that said it last"
-)
+_FACTS_DESCRIPTION: Final = "training data from ESR and the LMS, with the file and line that last supplied each item"
 
 
 def _matches_person(who: DataSubject) -> ColumnElement[bool]:
@@ -37,25 +35,35 @@ def _matches_person(who: DataSubject) -> ColumnElement[bool]:
 
 PERSONAL_DATA: Final = (
     PersonalDataTable(FACTS, _FACTS_DESCRIPTION, KEPT_INDEFINITELY, by_owner(FACTS)),
-    PersonalDataTable(DELETIONS, "facts that were taken back", KEPT_INDEFINITELY, by_deleted_key(DELETIONS, FACTS)),
-    PersonalDataTable(PEOPLE, "what the person is, as far as learning needs it", KEPT_WHILE_CURRENT, by_person(PEOPLE)),
     PersonalDataTable(
-        DECISIONS, "what each piece of learning was taken for, and why", KEPT_WHILE_CURRENT, by_person(DECISIONS)
+        DELETIONS, "data that was deleted at its source", KEPT_INDEFINITELY, by_deleted_key(DELETIONS, FACTS)
+    ),
+    PersonalDataTable(PEOPLE, "the person's status, as needed for training", KEPT_WHILE_CURRENT, by_person(PEOPLE)),
+    PersonalDataTable(
+        DECISIONS, "how each training record was treated, and why", KEPT_WHILE_CURRENT, by_person(DECISIONS)
     ),
     PersonalDataTable(
-        STAFF, "what decides which learning is required of the person", KEPT_WHILE_CURRENT, _matches_person
+        STAFF, "details that determine which training the person needs", KEPT_WHILE_CURRENT, _matches_person
     ),
     PersonalDataTable(
-        HOLDINGS, "what the person has achieved, and until when it is valid", KEPT_WHILE_CURRENT, by_person(HOLDINGS)
-    ),
-    PersonalDataTable(ANSWERS, "what ESR answered to completions it was sent", KEPT_INDEFINITELY, by_person(ANSWERS)),
-    PersonalDataTable(
-        DIFFERENCES, "what ESR's last full file shows otherwise", KEPT_WHILE_CURRENT, by_person(DIFFERENCES)
+        HOLDINGS, "the person's achievements and their expiry dates", KEPT_WHILE_CURRENT, by_person(HOLDINGS)
     ),
     PersonalDataTable(
-        UPLOADS, "which certifications are yet to be seen in the LMS", "until the LMS shows them", by_person(UPLOADS)
+        ANSWERS, "ESR's confirmations of the completions sent to it", KEPT_INDEFINITELY, by_person(ANSWERS)
     ),
     PersonalDataTable(
-        REDERIVE_QUEUE, "that the person's learning is to be decided on again", "for seconds", by_person(REDERIVE_QUEUE)
+        DIFFERENCES, "differences found in ESR's last full file", KEPT_WHILE_CURRENT, by_person(DIFFERENCES)
+    ),
+    PersonalDataTable(
+        UPLOADS,
+        "uploaded certifications that have not yet appeared in the LMS",
+        "until they appear in the LMS",
+        by_person(UPLOADS),
+    ),
+    PersonalDataTable(
+        REDERIVE_QUEUE,
+        "a queue entry to recalculate the person's training",
+        "for a few seconds",
+        by_person(REDERIVE_QUEUE),
     ),
 )

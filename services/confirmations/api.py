@@ -98,4 +98,4 @@ async def _open_connection(reader: TrustReader, vpd: str) -> AsyncIterator[Async
         async with reader.trust(vpd) as connection:
             yield connection
     except ValueError as error:
-        raise HTTPException(422, "'after' is not what a page ended with") from error
+        raise HTTPException(422, "'after' is not a valid page cursor") from error

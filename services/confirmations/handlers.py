@@ -99,5 +99,5 @@ class ConfirmationHandlers:
 
 def _to_row(record: Record) -> tuple[Table, Row]:
     if record.action == "delete":
-        raise RecordError(MessageCode.R903, f"a {record.entity} is never deleted")
+        raise RecordError(MessageCode.R903, f"{record.entity} records cannot be deleted")
     return intake.confirmation_row(record)

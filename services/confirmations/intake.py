@@ -58,7 +58,7 @@ def confirmation_row(record: Record) -> tuple[Table, Row]:
             "warned": _parse_int(header.records_warning),
             "failed": _parse_int(header.records_failed),
         }
-    raise RecordError(MessageCode.R903, f"{record.entity} is not a record that confirmations handles")
+    raise RecordError(MessageCode.R903, f"the confirmations service does not handle {record.entity} records")
 
 
 async def save_confirmations(connection: AsyncConnection, rows: Sequence[tuple[Table, Row]]) -> None:

@@ -136,7 +136,7 @@ def _emit_unmatched(uow: UnitOfWork, row: Row[Any]) -> None:
         reference=row.reference, sent_file=row.sent_file, position=row.position or 0,
     )  # fmt: skip
     uow.emit(event, row.file, row.line, row.reason)
-    log.warning("an answer of ESR is odd", vpd=row.vpd, file=row.file, line=row.line, code=row.reason)
+    log.warning("unmatched ESR confirmation", vpd=row.vpd, file=row.file, line=row.line, code=row.reason)
 
 
 # Materialized because, inside a join, the planner may rerun the selection for each row and exceed ``most``.

@@ -32,9 +32,11 @@ def _matches_confirmations(who: DataSubject) -> ColumnElement[bool]:
 
 
 PERSONAL_DATA: Final = (
-    PersonalDataTable(COMPLETIONS, "completions that are told to ESR", KEPT_INDEFINITELY, by_person(COMPLETIONS)),
-    PersonalDataTable(ITEMS, "each record that was sent to ESR, and how it ended", KEPT_INDEFINITELY, by_person(ITEMS)),
-    PersonalDataTable(ANSWERS, "ESR's answers to these records", KEPT_INDEFINITELY, _matches_confirmations),
-    PersonalDataTable(FINDINGS, "answers of ESR that did not fit", KEPT_INDEFINITELY, _by_reference(FINDINGS)),
-    PersonalDataTable(DIFFERENCES, "what ESR's full files show otherwise", KEPT_WHILE_CURRENT, by_person(DIFFERENCES)),
+    PersonalDataTable(COMPLETIONS, "completions to be reported to ESR", KEPT_INDEFINITELY, by_person(COMPLETIONS)),
+    PersonalDataTable(ITEMS, "each record sent to ESR, and its outcome", KEPT_INDEFINITELY, by_person(ITEMS)),
+    PersonalDataTable(ANSWERS, "ESR's confirmations of these records", KEPT_INDEFINITELY, _matches_confirmations),
+    PersonalDataTable(
+        FINDINGS, "ESR confirmations that could not be matched", KEPT_INDEFINITELY, _by_reference(FINDINGS)
+    ),
+    PersonalDataTable(DIFFERENCES, "differences found in ESR's full files", KEPT_WHILE_CURRENT, by_person(DIFFERENCES)),
 )

@@ -111,7 +111,7 @@ def _add_letter(router: APIRouter, reader: TrustReader, work: UnitOfWorkFactory,
         async with reader.trust(vpd) as connection:
             row = await store.find_letter(connection, vpd, letter)
         if row is None:
-            raise HTTPException(404, "no such dead letter in this trust")
+            raise HTTPException(404, "dead letter not found in this trust")
         return actions.to_detail(row, reveal=False, schemas=schemas)
 
     @handle(router, contract.LIST_EDITS)
@@ -120,7 +120,7 @@ def _add_letter(router: APIRouter, reader: TrustReader, work: UnitOfWorkFactory,
         async with reader.trust(vpd) as connection:
             row = await store.find_letter(connection, vpd, letter)
             if row is None:
-                raise HTTPException(404, "no such dead letter in this trust")
+                raise HTTPException(404, "dead letter not found in this trust")
             return to_edit_history(row, await store.list_edits(connection, vpd, letter), reveal=False)
 
     @handle(router, contract.REPLAY_LETTER)
@@ -173,4 +173,4 @@ async def reject_nul_characters(request: Request) -> None:
     """Refuse a URL with a NUL in it, which PostgreSQL cannot store."""
     values = (*request.path_params.values(), *request.query_params.values())
     if any("\0" in str(value) for value in values):
-        raise HTTPException(422, "a value holds something that cannot be stored")
+        raise HTTPException(422, "a value contains a character that cannot be stored")

@@ -44,28 +44,28 @@ class DeadLetter:
 def check_replay(letter: DeadLetter, now: datetime | None = None) -> None:
     """Raise DeadLetterError unless the letter can be replayed; ``now`` decides whether it is still held."""
     if letter.state != "open":
-        raise DeadLetterError(f"dead letter {letter.id} is {letter.state}; only an open one can be replayed")
+        raise DeadLetterError(f"dead letter {letter.id} is {letter.state}. Only open dead letters can be replayed")
     if now and letter.hold_until and now < letter.hold_until:
         until = letter.hold_until.isoformat(timespec="minutes")
-        raise DeadLetterError(f"dead letter {letter.id} is held until {until}; end the hold first")
+        raise DeadLetterError(f"dead letter {letter.id} is on hold until {until}. Remove the hold first")
 
 
 def check_discard(letter: DeadLetter) -> None:
     """Raise DeadLetterError unless the letter can be discarded."""
     if letter.state != "open":
-        raise DeadLetterError(f"dead letter {letter.id} is {letter.state}; only an open one can be discarded")
+        raise DeadLetterError(f"dead letter {letter.id} is {letter.state}. Only open dead letters can be discarded")
 
 
 def check_undo(letter: DeadLetter) -> None:
     """Raise DeadLetterError unless the letter was discarded."""
     if letter.state != "discarded":
-        raise DeadLetterError(f"dead letter {letter.id} is {letter.state}; only a discarded one can be opened again")
+        raise DeadLetterError(f"dead letter {letter.id} is {letter.state}. Only discarded dead letters can be reopened")
 
 
 def check_edit(letter: DeadLetter) -> None:
     """Raise DeadLetterError unless the letter's record can be edited."""
     if letter.state != "open":
-        raise DeadLetterError(f"dead letter {letter.id} is {letter.state}; only an open one can be edited")
+        raise DeadLetterError(f"dead letter {letter.id} is {letter.state}. Only open dead letters can be edited")
 
 
 @dataclass(frozen=True, slots=True)
@@ -94,16 +94,14 @@ def check_approve(operation: BulkOperation, who: str) -> None:
     """Raise DeadLetterError unless ``who`` may approve, which the proposer may not."""
     _require_state(operation, "approved", "proposed")
     if is_same_person(operation.who, who):
-        raise DeadLetterError(
-            f"operation {operation.id} was proposed by {operation.who}; somebody else must approve it"
-        )
+        raise DeadLetterError(f"operation {operation.id} was proposed by {operation.who}. Someone else must approve it")
 
 
 def check_start(operation: BulkOperation) -> None:
     """Raise DeadLetterError unless the operation may start."""
     if operation.state == "proposed":
         raise DeadLetterError(
-            f"operation {operation.id} is about {operation.total} letters; a second person must approve it first"
+            f"operation {operation.id} affects {operation.total} dead letters. A second person must approve it first"
         )
     _require_state(operation, "started", "planned")
 
@@ -126,14 +124,14 @@ def check_stop(operation: BulkOperation) -> None:
 def check_reverse(operation: BulkOperation) -> None:
     """Raise DeadLetterError unless this is a finished discard. A replay cannot be undone."""
     if operation.kind != "discard":
-        raise DeadLetterError(f"operation {operation.id} is a replay; what was sent cannot be taken back")
+        raise DeadLetterError(f"operation {operation.id} is a replay, which cannot be undone")
     _require_state(operation, "undone", "done", "stopped")
 
 
 def _require_state(operation: BulkOperation, verb: str, *states: OperationState) -> None:
     if operation.state not in states:
         raise DeadLetterError(
-            f"operation {operation.id} is {operation.state}; only one that is {' or '.join(states)} can be {verb}"
+            f"operation {operation.id} is {operation.state}. It can only be {verb} when it is {' or '.join(states)}"
         )
 
 

@@ -69,7 +69,7 @@ class ConsoleHandlers:
 
     async def fail_unstorable(self, message: Message, queue: str, error: Exception) -> None:
         """Stop the process and leave the message in its queue, because a dead letter must never be lost."""
-        log.error("dead letter cannot be stored", queue=queue, message_id=message.message_id)
+        log.error("failed to store dead letter", queue=queue, message_id=message.message_id)
         raise error
 
 

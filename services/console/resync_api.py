@@ -15,7 +15,7 @@ from shared.platform.service.routing import Vpd, handle
 
 def make_full_resync_router(client: ServiceClient) -> APIRouter:
     """Return the routes."""
-    router = APIRouter(tags=["telling again"], dependencies=[Depends(reject_nul_characters)])
+    router = APIRouter(tags=["resync"], dependencies=[Depends(reject_nul_characters)])
 
     @handle(router, contract.GET_FULL_RESYNC)
     async def get_full_resync(vpd: Vpd) -> contract.ResyncStatus:
@@ -47,5 +47,5 @@ async def _call_all_services(
         except ServiceError:
             unavailable.append(service)
     if unavailable:
-        raise HTTPException(503, f"{', '.join(unavailable)} cannot be asked for trust {vpd}; try again in a moment")
+        raise HTTPException(503, f"no response from {', '.join(unavailable)} for trust {vpd}. Try again in a moment")
     return status

@@ -26,13 +26,13 @@ SERVICES: Final = ("people", "competency", "outbound", "confirmations", "ingest"
 """The services to query, in the order in which they appear in the export."""
 
 NOT_INCLUDED: Final = (
-    "Raw files of ESR and the LMS. They are deleted after archive_days of the settings, and not searched.",
-    "Backups of the database and of the archive. The trust decides how long it keeps them.",
-    "Messages between the services, which are on their way for seconds and say what the parts above say.",
-    "What records of other people say of this one, for example as somebody's manager.",
-    "Accounts of the LMS that were looked at when this person's account was sought. They may be other people's.",
-    "Who looked at this file. The audit tells that.",
-    "Logs hold no personal data: ids of records, numbers of lines and codes only.",
+    "Raw ESR and LMS files. They are not searched, and are deleted after the archive_days setting.",
+    "Database and archive backups. The trust decides how long to keep them.",
+    "Messages between services. They exist for a few seconds and contain the same data as the sections above.",
+    "Mentions of this person in other people's records, for example as their manager.",
+    "LMS accounts that were checked during the search for this person's account. They may belong to other people.",
+    "Who viewed this export. This is recorded in the audit trail.",
+    "Logs. They contain only record IDs, line numbers and codes, and no personal data.",
 )
 
 Section = dict[str, Any]
@@ -102,8 +102,8 @@ async def export_dead_letters(connection: AsyncConnection, vpd: str, numbers: se
             }
             edits.append(entry | {"columns": edit.columns})
     sections = (
-        ("dead_letters", "records about the person that failed, as received", letters),
-        ("edits", "what operators made of them", edits),
+        ("dead_letters", "failed records about the person, as received", letters),
+        ("edits", "operators' edits to those records", edits),
     )
     return [
         {"name": name, "about": about, "kept": KEPT_INDEFINITELY, "rows": rows}

@@ -16,21 +16,21 @@ from shared.platform.service.routing import Vpd, handle
 
 def make_person_router(reader: TrustReader, work: UnitOfWorkFactory, client: ServiceClient) -> APIRouter:
     """Return the route."""
-    router = APIRouter(tags=["one person's file"], dependencies=[Depends(reject_nul_characters)])
+    router = APIRouter(tags=["subject access export"], dependencies=[Depends(reject_nul_characters)])
 
     @handle(router, contract.EXPORT_PERSON)
     async def export_person(vpd: Vpd, said: contract.ExportRequest) -> dict[str, Any]:
-        """Everything every service holds of one person, values included. Who asked, and why, is written down.
+        """Export all data that the services store about one person, unmasked. The requester and reason are audited.
 
-        It is a POST, so that a person ID stands in no address. 503 when a service cannot be asked: there is no file
-        with gaps.
+        It is a POST, so that the person ID never appears in a URL. Returns 503 if a service is unavailable, because an
+        export must be complete.
         """
 
         async def fetch_sections(service: str) -> list[dict[str, Any]]:
             try:
                 data = await client.call(common.GET_PERSONAL_DATA.on(service).at(vpd, said.person_id))
             except ServiceError:
-                raise HTTPException(503, f"{service} does not answer; the file would have a gap") from None
+                raise HTTPException(503, f"{service} did not respond, so the export would be incomplete") from None
             return [section.to_json() for section in data.sections]
 
         return await export_and_audit(work, reader, fetch_sections, vpd, said.person_id, said.who, said.why)

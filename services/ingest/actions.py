@@ -53,12 +53,12 @@ class FileCommands:
         with the same name. Raises FileActionError.
         """
         if not why.strip():
-            raise FileActionError("a reason is needed")
+            raise FileActionError("a reason is required")
         async with self._work.unit() as uow:
             await lock_trust(uow.connection, vpd)
             row = await self._find(uow, vpd, name, sha256)
             if action not in ACTIONS_BY_STATUS.get(row.status, ()):
-                raise FileActionError(f"file {name} is {row.status}; {action} is not possible")
+                raise FileActionError(f"cannot {action} file {name} because it is {row.status}")
             status = await self._apply(uow, action, row)
             await uow.connection.execute(
                 insert(ACTIONS).values(
@@ -79,13 +79,15 @@ class FileCommands:
         if len(rows) > 1:  # ignore an applied file with the same name
             rows = [row for row in rows if row.status in ACTIONS_BY_STATUS]
         if len(rows) != 1:
-            raise FileActionError(f"{len(rows)} files of trust {vpd} match this name and checksum; one is needed")
+            raise FileActionError(
+                f"{len(rows)} files in trust {vpd} match this name and checksum. Exactly 1 must match"
+            )
         return rows[0]
 
     async def _apply(self, uow: UnitOfWork, action: FileAction, row: AnyRow) -> str:
         if action == "release":
             if row.code not in RELEASABLE_CODES:
-                raise FileActionError(f"file {row.name} is held for {row.code}, which cannot be overruled")
+                raise FileActionError(f"file {row.name} is on hold with code {row.code}, which cannot be overridden")
             values: dict[str, Any] = {"released": True, "status": "held"}
         elif action == "discard":
             values = {"status": "discarded"}
@@ -97,7 +99,7 @@ class FileCommands:
             uow.emit(event, row.name, row.sha256, "discarded")
         else:
             if row.purged_at is not None or not self._archive_path(row.vpd, row.sha256).is_file():
-                raise FileActionError(f"the bytes of file {row.name} are no longer in the archive; have it sent again")
+                raise FileActionError(f"file {row.name} is no longer in the archive. Ask for it to be sent again")
             values = {"status": "received", "code": "", "reason": "", "faults": [], "answered": False}
         await uow.connection.execute(update(FILES).where(is_arrival(row.vpd, row.name, row.sha256)).values(values))
         return str(values["status"])

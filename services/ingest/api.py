@@ -47,7 +47,7 @@ def _add_files(router: APIRouter, reader: TrustReader, work: UnitOfWorkFactory) 
             try:
                 return await files_list.page(connection, vpd, **dict(query))
             except ValueError as error:
-                raise HTTPException(422, "'after' or 'before' is not what a page ended with") from error
+                raise HTTPException(422, "'after' or 'before' is not a valid page cursor") from error
 
     @handle(router, contract.GET_FILE)
     async def get_file(vpd: Vpd, name: str) -> list[Json]:
@@ -55,7 +55,7 @@ def _add_files(router: APIRouter, reader: TrustReader, work: UnitOfWorkFactory) 
         async with reader.trust(vpd) as connection:
             arrivals = await get_file_detail(connection, vpd, name)
         if not arrivals:
-            raise HTTPException(404, "no file of this name has come for this trust")
+            raise HTTPException(404, "no file with this name has been received for this trust")
         return arrivals
 
     @handle(router, contract.GET_LINE)
@@ -64,7 +64,7 @@ def _add_files(router: APIRouter, reader: TrustReader, work: UnitOfWorkFactory) 
         async with reader.trust(vpd) as connection:
             outcome = await get_line_outcome(connection, work.ledger, vpd, name, line)
         if outcome is None:
-            raise HTTPException(404, "no such line, or no fate yet")
+            raise HTTPException(404, "the line does not exist or has no outcome yet")
         return outcome
 
 

@@ -158,17 +158,17 @@ class _AdmissionPlanner:
     def _find_objection(self, file: StreamFile) -> tuple[str, str]:
         """Return the code and message that block a file, both empty if it may be applied."""
         if file.name_taken or any(file.name == other.name for other in self._accepted):
-            return FileCode.F014, "a file of this name with other content was applied before; this one is refused"
+            return FileCode.F014, "a file with this name but different content has already been applied"
         # Confirmation files are independent of each other, so a lost one must not block the rest.
         if self._stream in (LMS_STREAM, TRUST_STREAM) or file.mode == "confirm":
             return _NO_OBJECTION
         if not self._accepted:
             too_early = self._stream == FEED_STREAM and file.mode != "full"
-            message = "no full file has been applied for this trust; changes wait for one"
+            message = "no full file has been applied for this trust yet. Changes are on hold until one arrives"
             return (FileCode.F016, message) if too_early else _NO_OBJECTION
         last = self._accepted[-1]
         if file.number <= last.number:
-            return FileCode.F015, f"a later file, number {last.seq:08d}, was applied before; this one is too old"
+            return FileCode.F015, f"a later file, number {last.seq:08d}, has already been applied"
         return self._check_full_file(file, last) if file.mode == "full" else self._check_changes_file(file, last)
 
     def _check_changes_file(self, file: StreamFile, last: StreamFile) -> tuple[str, str]:
@@ -177,11 +177,11 @@ class _AdmissionPlanner:
         while expected in self._skipped and expected != file.seq:  # a discarded number may arrive again, corrected
             expected += 1
         if self._policy.hold_gaps and file.seq != expected:
-            return FileCode.F006, f"expected number {expected:08d}, received {file.seq:08d}; it waits for the gap"
+            return FileCode.F006, f"expected number {expected:08d}, received {file.seq:08d}. An earlier file is missing"
         is_contiguous = self._stream != FEED_STREAM or file.mode != "changes" or file.previous_run == last.current_run
         if self._policy.check_windows and not is_contiguous:
             return FileCode.F008, (
-                "its window does not begin where the last file ended; request a full file, or release it"
+                "its period does not start where the last file ended. Request a full file, or release this one"
             )
         return _NO_OBJECTION
 
@@ -192,11 +192,11 @@ class _AdmissionPlanner:
         recent = sum(other.mode == "full" and file.day - other.day < WEEK for other in self._accepted)
         limit = self._policy.full_files_a_week
         if limit and recent >= limit:
-            return FileCode.F017, f"{recent} full files came within seven days, {limit} are agreed; it waits"
+            return FileCode.F017, f"full files received within 7 days: {recent}. The agreed limit is {limit}"
         # While earlier files are pending, people they add would be counted as missing.
         if file.absence and not self._busy and file.absence.percent > self._policy.absent_percent:
             absent, total = file.absence.absent, file.absence.total
-            return FileCode.F018, f"{absent} of {total} people held are not in it; it waits for an operator"
+            return FileCode.F018, f"{absent} of {total} known people are missing from it. An operator needs to decide"
         return _NO_OBJECTION
 
 

@@ -45,7 +45,9 @@ class FileAccountant:
                     event_counts[report.vpd, report.file] += [events.Told(service, *counts) for counts in report.told]
                 except (msgspec.DecodeError, ValueError):
                     uow.publish_dead_letter(
-                        message, QUEUE, RecordError(MessageCode.R901, "the message holds no fates this release knows")
+                        message,
+                        QUEUE,
+                        RecordError(MessageCode.R901, "the message contains no outcomes that this release can read"),
                     )
             await save_error_codes(uow.connection, codes)
             await record_outcomes(uow, self._work, spans, sorted(event_counts), event_counts)

@@ -70,5 +70,5 @@ def _parse_cursor(after: str) -> tuple[datetime, str, str]:
     name, _, sha256 = rest.rpartition("~")
     at = datetime.fromisoformat(timestamp)
     if at.tzinfo is None:
-        raise ValueError("a moment without its zone")
+        raise ValueError("timestamp has no time zone")
     return at, name, sha256

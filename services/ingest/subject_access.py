@@ -6,14 +6,17 @@ from services.ingest.schema import MENTIONS, MOODLE_COMPLETIONS, REPORTED, ROSTE
 from shared.platform.subject_access import KEPT_INDEFINITELY, PersonalDataTable, by_idnumber, by_person
 
 PERSONAL_DATA: Final = (
-    PersonalDataTable(ROSTER, "the last file of ESR that spoke of the person", KEPT_INDEFINITELY, by_person(ROSTER)),
+    PersonalDataTable(ROSTER, "the last ESR file that included the person", KEPT_INDEFINITELY, by_person(ROSTER)),
     PersonalDataTable(
-        MENTIONS, "files that speak of the person and are not let in yet", "until they are", by_person(MENTIONS)
+        MENTIONS,
+        "files that include the person and have not been accepted yet",
+        "until the files are accepted",
+        by_person(MENTIONS),
     ),
     PersonalDataTable(
         REPORTED,
-        "rows of the LMS's reports, of which only a digest is kept",
-        "until the LMS's report leaves the row out",
+        "rows from LMS reports, stored only as a digest",
+        "until the row no longer appears in the LMS report",
         by_idnumber(REPORTED),
     ),
     PersonalDataTable(

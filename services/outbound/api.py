@@ -31,7 +31,7 @@ def make_router(
     async def write_completion_file(vpd: Vpd, body: contract.FileOrder | None = None) -> Json:
         """Write and deliver a completion file now, or what a day's cut-off missed. An empty file is not written."""
         if config.trust(vpd) is None:
-            raise HTTPException(404, "this bridge does not serve that trust")
+            raise HTTPException(404, "trust not found on this bridge")
         day = int(body.day.strftime("%Y%m%d")) if body and body.day else 0
         written = await (completions.rerun_cut_off(vpd, day) if day else completions.write(vpd))
         await completions.deliver()

@@ -265,7 +265,7 @@ DECISIONS: Final = Table(
     Column("details", JSONB, nullable=False),
     Index("decisions_by_subject", "vpd", "subject"),
 )
-"""What rules and operators decided. Rows are only ever added."""
+"""Decisions made by rules and operators. Append-only."""
 
 GUARDS: Final = Table(
     "guards",

@@ -8,21 +8,27 @@ from shared.platform.subject_access import KEPT_INDEFINITELY, KEPT_WHILE_CURRENT
 PERSONAL_DATA: Final = (
     PersonalDataTable(
         ACCOUNTS,
-        "the person's account in the LMS, as wanted and as held there",
+        "the person's LMS account, as it should be and as it currently is",
         KEPT_WHILE_CURRENT,
         by_person(ACCOUNTS),
     ),
-    PersonalDataTable(DELIVERIES, "learning that was handed to the LMS", KEPT_WHILE_CURRENT, by_person(DELIVERIES)),
-    PersonalDataTable(COMPLETIONS, "learning that is to be told to ESR", KEPT_WHILE_CURRENT, by_person(COMPLETIONS)),
-    PersonalDataTable(ITEMS, "each record that was written to ESR, as sent", KEPT_INDEFINITELY, by_person(ITEMS)),
-    PersonalDataTable(MIRRORS, "completions that ESR holds by itself", KEPT_INDEFINITELY, by_person(MIRRORS)),
+    PersonalDataTable(DELIVERIES, "training sent to the LMS", KEPT_WHILE_CURRENT, by_person(DELIVERIES)),
+    PersonalDataTable(COMPLETIONS, "training to be reported to ESR", KEPT_WHILE_CURRENT, by_person(COMPLETIONS)),
+    PersonalDataTable(ITEMS, "each record sent to ESR, exactly as sent", KEPT_INDEFINITELY, by_person(ITEMS)),
+    PersonalDataTable(
+        MIRRORS, "completions that ESR already has from another source", KEPT_INDEFINITELY, by_person(MIRRORS)
+    ),
     # The candidates are other accounts of the LMS, perhaps of other people.
     PersonalDataTable(
-        MATCHES, "how the person's account was found", KEPT_INDEFINITELY, by_person(MATCHES), ("candidates", "excluded")
+        MATCHES,
+        "how the person's account was matched",
+        KEPT_INDEFINITELY,
+        by_person(MATCHES),
+        ("candidates", "excluded"),
     ),
     PersonalDataTable(
         DECISIONS,
-        "what rules and operators decided about the account",
+        "decisions about the account, made by rules and operators",
         KEPT_INDEFINITELY,
         lambda who: DECISIONS.c.subject == who.person_id,
         ("details",),

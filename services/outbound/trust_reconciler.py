@@ -128,7 +128,7 @@ class TrustReconciler:
             if not await verify_credentials(credentials, state.credentials_hash):
                 state.credentials_hash = await hash_credentials(credentials)
             reason = safe_log_message(error) or type(error).__name__
-            log.warning("the LMS waits", vpd=self.trust.vpd, code=state.circuit.code, error=reason)
+            log.warning("LMS sync paused", vpd=self.trust.vpd, code=state.circuit.code, error=reason)
         finally:
             if self._session is not None and self._session.site.transport is not None:
                 state.calls_until = monotonic() + self._session.site.transport.backlog_seconds

@@ -49,7 +49,7 @@ def _add_people(router: APIRouter, reader: TrustReader) -> None:
         async with reader.trust(vpd) as connection:
             person = await views.get_person(connection, facts, vpd, person_id, reveal=query.reveal)
         if person is None:
-            raise HTTPException(404, "no such person in this trust")
+            raise HTTPException(404, "person not found in this trust")
         return person
 
 
@@ -73,7 +73,7 @@ def _add_duplicates(router: APIRouter, reader: TrustReader, commands: PeopleComm
         async with reader.trust(vpd) as connection:
             pair = await views.get_duplicate(connection, facts, vpd, one, other, reveal=query.reveal)
         if pair is None:
-            raise HTTPException(404, "nothing was suspected or decided of these two")
+            raise HTTPException(404, "these 2 records are not suspected duplicates and have no decision")
         return pair
 
     @handle(router, contract.DECIDE_DUPLICATE)

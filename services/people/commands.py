@@ -36,7 +36,7 @@ class PeopleCommands:
         """
         _require_reason(who, why)
         if person_id == other_id:
-            raise DecisionError("name two person IDs")
+            raise DecisionError("specify 2 different person IDs")
         key, at = pairs.pair_key(vpd, person_id, other_id), self._work.clock.now()
         async with self._work.unit() as uow:
             rules = await self._deriver.lock_rules(uow, [vpd])
@@ -45,7 +45,7 @@ class PeopleCommands:
             before = await pairs.load_duplicate_groups(uow.connection, both)
             state = await pairs.save_decision(uow.connection, key, _STATES[decision], who, why, at)
             if decision == "undo" and state not in ("same", "different"):
-                raise DecisionError("nothing was decided about these two")
+                raise DecisionError("there is no decision to undo for these 2 records")
             details = {"before": state or "", "decision": decision}
             await restriction_store.record_action(
                 uow.connection, vpd, decision, f"{key[1]} {key[2]}", who, why, at, details
@@ -82,7 +82,7 @@ class PeopleCommands:
             await self._deriver.apply_first(uow, vpd, configured)
             applied = await restriction_store.lock_exclusive(uow.connection, vpd)
             if applied == configured:
-                raise DecisionError("no changed restriction waits in bridge.yaml")
+                raise DecisionError("bridge.yaml has no restriction change to apply")
             await restriction_store.replace_applied(uow.connection, vpd, configured, who, why, at)
             content = configured.model_dump(mode="json", exclude_defaults=True)
             await restriction_store.record_action(uow.connection, vpd, "restrict", "", who, why, at, content)
@@ -93,7 +93,7 @@ class PeopleCommands:
         """Lock two people. Raises DecisionError unless both have appeared in a file."""
         known = {row for row in both if await store.get_person(uow.connection, *row)}
         if len(known) < len(both):
-            raise DecisionError("no file has brought both of these people")
+            raise DecisionError("one or both of these people have not been received in any file")
         await store.lock_people(uow.connection, both)
 
     async def _preview_effect(self, vpd: str, configured: PeopleSettings, limit: int) -> dict[str, Any]:
@@ -120,4 +120,4 @@ class PeopleCommands:
 
 def _require_reason(who: str, why: str) -> None:
     if not who.strip() or not why.strip():
-        raise DecisionError("say who decides, and why")
+        raise DecisionError("a name and a reason are required")

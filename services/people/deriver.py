@@ -31,7 +31,7 @@ from shared.facts import Fact, Version
 
 NO_CAUSE: Final = Cause("", "", 0)
 
-INITIAL_RESTRICTION_AUDIT: Final = ("bridge.yaml", "the first one")
+INITIAL_RESTRICTION_AUDIT: Final = ("bridge.yaml", "initial restriction")
 """The actor and reason recorded for a trust's first restriction."""
 
 Facts = Mapping[PersonKey, list[Fact]]

@@ -42,7 +42,7 @@ def parse_fact(record: Record) -> Fact:
 def _key(record: Record) -> str:
     name = _KEYS.get(record.entity)
     if name is None:
-        raise RecordError(MessageCode.R903, f"{record.entity} is not a record that people handles")
+        raise RecordError(MessageCode.R903, f"the people service does not handle {record.entity} records")
     key = record.fields.get(name, "")
     if not key:
         raise RecordError(RecordCode.R101, f"{name} is mandatory")
@@ -90,5 +90,7 @@ _PARSERS: Final[dict[str, Callable[[Record], tuple[str, str]]]] = {
 def _require_esr_id(person_id: str) -> str:
     """Reject an ESR person ID with the non-staff prefix, whose completions would never be sent to ESR."""
     if person_id.startswith(NON_STAFF_PREFIX):
-        raise RecordError(RecordCode.R107, f"person_id begins with '{NON_STAFF_PREFIX}', which is kept for non-staff")
+        raise RecordError(
+            RecordCode.R107, f"person_id starts with '{NON_STAFF_PREFIX}', which is reserved for non-staff"
+        )
     return person_id

@@ -130,7 +130,7 @@ async def get_person(connection: AsyncConnection, vpd: str, person_id: str) -> d
 
 
 async def find_by_employee_number(connection: AsyncConnection, vpd: str, number: str) -> list[str]:
-    """Return the person IDs that have this employee number; nobody has an empty one."""
+    """Return the person IDs that have this employee number. An empty number matches no one."""
     if not number:
         return []
     query = select(PEOPLE.c.person_id).where(PEOPLE.c.vpd == vpd, PEOPLE.c.employee_number == number)

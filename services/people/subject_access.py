@@ -16,7 +16,7 @@ from shared.platform.subject_access import (
 )
 
 _FACTS_DESCRIPTION: Final = (
-    "what ESR and the trust's own lists said, each fact with the file and line that said it last"
+    "data from ESR and the trust's own lists, with the file and line that last supplied each item"
 )
 
 
@@ -30,21 +30,24 @@ def _is_action_subject(who: DataSubject) -> ColumnElement[bool]:
 
 PERSONAL_DATA: Final = (
     PersonalDataTable(FACTS, _FACTS_DESCRIPTION, KEPT_INDEFINITELY, by_owner(FACTS)),
-    PersonalDataTable(DELETIONS, "facts that ESR took back", KEPT_INDEFINITELY, by_deleted_key(DELETIONS, FACTS)),
+    PersonalDataTable(DELETIONS, "data that ESR has deleted", KEPT_INDEFINITELY, by_deleted_key(DELETIONS, FACTS)),
     PersonalDataTable(
         PEOPLE,
-        "what the person is today, worked out from the facts",
+        "the person's current status, derived from that data",
         KEPT_WHILE_CURRENT,
         by_person(PEOPLE),
         ("identity",),
     ),
     PersonalDataTable(
-        REDERIVE_QUEUE, "that the person is to be worked out again", "for seconds", by_person(REDERIVE_QUEUE)
+        REDERIVE_QUEUE,
+        "a queue entry to recalculate the person's status",
+        "for a few seconds",
+        by_person(REDERIVE_QUEUE),
     ),
     PersonalDataTable(
-        DUPLICATES, "records that may be the same human, and what was decided about it", KEPT_INDEFINITELY, _in_pair
+        DUPLICATES, "records that may be the same person, and any decisions about them", KEPT_INDEFINITELY, _in_pair
     ),
     PersonalDataTable(
-        ACTIONS, "what operators decided about the person, when and why", KEPT_INDEFINITELY, _is_action_subject
+        ACTIONS, "operators' decisions about the person, with dates and reasons", KEPT_INDEFINITELY, _is_action_subject
     ),
 )

@@ -52,7 +52,7 @@ def stream_atomically(path: Path, write: Callable[[BinaryIO], None]) -> None:
         _write_and_rename(path, write)
     except OSError as error:
         reason = error.strerror or type(error).__name__
-        raise StorageUnavailableError(f"{path} cannot be written: {reason}") from error
+        raise StorageUnavailableError(f"cannot write {path}: {reason}") from error
 
 
 def _write_and_rename(path: Path, write: Callable[[BinaryIO], None]) -> None:

@@ -40,7 +40,7 @@ class DirectorySettings(_Section):
         if text := text and text.strip():
             depths = list(accumulate((character == "(") - (character == ")") for character in text))
             if depths[-1] != 0 or min(depths[:-1], default=0) < 1:
-                raise ValueError("write one LDAP filter in brackets, such as (objectClass=person)")
+                raise ValueError("must be a single LDAP filter in brackets, such as (objectClass=person)")
         return text
 
 
@@ -48,7 +48,7 @@ class AccountPolicy(_Section):
     """How accounts are created, updated and suspended."""
 
     username: Literal["employee_number", "email", "person_id", "directory"] = "employee_number"
-    """What the user name is taken from; applicants, who have no employee number, fall back to the person ID."""
+    """The source of the username. Applicants have no employee number, so they fall back to the person ID."""
     auth: str = Field(default="manual", pattern=r"^[a-z][a-z0-9_]{0,19}$")
     """The LMS's authentication method for staff."""
     applicant_auth: str = Field(default="", pattern=r"^([a-z][a-z0-9_]{0,19})?$")
@@ -74,13 +74,13 @@ class AccountPolicy(_Section):
     def _check_consistency(self) -> Self:
         looks_up = self.username == "directory" or self.link.by == "directory"
         if looks_up and not (self.directory.url and self.directory.base):
-            raise ValueError("user names from the directory need 'directory.url' and 'directory.base'")
+            raise ValueError("usernames from the directory need 'directory.url' and 'directory.base'")
         names = [field.to for field in self.fields]
         duplicates = sorted({name for name in names if names.count(name) > 1})
         if duplicates:
-            raise ValueError(f"profile field {duplicates[0]} is filled more than once")
+            raise ValueError(f"profile field {duplicates[0]} is mapped more than once")
         if self.hierarchies < self.jobs:
-            raise ValueError("'jobs' needs 'hierarchies': a job names its organisation and position")
+            raise ValueError("'jobs' needs 'hierarchies', because each job refers to an organisation and a position")
         return self
 
     def resolve_paths(self, folder: Path) -> Self:

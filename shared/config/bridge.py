@@ -56,7 +56,7 @@ class Mapping(_Section):
     @model_validator(mode="after")
     def _require_competence(self) -> Self:
         if not (self.competence or self.competence_id):
-            raise ValueError("a mapping names a competence by 'competence' or 'competence_id'")
+            raise ValueError("a mapping needs 'competence' or 'competence_id'")
         return self
 
 
@@ -148,13 +148,15 @@ class TrustConfig(_Section):
     @model_validator(mode="after")
     def _check_unique_senders(self) -> Self:
         if len({sender.name for sender in self.senders}) < len(self.senders):
-            raise ValueError("two of 'senders' have the same name; the audit could not tell them apart")
+            raise ValueError("each entry in 'senders' needs a unique name, to identify it in the audit trail")
         return self
 
     @model_validator(mode="after")
     def _require_jobs_driver(self) -> Self:
         if self.accounts.hierarchies and self.lms.jobs_driver is None:
-            raise ValueError(f"'accounts.hierarchies': driver '{self.lms.driver}' has no organisations and jobs")
+            raise ValueError(
+                f"'accounts.hierarchies': driver '{self.lms.driver}' does not support organisations and jobs"
+            )
         return self
 
 
@@ -170,7 +172,7 @@ class BridgeConfig(_Section):
     def _check_unique_trusts(self) -> Self:
         duplicates = [vpd for vpd, times in Counter(trust.vpd for trust in self.trusts).items() if times > 1]
         if duplicates:
-            raise ValueError(f"trust {duplicates[0]} stands more than once")
+            raise ValueError(f"trust {duplicates[0]} is listed more than once")
         return self
 
     def trust(self, vpd: str) -> TrustConfig | None:

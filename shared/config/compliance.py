@@ -48,16 +48,16 @@ class ComplianceRule(_Section):
     @model_validator(mode="after")
     def _check_single_requirement(self) -> Self:
         if sum(bool(value) for value in (self.subject, self.competence, self.competence_id)) != 1:
-            raise ValueError("a rule requires one thing: a 'subject', a 'competence' or a 'competence_id'")
+            raise ValueError("a rule needs exactly one of 'subject', 'competence' and 'competence_id'")
         if self.subject not in ("", *SUBJECTS.values()):
-            raise ValueError("no such subject of the CSTF")
+            raise ValueError("unknown CSTF subject")
         if self.level and not self.subject:
-            raise ValueError("a level needs its subject")
+            raise ValueError("'level' needs 'subject'")
         return self
 
 
 class ComplianceSettings(_Section):
-    """What is required of people, and how it is met."""
+    """The training that people need, and how each requirement is met."""
 
     esr_requirements: EsrRequirements = "first"
     rules: tuple[ComplianceRule, ...] = ()

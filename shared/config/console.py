@@ -18,14 +18,14 @@ LOOPBACK_HOSTS = frozenset({"127.0.0.1", "::1", "localhost"})
 def _check_url(url: str) -> str:
     parts = urlsplit(url)
     if parts.scheme not in ("http", "https") or not parts.hostname or parts.username or parts.query or parts.fragment:
-        raise ValueError("an address is written https://host/path, without a login")
+        raise ValueError("must be a URL such as https://host/path, without credentials, a query or a fragment")
     return url
 
 
 def _check_secure_url(url: str) -> str:
     parts = urlsplit(_check_url(url))
     if parts.scheme != "https" and parts.hostname not in LOOPBACK_HOSTS:
-        raise ValueError("only https keeps a sign-in secret; plain http is for this machine itself")
+        raise ValueError("must use https to protect sign-in details. Plain http is only allowed for this machine")
     return url
 
 
@@ -46,7 +46,7 @@ class _Section(BaseModel):
 
 
 class Grant(_Section):
-    """What members of a group of the identity provider may do at a trust."""
+    """The permissions of an identity provider group at a trust."""
 
     group: str = Field(min_length=1)
     trust: TrustSelector
@@ -72,7 +72,7 @@ class SignIn(_Section):
 
 
 class TokenGrant(_Section):
-    """What a machine may do at a trust."""
+    """The permissions of an API token at a trust."""
 
     trust: TrustSelector
     roles: tuple[RoleName, ...] = Field(min_length=1)
@@ -122,14 +122,14 @@ class ConsoleSettings(_Section):
     @model_validator(mode="after")
     def _require_address(self) -> Self:
         if self.sign_in is not None and self.address is None:
-            raise ValueError("'sign_in' needs 'address', to which the identity provider sends people back")
+            raise ValueError("'sign_in' needs 'address', the URL that the identity provider sends people back to")
         return self
 
     @model_validator(mode="after")
     def _check_unique_tokens(self) -> Self:
         names = [token.name for token in self.tokens]
         if len(set(names)) < len(names):
-            raise ValueError("two tokens have the same name")
+            raise ValueError("each token needs a unique name")
         return self
 
     def resolve_paths(self, folder: Path) -> Self:

@@ -59,7 +59,7 @@ class LmsSettings(_ProductSettings, _DriverChoice):
             if Capability.NEEDS_URL in driver.capabilities and not self.url:
                 raise ValueError(f"driver '{driver.name}' needs 'url'")
         if any(Capability.NEEDS_TLS in driver.capabilities for driver in drivers) and not self.has_private_url:
-            raise ValueError("'url' must begin with https: what is sent there is personal")
+            raise ValueError("'url' must start with https, because personal data is sent to it")
         for driver in drivers:
             driver.validate(self)
         return self
@@ -67,11 +67,13 @@ class LmsSettings(_ProductSettings, _DriverChoice):
     @model_validator(mode="after")
     def _validate_routes(self) -> Self:
         if not _can(self.accounts_driver, Capability.ACCOUNTS):
-            raise ValueError(f"driver '{self.accounts_driver}' keeps no accounts; name it in 'routes.learning'")
+            raise ValueError(
+                f"driver '{self.accounts_driver}' does not manage accounts. Set it in 'routes.learning' instead"
+            )
         if self.routes.jobs is not None and not _can(self.routes.jobs, Capability.JOBS):
-            raise ValueError(f"driver '{self.routes.jobs}' has no job assignments")
+            raise ValueError(f"driver '{self.routes.jobs}' does not support job assignments")
         if self.routes.learning is not None and not _can(self.routes.learning, Capability.LEARNING):
-            raise ValueError(f"driver '{self.routes.learning}' does not take completions")
+            raise ValueError(f"driver '{self.routes.learning}' does not support completions")
         for product in PRODUCTS:
             product.validate(self, self.routing)
         return self

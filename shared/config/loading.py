@@ -160,7 +160,7 @@ def _add_duplicate_errors(section: TrustSection, repeated: tuple[DuplicateKey, .
 def _reject_duplicate_trusts(sections: list[TrustSection]) -> tuple[TrustSection, ...]:
     times = Counter(section.vpd for section in sections if section.vpd)
     return tuple(
-        section.with_error(f"trust {section.vpd} stands more than once", "Keep one of them.", "vpd")
+        section.with_error(f"trust {section.vpd} is listed more than once", "Remove all but one.", "vpd")
         if times[section.vpd] > 1
         else section
         for section in sections

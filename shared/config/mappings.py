@@ -52,9 +52,9 @@ class AcceptanceRule(Acceptance):
     @model_validator(mode="after")
     def _check_subject(self) -> Self:
         if self.subject not in ("", *SUBJECTS.values()):
-            raise ValueError("no such subject of the CSTF")
+            raise ValueError("unknown CSTF subject")
         if self.level and not self.subject:
-            raise ValueError("a level needs its subject")
+            raise ValueError("'level' needs 'subject'")
         return self
 
 
@@ -112,11 +112,11 @@ class MappingRow(_Section):
     @model_validator(mode="after")
     def _check_consistency(self) -> Self:
         if not (self.competence or self.competence_id):
-            raise ValueError("a mapping names a competence by 'competence' or 'competence_id'")
+            raise ValueError("a mapping needs 'competence' or 'competence_id'")
         if self.starts and self.until and self.until < self.starts:
             raise ValueError("'until' is before 'from'")
         if self.period and self.expiry != "local":
-            raise ValueError("a 'period' needs 'expiry: local'")
+            raise ValueError("'period' needs 'expiry: local'")
         return self
 
     @property
@@ -151,13 +151,13 @@ class MappingSet(_Section):
     renewals: tuple[Renewal, ...] = ()
     """How the LMS renews certifications. Dates are predicted only for those listed."""
     on_removal: Literal["report", "withdraw"] = "report"
-    """What happens in the LMS to an achievement that ESR deletes: it stays and is reported, or is withdrawn."""
+    """Whether an achievement that ESR deletes stays in the LMS and is reported, or is withdrawn."""
 
     @model_validator(mode="after")
     def _check_unique_renewals(self) -> Self:
         named = [renewal.certification for renewal in self.renewals]
         if len(named) != len(set(named)):
-            raise ValueError("a certification has two renewals")
+            raise ValueError("a certification has more than one renewal")
         return self
 
     @property
@@ -169,46 +169,62 @@ class MappingSet(_Section):
 class MappingCode(Code):
     """Results of checking mappings. ``ME`` codes are errors, which block applying; ``MW`` codes are warnings."""
 
-    ME01 = ("ME01", "no definition of this competence has come from ESR", "Compare the id or name with ESR's.")
-    ME02 = ("ME02", "two mappings say the same at the same time", "Remove one, or let one end before the other begins.")
-    ME03 = ("ME03", "the mappings lead in a circle", "Let one of the mappings named go in one direction only.")
+    ME01 = ("ME01", "ESR has not sent a definition of this competence", "Check the ID or name against ESR.")
+    ME02 = ("ME02", "2 identical mappings apply at the same time", "Remove one, or end one before the other starts.")
+    ME03 = ("ME03", "the mappings form a loop", "Change one of the listed mappings to go in one direction only.")
     ME04 = (
         "ME04",
-        "a completion would be told to ESR as two versions of one competence",
-        "Let the older version go 'to-lms' only, or end it before the newer one begins.",
+        "a completion would be sent to ESR as 2 versions of the same competence",
+        "Set the older version to 'to-lms', or end it before the newer one starts.",
     )
     ME05 = (
         "ME05",
-        "a certification goes to ESR as other competences than those it comes from",
-        "Map one of the competences it comes from in direction 'both', or correct the direction.",
+        "a certification is sent to ESR as different competences from the ones it is received as",
+        "Set one of the competences it is received as to direction 'both', or correct the direction.",
     )
     ME06 = (
         "ME06",
-        "the LMS has no certification with this id number",
-        "Choose one from the list, or give the certification this id number in the LMS.",
+        "the LMS has no certification with this ID number",
+        "Choose one from the list, or give the certification this ID number in the LMS.",
     )
-    MW01 = ("MW01", "a competence of the CSTF has no mapping to the LMS", "Map it; until then it becomes evidence.")
-    MW02 = ("MW02", "a competence of the CSTF has no mapping to ESR", "Map it, if the trust trains it in the LMS.")
+    MW01 = (
+        "MW01",
+        "a CSTF competence is not mapped to the LMS",
+        "Add a mapping. Until then, it is recorded as evidence.",
+    )
+    MW02 = (
+        "MW02",
+        "a CSTF competence is not mapped to ESR",
+        "Add a mapping if the trust provides this training in the LMS.",
+    )
     MW03 = (
         "MW03",
-        "the competence is neither of the CSTF nor on the trust's own list: completions are not sent to ESR",
-        "Put it on the list 'for_esr', or let the mapping go 'to-lms' only.",
+        "the competence is not in the CSTF or on the trust's own list, so completions are not sent to ESR",
+        "Add it to the 'for_esr' list, or set the mapping to 'to-lms'.",
     )
-    MW04 = ("MW04", "ESR ended the competence and started a successor", "Apply the draft that maps the successor.")
+    MW04 = (
+        "MW04",
+        "ESR ended the competence and replaced it with a new version",
+        "Apply the draft that maps the new version.",
+    )
     MW05 = (
         "MW05",
-        "the LMS no longer has the certification of a mapping that has ended",
-        "Nothing to do, if what was achieved then has reached the LMS; else map it to another certification.",
+        "the certification in an ended mapping is no longer in the LMS",
+        (
+            "If the achievements from that period have reached the LMS, no action is needed. Otherwise map it to "
+            "another "
+            "certification."
+        ),
     )
     MW06 = (
         "MW06",
-        "the LMS renews the certification otherwise than the mappings say",
-        "Leave it out of 'renewals': the LMS tells it by itself.",
+        "the certification's renewal settings in the LMS differ from the mappings",
+        "Remove it from 'renewals'. The bridge gets these settings from the LMS.",
     )
     MW07 = (
         "MW07",
-        "the LMS cannot certify anybody with the certification's periods",
-        "Give it an active period and a window period in the LMS.",
+        "the LMS cannot certify anyone because the certification's periods are not usable",
+        "Set an active period and a window period for it in the LMS.",
     )
 
 
@@ -244,7 +260,7 @@ def mappings_from_yaml(text: str) -> MappingSet:
         details = "; ".join(
             f"line {problem.line}: {problem.place}: {problem.text}. {problem.remedy}".rstrip(". ") for problem in errors
         )
-        raise DecisionError(f"the mappings are not as they should be: {details}")
+        raise DecisionError(f"the mappings are not valid: {details}")
     return mapping_set
 
 
@@ -256,4 +272,4 @@ def mappings_from_json(data: Any, *, stored: bool = False) -> MappingSet:  # noq
     try:
         return MappingSet.model_validate(data, extra="ignore" if stored else None)
     except ValidationError as error:
-        raise DecisionError(f"the mappings are not as they should be: {explain(error)}") from None
+        raise DecisionError(f"the mappings are not valid: {explain(error)}") from None

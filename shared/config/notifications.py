@@ -47,9 +47,11 @@ class NotificationChannel(_Section):
     @model_validator(mode="after")
     def _check_single_destination(self) -> Self:
         if sum(map(bool, (self.mail, self.address_file, self.webhook))) != 1:
-            raise ValueError("a place has one of 'mail', 'address_file' and 'webhook'")
+            raise ValueError("a channel needs exactly one of 'mail', 'address_file' and 'webhook'")
         if (self.webhook is None) != (self.secret_file is None):
-            raise ValueError("'webhook' and 'secret_file' go together: the receiver checks who writes")
+            raise ValueError(
+                "'webhook' and 'secret_file' must be set together, so that the receiver can verify the sender"
+            )
         return self
 
     @property
@@ -92,9 +94,9 @@ class MailServer(_Section):
     @model_validator(mode="after")
     def _check_login(self) -> Self:
         if self.oauth and self.password_file:
-            raise ValueError("give 'password_file' or 'oauth', not both")
+            raise ValueError("set either 'password_file' or 'oauth', but not both")
         if not self.oauth and bool(self.user) != bool(self.password_file):
-            raise ValueError("'user' and 'password_file' go together")
+            raise ValueError("'user' and 'password_file' must be set together")
         if (self.user or self.oauth) and self.security == "none":
             raise ValueError("a login needs 'security: starttls' or 'tls'")
         return self

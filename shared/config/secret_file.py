@@ -44,9 +44,11 @@ class Sender(BaseModel):
         """Return the token. Raises ConfigurationError when it cannot be read or is unfit."""
         token = read_secret(self.token_file)
         if len(token) < MIN_TOKEN_CHARACTERS:
-            raise ConfigurationError(f"{self.token_file} holds fewer than {MIN_TOKEN_CHARACTERS} characters")
+            raise ConfigurationError(f"{self.token_file} must contain at least {MIN_TOKEN_CHARACTERS} characters")
         if not (token.isascii() and token.isprintable()):
-            raise ConfigurationError(f"{self.token_file} holds characters that an HTTP header cannot carry; use ASCII")
+            raise ConfigurationError(
+                f"{self.token_file} contains characters that are not allowed in an HTTP header. Use printable ASCII"
+            )
         return token
 
 
@@ -67,9 +69,9 @@ def read_sender_tokens(
     usable = {}
     for token, listed in owners.items():
         if token == shared_token:
-            problem = "holds the services' shared token, which opens every trust"
+            problem = "contains the services' shared token, which gives access to every trust"
         elif len({vpd for vpd, _ in listed}) > 1:
-            problem = "holds a token that another trust lists too; it is refused for both"
+            problem = "contains a token that another trust also uses, so it is rejected for both"
         else:
             usable[token] = listed[0]
             continue

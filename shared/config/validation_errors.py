@@ -30,15 +30,12 @@ class SettingsError:
         return f"{where}: {self.place}: {self.text}{f'. {self.remedy}' if self.remedy else ''}"
 
 
-_MESSAGES: Final = {"missing": "is missing", "extra_forbidden": "is no setting"}
-"""Replacements for pydantic's messages."""
-
 _REMEDIES: Final = {
     "missing": "Add it.",
-    "string_pattern_mismatch": "Write it in the form that docs/cli.md shows.",
-    "dict_type": "Write keys and values below it, each 'key: value'.",
-    "model_type": "Write keys and values below it, each 'key: value'.",
-    "tuple_type": "Write a list below it, each line beginning with '- '.",
+    "string_pattern_mismatch": "Use the format shown in docs/cli.md.",
+    "dict_type": "List its settings below it, as 'key: value'.",
+    "model_type": "List its settings below it, as 'key: value'.",
+    "tuple_type": "List the items below it, starting each with '- '.",
 }
 """Remedies by pydantic's error type. Its other messages already say what is expected."""
 
@@ -63,23 +60,41 @@ def _convert_detail(
 ) -> SettingsError:
     key_path = detail["loc"]
     remedy = _REMEDIES.get(detail["type"], "")
+    text = "is missing" if detail["type"] == "missing" else detail["msg"].removeprefix("Value error, ")
     if detail["type"] == "extra_forbidden":
-        suggestions = get_close_matches(str(key_path[-1]), _list_allowed_keys(model, key_path[:-1]), 1)
-        remedy = f"Did you mean '{suggestions[0]}'?" if suggestions else "Remove it."
+        text = f'Unknown setting "{key_path[-1]}"'
+        remedy = _suggest_remedy(str(key_path[-1]), _find_section(model, key_path[:-1]))
     full_path = (*prefix, *key_path)
     dotted_path = ".".join(map(str, full_path)) or "the file"
-    text = _MESSAGES.get(detail["type"]) or detail["msg"].removeprefix("Value error, ")
     return SettingsError(str(file), lines.line_of(full_path), dotted_path, text, remedy)
 
 
-def _list_allowed_keys(model: type[BaseModel], key_path: Sequence[int | str]) -> list[str]:
-    """Return the keys that a section may have."""
+def _suggest_remedy(key: str, section: type[BaseModel] | None) -> str:
+    """Return advice for an unknown key, which is often valid one level down or misspelt."""
+    fields = _list_fields(section)
+    parents = [name for name, subsection in fields.items() if key in _list_fields(subsection)]
+    if "trusts" in parents:
+        return 'Trust settings go under "trusts:".'
+    if len(parents) == 1:
+        return f'It goes under "{parents[0]}:".'
+    suggestions = get_close_matches(key, fields, 1)
+    return f'Did you mean "{suggestions[0]}"?' if suggestions else "Remove it."
+
+
+def _list_fields(section: type[BaseModel] | None) -> dict[str, type[BaseModel] | None]:
+    """Return the keys that a section may have, each with its model if it is a section itself."""
+    fields = section.model_fields if section else {}
+    return {info.alias or name: next(_iter_models(info.annotation), None) for name, info in fields.items()}
+
+
+def _find_section(model: type[BaseModel], key_path: Sequence[int | str]) -> type[BaseModel] | None:
+    """Return the model of the section at a key path."""
     section: type[BaseModel] | None = model
     for key in key_path:
         if isinstance(key, str) and section is not None:
             field = next((info for name, info in section.model_fields.items() if key in (name, info.alias)), None)
             section = next(_iter_models(field.annotation), None) if field else None
-    return [info.alias or name for name, info in section.model_fields.items()] if section else []
+    return section
 
 
 def _iter_models(annotation: Any) -> Iterator[type[BaseModel]]:  # noqa: ANN401 - any annotation of a field

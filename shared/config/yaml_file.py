@@ -22,7 +22,7 @@ def read_yaml_file(path: Path) -> YamlDocument:
     except OSError as error:
         raise _create_error(path, f"cannot be read: {error.strerror}") from None
     except NotTextError:
-        raise _create_error(path, "is not text", "Save it as UTF-8.") from None
+        raise _create_error(path, "is not a text file", "Save it as UTF-8.") from None
     except InvalidYamlError as error:
         raise _create_error(path, f"is not valid YAML: {error.text}", line=error.line) from None
 

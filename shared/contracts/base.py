@@ -20,7 +20,9 @@ SampleLimit = Annotated[int, Field(ge=0, le=MAX_ROWS)]
 """How many examples to list beside a count."""
 
 Identifier = Annotated[str, Field(max_length=255, pattern=STORABLE)]
-Cursor = Annotated[str, Field(max_length=600, pattern=STORABLE, description="Where the previous page ended.")]
+Cursor = Annotated[
+    str, Field(max_length=600, pattern=STORABLE, description="The cursor returned with the previous page.")
+]
 
 Timestamp = Annotated[
     datetime,

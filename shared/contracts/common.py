@@ -27,7 +27,7 @@ class Liveness(ResponseModel):
 
 
 class Readiness(ResponseModel):
-    """What is waiting, with the error code."""
+    """The components that are waiting, with their error codes."""
 
     waiting: dict[str, str]
 

@@ -13,10 +13,14 @@ from shared.contracts.operation import Audit, Operation
 class ComplianceFilter(RequestModel):
     """The day, people and requirements to report on."""
 
-    day: date | None = Field(default=None, description="Today by default.")
-    organisation: str | None = Field(default=None, description="An organisation's ID; empty: people without one.")
-    staff_group: str | None = Field(default=None, description="A staff group; empty: people without one.")
-    subject: str | None = Field(default=None, description="A subject of the CSTF, or a competence by name.")
+    day: date | None = Field(default=None, description="Defaults to today.")
+    organisation: str | None = Field(
+        default=None, description="An organisation ID. Leave empty for people with no organisation."
+    )
+    staff_group: str | None = Field(
+        default=None, description="A staff group. Leave empty for people with no staff group."
+    )
+    subject: str | None = Field(default=None, description="A CSTF subject or a competence name.")
 
 
 class ExportQuery(ComplianceFilter):
@@ -42,7 +46,10 @@ class PeopleQuery(ExportQuery):
 
     status: ComplianceStatus = "lacking"
     limit: int | None = Field(
-        default=None, ge=1, le=MAX_COMPLIANCE_ROWS, description="By default 1000 as JSON, otherwise all."
+        default=None,
+        ge=1,
+        le=MAX_COMPLIANCE_ROWS,
+        description="Defaults to 1000 for JSON and to all rows for other formats.",
     )
     reveal: bool = False
 

@@ -120,7 +120,7 @@ class RecordConfirmation(FileLine):
 
 
 class CodeExplanation(ResponseModel):
-    """What a code means and what to do. ESR's refusal codes also have a ``remedy``, described by ``next``."""
+    """A code's meaning and advice. ESR's rejection codes also have a ``remedy``, described by ``next``."""
 
     code: str
     meaning: str
@@ -164,7 +164,7 @@ class Withholding(ResponseModel):
 
 
 class FullFileDifference(ResponseModel):
-    """What a later full file shows instead of what ESR confirmed."""
+    """A difference between a confirmed completion and a later full file."""
 
     file: str
     reference: str

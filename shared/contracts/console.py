@@ -81,7 +81,7 @@ class SubjectAccessExport(ResponseModel):
 
 
 ResyncStatus = dict[str, list[PendingResync]]
-"""What each service has yet to republish."""
+"""The republishing still pending in each service."""
 
 GET_ALL_ATTENTION: Final = Operation("console", "GET", "/v1/needs", NoParameters, dict[str, TrustAttention], slow=True)
 GET_ATTENTION: Final = Operation("console", "GET", f"{TRUST}/needs", NoParameters, TrustAttention, slow=True)

@@ -11,7 +11,7 @@ from shared.contracts.operation import Audit, Operation
 
 
 class PlanRequest(LetterSelection):
-    """What to do with the dead letters, and how fast. Omitted limits come from the settings."""
+    """The action to take on the dead letters, and its rate. Omitted limits come from the settings."""
 
     kind: Literal["replay", "discard"] = "replay"
     canary: int | None = Field(default=None, ge=1, le=100)

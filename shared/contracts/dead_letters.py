@@ -82,13 +82,13 @@ class LetterSelection(Reason):
 
 
 class AssignRequest(LetterSelection):
-    """The assignee; empty for nobody."""
+    """The assignee, or empty to unassign."""
 
     assignee: str = Field(default="", max_length=100)
 
 
 class HoldRequest(LetterSelection):
-    """The time before which nobody may replay them. Null ends the hold."""
+    """The time until which replay is blocked. Null ends the hold."""
 
     until: AwareDatetime | None = None
 

@@ -31,181 +31,181 @@ class IssueKind(StrEnum):
 
     FILE_LATE = (
         "file-late",
-        "the file of a day has not come",
-        "Ask ESR's service desk for it.",
+        "an expected file has not arrived",
+        "Ask the ESR service desk for the file.",
         "operating.md#the-file-calendar",
     )
     FEED_SILENT = (
         "feed-silent",
-        "ESR has sent no file for days",
-        "Check that the bridge gets at ESR's files; then ask ESR's service desk.",
+        "no files have arrived from ESR for several days",
+        "Check that the bridge can access the ESR files, then contact the ESR service desk.",
         "operating.md#the-file-calendar",
     )
     FILE_HELD = (
         "file-held",
-        "a file came and is not applied",
-        "Get the file that is missing, or decide on this one.",
+        "a file is on hold and has not been applied",
+        "Get the missing file, or release or discard this one.",
         "operating.md#files-that-wait-for-somebody",
     )
     FILE_QUARANTINED = (
         "file-quarantined",
-        "a file was refused as a whole",
-        "Have it sent again, or correct the profile and recheck it, or discard it.",
+        "a file was rejected and has been quarantined",
+        "Ask for the file to be sent again, correct the profile and recheck the file, or discard it.",
         "operating.md#files-that-wait-for-somebody",
     )
     FILE_STUCK = (
         "file-stuck",
-        "a file has stood still for an hour",
-        "See what the services wait for; when they wait for nothing, have the trust told again.",
+        "a file has made no progress for an hour",
+        "Check whether the services are waiting for anything. If they are not, resync the trust.",
         "operating.md#a-file-stands-still",
     )
     FILE_LOST = (
         "file-lost",
-        "a file was lost from the archive before it was read to its end",
-        "Ask its sender for the same file, and put it into its folder.",
+        "a file was lost from the archive before it was fully read",
+        "Ask the sender for the same file, then put it in its folder.",
         "operating.md#after-a-lost-disk",
     )
     STEP_LATE = (
         "step-late",
-        "a step of the night was not done in time",
-        "See what it waits for, fix that, then run it.",
+        "a scheduled step did not finish on time",
+        "Check what is blocking the step. Fix the cause, then run the step.",
         "schedules.md#a-step-is-late",
     )
     LMS_WAITS = (
         "lms-waits",
-        "the LMS is unavailable, or does not let the bridge work",
-        "Put right what the code names.",
+        "the LMS is unavailable or is rejecting the bridge's requests",
+        "Fix the problem shown by the error code.",
         "operating.md#when-the-lms-waits",
     )
     SUSPENSIONS = (
         "suspensions",
-        "more accounts are to be closed in a day than the trust allows",
-        "Ask the personnel office whether these people have left; then release or refuse.",
+        "the number of accounts to suspend is over the trust's daily limit",
+        "Ask HR whether these people have left. Then approve or reject the suspensions.",
         "operating.md#many-accounts-are-to-be-closed-in-one-day",
     )
     MATCHES = (
         "matches",
-        "a person may have an account already",
-        "Say whether it is theirs.",
+        "a person may already have an account",
+        "Decide whether the account is theirs.",
         "operating.md#decisions-that-wait-for-somebody",
     )
     ACCOUNTS_MISSING = (
         "accounts-missing",
         "a person has had no account for more than a day",
-        "See why the LMS did not make it.",
+        "Check why the LMS did not create the account.",
         "operating.md#people-have-no-account",
     )
     ACCOUNTS_REFUSED = (
         "accounts-refused",
-        "the LMS refused an account",
-        "Correct what the code names.",
+        "the LMS rejected an account",
+        "Fix the problem shown by the error code.",
         "operating.md#decisions-that-wait-for-somebody",
     )
     LEARNING_REFUSED = (
         "learning-refused",
-        "the LMS refused somebody's training",
-        "Correct what the code names.",
+        "the LMS rejected a training record",
+        "Fix the problem shown by the error code.",
         "operating.md#decisions-that-wait-for-somebody",
     )
     COMPLETIONS = (
         "completions",
-        "ESR does not hold a completion, and sending it again unchanged would not help",
-        "Correct what the case's code names, then send it again or give it up.",
+        "a completion is not in ESR, and resending it unchanged will not help",
+        "Fix the problem shown by the error code. Then resend the completion or abandon it.",
         "operating.md#esr-does-not-hold-what-was-sent-to-it",
     )
     ANSWERS_OVERDUE = (
         "answers-overdue",
-        "ESR has not answered in time",
-        "Ask ESR's service desk what became of the file.",
+        "a confirmation from ESR is overdue",
+        "Ask the ESR service desk what happened to the file.",
         "confirmations.md#an-answer-is-overdue",
     )
     ANSWERS_ODD = (
         "answers-odd",
-        "an answer of ESR fits nothing, or contradicts another",
-        "See what its code says.",
+        "a confirmation from ESR is unmatched or conflicts with another",
+        "Follow the advice for its code.",
         "confirmations.md#an-answer-is-odd",
     )
     DEAD_LETTERS = (
         "dead-letters",
         "a record could not be applied",
-        "Fix the cause, and replay it.",
+        "Fix the cause, then replay the record.",
         "operating.md#one-record-failed",
     )
     REPLAYS = (
         "replays",
-        "a replay of dead letters waits for a second person, or was halted",
+        "a replay of failed records needs a second person's approval or was halted",
         "Approve it, or fix the cause and resume it.",
         "operating.md#many-records-failed-for-one-reason",
     )
     DUPLICATES = (
         "duplicates",
-        "two of ESR's records may be the same human",
-        "Say whether they are, and have it put right in ESR.",
+        "2 ESR records may be the same person",
+        "Decide whether they are the same person. If they are, ask for ESR to be corrected.",
         "operating.md#decisions-that-wait-for-somebody",
     )
     RESTRICTION = (
         "restriction",
-        "a restriction was changed in bridge.yaml and is not applied yet",
-        "See whom it concerns, and apply it.",
+        "a restriction was changed in bridge.yaml but has not been applied yet",
+        "Check who it affects, then apply it.",
         "operating.md#decisions-that-wait-for-somebody",
     )
     SETTINGS = (
         "settings",
-        "what the settings say of a trust cannot be used, and the former ones stay in force",
-        "Correct what `esrbridge check` names.",
+        "the trust's settings are not valid, so its previous settings are still active",
+        "Run `esrbridge check` and fix the errors it lists.",
         "operating.md#changing-the-settings-of-trusts",
     )
     TRUST_REMOVED = (
         "trust-removed",
-        "the trust is no longer in the settings, so nothing is done for it",
-        "Put it back, or acknowledge that it has left.",
+        "the trust has been removed from the settings, so its data is not being processed",
+        "Add the trust again, or acknowledge that it has left.",
         "operating.md#changing-the-settings-of-trusts",
     )
     NOTIFICATIONS_FAILING = (
         "notifications-failing",
-        "notifications do not reach a recipient",
+        "notifications are not reaching a recipient",
         "Correct the recipient or the channel's settings, then run `esrbridge notify test`.",
         "notices.md#a-channel-fails",
     )
     FULL_FILE_NEEDED = (
         "full-file-needed",
-        "a file from ESR was discarded, and no full file replaces it",
+        "an ESR file was discarded and has not been replaced by a full file",
         "Request a full file from ESR.",
         "attention.md#a-discarded-file-is-not-replaced",
     )
     JOBS_REFUSED = (
         "jobs-refused",
-        "the LMS refused a job assignment, organisation or position",
-        "Correct what the code names.",
+        "the LMS rejected a job assignment, organisation or position",
+        "Fix the problem shown by the error code.",
         "operating.md#decisions-that-wait-for-somebody",
     )
     NOTHING_MAPPED = (
         "nothing-mapped",
-        "no competence is mapped, so no training counts on the other side",
+        "no competences are mapped, so training does not count between ESR and the LMS",
         "Map competences to certifications.",
         "mapping.md#from-nothing-to-an-applied-mapping",
     )
     MAPPING_DRAFT = (
         "mapping-draft",
-        "a draft of the mappings awaits approval",
+        "a draft of the mappings needs approval",
         "Preview it, then apply or discard it.",
         "mapping.md#in-the-browser",
     )
     MISSING_IN_ESR = (
         "missing-in-esr",
-        "ESR confirmed a completion that its latest full file does not show",
-        "Ask ESR's service desk whether it was removed on purpose.",
+        "a completion that ESR confirmed is missing from its latest full file",
+        "Ask the ESR service desk whether it was removed on purpose.",
         "attention.md#training-is-missing-on-the-other-side",
     )
     MISSING_IN_LMS = (
         "missing-in-lms",
-        "training was written to upload files three times, and the LMS does not show it",
-        "Check that the files are submitted, and read the LMS's import log.",
+        "training was included in upload files 3 times but is still not in the LMS",
+        "Check that the files are being submitted, and check the import log in the LMS.",
         "attention.md#training-is-missing-on-the-other-side",
     )
     COMPLETIONS_PARKED = (
         "completions-parked",
-        "a completion has waited a week for a person whom ESR has not sent",
+        "a completion has been waiting a week for ESR to send the person's record",
         "Check the learner's ID number in the LMS.",
         "attention.md#a-completion-waits-for-its-person",
     )

@@ -215,7 +215,7 @@ class PreviewChange(ResponseModel):
 
 
 class Preview(ResponseModel):
-    """What applying the draft would change. ``people`` is keyed by direction."""
+    """The changes that applying the draft would make. ``people`` is keyed by direction."""
 
     version: int
     in_place_of: int

@@ -54,7 +54,10 @@ class CompletionDecision(CompletionReason):
         else:
             is_named = bool(self.reference) != bool(self.person_id and self.key)
         if not is_named:
-            raise ValueError("name what it is about, in one way")
+            raise ValueError(
+                "give exactly one of 'reference', 'file' and 'code' to resend. Otherwise give either 'reference', or "
+                "'person_id' and 'key'"
+            )
         return self
 
 

@@ -140,7 +140,8 @@ async def _retry_on_lock_timeout(
             return
         await asyncio.sleep(RETRY_DELAY_SECONDS)
     raise DatabaseBusyError(
-        f"a table of '{schema}' is always in use: look for a long transaction in pg_stat_activity, then migrate again"
+        f"timed out waiting to lock a table in '{schema}'. Check pg_stat_activity for a long-running transaction, "
+        "then migrate again"
     )
 
 
@@ -201,8 +202,8 @@ async def migrate_at(
         if get_sqlstate(error) != _INSUFFICIENT_PRIVILEGE:
             raise
         raise ConfigurationError(
-            "PostgreSQL denied the migration a right. Its login needs CREATEROLE, and must own the database, the "
-            "tables and the services' roles; see 'Migration is denied' in docs/postgresql.md"
+            "PostgreSQL denied permission for the migration. The login needs CREATEROLE and must own the database, "
+            "the tables and the services' roles. See 'Migration is denied' in docs/postgresql.md"
         ) from None
     finally:
         await engine.dispose()

@@ -15,7 +15,7 @@ def create_index(
     """
     lock_timeout = op.get_bind().scalar(sa.text("SHOW lock_timeout"))
     with op.get_context().autocommit_block():
-        # It waits for older transactions, but blocks nobody meanwhile.
+        # The build waits for older transactions, but does not block other sessions.
         op.execute("SET lock_timeout = 0")
         # An interrupted attempt leaves an invalid index under this name.
         op.drop_index(name, table, schema=schema, if_exists=True, postgresql_concurrently=True)

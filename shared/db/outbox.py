@@ -32,7 +32,7 @@ FULL_QUEUE_DELAY_SECONDS: Final = 60.0
 _START_CURSOR: Final = ("", 0)
 """Sorts before every row."""
 
-_QUEUE_FULL_MESSAGE: Final = "a queue is at its length limit; its consumer has to catch up first"
+_QUEUE_FULL_MESSAGE: Final = "a queue is full, so publishing must wait for its consumer to catch up"
 
 _ENCODER: Final = msgspec.msgpack.Encoder()
 _DECODER: Final = msgspec.msgpack.Decoder(list[Message])
@@ -167,7 +167,7 @@ class Outbox:
                 self._queue_full = True
                 return []
             if len(rows) == 1:
-                log.exception("message cannot be delivered", code=error.code, vpd=rows[0].vpd)
+                log.exception("message undeliverable", code=error.code, vpd=rows[0].vpd)
                 self.stuck[rows[0].vpd] = error.code
                 return []
             middle = len(rows) // 2

@@ -27,7 +27,8 @@ async def purge_trust(engine: AsyncEngine, vpd: str) -> RowCounts:
     async with engine.connect() as connection:
         if await connection.scalar(_IS_SERVED, {"vpd": vpd}):
             raise ConfigurationError(
-                f"trust {vpd} is still served: take it out of bridge.yaml, and try again when services have taken it up"
+                f"trust {vpd} is still active. Remove it from bridge.yaml, wait for the services to reload, then try "
+                "again"
             )
     removed = await _apply_to_tables(engine, vpd, _delete_rows)
     async with engine.begin() as connection:  # purging confirms that the trust was meant to leave

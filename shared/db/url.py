@@ -76,17 +76,15 @@ def parse_database_url(url: str) -> DatabaseUrl:
     try:
         parsed = make_url(_split_hosts(url))
     except (ArgumentError, ValueError):
-        raise ConfigurationError("the database's address cannot be read; see docs/postgresql.md") from None
+        raise ConfigurationError("the database URL is not valid. See docs/postgresql.md") from None
     query = {key: value if isinstance(value, str) else value[-1] for key, value in parsed.query.items()}
     if query.get("channel_binding") == "require":
         raise ConfigurationError(
-            "the database's address asks for 'channel_binding=require', which our driver cannot do; "
-            "take it out, and let 'sslmode=verify-full' prove the server instead"
+            "the database driver does not support 'channel_binding=require'. Remove it from the database URL and use "
+            "'sslmode=verify-full' to verify the server"
         )
     if unknown := query.keys() - _DSN_OPTIONS - _IGNORED_OPTIONS - _DRIVER_OPTIONS - {"channel_binding", "options"}:
-        raise ConfigurationError(
-            f"the database's address has an option that is not known: {', '.join(sorted(unknown))}"
-        )
+        raise ConfigurationError(f"unknown option in the database URL: {', '.join(sorted(unknown))}")
     options: dict[str, Any] = {}
     for_driver = {key: value for key, value in query.items() if key in _DSN_OPTIONS}
     if _uses_system_trust(for_driver):
@@ -127,5 +125,7 @@ def _create_system_ssl_context(query: Mapping[str, str]) -> ssl.SSLContext:
         try:
             context.load_cert_chain(certificate, query.get("sslkey"), query.get("sslpassword"))
         except OSError as error:
-            raise ConfigurationError(f"'sslcert' or 'sslkey' of the database's address: {error.strerror}") from None
+            raise ConfigurationError(
+                f"cannot load 'sslcert' or 'sslkey' from the database URL: {error.strerror}"
+            ) from None
     return context

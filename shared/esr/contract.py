@@ -29,7 +29,7 @@ def prove_file(profile: Profile, name: str, content: Path | bytes, *, vpd: str) 
         raise _refused_error(structure.faults[0])
     for record in read_records(content, profile, name=name):
         if record.ignored:
-            text = f"Record type {record.code} does not belong into this kind of file"
+            text = f"Record type {record.code} is not allowed in this kind of file"
             raise _refused_error(Fault(RecordCode.R105, record.line, None, text))
         for fault in record.faults:
             if not fault.warning:
@@ -50,8 +50,8 @@ def check_vpd(profile: Profile, vpd: str) -> None:
             profile.file_name(vpd, code, _SAMPLE_DATE, profile.names.lowest[code])
         except ValueError as error:
             raise ConfigurationError(
-                f"VPD {vpd!r} does not fit profile {profile.name}: {code} files are named {profile.names.form}"
-                f" by {profile.names.pattern.pattern}."
+                f"VPD {vpd!r} does not match profile {profile.name}: {code} file names have the format "
+                f"{profile.names.form} (pattern {profile.names.pattern.pattern})."
             ) from error
     for name, layout in profile.records.items():
         for column in layout.columns:
@@ -59,5 +59,6 @@ def check_vpd(profile: Profile, vpd: str) -> None:
             not_exact = column.type in ("F", "L") and len(vpd) != column.length
             if column.name in ("vpd", "vpd_code") and (too_long or not_exact):
                 raise ConfigurationError(
-                    f"VPD {vpd!r} does not fit profile {profile.name}: {column.name} of {name} is {column.form}."
+                    f"VPD {vpd!r} does not match profile {profile.name}: column {column.name} of {name} has the "
+                    f"format {column.form}."
                 )

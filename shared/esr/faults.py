@@ -17,7 +17,7 @@ class FileCode(Code):
     F000 = (
         "F000",
         "Some records were not loaded",
-        "Look at the rejected records of this file; each has its own code and advice.",
+        "Check the file's rejected records. Each has its own code and advice.",
     )
     F001 = (
         "F001",
@@ -27,12 +27,12 @@ class FileCode(Code):
     F002 = (
         "F002",
         "Header missing, repeated or not readable",
-        "Ask the sender to make the file again; do not repair the header by hand.",
+        "Ask the sender to create the file again. Do not edit the header by hand.",
     )
     F003 = (
         "F003",
         "File name in the header differs from the file's name",
-        "The file was renamed or copied over another; fetch it again from the sender.",
+        "The file was renamed or copied over another file. Get it from the sender again.",
     )
     F004 = (
         "F004",
@@ -42,87 +42,97 @@ class FileCode(Code):
     F005 = (
         "F005",
         "Trailer missing, not last, or its count differs from the records",
-        "The file is probably cut short; fetch it again, and ask the sender if it stays so.",
+        "The file is probably incomplete. Get it again, and contact the sender if the problem continues.",
     )
     F006 = (
         "F006",
         "Sequence gap: an earlier file has not come",
-        "Ask the sender for the missing file; this one waits and is loaded after it.",
+        "Ask the sender for the missing file. This file is on hold and will be loaded after it.",
     )
     F007 = (
         "F007",
         "File already loaded; ignored",
-        "Nothing to do: the same file was delivered twice.",
+        "No action is needed. The same file was delivered twice.",
     )
     F008 = (
         "F008",
         "Previous-run time does not meet the last file's current-run time",
-        "Changes are missing or come twice; request a full file and load it before this one.",
+        "Some changes are missing or repeated. Request a full file and load it before this one.",
     )
     F009 = (
         "F009",
         "Interface version not supported",
-        "Ask the sender what changed, then add the version to the profile once its layouts are checked.",
+        "Ask the sender what changed. Check the record layouts, then add the version to the profile.",
     )
     F010 = (
         "F010",
         "Line with the wrong number of columns, or without a record type",
-        "Ask the sender for a corrected file; a delimiter inside a value or a line cut short is the usual cause.",
+        "Ask the sender for a corrected file. The usual cause is a delimiter inside a value or an incomplete line.",
     )
     F011 = (
         "F011",
-        "Kind of file does not travel in this direction",
-        "The file was put in the wrong folder; move it to where files of its kind are collected.",
+        "This kind of file is not sent in this direction",
+        "The file is in the wrong folder. Move it to the folder for this kind of file.",
     )
     F012 = (
         "F012",
         "Line too long for any record",
-        "The file is damaged or not a text file; fetch it again from the sender.",
+        "The file is damaged or is not a text file. Get it from the sender again.",
     )
     F013 = (
         "F013",
         "File is empty",
-        "The transfer probably broke off; fetch the file again.",
+        "The transfer was probably interrupted. Get the file again.",
     )
     F014 = (
         "F014",
-        "A file of this name but with other content was already loaded",
-        "Ask the sender which of the two is right; a corrected file must come under a new number.",
+        "A file with the same name but different content was already loaded",
+        "Ask the sender which file is correct. A corrected file must have a new number.",
     )
     F015 = (
         "F015",
         "File is older than the last one loaded",
-        "Newer facts are already held; discard the file, or request a full file if its content is missing.",
+        "Newer data has already been loaded. Discard the file, or request a full file if its data is missing.",
     )
     F016 = (
         "F016",
         "No full file has been loaded yet for this trust",
-        "Request a full file; the changes wait and are loaded after it.",
+        "Request a full file. The changes are on hold and will be loaded after it.",
     )
     F017 = (
         "F017",
-        "More full files than agreed",
-        "Release the newest one if it is wanted and discard the others.",
+        "More full files have arrived than agreed",
+        "Release the newest file if you need it, and discard the others.",
     )
     F018 = (
         "F018",
-        "Full file leaves out more people than may disappear at once",
-        "Ask the sender whether so many have really gone; then release the file, or discard it and request another.",
+        "Number of people missing from the full file is over the limit",
+        (
+            "Ask the sender whether these people have really left. Then release the file, or discard it and request "
+            "another."
+        ),
     )
     F019 = (
         "F019",
-        "File is gone from the archive before it was applied and answered",
-        "Put the same file into the trust's folder once more, or ask its sender for it; it goes on by itself.",
+        "File was lost from the archive before it was applied and confirmed",
+        (
+            "Put the same file in the trust's folder again, or ask the sender for it. Processing will continue "
+            "automatically."
+        ),
     )
     F020 = (
         "F020",
-        "File is larger than any the bridge reads",
-        "Look whether the right file was sent; then ask the sender for it in parts.",
+        "File is too large",
+        "Check that the right file was sent. If it was, ask the sender to split it.",
     )
     F021 = (
         "F021",
         "Checking the file failed unexpectedly",
-        "Report it, with ingest's log. Recheck the file after a corrected release, or discard it and ask for another.",
+        (
+            "Report the problem and include the ingest log. Recheck the file when a fix has been released, or discard "
+            "it "
+            "and ask for another."
+        ),
     )
 
 
@@ -132,17 +142,17 @@ class RecordCode(Code):
     R101 = (
         "R101",
         "A mandatory field is empty",
-        "Have the value filled in at the source, or edit the record and replay it.",
+        "Fill in the value in the source system, or edit the record and replay it.",
     )
     R102 = (
         "R102",
         "A field is too long",
-        "If the value is right, raise the length in the profile; otherwise shorten it. Then replay the record.",
+        "If the value is correct, increase the length in the profile. Otherwise shorten it. Then replay the record.",
     )
     R103 = (
         "R103",
         "A field is not a valid date",
-        "Correct the date (YYYY-MM-DD; leave an open end empty) and replay the record.",
+        "Correct the date, then replay the record. Use YYYY-MM-DD, or leave it empty if there is no end date.",
     )
     R104 = (
         "R104",
@@ -152,7 +162,11 @@ class RecordCode(Code):
     R105 = (
         "R105",
         "Record type not known in this kind of file (warning)",
-        "Nothing is lost if the type is not wanted; otherwise add it to the profile and load the file again.",
+        (
+            "If you do not need this record type, no action is needed. Otherwise add it to the profile and load the "
+            "file "
+            "again."
+        ),
     )
     R106 = (
         "R106",
@@ -172,42 +186,48 @@ class RecordCode(Code):
     R109 = (
         "R109",
         "A value is not in its list; kept as it is (warning)",
-        "Nothing is lost; add the value to the list in the profile so that it is understood.",
+        "No data is lost. Add the value to the list in the profile so that it is recognised.",
     )
     R110 = (
         "R110",
         "Record type has no layout in this profile",
-        "Check that the trust's profile is the one the record was read with.",
+        "Check that the trust still uses the profile that the record was read with.",
     )
     R111 = (
         "R111",
         "A record has the wrong number of columns",
-        "Ask the sender for the record anew; values may stand in the wrong columns, so compare each before mending it.",
+        (
+            "Ask the sender to send the record again. Values may be in the wrong columns, so check each one before you "
+            "edit it."
+        ),
     )
     R112 = (
         "R112",
-        "An e-mail address is none; it is left out (warning)",
-        "Have the address corrected at the source. Until then the account has one that takes no mail.",
+        "An e-mail address is not valid and was left out (warning)",
+        (
+            "Correct the e-mail address in the source system. Until then, the account uses a placeholder that cannot "
+            "receive e-mail."
+        ),
     )
     R113 = (
         "R113",
-        "A date of birth cannot be right; it is kept as it is (warning)",
-        "Have it corrected at the source.",
+        "A date of birth is not plausible but was loaded unchanged (warning)",
+        "Correct the date of birth in the source system.",
     )
     R114 = (
         "R114",
-        "The first name is empty; the person is taken without one (warning)",
-        "Nothing, if the person has only one name. Otherwise have it entered at the source.",
+        "The first name is empty, so the person was loaded without one (warning)",
+        "If the person has only 1 name, no action is needed. Otherwise add the first name in the source system.",
     )
     B201 = (
         "B201",
         "Person is not known to the receiver",
-        "Wait for the person's own record, or ask for a full file if it does not come.",
+        "Wait for the person's record. If it does not arrive, request a full file.",
     )
     B202 = (
         "B202",
         "Last name does not match the name held for this person",
-        "Compare the two systems; correct the name or the person ID, then send again.",
+        "Compare the 2 systems. Correct the name or the person ID, then send again.",
     )
     B203 = (
         "B203",
@@ -222,27 +242,27 @@ class RecordCode(Code):
     B205 = (
         "B205",
         "Competence name does not match the ID, or the competence has ended",
-        "Point the mapping at the competence's current version and send again.",
+        "Change the mapping to the current version of the competence, then send again.",
     )
     B206 = (
         "B206",
         "Date achieved is in the future",
-        "Correct the date in the learning system and send again.",
+        "Correct the date in the LMS, then send again.",
     )
     B207 = (
         "B207",
         "Expiry is before the date achieved",
-        "Correct the dates in the learning system and send again.",
+        "Correct the dates in the LMS, then send again.",
     )
     B208 = (
         "B208",
         "Already held with the same dates; no change made (warning)",
-        "Nothing to do.",
+        "No action is needed.",
     )
     B209 = (
         "B209",
         "A newer achievement is held; not overwritten (warning)",
-        "Nothing to do, unless the newer achievement is wrong.",
+        "No action is needed, unless the newer achievement is wrong.",
     )
     B210 = (
         "B210",
@@ -252,7 +272,7 @@ class RecordCode(Code):
     B211 = (
         "B211",
         "Person has left",
-        "Check the leaving date; a completion for a leaver may have to be entered in ESR by hand.",
+        "Check the leaving date. You may need to enter a leaver's completion in ESR by hand.",
     )
     B212 = (
         "B212",
@@ -262,7 +282,7 @@ class RecordCode(Code):
     B213 = (
         "B213",
         "No completion with this reference has been loaded",
-        "Check whether the completion was ever confirmed; if not, there is nothing to withdraw.",
+        "Check whether the completion was ever confirmed. If it was not, there is nothing to withdraw.",
     )
 
     @property

@@ -32,7 +32,7 @@ START = Position(0, 0, 0)
 
 
 class Form(Enum):
-    """What a row is.
+    """The classification of a row.
 
     RECORD: a record of this kind of file with its columns. BROKEN: the same, with line breaks in values. MISCOUNTED: a
     record of this kind with a wrong number of columns. OTHER: a record of a type this kind does not have. HEADER,

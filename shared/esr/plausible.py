@@ -40,13 +40,13 @@ class Doubts:
         for index, name in self._email_columns:
             if values[index] and not is_email_address(values[index]):
                 values[index] = ""
-                yield Fault(RecordCode.R112, line, name, f"{name} is no address and is left out")
+                yield Fault(RecordCode.R112, line, name, f"{name} is not a valid e-mail address and was left out")
         if (
             self._birth_index is not None
             and values[self._birth_index]
             and self._is_birth_date_implausible(values, values[self._birth_index])
         ):
-            yield Fault(RecordCode.R113, line, "date_of_birth", "date_of_birth cannot be right")
+            yield Fault(RecordCode.R113, line, "date_of_birth", "date_of_birth is not plausible")
         if self._lacks_first_name(values):
             yield Fault(RecordCode.R114, line, "first_name", "first_name is empty")
 

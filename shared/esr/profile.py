@@ -65,7 +65,7 @@ class Profile:
 
     @property
     def trailer_count(self) -> TrailerCount:
-        """What the trailer's number counts."""
+        """Which lines are included in the trailer's record count."""
         return self.control.trailer_count
 
     @property
@@ -109,7 +109,7 @@ def _read_built_in(name: str) -> str:
     files = {entry.name.removesuffix(".yaml"): entry for entry in folder.iterdir() if entry.name.endswith(".yaml")}
     if name not in files:
         known = ", ".join(sorted(files))
-        raise ConfigurationError(f"There is no built-in profile {name!r}; known are {known}. Or give a YAML file.")
+        raise ConfigurationError(f"Unknown built-in profile {name!r}. Use one of {known}, or the path of a YAML file.")
     return files[name].read_text(encoding="utf-8")
 
 

@@ -132,7 +132,7 @@ class RowFormat:
                 undeclared.append(self._undeclared_field_error(name))
         bad_dates = [index for index, table in self._dates if parts[index] and table.text_of(parts[index]) is None]
         unwritable = [
-            _column_error(RecordCode.R106, 0, column, "holds a character that no file can carry")
+            _column_error(RecordCode.R106, 0, column, "contains a character that cannot be written to a file")
             for index, column in self._kept
             if not self._is_writable(parts[index])
         ]
@@ -160,9 +160,9 @@ class RowFormat:
             value = parts[index]
             if not column.kept:
                 if "\n" in value:
-                    faults.append(_column_error(RecordCode.R106, line, column, "holds a line break"))
+                    faults.append(_column_error(RecordCode.R106, line, column, "contains a line break"))
             elif _FORBIDDEN.search(value):
-                faults.append(_column_error(RecordCode.R106, line, column, "holds a character that is not allowed"))
+                faults.append(_column_error(RecordCode.R106, line, column, "contains a character that is not allowed"))
                 parts[index] = _FORBIDDEN.sub(REPLACEMENT, value)
                 faults.extend(self._format_errors(index, column, value, line, bad))
             elif column.required and not value.strip():
@@ -179,7 +179,7 @@ class RowFormat:
         if column.type in ("X", "F") and len(value) > column.length:
             yield _column_error(RecordCode.R102, line, column, f"is longer than {column.length}")
         elif index in self._patterns and not self._patterns[index].fullmatch(value):
-            yield _column_error(RecordCode.R107, line, column, f"is not of the form {column.form}")
+            yield _column_error(RecordCode.R107, line, column, f"is not in the format {column.form}")
         if column.list is not None and value not in column.list.values:
             code = RecordCode.R104 if column.list.closed else RecordCode.R109
             yield _column_error(code, line, column, f"value is not in the list {column.list.name}")

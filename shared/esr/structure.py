@@ -60,7 +60,14 @@ def check_structure(
     file_name = _parse_name(profile, name or (content.name if isinstance(content, Path) else ""), faults)
     kind = kind_of(profile, file_name.kind, content) if file_name is not None else None
     if isinstance(content, Path) and (size := content.stat().st_size) > MOST_BYTES:
-        faults.add(Fault(FileCode.F020, 0, None, f"The file has {size >> 20} MiB, and {MOST_BYTES >> 20} are read"))
+        faults.add(
+            Fault(
+                FileCode.F020,
+                0,
+                None,
+                f"The file is {size >> 20} MiB, which is over the limit of {MOST_BYTES >> 20} MiB",
+            )
+        )
         return Structure(file_name, None, None, {}, 0, "", size, tuple(faults.listed), dict(faults.counts))
     with Content(content, on_read) as source:
         if file_name is None or kind is None:
@@ -172,7 +179,7 @@ class _StructureScanner:
     def _handle_data_row(self, row: Row) -> None:
         form, code, body, line, _, _ = row
         if self._trailer_line:
-            self._add_error(FileCode.F005, line, f"Line {line} stands after the trailer")
+            self._add_error(FileCode.F005, line, f"Line {line} comes after the trailer")
         if form is Form.UNTYPED:
             self._add_error(FileCode.F010, line, f"Line {line} does not begin with a record type")
             self._uncounted += 1
@@ -197,7 +204,7 @@ class _StructureScanner:
         records = self.data_records
         expected = records if self._profile.trailer_count == "data_records" else records + 2
         if count != expected:
-            text = f"Trailer counts {count}, but the file has {expected}"
+            text = f"Trailer count is {count}, but the file has {expected}"
             self._add_error(FileCode.F005, self._trailer_line, text, "record_count")
 
     def _add_error(self, code: FileCode, line: int, text: str, column: str | None = None) -> None:

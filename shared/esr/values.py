@@ -34,7 +34,7 @@ class TimeFormat:
             template += f"{_escape_braces(literal)}{{{token}:0{width}d}}"
             last = match.end()
         if sorted(tokens) not in (["DD", "MM", "YYYY"], ["DD", "HH", "MI", "MM", "SS", "YYYY"]):
-            raise ValueError(f"{pattern!r} is not made of YYYY, MM, DD (and HH, MM, SS), each once")
+            raise ValueError(f"{pattern!r} must contain YYYY, MM and DD (and optionally HH, MM and SS) once each")
         self.pattern = pattern
         self.has_time = "HH" in tokens
         self.cuts = (offsets["HH"], offsets["SS"]) if tokens[3:] == ["HH", "MI", "SS"] else None
@@ -73,7 +73,7 @@ class TimeFormat:
         """A date or a naive local datetime as text; fractions of a second are cut off."""
         clock = moment if isinstance(moment, datetime) else datetime.combine(moment, time())
         if clock.tzinfo is not None:
-            raise ValueError("times in files are naive local times")
+            raise ValueError("times in files must be naive local times")
         return self._template.format(
             YYYY=clock.year, MM=clock.month, DD=clock.day, HH=clock.hour, MI=clock.minute, SS=clock.second
         )

@@ -70,12 +70,12 @@ def write_records(
     record type or field the profile does not have, an unsupported version, times with a zone, a numbered request.
     """
     if kind not in profile.kinds:
-        raise ValueError(f"{kind} is not a kind of profile {profile.name}")
+        raise ValueError(f"{kind} is not a file kind in profile {profile.name}")
     version = profile.interface_versions[0] if interface_version is None else interface_version
     if version not in profile.interface_versions:
         raise ValueError(f"interface version {version} is not in profile {profile.name}")
     if profile.kinds[kind].mode == "request" and seq != REQUEST_NUMBER:
-        raise ValueError(f"a {kind} file always has the number {REQUEST_NUMBER}")
+        raise ValueError(f"a {kind} file must have the number {REQUEST_NUMBER}")
     format_timestamp = profile.syntax.timestamps.write
     header = {
         "file_name": profile.file_name(vpd, kind, date, seq),
@@ -110,7 +110,7 @@ def _control_line(profile: Profile, name: str, values: Mapping[str, str]) -> str
 
 def _record_line(profile: Profile, kind: str, code: str, fields: Mapping[str, str], position: int) -> str:
     if code not in profile.kinds[kind].records:
-        raise ValueError(f"{code} is not a record of {kind} files")
+        raise ValueError(f"record type {code} is not allowed in {kind} files")
     row = profile.rows[code]
     for fault in row.check(fields):
         if fault.code == RecordCode.R108:

@@ -95,7 +95,7 @@ class AchievementMissing(Event, frozen=True, kw_only=True):
     difference: str
     """``missing``, ``other_expiry`` or ``other_day``."""
     held: str = ""
-    """What the file shows instead, as dates and ids."""
+    """The dates and IDs that the file shows instead."""
 
 
 class MappingMissing(Event, frozen=True, kw_only=True):

@@ -29,7 +29,7 @@ class CompletionConfirmed(CompletionAnswer, frozen=True, kw_only=True):
 
 
 class CompletionRejected(CompletionAnswer, frozen=True, kw_only=True):
-    """ESR did not load the item; ``code`` says why."""
+    """ESR did not load the item. ``code`` gives the reason."""
 
 
 class ConfirmationOverdue(Event, frozen=True, kw_only=True):
@@ -51,7 +51,7 @@ class CompletionFileAnswered(Event, frozen=True, kw_only=True):
 
     sent_file: str
     status: str
-    """``SUCCESS``, ``PARTIAL``, ``FAIL`` or ``DUPLICATE``, as ESR says."""
+    """ESR's status: ``SUCCESS``, ``PARTIAL``, ``FAIL`` or ``DUPLICATE``."""
     code: str = ""
 
 

@@ -104,8 +104,10 @@ class ListedCertification(msgspec.Struct, frozen=True, gc=False):
     idnumber: str
     name: str
     renewal: str
-    """What the next expiry counts from: ``completion``, ``expiry`` or ``fixed``; empty where the LMS has no renewal,
-    as Moodle."""
+    """The basis of the next expiry: ``completion``, ``expiry`` or ``fixed``.
+
+    Empty for an LMS without renewals, such as Moodle.
+    """
     active_period: str
     window_period: str
     minimum_active_period: str = ""

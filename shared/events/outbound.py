@@ -103,7 +103,7 @@ class CompletionSent(Event, frozen=True, kw_only=True):
 
 
 class CompletionWithheld(Event, frozen=True, kw_only=True):
-    """A completion is not sent, for now or for ever; ``code`` says why. It may yet be sent when the cause goes away."""
+    """A completion is withheld for the reason in ``code``. It may still be sent if the cause is resolved."""
 
     person_id: str
     key: str

@@ -49,7 +49,7 @@ class DuplicatePersonSuspected(Event, frozen=True, kw_only=True):
     person_id: str
     other_person_id: str
     agree: tuple[str, ...]
-    """What the two have in common: names of columns, never their values."""
+    """The names of the columns that match, never their values."""
 
 
 class HierarchyChanged(Event, frozen=True, kw_only=True):

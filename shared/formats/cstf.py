@@ -48,7 +48,7 @@ class CoreSkill:
 
     @property
     def kind(self) -> tuple[str, str, str]:
-        """What two versions of one competence have in common: all but the period."""
+        """The parts that all versions of a competence share: everything except the period."""
         return (self.subject, self.level, self.topic.casefold())
 
 

@@ -48,7 +48,7 @@ class FieldMapping(Section):
     kind: Literal["text", "menu", "checkbox", "date"] = "text"
     """The profile field's type in the LMS. ``date`` is for birth date, hire date and termination date only."""
     values: dict[str, str] = Field(default_factory=dict)
-    """What to send for which value, such as ``{TEMP: Temporary, PERM: Permanent}``; others are sent as they are."""
+    """Replacements for values, such as ``{TEMP: Temporary, PERM: Permanent}``. Other values are sent unchanged."""
     options: tuple[str, ...] = ()
     """The options of a menu. A value that is none of them is not sent: an LMS may erase what it does not know."""
     applicants: bool = True
@@ -59,7 +59,7 @@ class FieldMapping(Section):
         if self.kind == "date" and self.source not in _DATE_SOURCES:
             raise ValueError(f"'{self.source}' is not a date")
         if self.kind == "menu" and not self.options:
-            raise ValueError("a menu needs its 'options'")
+            raise ValueError("a menu field needs 'options'")
         return self
 
 

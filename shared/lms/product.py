@@ -1,4 +1,4 @@
-"""What an LMS product declares about itself: its settings, its drivers and its readers.
+"""The declaration of an LMS product: its settings, drivers and readers.
 
 Declarations are loaded with ``bridge.yaml``, by every command. They import their clients, writers and readers only
 inside ``create_writer`` and ``create_reader``, so that commands start quickly.
@@ -25,7 +25,7 @@ DEFAULT_BATCH_SIZE: Final = 200
 
 
 class Capability(Flag):
-    """What a driver does or needs. Code outside the products asks for these, never for a driver's name."""
+    """A driver's features and requirements. Code outside the products checks these, never a driver's name."""
 
     ACCOUNTS = auto()
     """Its writer implements ``Accounts``."""

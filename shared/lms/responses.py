@@ -12,29 +12,29 @@ from shared.lms.finding import Finding
 from shared.network.tls import UNTRUSTED_FINDING, describe_failure, find_verification_error
 
 MAX_RETRY_AFTER_SECONDS: Final = 3600.0
-"""One wrong header must not stop a trust for days; a site that needs longer says so again."""
+"""Caps Retry-After so that a bad header cannot pause a trust for days. A site that needs longer sends it again."""
 
 TOO_LARGE: Final = "request-too-large"
 
 _FINDINGS_BY_STATUS: Final = {
     401: Finding(
         "unauthorised",
-        "The LMS refuses the credentials (HTTP 401). Check them, and that a gateway in front of it passes the "
-        "Authorization header on and wants no login of its own.",
+        "The LMS rejected the credentials (HTTP 401). Check that they are correct. If there is a gateway in front of "
+        "the LMS, check that it forwards the Authorization header and does not need its own login.",
     ),
     403: Finding(
         "forbidden",
-        "The LMS, or a firewall or proxy on the way, forbids the request (HTTP 403). Allow the bridge's address there.",
+        "The LMS, a firewall or a proxy blocked the request (HTTP 403). Allow the bridge's IP address there.",
     ),
-    407: Finding("proxy-refused", "The proxy wants a login (HTTP 407). Put it into the proxy's URL."),
+    407: Finding("proxy-refused", "The proxy needs a login (HTTP 407). Add the credentials to the proxy URL."),
     413: Finding(
-        TOO_LARGE, "The web server of the LMS finds a request too large (HTTP 413). Raise its limit to at least 1 MB."
+        TOO_LARGE, "The LMS web server rejected a request as too large (HTTP 413). Increase its limit to at least 1 MB."
     ),
 }
 
 
 def check_status(response: httpx2.Response) -> Finding | None:
-    """Return what a person has to fix if the status says so; None for a status that only the caller can interpret.
+    """Return a finding if the status needs an operator's fix, or None if the caller must interpret it.
 
     Raises LmsBusyError or LmsUnavailableError when the request is to be repeated later. In all these cases the LMS has
     done nothing.
@@ -42,7 +42,7 @@ def check_status(response: httpx2.Response) -> Finding | None:
     status, retry_after = response.status_code, read_retry_after(response)
     is_temporarily_too_large = status == HTTPStatus.REQUEST_ENTITY_TOO_LARGE and retry_after is not None
     if status == HTTPStatus.TOO_MANY_REQUESTS or is_temporarily_too_large:
-        raise LmsBusyError(f"the LMS asks for fewer calls (HTTP {status})", retry_after_seconds=retry_after)
+        raise LmsBusyError(f"the LMS is limiting the rate of requests (HTTP {status})", retry_after_seconds=retry_after)
     if status == HTTPStatus.SERVICE_UNAVAILABLE:
         message = "the LMS is under maintenance or overloaded (HTTP 503)"
         raise LmsUnavailableError(message, retry_after_seconds=retry_after)
@@ -66,11 +66,11 @@ def describe_redirect(response: httpx2.Response) -> Finding:
         target = httpx2.URL(response.headers.get("location", ""))
     except httpx2.InvalidURL:
         target = httpx2.URL()
-    origin = f"{target.scheme or 'https'}://{target.netloc.decode()[:255]}" if target.host else "another address"
+    origin = f"{target.scheme or 'https'}://{target.netloc.decode()[:255]}" if target.host else "another URL"
     return Finding(
         "address-wrong",
-        f"The LMS redirects to {origin} (HTTP {response.status_code}). Set lms.url to its final address, or exempt its "
-        "API from the sign-in page in front of it.",
+        f"The LMS redirects to {origin} (HTTP {response.status_code}). Set lms.url to the final URL, or exempt the "
+        "API from the sign-in page in front of the LMS.",
     )
 
 
@@ -90,10 +90,13 @@ def read_retry_after(response: httpx2.Response) -> float | None:
 def create_connection_error(what: str, error: Exception) -> LmsUnavailableError:
     """Return the error for a connection that failed, with a finding if it will not recover without a person."""
     if find_verification_error(error) is not None:
-        message = f"{what} ({describe_failure(error)}); if its authority is your own, add it to ESRBRIDGE_CA_FILE"
+        message = (
+            f"{what} ({describe_failure(error)}). If you use your own certificate authority, add it to "
+            "ESRBRIDGE_CA_FILE"
+        )
         return LmsUnavailableError(message, finding=UNTRUSTED_FINDING)
     if isinstance(error, httpx2.ProxyError) and (status := str(error)[:3]) in ("403", "407"):
-        return LmsUnavailableError(f"{what}: the proxy refuses the connection (HTTP {status})", finding="proxy-refused")
+        return LmsUnavailableError(f"{what}: the proxy refused the connection (HTTP {status})", finding="proxy-refused")
     return LmsUnavailableError(f"{what} ({describe_failure(error)})")
 
 

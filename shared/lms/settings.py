@@ -21,7 +21,7 @@ class SiteSettings(Section):
     token_file: Path | None = None
     """Holds the API token, for drivers that use one."""
     time_zone: str = "Europe/London"
-    """The site's time zone. Each product's manual page says which zone its service account needs."""
+    """The site's time zone. See each product's manual page for the zone that its service account needs."""
     batch: int | None = Field(default=None, ge=1, le=10_000)
     """Operations in one sync pass. Unset: the driver decides."""
     calls_per_minute: int = Field(default=600, ge=1)

@@ -170,7 +170,7 @@ class Consumer:
                 if not error.retryable:
                     raise
                 lane.end(error.code)
-                log.warning("consumer waits", queue=self.queue, code=error.code, error=error.sentence)
+                log.warning("consumer failed, retrying", queue=self.queue, code=error.code, error=error.sentence)
                 await backoff.wait()
 
     async def _consume(self, subscription: Subscription, lane: Progress, backoff: "_ExponentialBackoff") -> None:
@@ -216,7 +216,7 @@ class Consumer:
 
     async def _dead_letter(self, message: Message, cause: Exception, lane: Progress) -> None:
         log_fields = {"message_id": message.message_id, "trace": trace_id(message), "error": type(cause).__name__}
-        log.error("message given up", queue=self.queue, **log_fields)
+        log.error("message dead-lettered", queue=self.queue, **log_fields)
         failed = await self._retry(lane, lambda: self._dead_letter_handler(message, self.queue, cause))
         if failed is not None:
             raise failed
@@ -228,13 +228,13 @@ class Consumer:
             lane.begin()
             try:
                 await operation()
-            except Exception as error:  # noqa: BLE001 - this is where every failure is told apart
+            except Exception as error:  # noqa: BLE001 - every failure is classified here
                 if not is_transient(error):
                     lane.end()
                     return error
                 code = get_error_code(error)
                 lane.end(code)
-                log.warning("batch waits", queue=self.queue, code=code, error=type(error).__name__)
+                log.warning("batch failed, retrying", queue=self.queue, code=code, error=type(error).__name__)
             else:
                 lane.end()
                 return None

@@ -75,7 +75,7 @@ class DeliveryTransportFactory(TransportFactory):
 
 
 class DeliveryReader:
-    """What the library reads from: the three methods of a stream that it calls."""
+    """The stream that the client library reads from, with only the three methods that it calls."""
 
     def __init__(self, reader: asyncio.StreamReader, handlers: dict[int, DeliveryHandler]) -> None:
         self._reader = reader
@@ -88,7 +88,7 @@ class DeliveryReader:
         self._last_heartbeat = monotonic()
 
     def at_eof(self) -> bool:
-        """Tell whether all was read and no more can come."""
+        """Return whether the stream is closed and fully read."""
         return not self._library_buffer and self._reader.at_eof()
 
     async def read(self) -> bytes:

@@ -36,7 +36,7 @@ FRAME_OVERHEAD_BYTES: Final = 8
 """Bytes a frame has around its payload."""
 
 DEFAULT_FRAME_MAX_BYTES: Final = 131_072
-"""Size of frames where the broker sets no limit: what RabbitMQ allows unless told otherwise."""
+"""The frame size to use when the broker sets no limit. It is RabbitMQ's default maximum."""
 
 _METHOD, _HEADER, _BODY, _END = 1, 2, 3, b"\xce"
 _BASIC, _PUBLISH = 60, 40
@@ -53,7 +53,7 @@ Key = tuple[str | int, ...]
 
 @dataclass(frozen=True, slots=True)
 class _SharedProperties:
-    """What the messages of one type and file have in common, encoded."""
+    """The encoded properties shared by all messages of one type and file."""
 
     flags: int
     headers: bytes

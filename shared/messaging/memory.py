@@ -117,7 +117,7 @@ class MemoryBroker:
         self.check()
         targets = [(message, self._targets(message)) for message in messages]
         if any(len(queue.ready) >= queue.limit for _, queues in targets for queue in queues):
-            raise BrokerRefusedError("a queue is at its length limit; its consumer has to catch up first")
+            raise BrokerRefusedError("a queue is full, so publishing must wait for its consumer to catch up")
         for message, queues in targets:
             self._tap(message)
             for queue in queues:
@@ -162,7 +162,7 @@ class MemoryBroker:
     def check(self) -> None:
         """Raise BrokerUnavailableError while the broker is down."""
         if self.down:
-            raise BrokerUnavailableError("the in-memory broker is switched off")
+            raise BrokerUnavailableError("the in-memory broker is down")
 
     def put_back(self, queue: _MemoryQueue, messages: Sequence[Message]) -> None:
         """Return messages to the front of a queue."""

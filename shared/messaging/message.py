@@ -8,7 +8,7 @@ import msgspec
 
 
 class Message(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True, gc=False):
-    """A message: where it goes, what it says, and where it comes from.
+    """A message with its destination, body and origin.
 
     The trust (``vpd``) is on every message. ``file``, ``file_no`` and ``line`` name the line that caused it, directly
     or through other events; ``file_no`` and ``line`` together are the version of a fact. The body is JSON and may
@@ -17,7 +17,7 @@ class Message(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True, gc=
 
     exchange: str
     type: str
-    """What it means (``person.upsert``, ``people.EmployeeHired``); its routing key unless addressed elsewhere."""
+    """The type (``person.upsert``, ``people.EmployeeHired``), which is also the default routing key."""
     message_id: str
     vpd: str
     body: bytes

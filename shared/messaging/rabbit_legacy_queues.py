@@ -66,7 +66,7 @@ class LegacyQueueMigrator:
     async def _unbind_and_count(self, queue: Queue) -> int | None:
         """Unbind the legacy queue and return its message count, or None if it no longer exists."""
         async with self._links.channel() as channel:
-            with broker_operation("carrying dead letters over"):
+            with broker_operation("migrating dead letters"):
                 async with asyncio.timeout(rabbit_link.TIMEOUT_SECONDS):
                     try:
                         legacy = await channel.declare_queue(queue.dead_key, passive=True)

@@ -70,7 +70,7 @@ class RawConnection(aiormq.Connection):
 
 
 class Underlay(UnderlayConnection):
-    """What aio-pika keeps of a ``RawConnection``."""
+    """The aio-pika wrapper around a ``RawConnection``."""
 
     @classmethod
     async def make_connection(  # the library's signature
@@ -136,7 +136,7 @@ class ConnectionPool:
 
     async def open_channel(self, purpose: str, *, confirms: bool) -> LinkChannel:
         """Open a channel, connecting when there is no living connection. Raises BrokerUnavailableError."""
-        with broker_operation("reaching the broker"):
+        with broker_operation("connecting to the broker"):
             async with asyncio.timeout(TIMEOUT_SECONDS):
                 connection = self._connections.get(purpose)
                 if connection is not None and not connection.is_closed:
@@ -213,7 +213,7 @@ async def _close_channel(channel: LinkChannel) -> None:
     try:
         await close(channel)
         async with asyncio.timeout(CLOSE_TIMEOUT_SECONDS):
-            while is_open_on_broker():  # noqa: ASYNC110 - the library tells nobody
+            while is_open_on_broker():  # noqa: ASYNC110 - the library has no event for this
                 await asyncio.sleep(CLOSE_POLL_INTERVAL_SECONDS)
     except TimeoutError:
         pass

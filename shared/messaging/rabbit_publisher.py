@@ -32,11 +32,11 @@ MAX_WINDOWS_IN_FLIGHT: Final = 4
 
 
 _TOO_LARGE: Final = "message size"
-"""What RabbitMQ says when it closes a channel for it; the code alone has several meanings."""
+"""Part of RabbitMQ's close reason for an oversized message. The reply code alone is ambiguous."""
 
 
 class Publisher:
-    """Publishes over one channel in confirm mode, which nobody else uses; several tasks may publish at once."""
+    """Publishes over a dedicated channel in confirm mode. Several tasks may publish concurrently."""
 
     def __init__(self, channel: LinkChannel, topology: Topology) -> None:
         self.channel = channel
@@ -90,7 +90,7 @@ class Publisher:
         try:
             async with self._writing:
                 await self._wait_until_unblocked()
-                # A future that nobody waits for: it makes the library's writer wait until the network took the bytes.
+                # Never awaited. It makes the library's writer drain the socket after writing the bytes.
                 drained = self._raw_channel.loop.create_future()
                 await self._raw_channel.write_queue.put(ChannelFrame(payload, should_close=False, drain_future=drained))
                 # Nothing may wait between here and there: tags count messages in the order of their writing.
@@ -103,7 +103,7 @@ class Publisher:
         """Wait while the broker blocks publishers, being short of memory or disk."""
         await self._raw_channel.connection.ready()
         if self.channel.is_closed:
-            raise BrokerUnavailableError("the channel for publishing was closed")
+            raise BrokerUnavailableError("the publishing channel was closed")
 
     async def _intercept_frame(self, received: tuple[int, object]) -> None:
         """Intercept a frame from the connection's reader: handle confirms and returns, and forward the rest."""
@@ -127,7 +127,7 @@ class Publisher:
         why = closing.exception() if closing.done() and not closing.cancelled() else None
         if isinstance(why, ChannelPreconditionFailed) and _TOO_LARGE in str(why):
             raise MessageTooLargeError(
-                "the broker takes no message of this size; raise max_message_size in RabbitMQ's settings"
+                "the message is too large for the broker. Increase max_message_size in the RabbitMQ settings"
             )
 
     def _is_mandatory(self, exchange: str, routing_key: str) -> bool:
@@ -137,8 +137,8 @@ class Publisher:
 
 def _raise_for_failures(windows: Sequence[PublishWindow]) -> None:
     if any(window.lost for window in windows):
-        raise BrokerUnavailableError("the connection was lost before everything was confirmed")
+        raise BrokerUnavailableError("the connection was lost before all messages were confirmed")
     if any(window.unroutable for window in windows):
-        raise UnroutableError("the broker has no queue for a message this release sends")
+        raise UnroutableError("the broker has no queue for a message that this release sends")
     if any(window.refused for window in windows):
-        raise BrokerRefusedError("a queue is at its length limit; its consumer has to catch up first")
+        raise BrokerRefusedError("a queue is full, so publishing must wait for its consumer to catch up")

@@ -105,4 +105,4 @@ class RabbitSubscription:
 
 
 async def _unreachable_callback(_: object) -> None:
-    raise AssertionError("the library was handed a delivery")
+    raise AssertionError("a delivery unexpectedly reached the client library")

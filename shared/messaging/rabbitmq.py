@@ -1,7 +1,7 @@
 """The broker protocol on RabbitMQ (3.10 to 4.x).
 
-A broker may be restored empty, or somebody deletes a queue: after every failure exchanges and queues are declared again
-before anything else is asked of the broker. That is free when they are there.
+A broker may be restored empty or a queue may be deleted, so exchanges and queues are redeclared after every failure,
+before any other request. Redeclaring existing ones has no effect.
 """
 
 import asyncio
@@ -57,8 +57,8 @@ class RabbitBroker:
                         await declare(channel, self.topology)
                 except ChannelPreconditionFailed as error:
                     raise TopologyError(
-                        "a queue or exchange on the broker has other settings than this release declares; "
-                        "delete it when it is empty, or remove the policy that changes it"
+                        "a queue or exchange on the broker has different settings from the ones this release "
+                        "declares. Delete it when it is empty, or remove the policy that changes it"
                     ) from error
         self.declared += 1
 
@@ -105,7 +105,7 @@ class RabbitBroker:
     async def depth(self, queue: str) -> int:
         """Return the number of ready messages, by a passive declaration."""
         async with self._with_topology(), self._links.channel() as channel:
-            with broker_operation("asking for a queue's depth"):
+            with broker_operation("reading the queue depth"):
                 async with asyncio.timeout(rabbit_link.TIMEOUT_SECONDS):
                     declared_queue = await channel.declare_queue(queue, passive=True)
             return declared_queue.declaration_result.message_count or 0
@@ -117,7 +117,7 @@ class RabbitBroker:
     async def knows(self, mark: str) -> bool:
         """Return whether the marker exchange that ``remember`` declared exists."""
         async with self._with_topology(), self._links.channel() as channel:
-            with broker_operation("looking for a mark"):
+            with broker_operation("checking the marker exchange"):
                 async with asyncio.timeout(rabbit_link.TIMEOUT_SECONDS):
                     try:
                         await channel.get_exchange(mark, ensure=True)
@@ -126,9 +126,9 @@ class RabbitBroker:
                     return True
 
     async def remember(self, mark: str) -> None:
-        """Declare an exchange that nobody uses."""
+        """Declare an otherwise unused exchange as a marker."""
         async with self._with_topology(), self._links.channel() as channel:
-            with broker_operation("leaving a mark"):
+            with broker_operation("declaring the marker exchange"):
                 async with asyncio.timeout(rabbit_link.TIMEOUT_SECONDS):
                     await channel.declare_exchange(mark, "fanout", durable=True, internal=True)
 
@@ -146,7 +146,7 @@ class RabbitBroker:
         self._needs_redeclare |= self._links.lost
         if self._needs_redeclare:
             async with _lock_with_timeout(self._declaring):
-                if self._needs_redeclare:  # nobody else did it meanwhile
+                if self._needs_redeclare:  # no other task has redeclared in the meantime
                     await self.start()
                     self._needs_redeclare = False
         try:

@@ -153,7 +153,7 @@ def _describe_broker_dead_letter(headers: dict[str, Any]) -> dict[str, Any]:
     return {
         "queue": str(headers["x-first-death-queue"]),
         "code": f"BROKER_{reason.upper()}",
-        "reason": "the broker gave up on this message because its consumer stopped each time it was delivered"
+        "reason": "the broker dead-lettered this message because its consumer stopped each time it was delivered"
         if reason == "delivery_limit"
         else f"the broker dead-lettered this message: {reason}",
     }

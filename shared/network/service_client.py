@@ -24,7 +24,7 @@ Connect = Callable[[str], httpx2.AsyncClient]
 
 _REFUSAL_STATUSES: Final = frozenset({400, 409, 413, 422})
 _ERROR_CODE: Final = re.compile(r"^[A-Z_]+: ")
-_NO_REASON: Final = "The service gives no reason."
+_NO_REASON: Final = "The service did not give a reason."
 
 
 class ServiceError(BridgeError):
@@ -110,7 +110,7 @@ class ServiceClient:
                 timeout=max(operation.timeout_seconds, self._min_timeout_seconds),
             )
         except (httpx2.HTTPError, OSError) as error:
-            raise ServiceUnavailableError(f"{service} does not answer ({describe_failure(error)})", service) from error
+            raise ServiceUnavailableError(f"{service} did not respond ({describe_failure(error)})", service) from error
         if not response.is_success:
             raise _create_error(service, response)
         return response
@@ -121,10 +121,10 @@ def _parse(operation: Operation[..., Result], response: httpx2.Response) -> Resu
     try:
         return operation.parse(response.json())
     except ValidationError:  # not chained: its text may quote personal data
-        message = f"{service} sent an unexpected response; check its URL and its version"
+        message = f"{service} sent an unexpected response. Check its URL and version"
         raise ServiceUnavailableError(message, service) from None
     except ValueError:
-        raise ServiceUnavailableError(f"{service} did not answer with JSON", service) from None
+        raise ServiceUnavailableError(f"{service} did not return JSON", service) from None
 
 
 def _create_error(service: str, response: httpx2.Response) -> ServiceError:
@@ -137,7 +137,7 @@ def _create_error(service: str, response: httpx2.Response) -> ServiceError:
         return NotFoundError(_describe_refusal(detail), service, status, detail)
     if status in _REFUSAL_STATUSES:
         return RefusedError(_describe_refusal(detail), service, status, detail)
-    return ServiceUnavailableError(f"{service} answered {status}", service, status, detail)
+    return ServiceUnavailableError(f"{service} returned HTTP {status}", service, status, detail)
 
 
 def _describe_refusal(detail: object) -> str:

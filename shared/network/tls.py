@@ -26,7 +26,7 @@ NOT_TRUSTED: Final = "certificate not trusted"
 UNTRUSTED_FINDING: Final = "certificate-untrusted"
 
 SYSTEM_BUNDLES: Final = (
-    ssl.get_default_verify_paths().openssl_cafile,  # as compiled in, whatever the environment says
+    ssl.get_default_verify_paths().openssl_cafile,  # the compiled-in path, regardless of the environment
     "/etc/ssl/certs/ca-certificates.crt",  # Debian, Ubuntu
     "/etc/pki/ca-trust/extracted/pem/tls-ca-bundle.pem",  # Fedora, RHEL
     "/etc/ssl/ca-bundle.pem",  # SUSE
@@ -155,7 +155,7 @@ def _read_ca_file(path: Path, setting: str = "") -> str:
         certificates = "".join(f"{match[0]}\n" for match in _CERTIFICATE.finditer(text))
         ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT).load_verify_locations(cadata=certificates)
     except (OSError, ValueError, NotTextError):  # ssl.SSLError is an OSError
-        raise CaFileError(f"{path}{setting}: no certificates (PEM) can be read from it") from None
+        raise CaFileError(f"{path}{setting}: no readable PEM certificates found") from None
     return certificates
 
 

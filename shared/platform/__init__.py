@@ -1,1 +1,1 @@
-"""What every service is built on: its runtime, routing, scheduler and republishing."""
+"""The foundation of every service: its runtime, routing, scheduler and republishing."""

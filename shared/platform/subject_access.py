@@ -20,9 +20,9 @@ from shared.platform.service.routing import Vpd, handle
 
 PersonId = Annotated[str, Path(min_length=1, max_length=60, pattern=r"^[^\x00]+$")]
 
-KEPT_INDEFINITELY: Final = "until the owner of the database deletes it; the bridge forgets nobody by itself"
+KEPT_INDEFINITELY: Final = "until the database owner deletes it (the bridge does not delete people automatically)"
 """The retention of most data."""
-KEPT_WHILE_CURRENT: Final = "while it is so; replaced when something newer is known"
+KEPT_WHILE_CURRENT: Final = "while it is current, until newer data replaces it"
 """The retention of derived data."""
 
 
@@ -101,7 +101,7 @@ def add_export_route(
     combined = APIRouter()
     combined.include_router(router)
 
-    @handle(combined, common.GET_PERSONAL_DATA, tags=["one person's file"])
+    @handle(combined, common.GET_PERSONAL_DATA, tags=["subject access export"])
     async def get_personal_data(vpd: Vpd, person_id: PersonId) -> dict[str, Any]:
         """Export everything that this service stores about a person, unmasked. Empty tables are left out."""
         async with reader.trust(vpd) as connection:

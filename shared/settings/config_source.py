@@ -125,7 +125,7 @@ class FileConfigSource:
             except Exception as error:
                 if not is_transient(error):
                     raise
-                log.warning("settings wait", code=get_error_code(error))
+                log.warning("configuration check failed, retrying", code=get_error_code(error))
                 await asyncio.sleep(self._poll_seconds)
                 continue
             await self._sleep(
@@ -177,7 +177,7 @@ class FileConfigSource:
         self._secret_signatures = await asyncio.to_thread(read_signatures, self._secret_files)
         # Set last: until then, ``is_current`` reports the previous configuration as outdated.
         self.config, self._revision = config, revision
-        log.info("settings taken up", version=revision, count=len(self.config.trusts))
+        log.info("configuration loaded", version=revision, count=len(self.config.trusts))
 
     async def _have_secrets_changed(self) -> bool:
         signatures = await asyncio.to_thread(read_signatures, self._secret_files)

@@ -22,7 +22,7 @@ Url = Annotated[str, StringConstraints(min_length=1, strip_whitespace=True)]
 
 
 class Settings(BaseSettings):
-    """What a service process needs to know."""
+    """The settings of a service process."""
 
     model_config = SettingsConfigDict(env_prefix="ESRBRIDGE_", extra="ignore")
 
@@ -58,7 +58,7 @@ class Settings(BaseSettings):
     @model_validator(mode="after")
     def _ports_differ(self) -> Self:
         if self.public_port == self.port:
-            raise ValueError("ESRBRIDGE_PUBLIC_PORT must differ from ESRBRIDGE_PORT")
+            raise ValueError("ESRBRIDGE_PUBLIC_PORT must be different from ESRBRIDGE_PORT")
         return self
 
     def clock(self) -> Clock:

@@ -13,7 +13,10 @@ from shared.settings.parts import CONSOLE, Parts
 FILES: Final = "files"
 """The key of errors that belong to no trust."""
 
-UNNAMED: Final = "no readable file names this trust; it is served until all files can be read, and is then removed"
+UNNAMED: Final = (
+    "this trust is not in any readable file. It stays active until all files can be read, and is removed if it is "
+    "still missing"
+)
 
 Value = Mapping[str, Any] | None
 """The configuration of a trust or of the console; None for a trust that is absent."""

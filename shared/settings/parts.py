@@ -41,10 +41,10 @@ class Parts:
 
     parts: tuple[Part, ...]
     faults: tuple[SettingsError, ...]
-    """What is wrong with the files beyond the parts."""
+    """Errors in the files that do not belong to any part."""
     whole: bool
     files: frozenset[Path]
-    """What was read, a folder of trusts included."""
+    """The paths that were read, including any folder of trust files."""
 
 
 class ActiveConfig(BridgeConfig):

@@ -24,7 +24,9 @@ def with_secrets(section: TrustSection, folder: Path) -> TrustSection:
         try:
             check()
         except ConfigurationError as error:
-            section = section.with_error(error.sentence, "Put the secret there, for this account to read.", key)
+            section = section.with_error(
+                error.sentence, "Save the secret in that file and make it readable by this account.", key
+            )
     return section
 
 
@@ -37,7 +39,7 @@ def check_secrets(sections: Sequence[TrustSection], folder: Path) -> tuple[Trust
     for section in sections:
         result = with_secrets(section, folder)
         for problem in (problem for vpd, _, problem in problems if vpd == section.vpd):
-            result = result.with_error(problem, "Make a new token for this sender.", "senders")
+            result = result.with_error(problem, "Create a new token for this sender.", "senders")
         checked.append(result)
     return tuple(checked)
 

@@ -30,7 +30,7 @@ class ConfigSnapshot:
     next_due_seconds: float | None
     """Seconds until the next revision becomes active; None if none is scheduled."""
     faults: Mapping[str, Sequence[str]]
-    """What is wrong with what the files say, by part."""
+    """The validation errors in the configuration files, by part."""
     removals: Mapping[str, datetime]
     """When each removed trust was removed."""
 

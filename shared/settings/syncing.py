@@ -43,7 +43,7 @@ class ConfigSynchroniser:
         await self._merge(parts)
         for part in parts.parts:
             if part.faults:
-                log.warning("settings cannot be used", vpd=part.name, lines=[fault.line for fault in part.faults])
+                log.warning("configuration invalid", vpd=part.name, lines=[fault.line for fault in part.faults])
 
     async def renew(self, snapshot: store.ConfigSnapshot) -> None:
         """Renew the leases if that is due. Compare again only if the stored configuration differs from the files."""
@@ -75,7 +75,7 @@ class ConfigSynchroniser:
             leases += [(name, store.FAULT_LEASE) for name in faults]
             await store.renew_leases(connection, leases, self._lease_seconds)
         if changes:
-            log.info("settings entered", count=len(changes))
+            log.info("configuration stored", count=len(changes))
         if overruled and parts is not self._parts:
             log.warning("configuration files are older than those of running services", count=len(overruled))
         newest = max((part.revision for part in stored.values()), default=0)

@@ -53,19 +53,21 @@ def test_forms_of_completions_say_what_is_wrong(browser: Browser, axe: str, busy
         sign_in(busy, seen.page.context, "operator")
         page = seen.page
         page.goto(HERE)
-        for button, name in (("Find by staff number", "staff"), ("Write now", "write")):
+        for button, name in (("Find by staff number", "staff"), ("Send now", "write")):
             page.get_by_role("button", name=button).click()
             expect(page.locator(".nhsuk-error-summary")).to_be_focused()
             seen.at(f"completions-{name}-problem")
         page.fill("#staff", PERSON)
         page.get_by_role("button", name="Find by staff number").click()
-        expect(page.get_by_role("heading", name=f"Completions of person {PERSON}")).to_be_visible()
+        expect(page.get_by_role("heading", name=f"Completions for person {PERSON}")).to_be_visible()
         seen.at("completions-person")
-        busy.site.said["POST outbound/completion-decisions"] = "no operator withdrew such a completion"
-        page.get_by_role("radio", name="Give it up").first.check()
+        busy.site.said["POST outbound/completion-decisions"] = (
+            "no matching completion has been withdrawn by an operator"
+        )
+        page.get_by_role("radio", name="Abandon it").first.check()
         page.fill("#life-1-why", "a test")
-        page.get_by_role("button", name="Decide").first.click()
-        expect(page.get_by_text("No operator withdrew such a completion").first).to_be_visible()
+        page.get_by_role("button", name="Confirm decision").first.click()
+        expect(page.get_by_text("No matching completion has been withdrawn by an operator").first).to_be_visible()
         seen.at("completions-refusal")
 
 
@@ -84,7 +86,7 @@ def test_from_a_refusal_to_sending_it_again_with_the_keyboard_alone(browser: Bro
         page.keyboard.press("Space")
         type_in(page, "#life-1-why", "mended at the trust")
         page.keyboard.press("Enter")
-        expect(page.get_by_text("It is sent again with the next file")).to_be_visible()
+        expect(page.get_by_text("It will be sent again in the next file")).to_be_visible()
         assert busy.site.posted[0][1]["decision"] == "resend"
 
 
@@ -93,9 +95,9 @@ def test_completions_are_found_and_decided_without_javascript(browser: Browser, 
         sign_in(busy, seen.page.context, "operator")
         page = seen.page
         page.goto(f"{HERE}/cases")
-        page.get_by_role("button", name="Show the completions of case 2").click()
+        page.get_by_role("button", name="Show completions for case 2").click()
         page.get_by_role("radio", name="Withdraw it").last.check()
         page.fill("#life-2-why", "not theirs")
-        page.get_by_role("button", name="Decide").last.click()
-        expect(page.get_by_text("ESR is asked to give it back")).to_be_visible()
+        page.get_by_role("button", name="Confirm decision").last.click()
+        expect(page.get_by_text("The next file will ask ESR to remove it")).to_be_visible()
         assert PERSON not in page.url

@@ -64,8 +64,8 @@ def test_a_record_that_is_mended_on_a_page_is_applied_and_its_case_closes(
         page.select_option("#edit-column", "date_from")
         page.fill("#edit-value", "2026-02-28")
         page.fill("#edit-why", "typing error")
-        page.get_by_role("button", name="Change and replay").click()
-        expect(page.get_by_text("The record was changed and sent.")).to_be_visible()
+        page.get_by_role("button", name="Save and replay").click()
+        expect(page.get_by_text("The record has been edited and replayed.")).to_be_visible()
         # Playwright's objects belong to this thread, so the wait polls with the session's cookies.
         cookies = {cookie["name"]: cookie["value"] for cookie in page.context.cookies()}
         dead_letter_url = page.url

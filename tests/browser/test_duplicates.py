@@ -33,14 +33,14 @@ def test_duplicates_and_their_forms(browser: Browser, axe: str, suspecting: Serv
         seen.at("duplicates")
         page.get_by_role("button", name="Compare").click()
         seen.at("duplicate")
-        page.get_by_role("button", name="Show the field").click()
+        page.get_by_role("button", name="Show field").click()
         seen.at("duplicate-reveal-problem")
         page.select_option("#reveal-field", "last_name")
         page.fill("#reveal-why", "compares the names")
-        page.get_by_role("button", name="Show the field").click()
+        page.get_by_role("button", name="Show field").click()
         expect(page.get_by_role("cell", name="Different")).to_be_visible()
         seen.at("duplicate-revealed")
-        page.get_by_role("button", name="Decide").click()
+        page.get_by_role("button", name="Confirm decision").click()
         expect(page.locator(".nhsuk-error-summary")).to_be_focused()
         seen.at("duplicate-decide-problem")
 
@@ -56,7 +56,7 @@ def test_comparing_and_deciding_with_the_keyboard_alone(browser: Browser, axe: s
         page.keyboard.press("Space")
         type_in(page, "#decide-why", "asked her")
         page.keyboard.press("Enter")
-        expect(page.get_by_text("One record stands for both now.")).to_be_visible()
+        expect(page.get_by_text("One record is now used for both.")).to_be_visible()
         assert suspecting.site.posted[0][1]["decision"] == "same"
 
 
@@ -68,7 +68,7 @@ def test_two_records_are_said_to_be_different_without_javascript(
         page = seen.page
         page.goto(HERE)
         page.get_by_role("button", name="Compare").click()
-        page.get_by_role("radio", name="They are different humans").check()
+        page.get_by_role("radio", name="They are different people").check()
         page.fill("#decide-why", "twins")
-        page.get_by_role("button", name="Decide").click()
-        expect(page.get_by_text("They stay apart")).to_be_visible()
+        page.get_by_role("button", name="Confirm decision").click()
+        expect(page.get_by_text("The records will stay separate")).to_be_visible()

@@ -31,13 +31,13 @@ def test_guards_and_their_forms(browser: Browser, axe: str, holding: Served) -> 
         page = seen.page
         page.goto(HERE)
         seen.at("guards")
-        page.get_by_role("button", name="Decide", exact=True).click()
+        page.get_by_role("button", name="Confirm decision", exact=True).click()
         expect(page.locator(".nhsuk-error-summary")).to_be_focused()
         seen.at("guards-problem")
-        page.get_by_role("radio", name="Discard it: nothing of it is applied").check()
+        page.get_by_role("radio", name="Discard it: none of the file will be applied").check()
         page.fill("#file-1-why", "half a file")
-        page.get_by_role("button", name="Decide about").click()
-        expect(page.get_by_text("The file is discarded; nothing of it is applied.")).to_be_visible()
+        page.get_by_role("button", name="Confirm decision for").click()
+        expect(page.get_by_text("The file has been discarded. None of it will be applied.")).to_be_visible()
         seen.at("guards-done")
 
 
@@ -50,7 +50,7 @@ def test_releasing_what_is_held_with_the_keyboard_alone(browser: Browser, axe: s
         page.keyboard.press("Space")
         type_in(page, "#suspensions-why", "agreed with workforce")
         page.keyboard.press("Enter")
-        expect(page.get_by_text("They are released")).to_be_visible()
+        expect(page.get_by_text("The suspensions have been approved")).to_be_visible()
         assert holding.site.posted[0][0] == "outbound/guards/suspensions/release"
 
 
@@ -59,7 +59,7 @@ def test_refusing_what_is_held_without_javascript(browser: Browser, axe: str, ho
         sign_in(holding, seen.page.context, "operator")
         page = seen.page
         page.goto(HERE)
-        page.get_by_role("radio", name="Refuse: they stay held").check()
+        page.get_by_role("radio", name="Reject: the suspensions will stay on hold").check()
         page.fill("#suspensions-why", "half a file")
-        page.get_by_role("button", name="Decide", exact=True).click()
-        expect(page.get_by_text("They stay held until what brought them is put right.")).to_be_visible()
+        page.get_by_role("button", name="Confirm decision", exact=True).click()
+        expect(page.get_by_text("The suspensions will stay on hold until the cause is fixed.")).to_be_visible()

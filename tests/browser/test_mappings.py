@@ -61,13 +61,13 @@ def test_forms_of_mappings_say_what_is_wrong(browser: Browser, axe: str, mapped:
         sign_in(mapped, seen.page.context, "learning manager", "approver")
         page = seen.page
         for path, button, name in (
-            (HERE, "Go back", "undo"),
+            (HERE, "Roll back", "undo"),
             (DRAFT, "Apply", "apply"),
-            (DRAFT, "Throw the draft away", "discard"),
-            (LINE, "Take it out", "remove"),
-            (f"{DRAFT}/lines/new", "Keep in the draft", "line"),
-            (f"{HERE}/yaml", "Keep in the draft", "yaml"),
-            (f"{HERE}/spreadsheet", "Keep in the draft and preview", "spreadsheet"),
+            (DRAFT, "Discard draft", "discard"),
+            (LINE, "Remove mapping", "remove"),
+            (f"{DRAFT}/lines/new", "Save to draft", "line"),
+            (f"{HERE}/yaml", "Save to draft", "yaml"),
+            (f"{HERE}/spreadsheet", "Save to draft and preview", "spreadsheet"),
         ):
             page.goto(path)
             page.get_by_role("button", name=button, exact=True).click()
@@ -75,12 +75,12 @@ def test_forms_of_mappings_say_what_is_wrong(browser: Browser, axe: str, mapped:
             seen.at(f"mapping-{name}-problem")
         page.goto(f"{HERE}/proposal")
         page.check("#take-1")
-        page.get_by_role("button", name="Keep in the draft and preview").click()
+        page.get_by_role("button", name="Save to draft and preview").click()
         expect(page.locator("#as-1-error")).to_be_visible()
         seen.at("mapping-proposal-problem")
         page.goto(f"{HERE}/yaml")
         page.fill("#yaml-content", "mappings: [")
-        page.get_by_role("button", name="Keep in the draft").click()
+        page.get_by_role("button", name="Save to draft").click()
         expect(page.locator("#yaml-content-error")).to_be_visible()
         seen.at("mapping-yaml-wrong")
 
@@ -99,13 +99,13 @@ def test_mapping_what_is_missing_and_applying_it_with_the_keyboard_alone(
         type_in(page, "#certification", "Safeguarding adults, level 1")
         type_in(page, "#line-why", "our course")
         page.keyboard.press("Enter")
-        expect(page.get_by_text("The draft is changed.")).to_be_visible()
+        expect(page.get_by_text("The draft has been updated.")).to_be_visible()
         mapped.site.said["competency/mappings/check"] = {"version": 4, "errors": 0, "findings": []}
         press(page, f"a[href='{HERE}/preview']")
         page.wait_for_url("**/preview")
         type_in(page, "#apply-why", "agreed by the board")
         page.keyboard.press("Enter")
-        expect(page.get_by_text("The draft is in force")).to_be_visible()
+        expect(page.get_by_text("The draft has been applied")).to_be_visible()
         assert [path for path, _ in mapped.site.posted] == ["competency/mappings/draft", "competency/mappings/apply"]
 
 
@@ -117,11 +117,11 @@ def test_mappings_are_downloaded_and_put_in_again_without_javascript(
         page = seen.page
         page.goto(f"{HERE}/yaml")
         with page.expect_download() as downloading:
-            page.get_by_role("button", name="Download this").click()
+            page.get_by_role("button", name="Download YAML").click()
         file = tmp_path / "mappings.yaml"
         downloading.value.save_as(file)
         page.set_input_files("#yaml-file", file)
         page.fill("#yaml-why", "back again")
-        page.get_by_role("button", name="Keep in the draft").click()
-        expect(page.get_by_text("The draft is changed.")).to_be_visible()
+        page.get_by_role("button", name="Save to draft").click()
+        expect(page.get_by_text("The draft has been updated.")).to_be_visible()
         assert mapped.site.posted[0][1]["content"] == CONTENT

@@ -33,14 +33,14 @@ def test_matches_and_their_forms(browser: Browser, axe: str, asking: Served) -> 
         seen.at("matches")
         page.get_by_role("link", name="9000001").click()
         seen.at("match")
-        page.get_by_role("button", name="Show the field").click()
+        page.get_by_role("button", name="Show field").click()
         seen.at("match-reveal-problem")
         page.select_option("#reveal-field", "last_name")
         page.fill("#reveal-why", "compares the names")
-        page.get_by_role("button", name="Show the field").click()
+        page.get_by_role("button", name="Show field").click()
         expect(page.get_by_role("cell", name="Placeholder")).to_be_visible()
         seen.at("match-revealed")
-        page.get_by_role("button", name="Decide").click()
+        page.get_by_role("button", name="Confirm decision").click()
         expect(page.locator(".nhsuk-error-summary")).to_be_focused()
         seen.at("match-decide-problem")
         page.goto(HERE)
@@ -49,11 +49,11 @@ def test_matches_and_their_forms(browser: Browser, axe: str, asking: Served) -> 
         seen.at("matches-find-problem")
         page.fill("#staff", "9000002")
         page.get_by_role("button", name="Find").click()
-        expect(page.get_by_role("heading", name="What was decided about person 9000002")).to_be_visible()
+        expect(page.get_by_role("heading", name="Decisions about person 9000002")).to_be_visible()
         seen.at("matches-found")
-        page.get_by_role("link", name="Take back").click()
+        page.get_by_role("link", name="Unlink the account").click()
         seen.at("match-undo")
-        page.get_by_role("button", name="Take the link back").click()
+        page.get_by_role("button", name="Unlink account").click()
         seen.at("match-undo-problem")
 
 
@@ -73,7 +73,7 @@ def test_revealing_a_field_and_deciding_with_the_keyboard_alone(browser: Browser
         page.keyboard.press("Space")
         type_in(page, "#decide-why", "asked them")
         page.keyboard.press("Enter")
-        expect(page.get_by_text("The account is theirs.")).to_be_visible()
+        expect(page.get_by_text("The account has been linked.")).to_be_visible()
         assert asking.site.posted[0][1]["lms_id"] == "18"
 
 
@@ -82,7 +82,7 @@ def test_a_link_is_taken_back_without_javascript(browser: Browser, axe: str, ask
         sign_in(asking, seen.page.context, "operator")
         page = seen.page
         page.goto(HERE)
-        page.get_by_role("link", name="Take back").click()
+        page.get_by_role("link", name="Unlink the account").click()
         page.fill("#undo-why", "it was her twin")
-        page.get_by_role("button", name="Take the link back").click()
-        expect(page.get_by_text("The link is taken back")).to_be_visible()
+        page.get_by_role("button", name="Unlink account").click()
+        expect(page.get_by_text("The link has been undone")).to_be_visible()

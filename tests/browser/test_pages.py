@@ -146,13 +146,15 @@ def test_a_list_of_trusts_and_the_switcher(browser: Browser, axe: str, console: 
     with looking(browser, axe, console) as seen:
         sign_in(console, seen.page.context, "viewer", both=True)
         seen.page.goto("/")
-        expect(seen.page.locator("#night-state")).to_have_text("All is well at 2 trusts. Nothing needs you.")
+        expect(seen.page.locator("#night-state")).to_have_text("No issues at 2 trusts. You do not need to do anything.")
         seen.at("trusts")
         console.site.said |= WRONG
         seen.page.goto("/")
-        expect(seen.page.locator("#night-state")).to_have_text("1 of 2 trusts needs somebody.")
+        expect(seen.page.locator("#night-state")).to_have_text("1 trust needs attention.")
         first = seen.page.locator(".app-trust").first
-        expect(first).to_contain_text("ESR has sent no file for days at Example Hospital, and 2 other things")
+        expect(first).to_contain_text(
+            "No files have arrived from ESR for several days at Example Hospital, and 2 other issues"
+        )
         seen.at("trusts-wrong")
         seen.page.goto("/trusts/991/tonight")
         seen.at("tonight-switcher")
@@ -173,20 +175,20 @@ def unfold(page: Page, task: str) -> None:
 def forms(seen: Look) -> None:
     page = seen.page
     page.goto("/trusts/991/dead-letters/letter-1")
-    for button, name in (("Show the value", "reveal"), ("Change the record", "edit"), ("Replay", "replay")):
+    for button, name in (("Show value", "reveal"), ("Save change", "edit"), ("Replay", "replay")):
         unfold(page, name)
         page.get_by_role("button", name=button, exact=True).click()
         seen.at(f"letter-{name}-problem")
     unfold(page, "reveal")
     page.select_option("#reveal-column", "last_name")
     page.fill("#reveal-why", "a test")
-    page.get_by_role("button", name="Show the value").click()
+    page.get_by_role("button", name="Show value").click()
     expect(page.locator("#shown")).to_have_text("Placeholder")
     seen.at("letter-revealed")
     unfold(page, "discard")
     page.fill("#discard-why", "of a test")
     page.get_by_role("button", name="Discard").click()
-    expect(page.get_by_role("heading", name="Open it again")).to_be_visible()
+    expect(page.get_by_role("heading", name="Reopen this record")).to_be_visible()
     seen.at("letter-discarded")
 
 
@@ -202,11 +204,11 @@ def test_the_night_renews_itself_in_place_and_stops_when_asked(browser: Browser,
         page = seen.page
         page.clock.install()
         page.goto("/trusts/991/tonight")
-        expect(page.locator("#night-state")).to_have_text("All is well. Nothing needs you.")
+        expect(page.locator("#night-state")).to_have_text("There are no issues. You do not need to do anything.")
         page.get_by_role("link", name="Settings").or_(page.get_by_role("link", name="Files", exact=True)).first.focus()
         console.do(console.site.letter())
         page.clock.fast_forward(16_000)
-        expect(page.locator("#night-state")).to_have_text("1 thing needs you.")
+        expect(page.locator("#night-state")).to_have_text("1 issue needs attention.")
         expect(page.get_by_role("link", name="Files", exact=True)).to_be_focused()
         seen.at("tonight-renewed")
         page.get_by_role("link", name="Stop updating this page").click()

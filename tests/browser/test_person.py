@@ -49,7 +49,7 @@ def test_a_file_is_found_seen_and_taken_with_the_keyboard(
         expect(page.locator("#number")).to_be_focused()
         page.keyboard.type("E77")
         page.keyboard.press("Enter")
-        expect(page.get_by_text("Values are hidden until you say why you need them.")).to_be_visible()
+        expect(page.get_by_text("Values are hidden until you give a reason for viewing them.")).to_be_visible()
         expect(page.get_by_text("Placeholder")).to_have_count(0)
         press(page, "main summary")
         seen.at("person-masked")
@@ -58,14 +58,14 @@ def test_a_file_is_found_seen_and_taken_with_the_keyboard(
         seen.at("person-why")
         type_in(page, "#why", "request 12")
         page.keyboard.press("Enter")
-        expect(page.get_by_text("It is written down that you looked, and why.")).to_be_visible()
+        expect(page.get_by_text("Your access and your reason have been recorded in the audit trail.")).to_be_visible()
         expect(page.get_by_text("Placeholder").first).to_be_visible()
         seen.at("person-revealed")
         assert ID not in page.url
         page.goto(PERSON)
         type_in(page, "#number", "E77")
         page.keyboard.press("Enter")
-        expect(page.get_by_role("heading", name="See the values")).to_be_visible()
+        expect(page.get_by_role("heading", name="View the values")).to_be_visible()
         type_in(page, "#why", "request 12")
         with page.expect_download() as taken:
             press(page, "button[name=as][value=json]")
@@ -73,7 +73,7 @@ def test_a_file_is_found_seen_and_taken_with_the_keyboard(
         page.goto(PERSON)
         type_in(page, "#number", "E77")
         page.keyboard.press("Enter")
-        expect(page.get_by_role("heading", name="See the values")).to_be_visible()
+        expect(page.get_by_role("heading", name="View the values")).to_be_visible()
         type_in(page, "#why", "request 12")
         with page.expect_download() as taken:
             press(page, "button[name=as][value=html]")
@@ -94,7 +94,7 @@ def test_what_is_handed_out_to_read_is_itself_without_fault(
         page.get_by_role("button", name="Find").click()
         page.fill("#why", "request 12")
         with page.expect_download() as taken:
-            page.get_by_role("button", name="Download to read (HTML)").click()
+            page.get_by_role("button", name="Download as a web page (HTML)").click()
         taken.value.save_as(tmp_path / "file.html")
         other = page.context.new_page()
         other.set_content((tmp_path / "file.html").read_text(encoding="utf-8"))
@@ -112,11 +112,11 @@ def test_of_two_one_is_chosen_and_who_is_away_is_named(browser: Browser, axe: st
         page.fill("#number", "E77")
         page.get_by_role("button", name="Find").click()
         page.get_by_role("button", name=f"Person ID {ID}").click()
-        expect(page.get_by_text("Values are hidden until you say why you need them.")).to_be_visible()
+        expect(page.get_by_text("Values are hidden until you give a reason for viewing them.")).to_be_visible()
         console.site.said[f"ingest/people/{ID}/file"] = 503
         page.fill("#why", "request 12")
-        page.get_by_role("button", name="Show the file").click()
-        expect(page.get_by_text("The service ingest does not answer")).to_be_visible()
+        page.get_by_role("button", name="Show data").click()
+        expect(page.get_by_text("The ingest service did not respond")).to_be_visible()
 
 
 def test_choosing_and_being_away_look_right(browser: Browser, axe: str, console: Served) -> None:

@@ -15,11 +15,11 @@ def test_having_everything_told_again_with_the_keyboard_alone(browser: Browser, 
         page = seen.page
         page.goto(HERE)
         seen.at("retelling")
-        page.get_by_role("button", name="Tell everything again").click()
+        page.get_by_role("button", name="Resync all data").click()
         expect(page.locator(".nhsuk-error-summary")).to_be_focused()
         seen.at("retelling-problem")
         type_in(page, "#why", "RabbitMQ lost its disk")
         page.keyboard.press("Enter")
-        expect(page.get_by_text("Every service has begun")).to_be_visible()
+        expect(page.get_by_text("All services have started to resync")).to_be_visible()
         seen.at("retelling-done")
         assert len(console.site.posted) == 5

@@ -96,7 +96,9 @@ def test_somebody_without_a_role_is_told_so_and_stays_outside(browser: Browser, 
         page = seen.page
         page.goto("/")
         sign_in(page, "bob")
-        expect(page.get_by_text("You have no role at any trust here.")).to_be_visible()
+        expect(
+            page.get_by_text("You do not have a role at any trust. Ask your ESR Bridge administrator")
+        ).to_be_visible()
         assert page.context.cookies(f"{signed.url}/") == [] or "session" not in str(
             [cookie["name"] for cookie in page.context.cookies(signed.url) if "esrbridge" in cookie["name"]]
         )
@@ -125,4 +127,4 @@ def test_an_answer_can_be_used_once_and_only_in_the_browser_that_asked(
         (answer,) = set(answers)
         for page in (seen.page, other.page):
             page.goto(answer)
-            expect(page.get_by_text("This sign-in has ended, or was begun in another browser.")).to_be_visible()
+            expect(page.get_by_text("This sign-in has expired or was started in another browser.")).to_be_visible()

@@ -308,7 +308,7 @@ async def test_changes_that_do_not_begin_where_the_last_file_ended_wait_and_offe
     report = await staffed.night()
 
     assert status(report, name) == ("held", "F008")
-    assert "request a full file" in report["files"][1]["reason"]
+    assert "Request a full file" in report["files"][1]["reason"]
 
 
 async def test_a_file_that_was_refused_for_its_profile_is_taken_once_the_profile_is_mended(
@@ -336,7 +336,7 @@ async def test_a_file_that_was_refused_for_its_profile_is_taken_once_the_profile
 
 async def test_what_is_not_possible_is_refused_in_a_sentence(staffed: Trust) -> None:
     name = feed.name(staffed.vpd, DAY, 1, full=True)
-    with pytest.raises(FileActionError, match="is complete; release is not possible"):
+    with pytest.raises(FileActionError, match=r"cannot release file \S+ because it is complete"):
         await act(staffed, "release", name)
     with pytest.raises(FileActionError, match="0 files"):
         await act(staffed, "discard", "CS_999_CST_CSC_20260303_00000009.DAT")

@@ -189,7 +189,7 @@ async def test_incident_9_a_trust_whose_vpd_does_not_fit_its_profile_is_refused_
     folder: Path,
 ) -> None:
     """The specification said three digits, the programs disagreed, and the trust noticed first."""
-    with pytest.raises(ConfigurationError, match=r"trust 1234: VPD '1234' does not fit profile esr-cstf"):
+    with pytest.raises(ConfigurationError, match=r"trust 1234: VPD '1234' does not match profile esr-cstf"):
         async with open_trust(folder, "1234"):
             pass
 

@@ -1,8 +1,8 @@
-# What `promtool test rules` tries. Times are of one night; `_` is a scrape without an answer.
+# Test cases for `promtool test rules`. Times cover one night; `_` is a failed scrape.
 rule_files: [attention.rules.yml, services.rules.yml, nights.rules.yml, dead-letters.rules.yml, confirmations.rules.yml]
 evaluation_interval: 1m
 tests:
-  - name: a service that no process answers for is told of by its name, after ten minutes
+  - name: a service with no responding process is reported by name after ten minutes
     interval: 1m
     input_series:
       - {series: 'esrbridge_outbox_rows{service="ingest", instance="a"}', values: "0x9 _x30"}
@@ -19,8 +19,8 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, service: ingest}
             exp_annotations:
-              summary: No process of ingest answers
-              description: Start it; its log says why it ended.
+              summary: "ingest is not responding"
+              description: "Check its log to see why it stopped, then start it."
               runbook_url: docs/operating.md#a-service-is-down
 
   - name: a short wait for the database raises nothing, a long one pages once however many replicas wait
@@ -36,11 +36,11 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, service: people, code: DATABASE_UNAVAILABLE}
             exp_annotations:
-              summary: "people cannot work: DATABASE_UNAVAILABLE"
-              description: Mend what the code names (docs/codes.md). Work goes on by itself.
+              summary: "people is blocked: DATABASE_UNAVAILABLE"
+              description: "Fix the problem shown by the error code (docs/codes.md). Processing resumes automatically."
               runbook_url: docs/operating.md#when-something-is-down
 
-  - name: a file that never came makes a ticket, and a feed that is silent for days pages
+  - name: a file that never arrived raises a ticket, and a feed that is silent for days pages
     interval: 1m
     input_series:
       - {series: 'esrbridge_attention{vpd="991", what="file-late", code="", instance="a"}', values: "1x20"}
@@ -52,19 +52,19 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, vpd: "991"}
             exp_annotations:
-              summary: "Trust 991: days whose file has not come: 1"
-              description: Ask ESR's service desk for it.
+              summary: "Trust 991: expected files that have not arrived: 1"
+              description: Ask the ESR service desk for the file.
               runbook_url: docs/operating.md#the-file-calendar
       - eval_time: 6m
         alertname: FeedSilent
         exp_alerts:
           - exp_labels: {severity: critical, vpd: "992"}
             exp_annotations:
-              summary: "Trust 992: ESR has sent no file for days"
-              description: Check that the bridge gets at ESR's files; then ask ESR's service desk.
+              summary: "Trust 992: no files have arrived from ESR for several days"
+              description: Check that the bridge can access the ESR files, then contact the ESR service desk.
               runbook_url: docs/operating.md#the-file-calendar
 
-  - name: an LMS that shuts us out makes a ticket though it is tried again now and then, and pages after a day
+  - name: an LMS that rejects the bridge raises a ticket despite retries, and pages after a day
     interval: 5m
     input_series:
       - {series: 'esrbridge_attention{vpd="991", what="lms-waits", code="LMS_MISCONFIGURED token-refused"}', values: "1 1 _ 1 1 _ 1x400"}
@@ -76,8 +76,8 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, vpd: "991", code: LMS_MISCONFIGURED token-refused}
             exp_annotations:
-              summary: "Trust 991: its LMS gets nothing: LMS_MISCONFIGURED token-refused"
-              description: Put right what the code names.
+              summary: "Trust 991: LMS updates are paused: LMS_MISCONFIGURED token-refused"
+              description: Fix the problem shown by the error code.
               runbook_url: docs/operating.md#when-the-lms-waits
       - {eval_time: 23h, alertname: LmsShutForADay, exp_alerts: []}
       - eval_time: 25h
@@ -85,11 +85,11 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, vpd: "991"}
             exp_annotations:
-              summary: "Trust 991: its LMS has got nothing for a day: starters have no account, and leavers keep theirs"
-              description: Put right what the code names.
+              summary: "Trust 991: LMS updates have been paused for a day, so starters have no account and leavers are not suspended"
+              description: Fix the problem shown by the error code.
               runbook_url: docs/operating.md#when-the-lms-waits
 
-  - name: a held file whose predecessor comes within two hours is nobody's matter; one that waits for a day pages
+  - name: a held file raises nothing if its predecessor arrives within two hours, and pages after a day
     interval: 5m
     input_series:
       - {series: 'esrbridge_attention{vpd="991", what="file-held", code="F006"}', values: "1x20 _x400"}
@@ -102,8 +102,8 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, vpd: "992", code: F018}
             exp_annotations:
-              summary: "Trust 992: files that wait and are not applied: 1 (F018)"
-              description: Get the file that is missing, or decide on this one.
+              summary: "Trust 992: files on hold: 1 (F018)"
+              description: Get the missing file, or release or discard this one.
               runbook_url: docs/operating.md#files-that-wait-for-somebody
       - {eval_time: 24h, alertname: FilesHeldForADay, exp_alerts: []}
       - eval_time: 25h
@@ -111,11 +111,11 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, vpd: "992"}
             exp_annotations:
-              summary: "Trust 992: a file has waited for a day, and others may wait for it"
-              description: Get the file that is missing, or decide on this one.
+              summary: "Trust 992: a file has been on hold for a day and may be blocking later files"
+              description: Get the missing file, or release or discard this one.
               runbook_url: docs/operating.md#files-that-wait-for-somebody
 
-  - name: a queue that is an hour behind makes a ticket
+  - name: a queue that is an hour behind raises a ticket
     interval: 1m
     input_series:
       - {series: 'esrbridge_queue_seconds{service="people", queue="people.records"}', values: "3000+60x60"}
@@ -127,10 +127,10 @@ tests:
           - exp_labels: {severity: warning, service: people, queue: people.records}
             exp_annotations:
               summary: Queue people.records is behind by 1h 15m 0s
-              description: See what the service waits for. If it is only slow, run more replicas of it.
+              description: "Check whether the service is waiting for anything. If it is just slow, run more replicas."
               runbook_url: docs/operating.md#when-something-is-down
 
-  - name: the first refusal of its kind is told of for a day, like any other
+  - name: the first rejection with a code is reported for a day, like later ones
     interval: 5m
     input_series:
       - {series: 'esrbridge_completions_refused_total{vpd="991", code="B202"}', values: "_x10 1x600"}
@@ -141,12 +141,12 @@ tests:
         exp_alerts:
           - exp_labels: {severity: info, vpd: "991", code: B202}
             exp_annotations:
-              summary: "Trust 991: ESR refused completions with B202"
-              description: "See what its code says: most are sent again by themselves."
+              summary: "Trust 991: ESR rejected completions with B202"
+              description: "Follow the advice for the code. Most completions are resent automatically."
               runbook_url: docs/confirmations.md#a-completion-was-refused
       - {eval_time: 26h, alertname: CompletionsRefused, exp_alerts: []}
 
-  - name: a file whose events never came makes a ticket, the first of a trust too
+  - name: a file whose events never arrived raises a ticket, even if it is the trust's first
     interval: 5m
     input_series:
       - {series: 'esrbridge_gates_forced_total{vpd="991"}', values: "_x10 1x600"}
@@ -158,12 +158,12 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, vpd: "991"}
             exp_annotations:
-              summary: "Trust 991: events of a file never came, and what rests on it has begun without them"
-              description: "Have the trust told again: accounts or training may be missing."
+              summary: "Trust 991: timed out waiting for a file's events and continued without them"
+              description: "Resync the trust. Accounts or training may be missing."
               runbook_url: docs/operating.md#after-a-lost-broker
       - {eval_time: 3h, alertname: GatesShut, exp_alerts: []}
 
-  - name: a night in which all is well raises nothing
+  - name: a night without issues raises nothing
     interval: 5m
     input_series:
       - {series: 'esrbridge_outbox_rows{service="ingest"}', values: "0 900 20 0x200"}

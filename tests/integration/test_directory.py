@@ -148,7 +148,7 @@ def test_an_address_that_is_none_is_refused_at_once(url: str) -> None:
 
 def test_a_file_without_certificates_is_refused_at_once(server: DirectoryServer, tmp_path: Path) -> None:
     for file in (tmp_path / "missing", written(tmp_path, "no certificate")):
-        with pytest.raises(ConfigurationError, match="no certificates"):
+        with pytest.raises(ConfigurationError, match="no readable PEM certificates"):
             reader(server.settings(ca_file=file))
 
 
@@ -181,7 +181,7 @@ def forest(tmp_path_factory: pytest.TempPathFactory, referral_target: socket.soc
 
 
 async def test_a_referral_is_not_followed(forest: DirectoryServer, referral_target: socket.socket) -> None:
-    with pytest.raises(DirectoryUnavailableError, match="refers to another server"):
+    with pytest.raises(DirectoryUnavailableError, match="returned a referral to another server"):
         await reader(forest.settings(base=f"ou=moved,{BASE}", timeout_seconds=1)).find_usernames(["3"])
     # A reference beside the entries is no failure: Active Directory adds some to every search from a domain's root.
     assert await reader(forest.settings()).find_usernames(["3"]) == {"3": "other"}
@@ -211,7 +211,7 @@ async def test_disabled_accounts_are_left_out_unless_a_filter_is_set(forest, cha
 
 @pytest.mark.parametrize("text", ["uid=a", "(uid=a", "(uid=a)(uid=b)", "(uid=a))(|(uid=b)"])
 def test_a_filter_that_is_not_one_expression_is_refused(text: str) -> None:
-    with pytest.raises(ValueError, match="one LDAP filter"):
+    with pytest.raises(ValueError, match="a single LDAP filter"):
         DirectorySettings(filter=text)
 
 

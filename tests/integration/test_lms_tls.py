@@ -122,7 +122,7 @@ async def test_the_identity_provider_is_checked_against_the_same_authorities(tmp
         with pytest.raises(BridgeError, match="certificate not trusted"):
             await provider._request_json("GET", f"{url}/json")
         monkeypatch.setenv("ESRBRIDGE_CA_FILE", str(own.file))
-        with pytest.raises(BridgeError, match="answered 200"):
+        with pytest.raises(BridgeError, match="returned 200"):
             await provider._request_json("GET", f"{url}/json")
     assert len(received) == 1
 

@@ -215,7 +215,7 @@ async def test_names_in_a_refused_row_do_not_reach_the_servers_log(tmp_path: Pat
 def test_data_of_a_postgres_we_do_not_have_is_refused_with_both_versions(tmp_path: Path) -> None:
     (tmp_path / "pgdata").mkdir()
     (tmp_path / "pgdata" / "PG_VERSION").write_text("9\n")
-    with pytest.raises(BackendUnavailableError, match=r"written by PostgreSQL 9; here is .*18"):
+    with pytest.raises(BackendUnavailableError, match=r"created by PostgreSQL 9\. Available versions: .*18"):
         postgres(tmp_path, prefer_wheel=True).__enter__()
 
 
@@ -266,7 +266,7 @@ def own_address() -> str:
 @pytest.mark.usefixtures("without_docker")
 def test_a_folder_whose_node_is_in_use_is_refused(broker: tuple[LocalRabbitMQ, Path]) -> None:
     _, folder = broker
-    with pytest.raises(BackendUnavailableError, match="Another process runs RabbitMQ"):
+    with pytest.raises(BackendUnavailableError, match="Another process is running RabbitMQ"):
         rabbitmq(folder).__enter__()
 
 
@@ -383,7 +383,7 @@ def test_a_docker_client_without_an_engine_counts_as_no_docker() -> None:
 @pytest.mark.filterwarnings("ignore::pytest.PytestUnraisableExceptionWarning")  # docker's client forgets its socket
 @pytest.mark.usefixtures("without_docker")
 def test_a_container_without_an_engine_is_an_error_of_its_own() -> None:
-    with pytest.raises(ContainerError, match="engine did not answer"):
+    with pytest.raises(ContainerError, match="engine did not respond"):
         container("postgres:17-alpine", 5432, {}, lambda _host, _port: True).__enter__()
     gc.collect()
 

@@ -41,5 +41,5 @@ def test_without_a_place_for_a_copy_the_error_says_what_to_do(hidden_programs, t
     (tmp_path / "file").touch()
     monkeypatch.setattr(wheel, "CACHE", tmp_path / "file" / "cache")
     monkeypatch.setattr(wheel, "_can_run", lambda *_: False)
-    with pytest.raises(BackendUnavailableError, match="Start as another user than root"):
+    with pytest.raises(BackendUnavailableError, match="Run as a user other than root"):
         wheel.make_runnable(hidden_programs, wheel.ACCOUNT)

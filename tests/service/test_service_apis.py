@@ -296,7 +296,7 @@ async def test_while_the_database_is_away_the_api_says_so_and_blames_nobody(
                 continue
             answer = await asked(running, method, f"{path}?q=1&name=a.csv")
             assert (path, answer.status_code) == (path, 503)
-            assert answer.json()["detail"] == "the database or the broker is away; try again later"
+            assert answer.json()["detail"] == "the database or broker is unavailable. Try again later"
             assert answer.json()["code"] == "DATABASE_UNAVAILABLE"
         network.mend()
 

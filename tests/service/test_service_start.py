@@ -196,7 +196,7 @@ def test_two_wrong_settings_are_told_at_once(start: Start, tmp_path: Path) -> No
         ("trusts: []\n", "trusts"),
         ("trusts:\n  - vpd: 'x'\n", "trusts.0.vpd"),
         ("trusts:\n  - vpd: '991'\n    colour: blue\n", "trusts.0.colour"),
-        ("trusts:\n  - vpd: '991'\n  - vpd: '991'\n", "trust 991 stands more than once"),
+        ("trusts:\n  - vpd: '991'\n  - vpd: '991'\n", "trust 991 is listed more than once"),
         ("trusts: [\n", "not valid YAML"),
         ("", "bridge.yaml"),
     ],

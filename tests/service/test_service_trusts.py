@@ -133,7 +133,10 @@ async def test_ingest_says_what_can_be_done_with_a_held_file_and_does_it_in_the_
         again = await running.client.post(f"{MINE}/files/{name}/release", json=DECISION)
     assert (before["status"], before["offers"]) == ("held", ["release", "discard", "request"])
     assert (answer.status_code, answer.json()["status"]) == (200, "discarded")
-    assert (again.status_code, again.json()["detail"][-25:]) == (409, "; release is not possible")
+    assert (
+        again.status_code,
+        again.json()["detail"].endswith(f"cannot release file {name} because it is discarded"),
+    ) == (409, True)
     async with rows("ingest") as connection:
         (noted,) = (await connection.execute(select(ingest.ACTIONS).where(ingest.ACTIONS.c.file == name))).all()
     assert (noted.who, noted.action, noted.why) == ("a.nother", "discard", "agreed with ESR")

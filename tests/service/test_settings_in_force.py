@@ -100,7 +100,7 @@ async def test_what_is_wrong_with_one_trust_keeps_that_trust_as_it_was_and_is_to
     assert 'esrbridge_settings_faults{vpd="991"} 1.0' in (await service.stranger.get("/metrics")).text
     async with admin.connect() as connection:
         (told,) = await connection.scalars(text("SELECT faults FROM settings.faults"))
-    assert told == [f"{tmp_path / 'bridge.yaml'}:2: trusts.0.colour: is no setting. Remove it."]
+    assert told == [f'{tmp_path / "bridge.yaml"}:2: trusts.0.colour: Unknown setting "colour". Remove it.']
 
     write(tmp_path, {"vpd": "991", "name": "Second"}, {"vpd": "992"}, {"vpd": "993"})
     await eventually(lambda: mended(service))

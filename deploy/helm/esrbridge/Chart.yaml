@@ -4,5 +4,5 @@ description: Carries people and training records between the NHS Electronic Staf
 type: application
 version: 0.2.0-dev
 appVersion: 0.2.0.dev0
-# The oldest that counts only the pods of one release when it spreads them over nodes (matchLabelKeys).
+# 1.27 is the first version with matchLabelKeys, which spreads the pods of each revision over the nodes separately.
 kubeVersion: ">=1.27.0-0"

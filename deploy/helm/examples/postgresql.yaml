@@ -1,7 +1,7 @@
-# PostgreSQL on three nodes, by CloudNativePG (https://cloudnative-pg.io).
+# PostgreSQL on three nodes, using CloudNativePG (https://cloudnative-pg.io).
 #
-# A commit counts once a second node has it, so nothing is lost when the first one fails. The operator writes the
-# owner's login into the Secret esrbridge-postgres-app; the migration uses its key `uri`.
+# A commit completes only when a second node has it, so no data is lost if the primary fails. The operator writes the
+# owner's login to the Secret esrbridge-postgres-app. The migration uses its `uri` key.
 apiVersion: postgresql.cnpg.io/v1
 kind: Cluster
 metadata:
@@ -14,12 +14,12 @@ spec:
       database: esrbridge
       owner: esrbridge
       dataChecksums: true
-      # The migration makes a role for each service.
+      # The migration creates a role for each service.
       postInitApplicationSQL: [ALTER ROLE esrbridge CREATEROLE]
   postgresql:
     synchronous: {method: any, number: 1}
     parameters:
-      # Ten for each replica of a service, and room for those that start while others end.
+      # 10 for each service replica, plus spare connections for rolling updates.
       max_connections: "400"
       shared_buffers: 1GB
   resources:
@@ -28,8 +28,8 @@ spec:
   storage: {size: 100Gi}
   walStorage: {size: 20Gi}
   affinity: {topologyKey: kubernetes.io/hostname, podAntiAffinityType: required}
-  # Backups: three nodes are none. With the Barman Cloud plugin, make an ObjectStore for your bucket, name it here, and
-  # take the comments away here and below (https://cloudnative-pg.io/plugin-barman-cloud).
+  # Replication is not a backup. For backups with the Barman Cloud plugin, create an ObjectStore for your bucket, enter
+  # its name here and uncomment the lines below (https://cloudnative-pg.io/plugin-barman-cloud).
   # plugins:
   #   - name: barman-cloud.cloudnative-pg.io
   #     isWALArchiver: true
@@ -40,7 +40,7 @@ spec:
 # metadata:
 #   name: esrbridge-postgres
 # spec:
-#   # Seconds come first. At noon no file is at work.
+#   # The first field is seconds. At noon, no files are being processed.
 #   schedule: "0 0 12 * * *"
 #   cluster: {name: esrbridge-postgres}
 #   method: plugin

@@ -1,8 +1,8 @@
-# RabbitMQ on three nodes, by its Cluster Operator (https://www.rabbitmq.com/kubernetes/operator/operator-overview).
+# RabbitMQ on three nodes, using the Cluster Operator (https://www.rabbitmq.com/kubernetes/operator/operator-overview).
 #
-# The services declare quorum queues, which keep every message on three nodes. The operator writes the login into the
-# Secret esrbridge-rabbitmq-default-user; the services use its key `connection_string`. The broker needs no backup: what
-# it loses is told again (docs/operating.md#after-a-lost-broker).
+# The services declare quorum queues, which store every message on three nodes. The operator writes the login to the
+# Secret esrbridge-rabbitmq-default-user. The services use its `connection_string` key. The broker needs no backup,
+# because the services republish anything it loses (docs/operating.md#after-a-lost-broker).
 apiVersion: rabbitmq.com/v1beta1
 kind: RabbitmqCluster
 metadata:
@@ -10,14 +10,14 @@ metadata:
 spec:
   replicas: 3
   image: rabbitmq:4.3-management
-  # The operator tells RabbitMQ of the memory limit, so a share of it is right here.
+  # The operator passes the memory limit to RabbitMQ, so a relative limit works here.
   resources:
     requests: {cpu: "1", memory: 2Gi}
     limits: {memory: 2Gi}
   persistence: {storage: 20Gi}
   rabbitmq:
     additionalConfig: |
-      # Stop taking messages while there is still disk to put right what fills it.
+      # Block publishers while there is still enough disk space to fix the problem.
       disk_free_limit.absolute = 2GB
   affinity:
     podAntiAffinity:
@@ -25,7 +25,7 @@ spec:
         - topologyKey: kubernetes.io/hostname
           labelSelector: {matchLabels: {app.kubernetes.io/name: esrbridge-rabbitmq}}
 ---
-# Of three nodes two have to stay, or queues stand still.
+# Queues need two of the three nodes to stay available.
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:

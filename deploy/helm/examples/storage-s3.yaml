@@ -1,9 +1,9 @@
-# Volumes in S3-compatible storage, by the CSI driver of JuiceFS (https://juicefs.com/docs/csi). Use the class as
+# Volumes in S3-compatible storage, using the JuiceFS CSI driver (https://juicefs.com/docs/csi). Use the class as
 # `storage.files.storageClass` and `storage.archive.storageClass`.
 #
-# JuiceFS keeps names in a database and only content in the bucket, so files are renamed in one step. Drivers that show
-# a bucket as it is (Mountpoint for Amazon S3) cannot rename and are of no use here. docs/kubernetes.md#volumes says
-# what the services need of a file system.
+# JuiceFS stores metadata in a database and only content in the bucket, so renames are atomic. Drivers that mount a
+# bucket directly (Mountpoint for Amazon S3) cannot rename files and will not work. See docs/kubernetes.md#volumes for
+# the file system requirements.
 #
 # The Secret juicefs has the keys name, metaurl, storage (s3), bucket, access-key and secret-key.
 apiVersion: storage.k8s.io/v1

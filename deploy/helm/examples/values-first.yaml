@@ -1,5 +1,5 @@
-# A first installation: one trust, one replica of everything, PostgreSQL and RabbitMQ as in postgresql.yaml and
-# rabbitmq.yaml beside this file. Any storage class will do on a cluster of one node.
+# A first installation: one trust and one replica of each service, with PostgreSQL and RabbitMQ from postgresql.yaml and
+# rabbitmq.yaml in this folder. Any storage class works on a single-node cluster.
 image: {repository: registry.example/esrbridge}
 
 config:

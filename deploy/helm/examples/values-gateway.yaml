@@ -1,4 +1,4 @@
-# Publishes the console's pages and the sender routes through the Gateway API. Give it after another values file.
+# Publishes the console's pages and the sender routes through the Gateway API. Pass it after another values file.
 # The Gateway must allow routes from this namespace, and requests of 16 MiB.
 ingress: {enabled: false}
 

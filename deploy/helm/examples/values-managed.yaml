@@ -1,12 +1,12 @@
-# Database and broker are services of your cloud, reached with TLS. The Secrets hold the addresses as docs/postgresql.md
-# writes them (`?sslmode=verify-full`) and as amqps://.
+# A managed database and broker from your cloud provider, over TLS. The Secrets contain the database URLs with
+# `?sslmode=verify-full` (see docs/postgresql.md) and an amqps:// broker URL.
 image: {repository: registry.example/esrbridge}
 
 database:
   admin: {secret: esrbridge-admin, key: database_url}
 broker: {secret: esrbridge-broker, key: broker_url}
 
-# Certificates of the provider's own authority.
+# The provider's CA certificates.
 authorities: {configMap: cloud-authorities, key: ca.crt}
 
 networkPolicy:

@@ -1,5 +1,5 @@
-# Thirty trusts: more replicas at night, by KEDA, and alerts. bridge.yaml and the trusts' files are in ConfigMaps of
-# their own (docs/kubernetes.md#trusts), so that a trust can be changed without a release.
+# 30 trusts, with alerts, and KEDA to add replicas at night. bridge.yaml and the trusts' files are in separate
+# ConfigMaps (docs/kubernetes.md#trusts), so you can change a trust without a Helm release.
 image: {repository: registry.example/esrbridge}
 
 database:
@@ -16,7 +16,7 @@ autoscaling: {enabled: true}
 ingress:
   enabled: true
   className: nginx
-  # A batch of completions may have 10 MiB.
+  # A batch of completions can be up to 10 MiB.
   annotations: {nginx.ingress.kubernetes.io/proxy-body-size: 10m}
   host: bridge.trusts.example
   ingestHost: ingest.trusts.example

@@ -12,12 +12,12 @@ from shared.errors import ConfigurationError
 __all__ = ["app"]
 
 TargetArgument = Annotated[
-    str, typer.Argument(metavar="TARGET", help="Folder of a one-shot bridge, or the URL of outbound.")
+    str, typer.Argument(metavar="TARGET", help="A one-shot folder, or the URL of the outbound service.")
 ]
-Reference = Annotated[str, typer.Option("--reference", help="One of its references, as ESR echoes it.")]
-Person = Annotated[str, typer.Option("--person", help="ESR's person ID, with --key.")]
-Key = Annotated[str, typer.Option("--key", help="The completion's key, with --person.")]
-Undo = Annotated[bool, typer.Option("--undo", help="Take it back.")]
+Reference = Annotated[str, typer.Option("--reference", help="Any of the completion's references, as returned by ESR.")]
+Person = Annotated[str, typer.Option("--person", help="ESR person ID. Use with --key.")]
+Key = Annotated[str, typer.Option("--key", help="Completion key. Use with --person.")]
+Undo = Annotated[bool, typer.Option("--undo", help="Undo this decision.")]
 
 
 @app.command()
@@ -25,8 +25,8 @@ def resend(
     target: TargetArgument,
     why: Why,
     reference: Reference = "",
-    file: Annotated[str, typer.Option("--file", help="All that is in this file.")] = "",
-    code: Annotated[str, typer.Option("--code", help="All that ESR refused with this code.")] = "",
+    file: Annotated[str, typer.Option("--file", help="Resend all completions in this file.")] = "",
+    code: Annotated[str, typer.Option("--code", help="Resend all completions that ESR rejected with this code.")] = "",
     trust: Trust = "",
     now: Now = None,
 ) -> None:
@@ -69,12 +69,12 @@ def settle(
 @app.command()
 def cases(
     target: TargetArgument,
-    person: Annotated[str, typer.Option("--person", help="Go on after this person ID and --key.")] = "",
-    key: Annotated[str, typer.Option("--key", help="Go on after this key of --person.")] = "",
-    limit: Annotated[int, typer.Option("--limit", min=1, max=1000, help="Rows at most.")] = 100,
+    person: Annotated[str, typer.Option("--person", help="Continue after this person ID. Use with --key.")] = "",
+    key: Annotated[str, typer.Option("--key", help="Continue after this key. Use with --person.")] = "",
+    limit: Annotated[int, typer.Option("--limit", min=1, max=1000, help="Maximum number of rows.")] = 100,
     trust: Trust = "",
 ) -> None:
-    """List the completions that wait for an operator."""
+    """List the completions that need an operator's decision."""
     from shared.contracts import outbound as contract
 
     run_and_print(create_target(target, trust).read(contract.LIST_CASES, person_id=person, key=key, limit=limit))
@@ -85,7 +85,7 @@ def write(
     target: TargetArgument,
     why: Why,
     day: Annotated[
-        datetime | None, typer.Option("--day", formats=["%Y-%m-%d"], help="Run the cut-off of this day again.")
+        datetime | None, typer.Option("--day", formats=["%Y-%m-%d"], help="Rerun the cut-off for this day.")
     ] = None,
     trust: Trust = "",
     now: Now = None,
@@ -103,14 +103,15 @@ def write(
 def advance(
     target: TargetArgument,
     name: Annotated[
-        str, typer.Argument(metavar="FILE", help="The last completion file (CMP), or confirmation (CTC), that ESR had.")
+        str,
+        typer.Argument(metavar="FILE", help="The last completion file (CMP) or confirmation (CTC) that ESR received."),
     ],
     why: Why,
     until: Until = None,
     trust: Trust = "",
     now: Now = None,
 ) -> None:
-    """Continue the numbering from a file that was sent before the database was restored. Numbers never go back."""
+    """Continue numbering after a file that was sent before the database was restored. Numbers never decrease."""
     from shared.contracts import outbound as contract
 
     destination = create_target(target, trust, now)

@@ -13,10 +13,10 @@ __all__ = ["app"]
 @app.command()
 def differences(
     target: Annotated[
-        str, typer.Argument(metavar="TARGET", help="Folder of a one-shot bridge, or the URL of competency.")
+        str, typer.Argument(metavar="TARGET", help="A one-shot folder, or the URL of the competency service.")
     ],
     trust: Trust = "",
-    limit: Annotated[int, typer.Option(min=0, max=1000, help="Differences listed; all are counted.")] = 100,
+    limit: Annotated[int, typer.Option(min=0, max=1000, help="Maximum differences to list. All are counted.")] = 100,
 ) -> None:
     """List where ESR's last full file differs from what ESR had confirmed."""
     from shared.contracts import competency as contract

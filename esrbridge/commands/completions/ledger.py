@@ -8,17 +8,19 @@ import typer
 from esrbridge.commands.options import Trust, create_target, run_and_print
 from shared.contracts.choices import MAX_COMPLETION_HISTORIES, MAX_ROWS
 
-app: Final = typer.Typer(no_args_is_help=True, help="Completions on their way to ESR, and ESR's answers.")
+app: Final = typer.Typer(
+    no_args_is_help=True, help="Track and manage completions sent to ESR, and their confirmations."
+)
 
 TargetArgument = Annotated[
-    str, typer.Argument(metavar="TARGET", help="Folder of a one-shot bridge, or the URL of confirmations.")
+    str, typer.Argument(metavar="TARGET", help="A one-shot folder, or the URL of the confirmations service.")
 ]
-PersonId = Annotated[str | None, typer.Option("--person", help="Only of this person (ESR's person ID).")]
-Key = Annotated[str | None, typer.Option("--key", help="Only of this completion (the LMS's own reference).")]
-Reference = Annotated[str | None, typer.Option("--reference", help="Only of this reference, which ESR echoes.")]
-File = Annotated[str | None, typer.Option("--file", help="Only of this completion file.")]
-After = Annotated[str, typer.Option("--after", help="Go on after the page that ended so.")]
-Limit = Annotated[int, typer.Option("--limit", min=1, max=MAX_ROWS, help="Rows of a page.")]
+PersonId = Annotated[str | None, typer.Option("--person", help="Filter by ESR person ID.")]
+Key = Annotated[str | None, typer.Option("--key", help="Filter by completion key (the LMS's own reference).")]
+Reference = Annotated[str | None, typer.Option("--reference", help="Filter by the reference sent to ESR.")]
+File = Annotated[str | None, typer.Option("--file", help="Filter by completion file.")]
+After = Annotated[str, typer.Option("--after", help="Continue from this cursor, given with the previous page.")]
+Limit = Annotated[int, typer.Option("--limit", min=1, max=MAX_ROWS, help="Maximum rows per page.")]
 
 
 @app.callback()
@@ -30,15 +32,15 @@ def completions() -> None:
 def list_(
     target: TargetArgument,
     state: Annotated[
-        Literal["open", "confirmed", "rejected"] | None, typer.Option("--state", help="Only in this state.")
+        Literal["open", "confirmed", "rejected"] | None, typer.Option("--state", help="Filter by state.")
     ] = None,
-    code: Annotated[str | None, typer.Option("--code", help="Only with this code of ESR's.")] = None,
+    code: Annotated[str | None, typer.Option("--code", help="Filter by ESR code.")] = None,
     person: PersonId = None,
     key: Key = None,
     reference: Reference = None,
     file: File = None,
     overdue: Annotated[
-        bool, typer.Option("--overdue", help="Only what ESR should have answered and was not sent again since.")
+        bool, typer.Option("--overdue", help="Only items with an overdue confirmation that have not been resent.")
     ] = False,
     after: After = "",
     limit: Limit = 100,
@@ -72,7 +74,7 @@ def show(
     file: File = None,
     after: After = "",
     limit: Annotated[
-        int, typer.Option("--limit", min=1, max=MAX_COMPLETION_HISTORIES, help="Completions of a page.")
+        int, typer.Option("--limit", min=1, max=MAX_COMPLETION_HISTORIES, help="Maximum completions per page.")
     ] = 50,
     trust: Trust = "",
 ) -> None:
@@ -97,11 +99,11 @@ def files(target: TargetArgument, file: File = None, after: After = "", limit: L
 @app.command()
 def night(
     target: TargetArgument,
-    since: Annotated[datetime | None, typer.Option("--since", formats=["%Y-%m-%d"], help="First day.")] = None,
-    until: Annotated[datetime | None, typer.Option("--until", formats=["%Y-%m-%d"], help="Last day.")] = None,
+    since: Annotated[datetime | None, typer.Option("--since", formats=["%Y-%m-%d"], help="Start date.")] = None,
+    until: Annotated[datetime | None, typer.Option("--until", formats=["%Y-%m-%d"], help="End date.")] = None,
     trust: Trust = "",
 ) -> None:
-    """Show the files of each day together, newest first."""
+    """Show completion files grouped by day, newest first."""
     from shared.contracts import confirmations as contract
 
     run_and_print(

@@ -23,10 +23,10 @@ from esrbridge.commands.options import (
 from shared.contracts.choices import DeadLetterState
 from shared.errors import ConfigurationError
 
-app = typer.Typer(no_args_is_help=True, help="Find, mend, replay and close records that failed, one or many.")
+app = typer.Typer(no_args_is_help=True, help="Find, fix, replay and discard failed records, singly or in bulk.")
 
-Target = Annotated[str, typer.Argument(help="Folder of a one-shot bridge, or the URL of a running console.")]
-LetterId = Annotated[str, typer.Argument(help="The letter's id, or the first characters of it.")]
+Target = Annotated[str, typer.Argument(help="A one-shot folder, or the URL of the console.")]
+LetterId = Annotated[str, typer.Argument(help="Dead letter ID, or an ID prefix.")]
 
 
 @app.command("list")
@@ -34,14 +34,14 @@ def list_(
     target: Target,
     trust: Trust = "",
     state: DeadLetterState = "open",
-    code: Annotated[str, typer.Option(help="Only letters with this code.")] = "",
-    type_: Annotated[str, typer.Option("--type", help="Only records of this type, as person.upsert.")] = "",
-    cause: Annotated[str, typer.Option(help="Only letters of this group, as 'dead groups' names it.")] = "",
-    file: Annotated[str, typer.Option(help="Only letters of this file.")] = "",
-    line: Annotated[int, typer.Option(min=0, help="Only this line of the file.")] = 0,
-    staff: Annotated[str, typer.Option(help="Only letters about this staff number.")] = "",
-    assignee: Annotated[str, typer.Option(help="Only letters that this person looks after.")] = "",
-    limit: Annotated[int, typer.Option(min=1, help="How many at most.")] = 10_000,
+    code: Annotated[str, typer.Option(help="Filter by code.")] = "",
+    type_: Annotated[str, typer.Option("--type", help="Filter by record type, for example person.upsert.")] = "",
+    cause: Annotated[str, typer.Option(help="Filter by cause, as shown by 'dead groups'.")] = "",
+    file: Annotated[str, typer.Option(help="Filter by file.")] = "",
+    line: Annotated[int, typer.Option(min=0, help="Filter by line number.")] = 0,
+    staff: Annotated[str, typer.Option(help="Filter by staff number.")] = "",
+    assignee: Annotated[str, typer.Option(help="Filter by assignee.")] = "",
+    limit: Annotated[int, typer.Option(min=1, help="Maximum number of rows.")] = 10_000,
     json_: JsonOption = False,
 ) -> None:
     """List failed records by file and line."""
@@ -83,7 +83,7 @@ def show(
     letter: LetterId,
     trust: Trust = "",
     reveal: bool = False,
-    edits: Annotated[bool, typer.Option("--edits", help="Show every edit and what it changed instead.")] = False,
+    edits: Annotated[bool, typer.Option("--edits", help="Show the edit history instead.")] = False,
 ) -> None:
     """Show one failed record. Its values are masked unless you reveal them."""
     from esrbridge.commands.dead import workflows
@@ -95,10 +95,10 @@ def show(
 def edit(
     target: Target,
     letter: LetterId,
-    set_: Annotated[list[str], typer.Option("--set", help="column=value; an empty value removes the column.")],
+    set_: Annotated[list[str], typer.Option("--set", help="column=value. An empty value removes the column.")],
     why: Why,
     trust: Trust = "",
-    replay: Annotated[bool, typer.Option("--replay", help="Send it at once, if nothing is wrong with it.")] = False,
+    replay: Annotated[bool, typer.Option("--replay", help="Replay the record immediately if it is valid.")] = False,
     now: Now = None,
 ) -> None:
     """Change columns of a failed record before replaying it. The original is kept."""
@@ -114,9 +114,9 @@ def edit(
 @app.command()
 def replay(
     target: Target,
-    letters: Annotated[list[str] | None, typer.Argument(help="Ids of letters.")] = None,
-    everything: Annotated[bool, typer.Option("--all", help="Replay every open letter.")] = False,
-    code: Annotated[str, typer.Option(help="With --all: only letters with this code.")] = "",
+    letters: Annotated[list[str] | None, typer.Argument(help="Dead letter IDs.")] = None,
+    everything: Annotated[bool, typer.Option("--all", help="Replay all open dead letters.")] = False,
+    code: Annotated[str, typer.Option(help="With --all: filter by code.")] = "",
     why: Why = "replayed from the command line",
     trust: Trust = "",
     now: Now = None,
@@ -127,7 +127,7 @@ def replay(
 
     with exit_on_error():
         if not letters and not everything:
-            raise ConfigurationError("name the letters to replay, or use --all")
+            raise ConfigurationError("specify the dead letters to replay, or use --all")
     filters = {"code": code} if everything else None
     results = run_async(workflows.replay_letters(create_target(target, trust, now), letters or [], filters, why))
     if json_:
@@ -149,9 +149,9 @@ def discard(target: Target, letter: LetterId, why: Why, trust: Trust = "") -> No
 @app.command()
 def undo(
     target: Target,
-    letter: Annotated[str, typer.Argument(help="A discarded letter's id.")] = "",
+    letter: Annotated[str, typer.Argument(help="ID of a discarded dead letter.")] = "",
     why: Why = "undone from the command line",
-    plan: Annotated[int, typer.Option("--plan", min=0, help="Instead: every letter that this plan discarded.")] = 0,
+    plan: Annotated[int, typer.Option("--plan", min=0, help="Reopen everything that this plan discarded.")] = 0,
     trust: Trust = "",
 ) -> None:
     """Reopen a discarded record, or all that a plan discarded."""
@@ -160,7 +160,7 @@ def undo(
 
     with exit_on_error():
         if bool(letter) == bool(plan):
-            raise ConfigurationError("name a letter, or a plan with --plan")
+            raise ConfigurationError("specify either a dead letter or --plan")
     destination = create_target(target, trust)
     if plan:
         run_and_print(workflows.control_run(destination, plan, "undo", why))
@@ -171,13 +171,13 @@ def undo(
 @app.command()
 def audit(
     target: Target,
-    letter: Annotated[str, typer.Option("--letter", help="Only what was done to this letter: its whole id.")] = "",
-    plan: Annotated[int, typer.Option("--plan", min=0, help="Only what was done in this plan.")] = 0,
-    after: Annotated[int, typer.Option(min=0, help="Only what follows this number.")] = 0,
-    limit: Annotated[int, typer.Option(min=1, max=1000, help="How many at most.")] = 100,
+    letter: Annotated[str, typer.Option("--letter", help="Filter by full dead letter ID.")] = "",
+    plan: Annotated[int, typer.Option("--plan", min=0, help="Filter by plan number.")] = 0,
+    after: Annotated[int, typer.Option(min=0, help="Continue after this entry number.")] = 0,
+    limit: Annotated[int, typer.Option(min=1, max=1000, help="Maximum number of rows.")] = 100,
     trust: Trust = "",
 ) -> None:
-    """List who did what to failed records, when and why, as JSON, oldest first."""
+    """Print the audit trail for failed records as JSON, oldest first."""
     from shared.contracts import dead_letters as contract
 
     run_and_print(
@@ -190,7 +190,7 @@ def audit(
 def _parse_assignment(text: str) -> tuple[str, str]:
     name, equals, value = text.partition("=")
     if not name or not equals:
-        raise ConfigurationError("--set takes column=value")
+        raise ConfigurationError("--set must be in the format column=value")
     return name, value
 
 

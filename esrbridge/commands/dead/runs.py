@@ -14,15 +14,15 @@ if TYPE_CHECKING:
 
 FOLDER_RUNS_LISTED: Final = 50
 
-Target = Annotated[str, typer.Argument(help="Folder of a one-shot bridge, or the URL of a running console.")]
-Ids = Annotated[list[str] | None, typer.Argument(help="Ids of letters.")]
-Number = Annotated[int, typer.Argument(min=1, help="The plan's number.")]
-All = Annotated[bool, typer.Option("--all", help="Every open letter that passes the filters.")]
-Code = Annotated[str, typer.Option("--code", help="With --all: only letters with this code.")]
-Type = Annotated[str, typer.Option("--type", help="With --all: only records of this type.")]
-Cause = Annotated[str, typer.Option("--cause", help="With --all: only this group, as 'dead groups' names it.")]
-File = Annotated[str, typer.Option("--file", help="With --all: only letters of this file.")]
-Staff = Annotated[str, typer.Option("--staff", help="With --all: only letters about this staff number.")]
+Target = Annotated[str, typer.Argument(help="A one-shot folder, or the URL of the console.")]
+Ids = Annotated[list[str] | None, typer.Argument(help="Dead letter IDs.")]
+Number = Annotated[int, typer.Argument(min=1, help="Plan number.")]
+All = Annotated[bool, typer.Option("--all", help="Select all open dead letters that match the filters.")]
+Code = Annotated[str, typer.Option("--code", help="With --all: filter by code.")]
+Type = Annotated[str, typer.Option("--type", help="With --all: filter by record type.")]
+Cause = Annotated[str, typer.Option("--cause", help="With --all: filter by cause, as shown by 'dead groups'.")]
+File = Annotated[str, typer.Option("--file", help="With --all: filter by file.")]
+Staff = Annotated[str, typer.Option("--staff", help="With --all: filter by staff number.")]
 
 
 def add_to(app: typer.Typer) -> None:
@@ -34,7 +34,7 @@ def add_to(app: typer.Typer) -> None:
 def assign(
     target: Target,
     letters: Ids = None,
-    to: Annotated[str, typer.Option("--to", help="Who looks after them; empty for nobody.")] = "",
+    to: Annotated[str, typer.Option("--to", help="Assignee. Leave empty to unassign.")] = "",
     why: Why = "assigned from the command line",
     everything: All = False, code: Code = "", type_: Type = "", cause: Cause = "", file: File = "", staff: Staff = "",
     trust: Trust = "",
@@ -49,8 +49,8 @@ def assign(
 def hold(
     target: Target,
     letters: Ids = None,
-    until: Annotated[datetime | None, typer.Option("--until", help="UK local time; without it the hold ends.")] = None,
-    why: Why = "held from the command line",
+    until: Annotated[datetime | None, typer.Option("--until", help="UK local time. Omit to remove the hold.")] = None,
+    why: Why = "put on hold from the command line",
     everything: All = False, code: Code = "", type_: Type = "", cause: Cause = "", file: File = "", staff: Staff = "",
     trust: Trust = "",
 ) -> None:  # fmt: skip
@@ -72,7 +72,7 @@ def hold(
 
 def note(
     target: Target,
-    why: Annotated[str, typer.Option("--why", help="The note.")],
+    why: Annotated[str, typer.Option("--why", help="Text of the note.")],
     letters: Ids = None,
     everything: All = False, code: Code = "", type_: Type = "", cause: Cause = "", file: File = "", staff: Staff = "",
     trust: Trust = "",
@@ -87,7 +87,7 @@ def note(
 def link(
     target: Target,
     letters: Ids = None,
-    ticket: Annotated[str, typer.Option("--ticket", help="The ticket's number or address; empty for none.")] = "",
+    ticket: Annotated[str, typer.Option("--ticket", help="Ticket number or URL. Leave empty to unlink.")] = "",
     why: Why = "linked from the command line",
     everything: All = False, code: Code = "", type_: Type = "", cause: Cause = "", file: File = "", staff: Staff = "",
     trust: Trust = "",
@@ -103,14 +103,23 @@ def plan(
     target: Target,
     why: Why,
     letters: Ids = None,
-    everything: All = False, code: Code = "", type_: Type = "", cause: Cause = "", file: File = "", staff: Staff = "",
-    discard: Annotated[bool, typer.Option("--discard", help="Plan a discard, not a replay.")] = False,
-    canary: Annotated[int | None, typer.Option(min=1, max=100, help="Letters that are sent first.")] = None,
-    per_second: Annotated[int | None, typer.Option(min=1, max=10_000, help="Letters a second at most.")] = None,
-    allowed_percent: Annotated[int | None, typer.Option(min=0, max=100, help="Failures before it halts.")] = None,
-    insist: Annotated[bool, typer.Option("--insist", help="Send what is expected to fail again, too.")] = False,
+    everything: All = False,
+    code: Code = "",
+    type_: Type = "",
+    cause: Cause = "",
+    file: File = "",
+    staff: Staff = "",
+    discard: Annotated[bool, typer.Option("--discard", help="Plan a discard instead of a replay.")] = False,
+    canary: Annotated[int | None, typer.Option(min=1, max=100, help="Number of records to send first.")] = None,
+    per_second: Annotated[int | None, typer.Option(min=1, max=10_000, help="Maximum records per second.")] = None,
+    allowed_percent: Annotated[
+        int | None, typer.Option(min=0, max=100, help=("Halt above this failure percentage."))
+    ] = None,
+    insist: Annotated[
+        bool, typer.Option("--insist", help="Also send records that are expected to fail again.")
+    ] = False,
     trust: Trust = "",
-) -> None:  # fmt: skip
+) -> None:
     """Plan a replay of many failed records and predict each result. Nothing is sent yet."""
     from shared.contracts import dead_letter_runs as contract
 
@@ -121,8 +130,8 @@ def plan(
 
 def runs(
     target: Target,
-    number: Annotated[int, typer.Argument(min=0, help="A plan's number; without it all are listed.")] = 0,
-    letters: Annotated[bool, typer.Option("--letters", help="Show the plan's letters, one by one.")] = False,
+    number: Annotated[int, typer.Argument(min=0, help="Plan number. Omit to list all plans.")] = 0,
+    letters: Annotated[bool, typer.Option("--letters", help="List the plan's dead letters.")] = False,
     trust: Trust = "",
 ) -> None:
     """Show plans and runs, or the progress of one, as JSON."""
@@ -176,7 +185,7 @@ def _create_filters(
     """Return the filters of ``--all``, or None if the dead letters are named. Exactly one of the two is needed."""
     with exit_on_error():
         if bool(letters) == everything:
-            raise ConfigurationError("name the letters, or use --all")
+            raise ConfigurationError("specify either dead letter IDs or --all")
     return {"code": code, "type": type_, "cause": cause, "file": file, "staff": staff} if everything else None
 
 

@@ -46,7 +46,7 @@ async def list_letters(target: Target, filters: Json, limit: int) -> list[Json]:
 async def show_letter(target: Target, prefix: str, *, edits: bool, reveal: bool) -> Any:  # noqa: ANN401 - JSON
     """Return a dead letter, or its edits."""
     if reveal and target.is_remote:
-        raise ConfigurationError("a running console reveals no values; --reveal is for one-shot folders")
+        raise ConfigurationError("--reveal only works with a one-shot folder, not a running console")
     operation: AnyOperation = contract.LIST_EDITS if edits else contract.GET_LETTER
     if reveal:
         from esrbridge.targets.reveal import REVEAL_EDITS, REVEAL_LETTER
@@ -85,7 +85,9 @@ async def replay_letters(target: Target, prefixes: Sequence[str], filters: Json 
         if filters is not None:
             keys += [LetterKey(letter.vpd, letter.id) for letter in await _list_pages(session, filters, limit + 1)]
         if len(keys) > limit:
-            raise ConfigurationError(f"these are more than {limit} letters; make a plan with 'esrbridge dead plan'")
+            raise ConfigurationError(
+                f"more than {limit} dead letters selected. Create a plan with 'esrbridge dead plan'"
+            )
         results = [
             await session.call_for(key.vpd, contract.REPLAY_LETTER.at(key.id), who=target.who, why=why) for key in keys
         ]
@@ -161,5 +163,5 @@ async def _find_letter(target: Target, session: Session, prefix: str) -> LetterK
             async with session.source.readers["console"].trust(vpd) as connection:
                 keys += [LetterKey(vpd, row.id) for row in await store.find_by_prefix(connection, vpd, prefix)]
     if len(keys) != 1:
-        raise ConfigurationError(f"{len(keys)} dead letters begin with {prefix}; one is needed")
+        raise ConfigurationError(f"{len(keys)} dead letter IDs start with {prefix}. It must match exactly 1")
     return keys[0]

@@ -113,10 +113,10 @@ class TotaraCertifications(TotaraSite):
     def upload_completions(
         self, content: bytes, kind: Literal["certification"] = "certification", settings: UploadSettings | None = None
     ) -> int:
-        """Submit the upload form: the rows are stored and a task is queued; return how many rows.
+        """Submit the upload form, which stores the rows and queues a task; return the number of rows.
 
-        The settings stay those of the form until they are given anew. Raises RefusedFileError; ``kind`` is the upload
-        form, of which this site has the one for certifications.
+        The form's settings persist until new ones are given. ``kind`` selects the upload form; this site has only the
+        one for certifications. Raises RefusedFileError.
         """
         self.upload_settings = form_settings = settings or self.upload_settings
         rows = files.read(content, form_settings)
@@ -142,7 +142,7 @@ class TotaraCertifications(TotaraSite):
             finished += done
         return finished
 
-    # What can be read
+    # Queries
 
     def imports(self) -> list[Json]:
         """Return the rows of all uploads as the report on them shows them."""

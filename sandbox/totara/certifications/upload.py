@@ -47,7 +47,7 @@ class ImportRow:
 
 @dataclass(slots=True)
 class WritePlan:
-    """What a task is going to write."""
+    """The changes that a task will write."""
 
     records: dict[Key, CertificationRecord] = field(default_factory=dict)
     history: list[dict[str, Any]] = field(default_factory=list)

@@ -78,7 +78,7 @@ def _find_difference(completion: ConfirmedCompletion, elements: Sequence[Element
     )
     description = (
         f"element {element.competency_element_id}, {_format_date(element.date_from)} to "
-        f"{_format_date(element.date_to) or 'no end'}"
+        f"{_format_date(element.date_to) or 'no end date'}"
     )
     if _format_date(element.date_from) != completion.achieved_on:
         return Difference(completion, "other_day", description)

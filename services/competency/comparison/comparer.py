@@ -74,7 +74,7 @@ class FullFileComparer:
             for difference in differences:
                 _publish_difference(uow, pending, difference)
         log.info(
-            "compared with a full file",
+            "full file compared",
             vpd=pending.vpd,
             file=pending.file,
             compared=compared,

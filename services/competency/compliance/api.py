@@ -76,7 +76,7 @@ def _choose_format(accept: str) -> Format:
         if media_type == "text/*":
             return "csv"
     if accepted:
-        raise HTTPException(406, f"there are {', '.join(MEDIA_TYPES.values())}")
+        raise HTTPException(406, f"supported formats: {', '.join(MEDIA_TYPES.values())}")
     return "json"
 
 

@@ -1,16 +1,16 @@
-"""What a person holds, by the facts of both sides. No I/O here.
+"""Works out which competences a person holds, from ESR and LMS facts. No I/O here.
 
-* An achievement in ESR counts from the day achieved to its *Date To*; where it has none, by the renewal period of the
-  competence's definition; where that has none either, for ever. Achievements that the trust does not accept (see
-  docs/mapping.md) do not count, nor what has a renewal period that cannot be read.
-* A completion in the LMS counts as the competences that it is mapped to in direction ESR, whether or not ESR is told of
-  them, with the expiry the mapping says. So does one that only a report of certifications tells of; but a row that
-  stands as expired or assigned and shows no expiry has lost its dates and says nothing. What the LMS has taken back
-  does not count, nor ESR's copy of it.
-* The same competence achieved on the same day is the same learning by two routes: an expiry beats none, the later one
-  beats the earlier.
-* Of several records the one that lasts longest counts. What neither comes earlier nor lasts longer than another record
-  never counts on any day, and is left out.
+* An ESR achievement counts from the date achieved to its *Date To*. Without one, the renewal period of the competence's
+  definition applies; without that, it never expires. Achievements that the trust does not accept (see docs/mapping.md)
+  or that have an unreadable renewal period do not count.
+* An LMS completion counts as the competences it is mapped to in the ESR direction, whether or not they are sent to ESR,
+  with the mapping's expiry. So does one known only from a certification report, but an expired or assigned row with no
+  expiry has lost its dates and is ignored. A completion that the LMS has withdrawn does not count, and neither does
+  ESR's copy of it.
+* The same competence achieved on the same day is the same training from two sources: an expiry takes precedence over
+  none, and a later expiry over an earlier one.
+* Of several records, the one that lasts longest counts. A record that neither starts earlier nor lasts longer than
+  another never counts on any day, and is omitted.
 """
 
 from collections import defaultdict

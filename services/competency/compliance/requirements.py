@@ -41,7 +41,7 @@ class EsrRequirement(msgspec.Struct, frozen=True, kw_only=True):
     def audience_trait(self) -> str:
         """The most specific trait that the requirement names.
 
-        Empty for a job, because no record links people to jobs. A requirement that names nobody applies to everyone
+        Empty for a job, because no record links people to jobs. A requirement with no audience applies to everyone
         (Oracle's core competences).
         """
         for kind, value in (

@@ -11,7 +11,7 @@ import msgspec
 from shared.events import Person
 
 EVERYONE: Final = "everyone:"
-"""The trait that every employee has, and nobody else."""
+"""The trait shared by all employees, and only by employees."""
 
 
 class Staff(msgspec.Struct, frozen=True, gc=False):

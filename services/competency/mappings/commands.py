@@ -23,7 +23,7 @@ from shared.db.facts import FactStore
 from shared.db.unit_of_work import UnitOfWork, UnitOfWorkFactory
 from shared.errors import DecisionError
 
-INITIAL_VERSION_AUDIT: Final = ("bridge.yaml", "the mappings of bridge.yaml, before the first version was applied")
+INITIAL_VERSION_AUDIT: Final = ("bridge.yaml", "the mappings from bridge.yaml, before the first version was applied")
 SYSTEM_ACTOR: Final = "the bridge"
 
 
@@ -125,7 +125,9 @@ class MappingCommands:
             status = await versions.lock_exclusive(uow.connection, vpd)
             draft = await _require_draft(uow, vpd)
             if draft.base != status.version or status.next_version is not None:
-                raise DecisionError("another version was applied since the draft was begun; draft it again")
+                raise DecisionError(
+                    "another version has been applied since this draft was started. Create the draft again"
+                )
             await self._require_valid(uow, vpd, mappings_from_json(draft.content))
             before = await self._snapshot_configured(uow, vpd, status)
             await versions.update_version(
@@ -151,7 +153,7 @@ class MappingCommands:
             else:
                 row = await versions.get_version(uow.connection, vpd, status.version)
                 if row is None or row.before is None:
-                    raise DecisionError("there is no version before this one")
+                    raise DecisionError("there is no previous version")
                 restored = row.before
                 people = await self._activate(uow, vpd, status.version, restored)
             await self._audit(uow, vpd, "undo", undone, who, why)
@@ -164,7 +166,7 @@ class MappingCommands:
             if status.next_version is None or status.next_on is None or status.next_on > self._work.clock.today():
                 return  # another replica did it
             await self._activate(uow, vpd, status.version, status.next_version)
-            await self._audit(uow, vpd, "begin", status.next_version, SYSTEM_ACTOR, f"applied for {status.next_on}")
+            await self._audit(uow, vpd, "begin", status.next_version, SYSTEM_ACTOR, f"scheduled for {status.next_on}")
 
     async def sync_configured(self, vpds: Collection[str]) -> int:
         """Store any changes to the mappings in ``bridge.yaml``. Return the number of trusts changed."""
@@ -233,7 +235,9 @@ class MappingCommands:
         findings = validate_mappings(await self._deriver.load_catalogue(uow, vpd, mappings), self._work.clock.today())
         errors = [finding for finding in findings if finding.is_error]
         if errors:
-            raise DecisionError(f"the draft has {len(errors)} errors, the first: {errors[0].code} {errors[0].message}")
+            raise DecisionError(
+                f"the draft has errors ({len(errors)}). The first is {errors[0].code} {errors[0].message}"
+            )
 
     async def _snapshot_configured(self, uow: UnitOfWork, vpd: str, status: ActiveMappingVersion) -> int:
         """Store the ``bridge.yaml`` mappings as the first version so that undo can restore them. Return its number."""
@@ -269,7 +273,7 @@ class MappingCommands:
 async def _require_draft(uow: UnitOfWork, vpd: str) -> Row[Any]:
     draft = await versions.get_draft(uow.connection, vpd)
     if draft is None:
-        raise DecisionError("there is no draft of the mappings")
+        raise DecisionError("there are no draft mappings")
     return draft
 
 
@@ -286,4 +290,4 @@ def _draft_json(row: Row[Any]) -> dict[str, Any]:
 
 def _require_reason(who: str, why: str) -> None:
     if not who.strip() or not why.strip():
-        raise DecisionError("say who decides, and why")
+        raise DecisionError("a name and a reason are required")

@@ -54,7 +54,7 @@ class CertificationMatch:
 
     certification: str = ""
     sure: bool = False
-    reason: str = "The LMS has no certification whose name fits"
+    reason: str = "No LMS certification has a matching name"
     others: tuple[str, ...] = ()
     """Other possible matches."""
 
@@ -111,7 +111,7 @@ class CertificationMatcher:
         others = tuple(candidate.offer.idnumber for _, candidate in ranked[1:])
         if len(tied) > 1:
             return CertificationMatch(
-                "", sure=False, reason=f"{len(tied)} certifications fit: choose one", others=tuple(tied)
+                "", sure=False, reason=f"{len(tied)} certifications match. Choose one", others=tuple(tied)
             )
         sure, reason = self._explain(definition, best, first)
         return CertificationMatch(first.offer.idnumber, sure=sure, reason=reason, others=others)
@@ -161,19 +161,19 @@ class CertificationMatcher:
         levels = len(self.levels_of(skill.subject)) if skill else 0
         topics = self._has_topics(definition)
         if rank.level == 0:
-            return False, "The same subject, but the name tells no level"
+            return False, "Same subject, but the name does not include a level"
         if topics and rank.topic == 0:
-            return False, "The same subject and level, but the name does not say which kind"
+            return False, "Same subject and level, but the name does not include the topic"
         same = ["subject", *(["level"] if rank.level == 2 and levels > 1 else []), *(["period"] * (rank.period == 2))]
-        reason = f"The same {' and '.join(filter(None, (', '.join(same[:-1]), same[-1])))}"
+        reason = f"Same {' and '.join(filter(None, (', '.join(same[:-1]), same[-1])))}"
         if rank.level == 1 and levels > 1:
-            reason += "; it is for some of these levels, or for more"
+            reason += "; it covers only some of these levels, or others too"
         if rank.period == 0 and skill:
             return (
                 False,
                 (
-                    f"{reason}, but the LMS renews it after {Period.parse(candidate.offer.period)}, ESR after "
-                    f"{skill.period}"
+                    f"{reason}, but the renewal period is {Period.parse(candidate.offer.period)} in the LMS and "
+                    f"{skill.period} in ESR"
                 ),
             )
         return True, reason
@@ -193,7 +193,7 @@ class CertificationMatcher:
         ]
         if len(same) != 1:
             return CertificationMatch(others=tuple(same))
-        return CertificationMatch(same[0], sure=True, reason="The same name")
+        return CertificationMatch(same[0], sure=True, reason="Same name")
 
 
 def _parse_option(offer: CertificationOption) -> _ParsedOption:

@@ -58,7 +58,9 @@ def validate_mappings(catalogue: Catalogue, day: date) -> list[MappingFinding]:
 def _check_definitions(rows: Iterable[NumberedRow]) -> Iterator[MappingFinding]:
     for number, row, definition in rows:
         if definition is None:
-            yield MappingFinding(MappingCode.ME01, f"no definition '{row.said}' has come from ESR", (number,))
+            yield MappingFinding(
+                MappingCode.ME01, f"no definition of '{row.said}' has been received from ESR", (number,)
+            )
 
 
 def _check_overlaps(rows: Iterable[NumberedRow]) -> Iterator[MappingFinding]:
@@ -66,7 +68,9 @@ def _check_overlaps(rows: Iterable[NumberedRow]) -> Iterator[MappingFinding]:
         same = a.said == b.said or (first is not None and first == second)
         same_direction = (a.to_lms and b.to_lms) or (a.to_esr and b.to_esr)
         if same and same_direction and a.certification == b.certification and _spans_overlap(_span(a), _span(b)):
-            message = f"'{a.said}' and '{a.certification}' are mapped twice in one direction at the same time"
+            message = (
+                f"'{a.said}' and '{a.certification}' are mapped twice in the same direction with overlapping dates"
+            )
             yield MappingFinding(MappingCode.ME02, message, (number, other_number))
 
 
@@ -84,9 +88,7 @@ def _check_cycles(rows: list[NumberedRow]) -> Iterator[MappingFinding]:
         used = {certification for node in cycle for certification, end in steps.get(node, ()) if end in cycle}
         if start == min(cycle) and len(cycle) > 1 and len(used) > 1:
             numbers = tuple(n for n, row, defined in rows if row.certification in used and _key(row, defined) in cycle)
-            yield MappingFinding(
-                MappingCode.ME03, f"{', '.join(sorted(used))} lead to one another through ESR", numbers
-            )
+            yield MappingFinding(MappingCode.ME03, f"{', '.join(sorted(used))} form a loop through ESR", numbers)
 
 
 def _check_duplicate_versions(rows: Iterable[NumberedRow], catalogue: Catalogue) -> Iterator[MappingFinding]:
@@ -99,7 +101,8 @@ def _check_duplicate_versions(rows: Iterable[NumberedRow], catalogue: Catalogue)
         versions = first != second and version_family(first) == version_family(second)
         if versions and a.certification == b.certification and _spans_overlap(_span(a, first), _span(b, second)):
             message = (
-                f"a completion of '{a.certification}' would be told as {first.competence_id} and {second.competence_id}"
+                f"a completion of '{a.certification}' would be sent as both {first.competence_id} and "
+                f"{second.competence_id}"
             )
             yield MappingFinding(MappingCode.ME04, message, (number, other_number))
 
@@ -112,7 +115,7 @@ def _check_round_trips(rows: list[NumberedRow]) -> Iterator[MappingFinding]:
         incoming = {_subject(row, definition) for _, row, definition in group if row.to_lms}
         outgoing = {_subject(row, definition) for _, row, definition in group if row.to_esr}
         if incoming and outgoing and not incoming & outgoing:
-            message = f"'{certification}' comes from ESR as one competence and goes back as another"
+            message = f"'{certification}' is received from ESR as one competence and sent back as another"
             yield MappingFinding(MappingCode.ME05, message, tuple(number for number, _, _ in group))
 
 
@@ -127,21 +130,23 @@ def _check_coverage(rows: Iterable[NumberedRow], catalogue: Catalogue, day: date
             continue
         name = f"'{definition.competence_name}' ({definition.competence_id})"
         if not catalogue.rows_for(definition) and definition.competence_id not in in_lms:
-            yield MappingFinding(MappingCode.MW01, f"{name} has no mapping to the LMS")
+            yield MappingFinding(MappingCode.MW01, f"{name} is not mapped to the LMS")
         if version_family(definition) not in in_esr:
-            yield MappingFinding(MappingCode.MW02, f"no certification is told to ESR as {name}")
+            yield MappingFinding(MappingCode.MW02, f"no certification is sent to ESR as {name}")
 
 
 def _check_scope(rows: Iterable[NumberedRow], catalogue: Catalogue) -> Iterator[MappingFinding]:
     for number, row, definition in rows:
         if row.to_esr and not catalogue.is_sent_to_esr(row, definition):
-            yield MappingFinding(MappingCode.MW03, f"'{row.said}' is not one of those that ESR is told of", (number,))
+            yield MappingFinding(MappingCode.MW03, f"'{row.said}' is not one of the competences sent to ESR", (number,))
 
 
 def _check_successors(catalogue: Catalogue) -> Iterator[MappingFinding]:
     for number, row, old, new in find_successions(catalogue):
         ended = f"ESR ended {old.competence_id} on {old.date_to} and started {new.competence_id} on {new.date_from}"
-        yield MappingFinding(MappingCode.MW04, f"{ended}; '{row.certification}' does not know it yet", (number,))
+        yield MappingFinding(
+            MappingCode.MW04, f"{ended}. '{row.certification}' is not mapped to the new competence yet", (number,)
+        )
 
 
 def _check_against_lms(rows: Iterable[NumberedRow], catalogue: Catalogue, day: date) -> Iterator[MappingFinding]:
@@ -164,14 +169,16 @@ def _check_against_lms(rows: Iterable[NumberedRow], catalogue: Catalogue, day: d
     for name, group in sorted(numbers.items()):
         if name not in catalogue.listed:
             code = MappingCode.ME06 if current[name] else MappingCode.MW05
-            yield MappingFinding(code, f"the LMS has no certification '{name}'", tuple(current[name] or group))
+            yield MappingFinding(
+                code, f"certification '{name}' does not exist in the LMS", tuple(current[name] or group)
+            )
         elif not catalogue.listed[name].renewal:
             continue
         elif (listed := catalogue.listed_renewal(name)) is None:
             yield MappingFinding(MappingCode.MW07, f"'{name}' has no usable periods in the LMS", tuple(group))
         elif catalogue.renewal_for(name) != listed:
             yield MappingFinding(
-                MappingCode.MW06, f"the LMS renews '{name}' otherwise than 'renewals' says", tuple(group)
+                MappingCode.MW06, f"the LMS renewal settings for '{name}' differ from those in 'renewals'", tuple(group)
             )
 
 

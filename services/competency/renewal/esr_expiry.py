@@ -49,9 +49,7 @@ def expiry_from_esr(
     try:
         return _expiry_from_definition(achieved, frequency, units, competence_id, rules or ExpiryRules())
     except ConfigurationError:
-        return Expiry(
-            None, f"not known: the renewal period of ESR definition {competence_id} cannot be used", known=False
-        )
+        return Expiry(None, f"unknown: ESR definition {competence_id} has an unusable renewal period", known=False)
 
 
 def _expiry_from_definition(
@@ -60,7 +58,7 @@ def _expiry_from_definition(
     period = Period.parse(f"{frequency} {units}") if frequency else None
     if period is None:
         return Expiry(None, f"does not expire: ESR definition {competence_id} has no renewal period")
-    return _add_period(achieved, period, f"by ESR definition {competence_id}", rules)
+    return _add_period(achieved, period, f"under ESR definition {competence_id}", rules)
 
 
 def expiry_from_local_period(
@@ -69,7 +67,7 @@ def expiry_from_local_period(
     """Return the expiry by the trust's own period for a certification; None means it does not expire."""
     if period is None:
         return Expiry(None, f"does not expire: the trust's rule for {certification} has no period")
-    return _add_period(achieved, period, f"by the trust's rule for {certification}", rules or ExpiryRules())
+    return _add_period(achieved, period, f"under the trust's rule for {certification}", rules or ExpiryRules())
 
 
 def expiry_from_lms(expires: datetime | date, certification: str, day: DayRule = DayRule.SAME_DAY) -> Expiry:
@@ -88,4 +86,4 @@ def _apply_day_rule(anniversary: date, rule: DayRule) -> date:
 
 
 def _day_rule_suffix(rule: DayRule) -> str:
-    return ", the day before" if rule is DayRule.DAY_BEFORE else ""
+    return ", minus 1 day" if rule is DayRule.DAY_BEFORE else ""

@@ -52,7 +52,7 @@ class Period:
     def __post_init__(self) -> None:
         """Raise ConfigurationError unless the count is from 1 to ``MAX_PERIOD_COUNT``."""
         if not 1 <= self.count <= MAX_PERIOD_COUNT:
-            raise ConfigurationError(f"A period counts from 1 to {MAX_PERIOD_COUNT}, not {self.count}.")
+            raise ConfigurationError(f"The number in a period must be from 1 to {MAX_PERIOD_COUNT}, not {self.count}.")
 
     def __str__(self) -> str:
         return f"{self.count} {self.unit}{'' if self.count == 1 else 's'}"
@@ -68,7 +68,9 @@ class Period:
         match = _PERIOD_PATTERN.match(text)
         name = match[2].lower().removesuffix("s") if match else ""
         if match is None or name not in tuple(PeriodUnit):
-            raise ConfigurationError("A period is a number and day, week, month or year, for example 3 year.")
+            raise ConfigurationError(
+                "A period must be a number followed by day, week, month or year, for example 3 year."
+            )
         return cls(int(match[1]), PeriodUnit(name)) if int(match[1]) else None
 
     def after(self, day: date, rule: MonthRule = MonthRule.LAST_DAY_STAYS) -> date:
@@ -122,7 +124,7 @@ def _shift_date(day: date, period: Period, sign: int, rule: MonthRule) -> date:
             return day + timedelta(days=count * (7 if period.unit is PeriodUnit.WEEK else 1))
         return _add_months(day, count * (12 if period.unit is PeriodUnit.YEAR else 1), rule)
     except (ValueError, OverflowError):
-        raise ConfigurationError("A renewal period leads to a date that is not in the calendar.") from None
+        raise ConfigurationError("The renewal period results in a date outside the supported range.") from None
 
 
 def _add_months(day: date, count: int, rule: MonthRule) -> date:

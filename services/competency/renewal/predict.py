@@ -181,11 +181,11 @@ def _would_certify(record: TotaraCertificationState, upload: UploadRow) -> tuple
     if upload.action is UploadAction.HISTORY:
         return False, "the upload saves to history"
     if not record.is_consistent:
-        return True, "the record is inconsistent, and is replaced whatever the date"
+        return True, "the record is inconsistent, so it is replaced regardless of the date"
     if not record.certified:
-        return True, f"the person is {record.state}, and any date certifies"
+        return True, f"the person is {record.state}, so any completion date certifies them"
     if upload.action is UploadAction.CERTIFY_UNCERTIFIED:
-        return False, "the person is certified already"
+        return False, "the person is already certified"
     if record.completed is not None and completed > record.completed:
         return True, "it is newer than the current completion"
     return False, "it is not newer than the current completion"

@@ -31,93 +31,100 @@ class RenewalCode(codes.Code):
 
     DATES_DIFFER = (
         "RW01",
-        "ESR and the LMS would show different days",
-        "Choose in the mapping whose date counts, or give both the same period.",
+        "ESR and the LMS would show different dates",
+        "Choose which expiry date to use in the mapping, or set the same period in both systems.",
     )
     ONE_SIDE_EXPIRES = (
         "RW02",
-        "it expires in the LMS and never in ESR",
-        "Give the definition a renewal period, or map it to a certification that fits.",
+        "it expires in the LMS but never expires in ESR",
+        "Add a renewal period to the ESR definition, or map it to a matching certification.",
     )
     PAST_EXPIRY = (
         "RW03",
-        "past its expiry already: certified, and expired again within the hour",
+        "already expired: the learner would be certified, then expire again within an hour",
         "Not sent. Keep it in the history.",
     )
     PAST_WINDOW = (
         "RW04",
-        "past the opening of its window: the learner's progress is reset within the hour",
-        "Nothing, if the learner is to renew now.",
+        "the renewal window is already open: the learner's progress would be reset within an hour",
+        "No action is needed if the learner should renew now.",
     )
     OLDER_THAN_HELD = (
         "RW05",
-        "older than what the LMS holds: history only",
+        "older than the completion in the LMS: added to the history only",
         "Not sent.",
     )
     HELD_ALREADY = (
         "RW06",
-        "the LMS holds that completion already",
+        "the LMS already has this completion",
         "Not sent.",
     )
     STALE_FOR_UNCERTIFIED = (
         "RW07",
-        "older than the history of a person who is not certified now: the record would move back",
+        (
+            "older than the history of a person who is not currently certified: the record would go back to an earlier "
+            "date"
+        ),
         "Not sent.",
     )
     ANNIVERSARY_LOST = (
         "RW08",
-        "expired, and the row has no due date: the anniversary is lost",
-        "Send the last known expiry as due date.",
+        "the certification has expired and the row has no due date: the anniversary date is lost",
+        "Send the last known expiry date as the due date.",
     )
     NEVER_OPENS = (
         "RW09",
-        "the window is longer than the active period: it never opens or ends",
-        "Mend the certification in the LMS.",
+        "the window is longer than the active period: it never opens and the certification never expires",
+        "Fix the certification in the LMS.",
     )
     IN_THE_FUTURE = (
         "RW10",
-        "the date is in the future; Totara takes it",
-        "Look at the record in ESR.",
+        "the date is in the future, but Totara accepts it",
+        "Check the record in ESR.",
     )
     NOT_CERTIFYING = (
         "RW11",
-        "the upload saves to history: nobody is certified",
-        "Use action 1, unless that is meant.",
+        "the upload only saves to history: no one is certified",
+        "Use action 1, unless this is intended.",
     )
     EXTENSION_LOST = (
         "RW12",
-        "the expiry was extended by hand: the upload counts without the extension",
-        "Look at the person in the LMS.",
+        "the expiry was extended manually: the upload ignores the extension",
+        "Check the person's record in the LMS.",
     )
     INCONSISTENT = (
         "RW13",
         "the record in the LMS is inconsistent",
-        "Not sent. Mend it in the LMS.",
+        "Not sent. Fix it in the LMS.",
     )
     SUSPENDED = (
         "RW14",
-        "the account is suspended: window and expiry wait",
-        "Nothing.",
+        "the account is suspended: the window and expiry are paused",
+        "No action is needed.",
     )
     BEFORE_WINDOW = (
         "RW15",
-        "completed before the window opened: the expiry stays",
-        "Nothing, or renew in the window.",
+        "completed before the window opened: the expiry date does not change",
+        "No action is needed. To extend the expiry, renew during the window.",
     )
     TWICE_IN_FILE = (
         "RW16",
-        "two rows for one person and certification in a file",
+        "a file has 2 rows for the same person and certification",
         "Not sent together.",
     )
     CURRENT_IN_FILE = (
         "RW17",
-        "a row repeats the date that is current: beside a newer row it destroys completions of others in the file",
+        (
+            "a row repeats the current completion date: combined with a newer row, it destroys other people's "
+            "completions "
+            "in the file"
+        ),
         "Not sent.",
     )
     NOT_SHOWN = (
         "RW18",
-        "it was written into files for the LMS, and no report shows it",
-        "Read what the LMS's import said of the row, and mend that there.",
+        "it was included in upload files for the LMS, but does not appear in any report",
+        "Check the LMS's import results for the row, and fix the problem in the LMS.",
     )
 
 
@@ -182,7 +189,10 @@ def file_warnings(
                 )
             )
         if current.get((person, certification)) == day:
-            text = f"The LMS is already certified on {day}; beside a newer row this destroys completions."
+            text = (
+                f"The person is already certified in the LMS on {day}. Combined with a newer row, this destroys "
+                "completions."
+            )
             results.append((index, RenewalWarning(RenewalCode.CURRENT_IN_FILE, text)))
     return tuple(results)
 
@@ -190,32 +200,35 @@ def file_warnings(
 def _row_warnings(record: TotaraCertificationState, upload: UploadRow, now: datetime) -> Iterator[RenewalWarning]:
     completed, day = to_utc(upload.completed), uk_day(upload.completed)
     if upload.action is UploadAction.HISTORY:
-        yield RenewalWarning(RenewalCode.NOT_CERTIFYING, f"The upload saves {day} to the history and certifies nobody.")
+        yield RenewalWarning(
+            RenewalCode.NOT_CERTIFYING, f"The upload saves {day} to the history and does not certify the person."
+        )
     if completed > to_utc(now):
         yield RenewalWarning(
-            RenewalCode.IN_THE_FUTURE, f"The completion date {day} is in the future; the LMS takes it all the same."
+            RenewalCode.IN_THE_FUTURE, f"The completion date {day} is in the future, but the LMS will accept it."
         )
     if not record.is_consistent:
-        text = "The LMS's record is inconsistent; it would be replaced whatever the date. Mend it in the LMS first."
+        text = "The LMS record is inconsistent and would be replaced regardless of the date. Fix it in the LMS first."
         yield RenewalWarning(RenewalCode.INCONSISTENT, text)
     elif record.completed and completed < record.completed:
         held_day = uk_day(record.completed)
         yield RenewalWarning(
-            RenewalCode.OLDER_THAN_HELD, f"{day} is older than {held_day} in the LMS; it becomes history only."
+            RenewalCode.OLDER_THAN_HELD,
+            f"{day} is earlier than {held_day} in the LMS, so it is only added to the history.",
         )
     elif record.completed == completed or completed in {completed_at for completed_at, _ in record.history}:
         yield RenewalWarning(
-            RenewalCode.HELD_ALREADY, f"The LMS holds a completion on {day} already; sending it again adds copies."
+            RenewalCode.HELD_ALREADY, f"The LMS already has a completion on {day}. Sending it again creates duplicates."
         )
     elif not record.certified and record.last_completed and completed < record.last_completed:
         text = (
-            f"{day} is older than {uk_day(record.last_completed)} in the history, yet would certify: the record moves "
-            "back."
+            f"{day} is earlier than {uk_day(record.last_completed)} in the history, but would still certify the "
+            "person. The record would go back to the earlier date."
         )
         yield RenewalWarning(RenewalCode.STALE_FOR_UNCERTIFIED, text)
     if record.suspended:
         yield RenewalWarning(
-            RenewalCode.SUSPENDED, "The account is suspended: window and expiry wait until it is opened again."
+            RenewalCode.SUSPENDED, "The account is suspended. The window and expiry are paused until it is reactivated."
         )
 
 
@@ -224,30 +237,40 @@ def _date_warnings(
 ) -> Iterator[RenewalWarning]:
     updated = after.record
     if loses_anniversary(record, renewal, upload):
-        text = "The person's certification has expired; without the old expiry as due date the LMS counts anew."
+        text = (
+            "The person's certification has expired. Without the old expiry as the due date, the LMS starts a new "
+            "renewal cycle."
+        )
         yield RenewalWarning(RenewalCode.ANNIVERSARY_LOST, text)
     if not updated.is_consistent:
         yield RenewalWarning(
-            RenewalCode.NEVER_OPENS, "The window period is longer than the active period; it never opens or expires."
+            RenewalCode.NEVER_OPENS,
+            "The window period is longer than the active period, so the window never opens and the certification "
+            "never expires.",
         )
     if record.is_consistent and record.expires and record.baseline and record.expires > record.baseline:
-        text = f"The expiry was extended to {uk_day(record.expires)}; the upload counts from {uk_day(record.baseline)}."
+        text = (
+            f"The expiry was extended to {uk_day(record.expires)}, but the upload counts from "
+            f"{uk_day(record.baseline)}."
+        )
         yield RenewalWarning(RenewalCode.EXTENSION_LOST, text)
     before_window = record.is_consistent and record.window_opens and to_utc(upload.completed) < record.window_opens
     if renewal.method is RenewalMethod.EXPIRY and before_window and updated.expires:
-        text = f"It was completed before the window opened, so the expiry stays {uk_day(updated.expires)}."
+        text = f"It was completed before the window opened, so the expiry date is still {uk_day(updated.expires)}."
         yield RenewalWarning(RenewalCode.BEFORE_WINDOW, text)
 
 
 def _hourly_task_warnings(outcome: PredictedOutcome) -> Iterator[RenewalWarning]:
     if HourlyTransition.EXPIRED in outcome.steps and outcome.record.due:
-        text = f"It expired on {uk_day(outcome.record.due)} already: certified, and expired again within the hour."
+        text = (
+            f"It already expired on {uk_day(outcome.record.due)}. The learner would be certified, then expire again "
+            "within an hour."
+        )
         yield RenewalWarning(RenewalCode.PAST_EXPIRY, text)
     elif HourlyTransition.WINDOW_OPENED in outcome.steps and outcome.record.window_opens:
         text = (
-            f"Its window opened on {uk_day(outcome.record.window_opens)} already: the learner's progress is reset "
-            "within "
-            "the hour."
+            f"Its window already opened on {uk_day(outcome.record.window_opens)}. The learner's progress would be "
+            "reset within an hour."
         )
         yield RenewalWarning(RenewalCode.PAST_WINDOW, text)
 
@@ -258,13 +281,14 @@ def _esr_mismatch_warnings(after: PredictedOutcome, esr_expiry: Expiry | None) -
     lms_expiry = uk_day(after.record.expires)
     if esr_expiry.day is None:
         yield RenewalWarning(
-            RenewalCode.ONE_SIDE_EXPIRES, f"The LMS would expire on {lms_expiry}; in ESR it {esr_expiry.reason}."
+            RenewalCode.ONE_SIDE_EXPIRES,
+            f"It would expire on {lms_expiry} in the LMS, but in ESR it {esr_expiry.reason}.",
         )
     elif esr_expiry.day != lms_expiry:
         days = abs((lms_expiry - esr_expiry.day).days)
         gap = "1 day" if days == 1 else f"{days} days"
         text = (
-            f"{gap} apart: the LMS would expire on {lms_expiry} ({after.reason}), ESR on {esr_expiry.day} "
+            f"{gap} apart: it would expire on {lms_expiry} in the LMS ({after.reason}) and on {esr_expiry.day} in ESR "
             f"({esr_expiry.reason})."
         )
         yield RenewalWarning(RenewalCode.DATES_DIFFER, text)

@@ -45,9 +45,9 @@ class RenewalRules:
         """
         active_period, window_period = Period.parse(active), Period.parse(window)
         if active_period is None or window_period is None:
-            raise ConfigurationError("A certification needs an active period and a window period of at least a day.")
+            raise ConfigurationError("A certification's active period and window period must each be at least 1 day.")
         if method not in tuple(RenewalMethod):
-            raise ConfigurationError("A certification renews by completion, expiry or fixed.")
+            raise ConfigurationError("A certification's renewal method must be completion, expiry or fixed.")
         return cls(RenewalMethod(method), active_period, window_period, Period.parse(minimum))
 
 
@@ -125,23 +125,30 @@ def _base_date(
     renewal: RenewalRules, completed: datetime, expires: datetime | None, due: datetime | None
 ) -> tuple[datetime, str]:
     if renewal.method is RenewalMethod.COMPLETION:
-        return completed, "the completion"
+        return completed, "the completion date"
     if renewal.method is RenewalMethod.FIXED:
         return _base_from_fixed_date(renewal, completed, expires or due)
     if expires:
         return _base_from_expiry(renewal, completed, expires)
     if due and completed <= due:
         return due, "the due date"
-    return completed, "the completion, as it came after the due date" if due else "the completion, as no date was set"
+    return (
+        completed,
+        "the completion date, because it was after the due date"
+        if due
+        else "the completion date, because no date was set",
+    )
 
 
 def _base_from_expiry(renewal: RenewalRules, completed: datetime, expires: datetime) -> tuple[datetime, str]:
     """Return the base date under the expiry method. The window includes both of its ends."""
     if completed > expires:
-        return completed, "the completion, as it came after the expiry"
+        return completed, "the completion date, because it was after the expiry"
     if subtract_period(expires, renewal.window) > completed:
-        return subtract_period(expires, renewal.active), "so that the expiry stays, as the window was not open yet"
-    return expires, "the expiry before, as it was renewed in its window"
+        return subtract_period(
+            expires, renewal.active
+        ), "which keeps the same expiry, because the window was not open yet"
+    return expires, "the previous expiry date, because it was renewed during its window"
 
 
 def _base_from_fixed_date(
@@ -149,7 +156,7 @@ def _base_from_fixed_date(
 ) -> tuple[datetime, str]:
     base = fixed_date or completed
     if renewal.minimum is None:
-        return base, "the fixed date" if fixed_date else "the completion, as no date was set"
+        return base, "the fixed date" if fixed_date else "the completion date, because no date was set"
     active, minimum = renewal.active, renewal.minimum
     base = _step_while(
         base, lambda at: subtract_period(at, minimum) >= completed, lambda at: subtract_period(at, active)
@@ -167,4 +174,4 @@ def _step_while(
         if not condition(base):
             return base
         base = step(base)
-    raise ConfigurationError("No fixed renewal date can be found with these periods.")
+    raise ConfigurationError("A fixed renewal date cannot be calculated from these periods.")

@@ -37,16 +37,16 @@ def predict_upload(
     """
     if renewal is None:
         if esr_expiry.day is not None and esr_expiry.day < day:
-            return UploadPrediction("run_out", f"it ran out on {esr_expiry.day}")
+            return UploadPrediction("run_out", f"it expired on {esr_expiry.day}")
         return UploadPrediction()
     state = status.totara_state or TotaraCertificationState()
     due = midnight(status.due_on) if status.due_on else None
     upload, now = UploadRow(UploadAction.CERTIFY_IF_NEWER, midnight(achieved), due), midnight(day)
     outcome = predict_state(state, renewal, upload, now)
     if HourlyTransition.EXPIRED in outcome.steps and outcome.record.due:
-        return UploadPrediction("run_out", f"the LMS would show that it ran out on {uk_day(outcome.record.due)}")
+        return UploadPrediction("run_out", f"the LMS would show it as expired on {uk_day(outcome.record.due)}")
     if HourlyTransition.WINDOW_OPENED in outcome.steps and status.certified:
-        return UploadPrediction("window_open", "its window has opened: the LMS would reset the learner's progress")
+        return UploadPrediction("window_open", "its window has opened, so the LMS would reset the learner's progress")
     predicted = upload_warnings(state, renewal, upload, now, esr_expiry)
     return UploadPrediction(warnings=tuple(f"{warning.code} {warning.message}" for warning in predicted))
 
@@ -59,7 +59,7 @@ def expiry_mismatch_warnings(esr_expiry: Expiry, lms_expiry: date | None) -> tup
     gap = "1 day" if days == 1 else f"{days} days"
     return (
         (
-            f"{RenewalCode.DATES_DIFFER} {gap} apart: the LMS shows {lms_expiry}, ESR {esr_expiry.day} "
+            f"{RenewalCode.DATES_DIFFER} {gap} apart: the LMS shows {lms_expiry} and ESR shows {esr_expiry.day} "
             f"({esr_expiry.reason})."
         ),
     )

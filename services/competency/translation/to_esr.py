@@ -78,7 +78,7 @@ def decide_completion(
     ]
     if completion.day.isoformat() not in brought.get(certification, ()):
         return decided
-    reason = "the bridge brought it to the LMS from ESR"
+    reason = "the bridge copied it from ESR to the LMS"
     return [
         replace(decision, verdict="held_by_esr", why="brought", reason=reason)
         if decision.verdict == "to_esr" and decision.key.removeprefix(f"{key}|") not in already_sent
@@ -134,14 +134,14 @@ def _reason_not_to_send(day: date, in_esr: Sequence[EsrAchievement], catalogue: 
     tolerance = timedelta(days=dates.same_within_days)
     for achievement in in_esr:
         if abs(achievement.day - day) <= tolerance:
-            return "same", f"ESR holds it as achieved on {achievement.day}"
+            return "same", f"ESR already has it, achieved on {achievement.day}"
     if dates.when_they_differ == "lms":
         return "", ""
     newest = max(in_esr, key=lambda achievement: achievement.day, default=None)
     if newest is not None and newest.day > day:
-        return "newer_in_esr", f"ESR holds a newer achievement on {newest.day}"
+        return "newer_in_esr", f"ESR has a newer achievement on {newest.day}"
     if dates.when_they_differ == "esr" and newest is not None and newest.covers(day):
-        return "kept_by_esr", f"what ESR holds of {newest.day} counts until {newest.until or 'it is ended there'}"
+        return "kept_by_esr", f"ESR's achievement on {newest.day} is valid until {newest.until or 'it is ended in ESR'}"
     return "", ""
 
 
@@ -168,7 +168,7 @@ def deduplicate_for_esr(
             other for other in sent_days[decision.competence_id] if abs(other - day) <= timedelta(days=tolerance_days)
         ]
         if same and order(decision)[0]:
-            reason = f"ESR is told of {same[0]} by another completion"
+            reason = f"another completion already sends {same[0]} to ESR"
             results.append(replace(decision, verdict="held_by_esr", why="told", reason=reason))
         else:
             sent_days[decision.competence_id].append(day)

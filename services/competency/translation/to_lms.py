@@ -62,7 +62,7 @@ def parse_achievement(fact: Fact, element: Element, context: PersonContext) -> A
     rows = context.catalogue.certifications_for(definition, day)
     origin = determine_origin(day, element.last_update, context.person.state, context.person.hire_date)
     accepted = [row.certification for row in rows if origin.meets(context.catalogue.acceptance_for(row, definition))]
-    expiry = Expiry(element.date_to, f"ESR says {element.date_to}") if element.date_to else (
+    expiry = Expiry(element.date_to, f"ESR shows {element.date_to}") if element.date_to else (
         context.catalogue.esr_expiry(definition, day)
     )  # fmt: skip
     return Achievement(fact, element, definition, day, expiry, bool(rows), accepted)
@@ -131,13 +131,13 @@ def _decide_certification(
     status = context.statuses.get(name, NO_STATUS)
     if withdrawn_on := _matching_day(achieved.day, status.withdrawn_days, context):
         # ESR shows a completion until it processes the withdrawal. That must not recreate it in the LMS.
-        reason = f"the LMS has taken back its completion of {withdrawn_on}"
+        reason = f"the LMS has withdrawn its completion on {withdrawn_on}"
         return replace(
             decision, verdict="mirror", why="taken_back", completed_at=withdrawn_on.isoformat(), reason=reason
         )
     if matching_day := _matching_day(achieved.day, status.days, context):
         reason, mismatches = (
-            f"the LMS holds a completion on {matching_day}",
+            f"the LMS already has a completion on {matching_day}",
             expiry_mismatch_warnings(achieved.expiry, status.expiry_of(matching_day)),
         )
         return replace(
@@ -176,10 +176,10 @@ def _choose_verdict(
     """Return the verdict, code and reason, before checking for expiry."""
     dates = context.catalogue.mapping_set.dates
     if dates.when_they_differ == "lms" and status.certified:
-        return "older", "kept_by_lms", "the LMS is certified, and its date counts"
+        return "older", "kept_by_lms", "the person is certified in the LMS, and the LMS date takes precedence"
     newest_in_lms = max(filter(context.is_plausible_date, status.days), default=date.min)
     if newest_in_lms > achieved.day:
-        return "older", "newer_in_lms", f"the LMS holds a newer completion on {newest_in_lms}"
+        return "older", "newer_in_lms", f"the LMS has a newer completion on {newest_in_lms}"
     if newest_in_esr is not None and newest_in_esr > achieved.day:
-        return "older", "newer_in_esr", f"ESR holds a newer achievement on {newest_in_esr}"
+        return "older", "newer_in_esr", f"ESR has a newer achievement on {newest_in_esr}"
     return "certification", "", ""

@@ -35,7 +35,7 @@ PEOPLE_PER_BATCH: Final = 500
 """People checked in one transaction."""
 
 NOT_SHOWN_WARNING: Final = (
-    f"{RenewalCode.NOT_SHOWN} It was written {MAX_WRITE_ATTEMPTS} times, and the LMS does not show it."
+    f"{RenewalCode.NOT_SHOWN} It was included in {MAX_WRITE_ATTEMPTS} upload files, but has not appeared in the LMS."
 )
 
 log = structlog.get_logger(__name__)
@@ -99,7 +99,7 @@ class UploadVerifier:
                 uow.connection, [(row.vpd, row.person_id, row.key) for row in pending], to_retry, finished
             )
         if to_retry:
-            log.info("written again: the LMS does not show it", count=len(to_retry))
+            log.info("certifications missing from LMS, retrying upload", count=len(to_retry))
         return len(pending)
 
 

@@ -30,24 +30,30 @@ def describe_status(
 
 def _next_step(state: str, *, withdrawn: bool, differs: bool) -> str:
     if state == "withdrawn":
-        return "nothing; ESR has given it back"
+        return "nothing, because ESR has removed it"
     if withdrawn:
-        return "the LMS has taken it back; a withdrawal goes with the next file"
-    return "a later full file of ESR shows something else; an operator compares" if differs else "nothing"
+        return "the LMS has withdrawn it, so a withdrawal will be sent in the next file"
+    return "a later ESR full file shows different details. An operator needs to compare them" if differs else "nothing"
 
 
 def _unsent_status(completion: Any, *, withdrawn: bool) -> dict[str, str]:  # noqa: ANN401 - a row
     if completion is None or withdrawn:
-        return _status("withdrawn", "", "nothing; ESR was never told")
+        return _status("withdrawn", "", "nothing, because it was never sent to ESR")
     if completion.withheld >= max(completion.revision, 1):
-        return _status("withheld", completion.withheld_code, "sent once the cause has gone")
-    return _status("waiting", "", "goes with the next completion file")
+        return _status("withheld", completion.withheld_code, "it will be sent when the cause is fixed")
+    return _status("waiting", "", "it will be sent in the next completion file")
 
 
 def _open_status(item: dict[str, Any]) -> dict[str, str]:
     if item["overdue"]:
-        return _status("overdue", "", "a late answer still settles it; else it is sent again, or an operator decides")
-    return _status("open", "", f"ESR answers by {item['due_at']}" if item.get("due_at") else "ESR answers")
+        return _status(
+            "overdue", "", "ESR may still confirm it. Otherwise it will be resent or need an operator's decision"
+        )
+    return _status(
+        "open",
+        "",
+        f"confirmation from ESR is due by {item['due_at']}" if item.get("due_at") else "awaiting confirmation from ESR",
+    )
 
 
 def _status(state: str, code: str, next_step: str) -> dict[str, str]:

@@ -48,7 +48,7 @@ async def _page_keys(
     """Return a page of matching completion keys, including completions known only from an item."""
     cursor = tuple(after.split("~", 1)) if after else ("", "")
     if len(cursor) != 2:
-        raise ValueError("not the end of a page")
+        raise ValueError("invalid page cursor")
     matches: set[CompletionKey] = set()
     tables = [ITEMS] if {"reference", "sent_file"} & set(filters) else [ITEMS, COMPLETIONS]
     for table in tables:

@@ -1,7 +1,7 @@
 """Operators' actions on dead letters, shared by the API, the web pages and the command line.
 
-Each action locks its dead letters, so if two people click at once the second is told that it is already done. An action
-on many is done in chunks of one transaction each; repeating it after a crash does the rest.
+Each action locks its dead letters, so if two people click at once the second gets an error saying it is already done.
+Bulk actions run in chunks of one transaction each; repeating one after a crash completes it.
 """
 
 from collections.abc import Mapping
@@ -81,7 +81,7 @@ class DeadLetterCommands:
     async def discard(self, vpd: str, letter: str, why: str) -> None:
         """Close a letter without replay. Raises DeadLetterError, also when no reason is given."""
         if not why.strip():
-            raise DeadLetterError("a reason is needed to discard a dead letter")
+            raise DeadLetterError("a reason is required to discard a dead letter")
         async with self._work.unit() as uow:
             row = await self._lock_letter(uow, vpd, letter)
             check_discard(_to_domain(row))
@@ -97,7 +97,7 @@ class DeadLetterCommands:
             await self._record_action(uow, row, "undo", why, {"state": row.state}, {"state": "open"})
 
     async def assign(self, vpd: str, selection: Selection, assignee: str, why: str) -> int:
-        """Assign dead letters to a person, or to nobody if empty; return how many."""
+        """Assign dead letters to a person, or unassign them if ``assignee`` is empty; return the count."""
         return await self._update_selected(vpd, selection, "assign", why, {"assignee": assignee})
 
     async def hold(self, vpd: str, selection: Selection, until: datetime | None, why: str) -> int:
@@ -130,7 +130,7 @@ class DeadLetterCommands:
     ) -> list[str]:
         check_edit(_to_domain(row))
         if expected is not None and expected != row.edits:
-            raise DeadLetterError(f"dead letter {row.id} was edited since you looked at it; look at it again")
+            raise DeadLetterError(f"dead letter {row.id} has been edited since you viewed it. Check it again")
         message = store.decode_current(row)
         try:
             fields = msgspec.json.decode(message.body, type=dict[str, str])
@@ -142,7 +142,7 @@ class DeadLetterCommands:
             return []
         after = msgspec.structs.replace(message, body=records.encode(edited))
         if findings := list_new_findings(self._schemas.check(message), self._schemas.check(after)):
-            raise DeadLetterError(f"the edit was not kept: {_format_findings(findings)}")
+            raise DeadLetterError(f"the edit was not saved: {_format_findings(findings)}")
         key = await store.get_or_create_staff_key(uow.connection, row.vpd)
         hashes = compute_search_hashes(key, after, self._schemas.get_key_columns(after))
         edit_columns = {"at": self._now, "who": self._who, "why": why, "columns": changed}
@@ -183,7 +183,7 @@ class DeadLetterCommands:
                 await audit.record_actions(uow.connection, vpd, self._now, entries)
             done, last = done + len(rows), letters[-1]
         if not done:
-            raise DeadLetterError(f"trust {vpd} has no such dead letter")
+            raise DeadLetterError(f"dead letter not found in trust {vpd}")
         return done
 
     async def _record_action(
@@ -201,7 +201,7 @@ class DeadLetterCommands:
     async def _lock_letter(self, uow: UnitOfWork, vpd: str, letter: str) -> store.AnyRow:
         row = await store.find_letter(uow.connection, vpd, letter, lock=True)
         if row is None:
-            raise DeadLetterError(f"trust {vpd} has no dead letter {letter}")
+            raise DeadLetterError(f"dead letter {letter} not found in trust {vpd}")
         return row
 
 
@@ -224,7 +224,7 @@ async def list_next_ids(
 def build_replay_message(row: store.AnyRow) -> Message:
     """Return a dead letter's message, routed only to the queue where it failed. Raises DeadLetterError."""
     if not row.queue:
-        raise DeadLetterError(f"dead letter {row.id} does not say which queue it came from; discard it")
+        raise DeadLetterError(f"dead letter {row.id} has no source queue, so it cannot be replayed. Discard it instead")
     message = store.decode_current(row)
     fresh = msgspec.structs.replace(message, code="", reason="", queue="", replay=row.replay + 1)
     return fresh.to("", row.queue)

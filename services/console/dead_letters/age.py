@@ -42,7 +42,7 @@ class AgeMonitor:
             self._work.metrics.dead_letter_oldest_seconds.labels(vpd).set(status["oldest_seconds"])
             self._work.metrics.dead_letter_alarm.labels(vpd).set(1 if status["alarm"] else 0)
             if status["alarm"] and vpd not in self._alarmed:
-                log.error("dead letters wait for too long", vpd=vpd, seconds=status["oldest_seconds"])
+                log.error("dead letters open for too long", vpd=vpd, seconds=status["oldest_seconds"])
             (self._alarmed.add if status["alarm"] else self._alarmed.discard)(vpd)
         return 0
 

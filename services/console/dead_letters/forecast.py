@@ -51,9 +51,9 @@ def forecast_replay(facts: LetterFacts, now: datetime) -> Forecast:
     if left_out := _get_exclusion_reason(facts, now):
         return Forecast("left_out", left_out)
     if facts.fate.settled:
-        return Forecast("unchanged", f"its line has been settled meanwhile: {facts.fate.reason}")
+        return Forecast("unchanged", f"its line now has an outcome: {facts.fate.reason}")
     if facts.newer:
-        return Forecast("superseded", "a newer line about the same record was applied; versions keep it")
+        return Forecast("superseded", "a newer line for the same record has been applied and will not be overwritten")
     return _forecast_from_validation(facts)
 
 
@@ -62,26 +62,28 @@ def forecast_discard(facts: LetterFacts, now: datetime) -> Forecast:
     del now
     if facts.state != "open":
         return Forecast("left_out", f"it is {facts.state}")
-    return Forecast("close", "its line stays accounted for as dead-lettered")
+    return Forecast("close", "its line will still count as failed")
 
 
 def _forecast_from_validation(facts: LetterFacts) -> Forecast:
     if facts.findings:
         return Forecast("fail_again", f"{facts.findings[0].code}: {facts.findings[0].text}")
     if facts.edited_since:
-        return Forecast("apply", "it was edited, and its form is sound; what the owner holds besides is not known here")
+        return Forecast(
+            "apply", "it has been edited and its format is valid, but it has not been checked against stored data"
+        )
     if facts.code in FORMAT_CODES:
-        return Forecast("apply", f"it failed with {facts.code}, which today's profile no longer finds")
+        return Forecast("apply", f"it failed with {facts.code}, but is valid under the current profile")
     if facts.code.startswith(("R9", "B2", "L2")):
-        return Forecast("fail_again", f"nothing about it has changed since it failed with {facts.code}")
-    return Forecast("unknown", "its cause lay outside of the record; only trying tells whether it is mended")
+        return Forecast("fail_again", f"nothing has changed since it failed with {facts.code}")
+    return Forecast("unknown", "the cause was not in the record, so only a replay will show whether it is fixed")
 
 
 def _get_exclusion_reason(facts: LetterFacts, now: datetime) -> str:
     if facts.state != "open":
         return f"it is {facts.state}"
     if facts.hold_until and now < facts.hold_until:
-        return f"it is held until {facts.hold_until.isoformat(timespec='minutes')}"
+        return f"it is on hold until {facts.hold_until.isoformat(timespec='minutes')}"
     if not facts.queue:
-        return "it does not say which queue it came from"
+        return "its source queue is unknown"
     return ""

@@ -80,7 +80,7 @@ async def list_page(
     """Return the next page after the id ``after``. Raises DeadLetterError if that id does not exist."""
     last = await store.find_letter(connection, vpd, after) if after else None
     if after and last is None:
-        raise DeadLetterError(f"trust {vpd} has no dead letter {after}")
+        raise DeadLetterError(f"dead letter {after} not found in trust {vpd}")
     hashed_search = await hash_search(connection, vpd, search)
     return await list_matching(connection, vpd, hashed_search, now, last, min(limit, MAX_PAGE_SIZE))
 

@@ -80,9 +80,9 @@ class RecordValidator:
         try:
             fields = msgspec.json.decode(message.body, type=dict[str, str])
         except msgspec.DecodeError:
-            return (RecordFinding(MessageCode.R901, "", "the body is not a flat object of texts"),)
+            return (RecordFinding(MessageCode.R901, "", "the body is not a flat object with string values"),)
         if any("\0" in value for value in fields.values()):
-            return (RecordFinding(RecordCode.R106, "", "a column holds a NUL character, which cannot be stored"),)
+            return (RecordFinding(RecordCode.R106, "", "a column contains a NUL character, which cannot be stored"),)
         entity = message.type.partition(".")[0]
         if entity in _SUBJECTS and message.stream not in ("feed", "cmc"):
             return tuple(_check_lms_row(_SUBJECTS[entity], fields))
@@ -94,7 +94,7 @@ class RecordValidator:
             return ()
         code = _record_code(profile, message.type)
         if not code:
-            return (RecordFinding(MessageCode.R903, "", "no record of the trust's profile has this type"),)
+            return (RecordFinding(MessageCode.R903, "", "this record type is not in the trust's profile"),)
         return tuple(
             RecordFinding(str(fault.code), fault.column or "", fault.text)
             for fault in profile.rows[code].check(fields)
@@ -122,7 +122,7 @@ def _record_code(profile: Profile, type_: str) -> str:
 
 def _check_lms_row(subject: Subject, fields: Mapping[str, str]) -> list[RecordFinding]:
     findings = [
-        RecordFinding(RecordCode.R108, "", f"there is a column that no {subject.record} has")
+        RecordFinding(RecordCode.R108, "", f"a column is not valid for {subject.record} records")
         for name in fields
         if name not in subject.fields
     ][:1]
@@ -151,7 +151,7 @@ def _check_decodable(decode: Callable[[], object]) -> tuple[RecordFinding, ...]:
     try:
         decode()
     except (msgspec.DecodeError, KeyError, ValueError):
-        return (RecordFinding(MessageCode.R901, "", "the body is not one of this type"),)
+        return (RecordFinding(MessageCode.R901, "", "the body does not match the message type"),)
     return ()
 
 

@@ -101,7 +101,7 @@ async def acknowledge(
     chosen = [issue for issue in issues if issue.what is what and code in (None, issue.code)]
     if not chosen:
         listed = ", ".join(dict.fromkeys(f"{issue.what} {issue.code}".strip() for issue in issues))
-        raise DecisionError(f"no such issue needs attention in this trust; those that do: {listed or 'none'}")
+        raise DecisionError(f"no matching issue needs attention in this trust. Current issues: {listed or 'none'}")
     created = [Acknowledgement(m.vpd, what, m.code, m.number, m.latest, who, why, now) for m in chosen]
     for acknowledgement in created:
         await _audit(connection, acknowledgement, "acknowledge", who, why)
@@ -118,7 +118,7 @@ async def withdraw(
     stored = (await load_all(connection)).values()
     chosen = [item for item in stored if (item.vpd, item.what) == (vpd, what) and code in (None, item.code)]
     if not chosen:
-        raise DecisionError("no such issue is acknowledged in this trust")
+        raise DecisionError("no matching issue has been acknowledged in this trust")
     for acknowledgement in chosen:
         await _audit(connection, acknowledgement, "undo acknowledgement", who, why)
         await connection.execute(delete(ACKNOWLEDGEMENTS).where(_is_cause((vpd, what, acknowledgement.code))))
@@ -138,7 +138,7 @@ def _is_cause(cause: IssueCause) -> ColumnElement[bool]:
 
 async def _audit(connection: AsyncConnection, item: Acknowledgement, action: str, who: str, why: str) -> None:
     if not why.strip():
-        raise DecisionError("a reason is needed")
+        raise DecisionError("a reason is required")
     subject = " ".join(filter(None, (item.what, item.code, f"({item.number})")))
     entry = {"vpd": item.vpd, "at": datetime.now(UTC), "who": who, "deed": action, "subject": subject, "why": why}
     await connection.execute(insert(AUDIT_EVENTS).values(entry | {"column": ""}))

@@ -23,7 +23,7 @@ def make_attention_router(context: Context, client: ServiceClient, own: IssueRea
         async with context.reader.trust(vpd) as connection:
             report = await collect_issues(client, own, connection, [trust] if trust else [], now)
         if trust is None and not (report.of(vpd) or report.acknowledged_in(vpd)):
-            raise HTTPException(404, "this bridge does not serve that trust")
+            raise HTTPException(404, "trust not found on this bridge")
         return report
 
     def describe(report: AttentionReport, vpd: str) -> dict[str, Any]:
@@ -45,7 +45,7 @@ def make_attention_router(context: Context, client: ServiceClient, own: IssueRea
 
     @handle(router, contract.GET_ATTENTION)
     async def list_for_trust(vpd: Vpd) -> dict[str, Any]:
-        """What needs attention, the worst first; ``unread`` names services that did not respond."""
+        """List the issues that need attention, most severe first. ``unread`` lists services that did not respond."""
         return describe(await collect(vpd), vpd)
 
     @handle(router, contract.ACKNOWLEDGE_ISSUE)

@@ -56,7 +56,7 @@ class Dispatcher:
         await asyncio.gather(*self._tasks.values())
 
     async def close(self) -> None:
-        """Give running deliveries a moment to end, then leave their messages to whoever runs next."""
+        """Wait briefly for running deliveries, then leave their messages for the next process to claim."""
         if not self._tasks:
             return
         await asyncio.wait(self._tasks.values(), timeout=SHUTDOWN_GRACE_SECONDS)

@@ -63,7 +63,7 @@ class MessageWriter:
     def write_test(self) -> NotificationText:
         """Return the message of ``esrbridge notify test``."""
         return NotificationText(
-            f"{self._heading}: test", ("This channel receives the bridge's notifications. No action is needed.",)
+            f"{self._heading}: test", ("This is a test notification from ESR Bridge. You do not need to do anything.",)
         )
 
     def write(self, notification: Notification, day: date, stats: Mapping[str, NightStats]) -> NotificationText:
@@ -79,7 +79,7 @@ class MessageWriter:
         return f"ESR Bridge, {'all trusts' if self._vpd == HOSTING else self._name(self._vpd)}"
 
     def _write_ending(self, issues: Sequence[Issue]) -> NotificationText:
-        """Of a resolved issue the bridge sees only that it has gone, not whether somebody acted."""
+        """Write the notification for ended issues. A resolved issue is known to be gone, but not why."""
         resolved = [f"Resolved: {self._describe(m)}" for m in issues if m.cause not in self._acknowledged]
         accepted = [
             f"Acknowledged by an operator, not resolved: {self._describe(issue)}"
@@ -98,11 +98,11 @@ class MessageWriter:
         total = _add_stats(nights)
         lines = [self._advise(issue) for issue in notification.issues]
         if notification.unread:
-            lines.append(f"{', '.join(notification.unread)} did not respond: more may need attention.")
+            lines.append(f"{', '.join(notification.unread)} did not respond, so there may be other issues.")
         quiet = (
-            "Nothing needs you so far, but no file has arrived."
+            "Nothing needs attention so far, but no files have arrived."
             if _has_no_file(total)
-            else "All is well. Nothing needs you."
+            else "Nothing needs attention."
         )
         lines = [*(lines or [quiet]), *_detail_stats(total)]
         if self._vpd == HOSTING:
@@ -127,7 +127,7 @@ class MessageWriter:
     def _describe(self, issue: Issue) -> str:
         trust = f"{self._name(issue.vpd)}: " if self._vpd == HOSTING else ""
         meaning = issue.what.meaning[:1].upper() + issue.what.meaning[1:]
-        detail = "; ".join(filter(None, (f"{issue.number} in all" if issue.number > 1 else "", issue.code)))
+        detail = "; ".join(filter(None, (f"{issue.number} in total" if issue.number > 1 else "", issue.code)))
         return f"{trust}{meaning}{f' ({detail})' if detail else ''}."
 
     def _advise(self, issue: Issue) -> str:
@@ -142,7 +142,7 @@ class MessageWriter:
 def _state_result(issues: int, unavailable: Sequence[str], night: NightStats) -> str:
     if issues:
         return f"{_count(issues, 'issue')} {'needs' if issues == 1 else 'need'} attention"
-    return "status unknown" if unavailable else "no file has arrived" if _has_no_file(night) else "all is well"
+    return "status unknown" if unavailable else "no files received" if _has_no_file(night) else "no issues"
 
 
 def _has_no_file(night: NightStats) -> bool:
@@ -171,11 +171,11 @@ def _detail_stats(night: NightStats) -> list[str]:
         f"Files in the last 24 hours: {files.files:,} received, {files.complete:,} complete. "
         f"Records: {files.records:,}, of which {files.applied:,} applied and {files.failed:,} failed."
         if files
-        else "The figures of files are not available.",
-        f"Completions since yesterday: {sent.sent:,} sent to ESR, {sent.confirmed:,} confirmed, "
-        f"{sent.refused:,} refused."
+        else "File statistics are not available.",
+        f"Completions since yesterday: {sent.sent:,} sent to ESR, {sent.confirmed:,} confirmed, {sent.refused:,} "
+        "rejected."
         if sent
-        else "The figures of completions are not available.",
+        else "Completion statistics are not available.",
     ]
 
 

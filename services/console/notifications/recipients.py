@@ -10,7 +10,7 @@ from shared.config.console import EVERY_TRUST, ConsoleSettings
 from shared.config.notifications import NotificationChannel
 
 HOSTING: Final = EVERY_TRUST
-"""Stands for the VPD in rows and issues of the hosting team's channels."""
+"""Used in place of the VPD in the rows and issues of the hosting team's channels."""
 
 
 @dataclass(frozen=True, slots=True)

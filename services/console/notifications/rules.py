@@ -1,7 +1,7 @@
-"""Which notifications a channel is due. No I/O here.
+"""Decides which notifications are due for a channel. No I/O here.
 
-An alert names each cause once, however many records it has, and its resolution is reported too. The morning summary
-lists every open issue, or says that there is none.
+An alert lists each cause once, however many records it affects, and its resolution is reported too. The morning summary
+lists every open issue, or states that there are none.
 """
 
 from collections.abc import Collection, Iterable, Mapping, Sequence
@@ -32,7 +32,7 @@ class TrackedIssue:
 
     @property
     def cause(self) -> IssueCause:
-        """What an alert is sent once for."""
+        """The key that deduplicates alerts: one alert is sent per cause."""
         return self.issue.cause
 
 
@@ -50,7 +50,7 @@ class Notification:
 
 @dataclass(frozen=True, slots=True)
 class DueNotifications:
-    """What a channel is due now, with the causes that these notifications alert to and resolve."""
+    """The notifications now due for a channel, with the causes they raise and resolve."""
 
     notifications: Sequence[Notification]
     alerted: Collection[IssueCause] = ()

@@ -13,7 +13,7 @@ from services.console.notifications.recipients import Channel
 from shared.config.console import ConsoleSettings
 from shared.errors import ConfigurationError
 
-NO_MAIL_SERVER = "'console.mail' is needed before anybody can get mail"
+NO_MAIL_SERVER = "'console.mail' must be set to send e-mail"
 
 Results = dict[str, DeliveryFailure | None]
 """By recipient key; None means delivered."""

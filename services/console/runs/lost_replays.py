@@ -31,7 +31,7 @@ POLL_INTERVAL_SECONDS: Final = 60.0
 MAX_RESENT: Final = 2_000
 """Maximum dead letters resent at once for a trust."""
 
-AUDIT_REASON: Final = "nothing was heard of it, and no queue holds it"
+AUDIT_REASON: Final = "no outcome was received, and the record is not in any queue"
 
 log = structlog.get_logger(__name__)
 
@@ -78,7 +78,7 @@ class LostReplayResender:
                 now,
                 [(row.id, DeadLetterAction("console", "replay", AUDIT_REASON)) for row in lost],
             )
-        log.warning("replayed records were lost and are sent again", vpd=vpd, count=len(lost))
+        log.warning("replayed records lost, resending", vpd=vpd, count=len(lost))
         return len(lost)
 
 

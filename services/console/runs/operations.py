@@ -31,7 +31,7 @@ async def get_operation(connection: AsyncConnection, vpd: str, number: int) -> d
     statement = select(OPERATIONS).where(OPERATIONS.c.vpd == vpd, OPERATIONS.c.id == number)
     row = (await connection.execute(statement)).first()
     if row is None:
-        raise DeadLetterError(f"trust {vpd} has no operation {number}")
+        raise DeadLetterError(f"operation {number} not found in trust {vpd}")
     return _to_json(row) | {"expected": row.expected, "letters": await count_items(connection, vpd, number)}
 
 
@@ -96,7 +96,7 @@ async def lock_operation(uow: UnitOfWork, vpd: str, number: int) -> store.AnyRow
     statement = select(OPERATIONS).where(OPERATIONS.c.vpd == vpd, OPERATIONS.c.id == number).with_for_update()
     row = (await uow.connection.execute(statement)).first()
     if row is None:
-        raise DeadLetterError(f"trust {vpd} has no operation {number}")
+        raise DeadLetterError(f"operation {number} not found in trust {vpd}")
     return row
 
 

@@ -77,7 +77,7 @@ class BulkPlanner:
         DeadLetterError if nothing matches or the reason is missing.
         """
         if not why.strip():
-            raise DeadLetterError("a reason is needed")
+            raise DeadLetterError("a reason is required")
         options = options or RunOptions()
         async with self._work.unit() as uow:
             search = await hash_search(uow.connection, vpd, selection.search) if selection.search else None
@@ -104,7 +104,7 @@ class BulkPlanner:
             if not more and not await uow.connection.scalar(
                 select(ITEMS.c.place).where(match_items(vpd, number)).limit(1)
             ):
-                raise DeadLetterError(f"trust {vpd} has no dead letter that matches")
+                raise DeadLetterError(f"no dead letters match in trust {vpd}")
             entry = DeadLetterAction(who, f"plan {kind}", why, number)
             await audit.record_actions(uow.connection, vpd, self._work.clock.now(), [("", entry)])
         while at_once and await self.collect(vpd, number):

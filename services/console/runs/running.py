@@ -136,10 +136,10 @@ class BulkRunner:
 
     async def _halt(self, uow: UnitOfWork, row: store.AnyRow, progress: RunCounts) -> None:
         reason = (
-            f"{progress.failed - row.forgiven} of {progress.finished - row.forgiven} failed again in the {row.stage}"
+            f"{progress.failed - row.forgiven} of {progress.finished - row.forgiven} failed again (stage: {row.stage})"
         )
         await self._change_state(uow, row, "halt", reason, state="halted", reason=reason)
-        log.warning("replay halted by itself", vpd=row.vpd, count=progress.failed)
+        log.warning("replay halted automatically", vpd=row.vpd, count=progress.failed)
 
     async def _next_stage(self, uow: UnitOfWork, row: store.AnyRow, progress: RunCounts) -> int:
         if row.place >= row.total:

@@ -141,22 +141,26 @@ def _exception_handlers(site: ConsoleContext) -> dict[int | type[Exception], Cal
     def handle_http_error(request: Request, error: Exception) -> Response:
         status = error.status_code if isinstance(error, HTTPException) else 500
         messages = {
-            404: "Check the address, or begin at the first page.",
-            405: "A page cannot be asked for in this way.",
+            404: "Check the web address, or go to the home page.",
+            405: "This page does not support that type of request.",
         }
-        return render_error(request, status, messages.get(status, "This cannot be answered."))
+        return render_error(request, status, messages.get(status, "The request could not be completed."))
 
     def handle_unavailable(request: Request, error: Exception) -> Response:
         if is_transient(error):
             return render_error(
-                request, 503, f"The database is away ({get_error_code(error)}). Nothing is lost; try again in a moment."
+                request,
+                503,
+                f"The database is unavailable ({get_error_code(error)}). No data has been lost. Try again in a moment.",
             )
         if get_sqlstate(error).startswith("22"):
-            return render_error(request, 422, "A value holds something that cannot be stored.")
+            return render_error(
+                request, 422, "A value contains something that cannot be saved. Check it and try again."
+            )
         return handle_unexpected(request, error)
 
     def handle_unexpected(_: Request, error: Exception) -> Response:
-        log.error("page failed", error=type(error).__name__)
+        log.error("page request failed", error=type(error).__name__)
         return HTMLResponse(site.templates.get_template("frame/failed.html").render(), 500)
 
     error_types = (DBAPIError, PoolTimeoutError, TransientError, OSError)

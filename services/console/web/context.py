@@ -125,7 +125,7 @@ class PageRequest:
         """The configuration of the trust in the URL."""
         trust = self.site.config.trust(self.vpd)
         if trust is None:
-            raise PageError(404, "There is no such trust here.")
+            raise PageError(404, "This trust was not found.")
         return trust
 
     @property
@@ -158,17 +158,17 @@ class PageRequest:
             self.fresh = secrets.token_urlsafe(24)
         return hash_secret(f"form {cookie or self.fresh}")
 
-    def page(self, template: str, status: int = 200, **said: Any) -> Response:  # noqa: ANN401 - for a template
+    def page(self, template: str, status: int = 200, **variables: Any) -> Response:  # noqa: ANN401 - for a template
         """Render a page."""
         frame = {
-            "visit": self,
+            "context": self,
             "signed_in": self.session.caller if self.session else None,
             "csrf": self.csrf,
             "trusts": self._trusts(),
             "here": self.request.url.path,
             "demo": self.site.demo is not None,
         }
-        response = HTMLResponse(self.site.templates.get_template(template).render(**frame | said), status)
+        response = HTMLResponse(self.site.templates.get_template(template).render(**frame | variables), status)
         if self.fresh:
             self.site.set_cookie(response, "form", self.fresh)
         return response
@@ -215,9 +215,9 @@ def _check_right(context: PageRequest, required_right: Right | OpenAccess) -> No
     if isinstance(required_right, OpenAccess):
         return
     if context.vpd not in context.caller.trusts or context.site.config.trust(context.vpd) is None:
-        raise PageError(404, "There is no such page, or it is about a trust you have no role at.")
+        raise PageError(404, "This page does not exist, or it belongs to a trust where you do not have a role.")
     if not context.may(required_right):
-        raise PageError(403, "Your roles at this trust do not include this.")
+        raise PageError(403, "You do not have permission to do this at this trust.")
 
 
 def _redirect_to_sign_in(request: Request) -> Response:
@@ -239,7 +239,7 @@ async def _read_form(request: Request) -> tuple[dict[str, str], dict[str, upload
     content_type = request.headers.get("content-type", "")
     with_file = content_type.partition(";")[0] == "multipart/form-data"
     if not with_file and content_type.partition(";")[0] != "application/x-www-form-urlencoded":
-        raise PageError(415, "This is not a form of ours.")
+        raise PageError(415, "The form was sent in a format that is not supported.")
     whole_file = request.url.path.endswith(("/hand-in", "/mappings/spreadsheet"))
     max_bytes = (
         uploads.MAX_FILE_FORM_BYTES if whole_file else uploads.MAX_TEXT_FORM_BYTES if with_file else MAX_FORM_BYTES
@@ -256,12 +256,15 @@ async def _read_form(request: Request) -> tuple[dict[str, str], dict[str, upload
         else:
             fields = dict(parse_qsl(body.decode("utf-8"), keep_blank_values=True, max_num_fields=MAX_FORM_FIELDS))
     except NotTextError:
-        message = "The file is neither text nor an Excel workbook (.xlsx). Save it as one of them, and choose it again."
+        message = (
+            "The file must be a text file or an Excel workbook (.xlsx). Save it in one of these formats and upload it "
+            "again."
+        )
         raise PageError(400, message) from None
     except ValueError:
-        raise PageError(400, "The form cannot be read.") from None
+        raise PageError(400, "The form could not be read.") from None
     if any("\0" in value for value in fields.values()):
-        raise PageError(400, "The form holds something that cannot be stored.")
+        raise PageError(400, "The form contains a character that cannot be saved.")
     return fields, files
 
 
@@ -273,14 +276,14 @@ def _check_csrf(context: PageRequest) -> None:
     origin = headers.get("origin", "")
     is_cross_site = headers.get("sec-fetch-site", "same-origin") not in ("same-origin", "none")
     if is_cross_site or (origin and urlsplit(origin).netloc not in own_hosts):
-        raise PageError(403, "The form comes from another site.")
+        raise PageError(403, "The form was rejected because it was sent from another website.")
     if not secrets.compare_digest(context.form.get("csrf", "").encode(), context.csrf.encode()):
-        raise PageError(403, "The form is out of date. Go back, load the page again and send it once more.")
+        raise PageError(403, "The form has expired. Go back, refresh the page and submit it again.")
 
 
 def error_page(context: PageRequest, status: int, sentence: str) -> Response:
     """Render an error page."""
-    title = {403: "You cannot do this", 404: "Page not found", 429: "Too many attempts", 503: "Sorry, there is a fault"}
+    title = {403: "Access denied", 404: "Page not found", 429: "Too many attempts", 503: "Service unavailable"}
     return context.page(
         "frame/error.html", status, title=title.get(status, HTTPStatus(status).phrase), sentence=sentence
     )

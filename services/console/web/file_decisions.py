@@ -5,22 +5,22 @@ from typing import Final
 from shared.common.json_types import Json
 
 RELEASE_LABELS: Final = {
-    "F006": "Release it: whatever the missing file said is lost until ESR sends it again",
-    "F008": "Release it: changes between the two files are lost until ESR sends them again",
-    "F016": "Release it: changes are applied to people of whom no full file has told",
-    "F017": "Release it: it is applied, and replaces what earlier full files said",
-    "F018": "Release it: the people it leaves out are listed as absent, and keep their accounts",
+    "F006": "Release it: data in the missing file will be lost until ESR sends it again",
+    "F008": "Release it: changes between the 2 files will be lost until ESR sends them again",
+    "F016": "Release it: changes will be applied to people who have not been in a full file yet",
+    "F017": "Release it: the file will be applied and replace data from earlier full files",
+    "F018": "Release it: people missing from the file will be listed as absent and keep their accounts",
 }
 DECISION_LABELS: Final = {
-    "release": "Release it: the file is applied as if nothing kept it back",
-    "discard": "Discard it: nothing of it is applied",
-    "recheck": "Check it again: for example after its profile was corrected",
+    "release": "Release it: the file will be applied as normal",
+    "discard": "Discard it: none of the file will be applied",
+    "recheck": "Check it again: for example, after you have corrected its profile",
 }
 SUCCESS_MESSAGES: Final = {
-    "release": "The file is let in.",
-    "discard": "The file is discarded; nothing of it is applied.",
-    "recheck": "The file is checked again. This page shows what came of it.",
-    "hand-in": "The file is handed in, and is checked and applied now. This page shows what came of it.",
+    "release": "The file has been released.",
+    "discard": "The file has been discarded. None of it will be applied.",
+    "recheck": "The file is being checked again. The result will appear on this page.",
+    "hand-in": "The file has been uploaded and is being checked and applied. The result will appear on this page.",
 }
 
 

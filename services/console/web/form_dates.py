@@ -5,7 +5,7 @@ from typing import Final
 
 from shared.formats.parsing.dates import parse_datetime
 
-DATE_FORMAT_MESSAGE: Final = "Write the day as 31/03/2026"
+DATE_FORMAT_MESSAGE: Final = "Enter the date in the format 31/03/2026"
 
 
 def parse_form_date(text: str) -> date | None:

@@ -8,6 +8,7 @@ from typing import Any, Final
 from shared.accounting import WORDS
 from shared.codes import Code, CompletionCode, ConfirmationCode, LmsCode, MessageCode
 from shared.common.clock import LONDON
+from shared.common.counts import format_count
 from shared.common.credentials import VIA_CONSOLE
 from shared.contracts.confirmation_codes import descriptions as answer_words
 from shared.esr.faults import FileCode, RecordCode
@@ -40,7 +41,7 @@ def format_date(value: str | date) -> str:
 def format_external_date(value: str) -> str:
     """Format a date from another system, or return it unchanged if it is not a valid date."""
     try:
-        return format_date(value[:10]) if value else "not said"
+        return format_date(value[:10]) if value else "not provided"
     except ValueError:
         return value
 
@@ -70,10 +71,10 @@ def capitalise_first(value: str) -> str:
 
 MENU_LABELS: Final = {
     "tonight": "Last night",
-    "dead-letters": "Records that failed",
+    "dead-letters": "Failed records",
     "guards": "Approvals",
     "matches": "Accounts",
-    "person": "One person",
+    "person": "Find a person",
 }
 """Short menu labels. Other pages are labelled from their URL."""
 
@@ -86,11 +87,6 @@ def menu_label(page: str) -> str:
 def result_label(group: str) -> str:
     """Format dead_lettered as Failed."""
     return capitalise_first(WORDS.get(group, humanise(group)))
-
-
-def format_count(value: int, singular: str, plural: str = "") -> str:
-    """Format a count with its noun: 1 file, 2 files."""
-    return f"{format_number(value)} {singular if value == 1 else plural or singular + 's'}"
 
 
 def code_meaning(code: str) -> str:

@@ -117,7 +117,7 @@ def summarise_night(data: NightData) -> list[SummarySection]:
         _unavailable_section("files", "Files from ESR and the LMS", "ingest")
         if data.files is None
         else summarise_files(data.files, data.of("files"), today),
-        _unavailable_section("accounted", "Every line accounted for", "ingest")
+        _unavailable_section("accounted", "Line outcomes", "ingest")
         if data.files is None
         else summarise_lines(data.files, today),
         _unavailable_section("sent", "Completions sent to ESR", "confirmations")
@@ -175,7 +175,7 @@ def summarise_files(files: Sequence[Json], issues: Sequence[Issue], today: date)
     """Summarise whether the files arrived."""
     title = "Files from ESR and the LMS"
     if not files:
-        return SummarySection("files", title, "act", "No file has ever come for this trust.", page="files")
+        return SummarySection("files", title, "act", "No files have been received for this trust yet.", page="files")
     tonight = latest_files(files, today)
     running = [
         FileProgress(file["name"], _count_finished_lines(file), file["records"])
@@ -183,24 +183,24 @@ def summarise_files(files: Sequence[Json], issues: Sequence[Issue], today: date)
         if file["status"] in RUNNING_STATUSES
     ]
     held = [file for file in tonight if file["status"] == "held"]
-    notes = [f"{file['name']} is held ({file['code']})." for file in held]
-    facts = [("Files of the newest day", len(tonight)), ("At work", len(running)), ("Held", len(held))]
+    notes = [f"{file['name']} is on hold ({file['code']})." for file in held]
+    facts = [("Files on the latest day", len(tonight)), ("In progress", len(running)), ("On hold", len(held))]
     if issues:
         return SummarySection("files", title, "act", describe_issues(issues), facts, "files", running, notes)
     if running or held:
-        return SummarySection("files", title, "wait", "Files are being worked on.", facts, "files", running, notes)
+        return SummarySection("files", title, "wait", "Files are being processed.", facts, "files", running, notes)
     newest = max((day for file in files if (day := date_in_file_name(file["name"]))), default=None)
-    last = f"The newest is of {newest.day} {newest:%B %Y}." if newest else "None carries a date in its name."
-    return SummarySection("files", title, "good", f"All files that came were taken. {last}", facts, "files")
+    last = f"The latest is dated {newest.day} {newest:%B %Y}." if newest else "None of the file names include a date."
+    return SummarySection("files", title, "good", f"All files received were accepted. {last}", facts, "files")
 
 
 def summarise_lines(files: Sequence[Json], today: date) -> SummarySection:
     """Summarise whether every line has a result."""
-    title = "Every line accounted for"
+    title = "Line outcomes"
     tonight = [file for file in latest_files(files, today) if file["accounted"]]
     if not tonight:
         return SummarySection(
-            "accounted", title, "wait", "No file of the newest day has been applied yet.", page="files"
+            "accounted", title, "wait", "None of the latest day's files have been applied yet.", page="files"
         )
     groups: dict[str, int] = {}
     for file in tonight:
@@ -211,10 +211,10 @@ def summarise_lines(files: Sequence[Json], today: date) -> SummarySection:
     names = [(formatting.result_label(group), number) for group, number in groups.items() if number]
     facts: list[tuple[str, int | str]] = [("Lines", records), *names]
     if all(file["adds_up"] for file in tonight):
-        return SummarySection("accounted", title, "good", "The sum over all lines is right.", facts, "files")
+        return SummarySection("accounted", title, "good", "Every line is accounted for.", facts, "files")
     rest = records - settled
     return SummarySection(
-        "accounted", title, "wait", f"{rest:,} lines have no result yet; work goes on.", facts, "files"
+        "accounted", title, "wait", f"Processing continues. Lines with no outcome yet: {rest:,}.", facts, "files"
     )
 
 
@@ -222,49 +222,51 @@ def summarise_completions(nights: Sequence[Json], refused: Sequence[Json], issue
     """Summarise the completions sent to ESR and their confirmations."""
     title = "Completions sent to ESR"
     notes = [
-        f"{rejection.get('standing', rejection['number'])} refused: {_describe_rejection(rejection)}"
+        f"{rejection.get('standing', rejection['number'])} rejected: {_describe_rejection(rejection)}"
         for rejection in refused
         if rejection.get("standing", rejection["number"])
     ]
     if not nights:
-        message = "Nothing was sent in the last seven days."
+        message = "Nothing has been sent in the last 7 days."
         state: State = "act" if issues else "good"
         return SummarySection("sent", title, state, describe_issues(issues) or message, page="completions", notes=notes)
     newest = nights[0]
     facts: list[tuple[str, int | str]] = [
         ("Sent", newest["sent"]),
         ("Confirmed", newest["confirmed"]),
-        ("Refused", newest["refused"]),
-        ("Open", newest["open"]),
+        ("Rejected", newest["refused"]),
+        ("Awaiting confirmation", newest["open"]),
         ("Overdue", sum(issue.number for issue in issues if issue.what is IssueKind.ANSWERS_OVERDUE)),
     ]
     last = date.fromisoformat(newest["day"])
-    last_sent = f"The last file left on {last.day} {last:%B %Y}."
+    last_sent = f"The last file was sent on {last.day} {last:%B %Y}."
     if issues:
         return SummarySection(
             "sent", title, "act", f"{describe_issues(issues)} {last_sent}", facts, "completions", notes=notes
         )
     if newest["open"] or notes:
-        sentence = "ESR has not answered everything yet." if newest["open"] else "ESR refused some; work goes on."
+        sentence = "Some are awaiting confirmation." if newest["open"] else "ESR rejected some completions."
         return SummarySection("sent", title, "wait", f"{sentence} {last_sent}", facts, "completions", notes=notes)
-    return SummarySection("sent", title, "good", f"ESR confirmed everything. {last_sent}", facts, "completions")
+    return SummarySection("sent", title, "good", f"ESR confirmed all completions. {last_sent}", facts, "completions")
 
 
 def summarise_steps(issues: Sequence[Issue], silent: Sequence[str]) -> SummarySection:
     """Summarise late scheduled steps and unavailable services."""
-    title = "Steps of the night"
-    notes = [f"{service} cannot be asked." for service in silent]
-    notes += [f"{formatting.humanise(issue.code)} was not done in time." for issue in issues]
+    title = "Scheduled steps"
+    notes = [f"The {service} service did not respond." for service in silent]
+    notes += [f"{formatting.humanise(issue.code)} did not finish on time." for issue in issues]
     if notes:
-        return SummarySection("steps", title, "act", "A step is late or failed, or a service is silent.", notes=notes)
-    return SummarySection("steps", title, "good", "Every step ran when it was due.")
+        return SummarySection(
+            "steps", title, "act", "A step is late or has failed, or a service did not respond.", notes=notes
+        )
+    return SummarySection("steps", title, "good", "All steps ran on time.")
 
 
 def summarise_dead_letters(
     by_code: Mapping[str, int], uncounted: frozenset[str], issues: Sequence[Issue]
 ) -> SummarySection:
     """Summarise the open dead letters."""
-    title = "Records that failed"
+    title = "Failed records"
     number = sum(by_code.values())
     ordered = sorted(by_code.items(), key=lambda item: -item[1])
     facts = [(code, f"more than {letters:,}" if code in uncounted else letters) for code, letters in ordered]
@@ -272,32 +274,32 @@ def summarise_dead_letters(
         return SummarySection("letters", title, "act", describe_issues(issues), facts, "dead-letters")
     if number:
         return SummarySection(
-            "letters", title, "wait", "They are acknowledged, or held until a later day.", facts, "dead-letters"
+            "letters", title, "wait", "All failed records are acknowledged or on hold.", facts, "dead-letters"
         )
-    return SummarySection("letters", title, "good", "No record failed that waits for somebody.", page="dead-letters")
+    return SummarySection("letters", title, "good", "There are no failed records.", page="dead-letters")
 
 
 def summarise_accounts(data: NightData, today: date) -> SummarySection:
     """Summarise LMS account issues that need a decision."""
-    title = "Accounts in the LMS"
+    title = "LMS accounts"
     if data.guards is None or data.matches is None:
         return _unavailable_section("accounts", title, "outbound")
     held = sum(guard["waiting"] for guard in data.guards if guard["day"] == today.isoformat())
     site = data.site or {}
     findings = [finding["sentence"] for finding in site.get("findings", [])]
-    facts = [("People to match", len(data.matches)), ("Suspensions held", held)]
+    facts = [("People to match", len(data.matches)), ("Suspensions on hold", held)]
     if issues := data.of("accounts"):
         page = "guards" if held else "matches" if data.matches else ""
         return SummarySection("accounts", title, "act", describe_issues(issues), facts, page, notes=findings)
     if site.get("waits"):
-        note = f"The LMS is left alone for now ({site['code']}); it is tried again by itself."
-        return SummarySection("accounts", title, "wait", "The LMS is away.", facts, notes=[note])
-    return SummarySection("accounts", title, "good", "Nothing about accounts waits for a decision.", facts)
+        note = f"Updates to the LMS are paused ({site['code']}). They will be retried automatically."
+        return SummarySection("accounts", title, "wait", "The LMS is unavailable.", facts, notes=[note])
+    return SummarySection("accounts", title, "good", "No accounts need a decision.", facts)
 
 
 def summarise_settings(faults: Sequence[str], *, acknowledged: bool = False) -> SummarySection:
     """Summarise settings errors, which leave the previous settings active."""
-    sentence = "What the files say of this trust cannot be used. It goes on with its former settings."
+    sentence = "This trust's settings files have errors. The previous settings are still active."
     return SummarySection(
         "settings", "Settings", "wait" if acknowledged else "act", sentence, page="settings", notes=faults
     )
@@ -316,7 +318,9 @@ def _part_if_needed(key: str, title: str, data: NightData, page: str) -> list[Su
 
 
 def _unavailable_section(key: str, title: str, service: str) -> SummarySection:
-    return SummarySection(key, title, "act", f"This cannot be told: the service {service} does not answer.")
+    return SummarySection(
+        key, title, "act", f"This information is unavailable because the {service} service did not respond."
+    )
 
 
 def _count_finished_lines(file: Json) -> int:

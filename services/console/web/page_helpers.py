@@ -1,4 +1,4 @@
-"""What pages share when they call other services: auditing, error pages and form fields."""
+"""Helpers for pages that call other services: auditing, error pages and form fields."""
 
 from collections.abc import Callable, Mapping
 from dataclasses import replace
@@ -17,7 +17,7 @@ Fields = ParamSpec("Fields")
 Result = TypeVar("Result")
 
 MAX_REASON_LENGTH: Final = 1000
-REASON_REQUIRED_MESSAGE: Final = "Say why, so that others can understand it later"
+REASON_REQUIRED_MESSAGE: Final = "Enter a reason, so that others can understand this later"
 
 
 async def fetch(
@@ -28,9 +28,9 @@ async def fetch(
     try:
         return await context.site.client.call(operation, *_, **fields)
     except NotFoundError:
-        raise PageError(404, f"The service {service} has nothing of this for the trust.") from None
+        raise PageError(404, f"The {service} service could not find this for the trust.") from None
     except ServiceUnavailableError:
-        raise PageError(503, f"The service {service} does not answer. Try again in a moment.") from None
+        raise PageError(503, f"The {service} service did not respond. Try again in a moment.") from None
 
 
 async def fetch_optional(
@@ -73,7 +73,8 @@ async def call_action(
     except ServiceUnavailableError:
         await record_action(context, operation, fields, "no answer")
         message = (
-            f"The service {operation.service} does not answer. It may have done this: look before you ask for it again."
+            f"The {operation.service} service did not respond. The action may have been completed, so check before "
+            "you try again."
         )
         raise PageError(503, message) from None
     await record_action(context, operation, fields, "done")

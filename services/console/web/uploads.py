@@ -49,7 +49,7 @@ async def parse_form(
     fields, files = {}, {}
     try:
         if not 0 < len(form) == len(form.multi_items()) <= MAX_FIELDS:
-            raise ValueError("the form has no fields, too many, or one field twice")
+            raise ValueError("the form has no fields, too many fields or a duplicate field")
         for name, value in form.items():
             if isinstance(value, str):
                 fields[name] = value

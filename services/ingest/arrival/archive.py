@@ -102,7 +102,7 @@ def _translate_write_errors() -> Iterator[None]:
     try:
         yield
     except OSError as error:
-        raise StorageUnavailableError(f"a file cannot be archived: {error.strerror or type(error).__name__}") from error
+        raise StorageUnavailableError(f"could not archive a file: {error.strerror or type(error).__name__}") from error
 
 
 class ArchivePurger:

@@ -81,7 +81,7 @@ class ArchiveRecovery:
         values = {"mtime_ns": mtime_ns} | ({"code": "", "reason": ""} if row.code == FileCode.F019 else {})
         async with self._work.engine.begin() as connection:
             await connection.execute(update(FILES).where(is_arrival(row.vpd, row.name, row.sha256)).values(values))
-        log.info("file archived again", vpd=row.vpd, file=_loggable_name(row))
+        log.info("file restored to archive", vpd=row.vpd, file=_loggable_name(row))
 
     async def _mark_missing(self, row: AnyRow) -> None:
         """Report the missing file, and allow its connection to fetch it again."""
@@ -91,9 +91,7 @@ class ArchiveRecovery:
             if not row.code:
                 values = {"code": FileCode.F019, "reason": FileCode.F019.meaning}
                 await connection.execute(update(FILES).where(is_arrival(row.vpd, row.name, row.sha256)).values(values))
-                log.warning(
-                    "file is missing from the archive", vpd=row.vpd, file=_loggable_name(row), code=FileCode.F019
-                )
+                log.warning("file missing from archive", vpd=row.vpd, file=_loggable_name(row), code=FileCode.F019)
 
 
 def _loggable_name(row: AnyRow) -> str:

@@ -145,7 +145,7 @@ def _publish_alarm(uow: UnitOfWork, vpd: str, alarm: CalendarAlarm) -> None:
     else:
         event = events.FileEarly(vpd=vpd, cause=cause, status="early")
     uow.emit(event, alarm.kind, alarm.subject)
-    log.warning("file calendar", vpd=vpd, kind=alarm.kind, file=alarm.name)
+    log.warning("file calendar alarm", vpd=vpd, kind=alarm.kind, file=alarm.name)
 
 
 _ARRIVALS: Final = text("""

@@ -118,10 +118,12 @@ class FileCollector:
                 raise
             # Keep a complete file that has since disappeared, because it cannot be fetched again.
             if await session.find(source.folder, entry.name) not in (entry, None):
-                log.info("file changed while it was fetched", vpd=source.line.vpd, origin=source.line.folder)
+                log.info("file changed during download", vpd=source.line.vpd, origin=source.line.folder)
                 return 0
             if landing.received < entry.size:
-                raise TransportUnavailableError(f"{source.connection.address}: a file came shorter than it is listed")
+                raise TransportUnavailableError(
+                    f"{source.connection.address}: a downloaded file is smaller than its listed size"
+                )
             await asyncio.to_thread(landing.finish, entry.mtime_ns)
         finally:
             await asyncio.to_thread(landing.discard)

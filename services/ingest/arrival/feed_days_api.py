@@ -38,10 +38,10 @@ def make_feed_days_router(context: Context) -> APIRouter:
 
     @handle(router, contract.LIST_FEED_DAYS)
     async def list_for_trust(vpd: Vpd, query: contract.FeedDayQuery) -> list[dict[str, Any]]:
-        """For each day: whether ESR's file was applied in its night, and the issues by kind."""
+        """List, for each day, whether ESR's file was applied that night, and the issues by kind."""
         trust = context.config.trust(vpd)
         if trust is None:
-            raise HTTPException(404, "this bridge does not serve that trust")
+            raise HTTPException(404, "trust not found on this bridge")
         async with context.reader.trust(vpd) as connection:
             return await list_feed_days(connection, [trust], query.days, context.clock.now())
 

@@ -125,7 +125,7 @@ class InboxScanner:
         try:
             archived = await asyncio.to_thread(self._archive.store_file, vpd, path)
         except OSError as error:  # unreadable or removed; continue with the others
-            log.warning("file cannot be read", vpd=vpd, error=type(error).__name__)
+            log.warning("failed to read file", vpd=vpd, error=type(error).__name__)
             return 0
         if archived is None:
             return 0  # still being written; retry on the next scan
@@ -145,7 +145,7 @@ class InboxScanner:
             elif outcome not in (store.KNOWN, store.RECOVERED):
                 repeated = events.FileRepeated(vpd=vpd, cause=cause, status="ignored", code=FileCode.F007)
                 uow.emit(repeated, name, sha256, outcome)
-                log.info("file already taken; ignored", vpd=vpd, code=FileCode.F007)
+                log.info("duplicate file ignored", vpd=vpd, code=FileCode.F007)
         self._seen[str(path)] = (stat.st_size, stat.st_mtime_ns)
         return int(outcome != store.KNOWN)
 

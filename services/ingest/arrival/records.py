@@ -1,6 +1,7 @@
-"""Arrival records: each archived file's name, origin and time, stored beside it so that the archive stands alone.
+"""Arrival records: each archived file's name, origin and time, stored beside the file.
 
-The archive names files by checksum. Without these records a restored database could not ingest them again.
+They make the archive self-contained. It names files by checksum, so without these records a restored database could not
+ingest them again.
 """
 
 import hashlib

@@ -90,7 +90,7 @@ class ArchiveReingester:
         try:
             missing = await asyncio.to_thread(_find_missing, self._archive.folder(vpd), self._files / vpd, vpd, rows)
         except OSError as error:
-            raise StorageUnavailableError(f"the archive cannot be read: {error.strerror}") from error
+            raise StorageUnavailableError(f"could not read the archive: {error.strerror}") from error
         if not missing:
             return 0
         added = 0
@@ -104,7 +104,7 @@ class ArchiveReingester:
                     )
                     added += 1
         if added:
-            log.warning("archived files were not in the database; ingesting them again", vpd=vpd, count=added)
+            log.warning("archived files missing from database, reingesting", vpd=vpd, count=added)
         return added
 
 
@@ -120,7 +120,7 @@ def _find_missing(folder: Path, inboxes: Path, vpd: str, stored: Collection[Sequ
         try:
             record = records.read_record(folder / records.FOLDER / name)
         except ValueError:
-            log.warning("arrival record is damaged", vpd=vpd, file=sha256[:12])
+            log.warning("corrupt arrival record", vpd=vpd, file=sha256[:12])
             continue
         if (record.arrival.vpd, record.arrival.sha256) == (vpd, sha256):
             missing.append(record)

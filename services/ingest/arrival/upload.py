@@ -38,15 +38,16 @@ def add_upload_route(
         name, origin = query.name, query.origin
         source = sources.get((vpd, origin))
         if source is None:
-            raise HTTPException(404, "this bridge does not serve that trust")
+            raise HTTPException(404, "trust not found on this bridge")
         if is_ignored_name(name):
-            raise HTTPException(422, "files of this name are passed over")
+            raise HTTPException(422, "files with this name are skipped")
         content = bytearray()
         async for chunk in request.stream():
             content += chunk
             if len(content) > MAX_UPLOAD_BYTES:
                 raise HTTPException(
-                    413, f"a file may have {MAX_UPLOAD_BYTES} bytes at most; put larger ones into their folder"
+                    413,
+                    f"the file must be {MAX_UPLOAD_BYTES} bytes or smaller. Put larger files in their inbound folder",
                 )
         digest = sha256(content).hexdigest()
         candidate = Arrival(vpd, source.canonical_name(name), digest, origin, len(content), mtime_ns=time.time_ns())

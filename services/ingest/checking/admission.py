@@ -78,8 +78,8 @@ class AdmissionController:
             except FileNotFoundError:  # archive recovery handles it
                 continue
             except OSError as error:  # unreadable; continue with the others
-                log.warning("file cannot be checked", vpd=row.vpd, error=type(error).__name__)
-                failure = StorageUnavailableError(f"a file cannot be read from the archive ({type(error).__name__})")
+                log.warning("failed to check file", vpd=row.vpd, error=type(error).__name__)
+                failure = StorageUnavailableError(f"could not read a file from the archive ({type(error).__name__})")
             except Exception as error:  # noqa: BLE001 - the others must not wait for it
                 failure = failure or error
         return validated, failure
@@ -178,7 +178,7 @@ async def _update_roster(uow: UnitOfWork, vpd: str, decision: AdmissionDecision)
     if absent:
         cause = events.Cause(FEED_STREAM, file.name, file.number)
         uow.emit(events.PeopleAbsent(vpd=vpd, cause=cause, status="reported", absent=absent), file.name, file.sha256)
-        log.warning("people left out of a full file", vpd=vpd, file=file.name, count=absent)
+        log.warning("people missing from full file", vpd=vpd, file=file.name, count=absent)
 
 
 def _publish_decision(uow: UnitOfWork, vpd: str, stream: str, decision: AdmissionDecision) -> None:

@@ -62,7 +62,7 @@ _BODY: Final[dict[str, Any]] = {
 }
 BATCH_ERRORS: Final = {
     404: {"description": "Unknown trust"},
-    413: {"description": "Too large a request"},
+    413: {"description": "Request too large"},
     422: {"description": "Invalid batch", "model": contract.RejectedBatch},
 }
 
@@ -82,11 +82,11 @@ def _add_batch_route(
     async def accept_completions(vpd: Vpd, request: Request, response: Response) -> Json | Response:
         """Accept a batch of completions, all or none. Sending it again returns the same receipt and changes nothing."""
         if config.trust(vpd) is None:
-            raise HTTPException(404, "this bridge does not serve that trust")
+            raise HTTPException(404, "trust not found on this bridge")
         try:
             batch = read_batch(vpd, await read_body(request), work.clock.today())
         except BatchTooLargeError:
-            raise HTTPException(413, f"a request may have {MAX_BATCH_RECORDS} completions at most") from None
+            raise HTTPException(413, f"a request must contain no more than {MAX_BATCH_RECORDS} completions") from None
         return await respond_to_batch(work, archive_path, vpd, "lms", batch, response)
 
 
@@ -100,7 +100,10 @@ async def respond_to_batch(
 ) -> Json | Response:
     """Store a valid batch and return its receipt, or return its validation errors."""
     if not isinstance(batch, Batch):
-        error_body = {"detail": "nothing was taken; every fault is listed", "faults": msgspec.to_builtins(batch)}
+        error_body = {
+            "detail": "the whole batch was rejected. All errors are listed",
+            "faults": msgspec.to_builtins(batch),
+        }
         return JSONResponse(error_body, 422)
     batch = await _store_batch(work, archive_path, vpd, origin, batch)
     log.info("batch accepted", vpd=vpd, file=batch.name, records=batch.records, credential=get_credential())
@@ -115,7 +118,7 @@ async def read_body(request: Request) -> bytes:
     async for chunk in request.stream():
         body += chunk
         if len(body) > MAX_BODY_BYTES:
-            raise HTTPException(413, f"a request may have {MAX_BODY_BYTES} bytes at most")
+            raise HTTPException(413, f"a request must be {MAX_BODY_BYTES} bytes or smaller")
     return bytes(body)
 
 
@@ -149,7 +152,7 @@ def _add_receipts(
             )
             row = (await connection.execute(statement)).first()
             if row is None:
-                raise HTTPException(404, "no such receipt for this trust")
+                raise HTTPException(404, "receipt not found for this trust")
             blocks = await ledger.list_blocks(connection, (vpd, name))
             codes = await answers_store.load_error_codes(connection, vpd, name)
         path = archive_path(vpd, row.sha256)

@@ -81,7 +81,7 @@ def read_batch(vpd: str, body: bytes, today: date | None = None) -> Batch | list
         faults += errors
         first, first_fields = seen.setdefault(fields.get("reference", ""), (index, fields))
         if "reference" in fields and first_fields != fields:
-            text = f"reference: {LmsCode.L106.meaning}; see number {first} too"
+            text = f"reference: {LmsCode.L106.meaning}; see also item {first}"
             faults.append(BatchFault(index, "reference", LmsCode.L106, text))
     return faults or Batch(len(seen), _completions_csv([fields for _, fields in seen.values()]))
 
@@ -122,16 +122,16 @@ def parse_items(body: bytes, name: str) -> list[Any] | None:
 
 def _read_item(parser: RowParser, vpd: str, index: int, item: object) -> tuple[dict[str, str], list[BatchFault]]:
     if not isinstance(item, Mapping):
-        return {}, [BatchFault(index, "", LmsCode.L105, "a completion is an object with a text for each field")]
+        return {}, [BatchFault(index, "", LmsCode.L105, "a completion must be an object with string values")]
     faults = [
-        BatchFault(index, name[:_MAX_FIELD_NAME_CHARS], LmsCode.L105, "this field is not known, or is not text")
+        BatchFault(index, name[:_MAX_FIELD_NAME_CHARS], LmsCode.L105, "this field is unknown or is not a string")
         for name, value in item.items()
         if value is not None and (name not in _FIELD_NAMES or not isinstance(value, str))
     ]
     values = {name: value for name, value in item.items() if name in _FIELD_NAMES and isinstance(value, str)}
     person_id = values.pop("person_id", "").strip()
     if person_id and values.get("user_idnumber", "").strip():
-        text = "give one of user_idnumber and person_id, not both"
+        text = "provide user_idnumber or person_id, not both"
         faults.append(BatchFault(index, "person_id", LmsCode.L105, text))
     elif person_id:
         values["user_idnumber"] = f"{vpd}-{person_id}"

@@ -54,14 +54,16 @@ def _columns(rows: Sequence[ReportRow]) -> dict[str, Any]:
 
 
 _UNSEEN: Final = text(
-    "SELECT r.user_idnumber, r.course_idnumber, r.shown FROM unnest(CAST(:user_idnumber AS text[]), CAST(:course_idnumber AS text[]), "
+    "SELECT r.user_idnumber, r.course_idnumber, r.shown FROM unnest(CAST(:user_idnumber AS text[]), "
+    "CAST(:course_idnumber AS text[]), "
     "CAST(:shown AS text[])) AS r(user_idnumber, course_idnumber, shown) WHERE NOT EXISTS (SELECT FROM "
     "ingest.moodle_completions c WHERE (c.vpd, c.user_idnumber, c.course_idnumber, c.shown) = "
     "(:vpd, r.user_idnumber, r.course_idnumber, r.shown)) ORDER BY 1, 2, 3"
 )
 
 _INGESTED: Final = text(
-    "SELECT c.user_idnumber, c.course_idnumber, c.second FROM unnest(CAST(:user_idnumber AS text[]), CAST(:course_idnumber AS text[]), "
+    "SELECT c.user_idnumber, c.course_idnumber, c.second FROM unnest(CAST(:user_idnumber AS text[]), "
+    "CAST(:course_idnumber AS text[]), "
     "CAST(:second AS bigint[])) AS r(user_idnumber, course_idnumber, second) JOIN ingest.moodle_completions c "
     "USING (user_idnumber, course_idnumber, second) WHERE c.vpd = :vpd"
 )

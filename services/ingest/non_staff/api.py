@@ -43,9 +43,9 @@ def add_non_staff_route(router: APIRouter, context: Context, archive_path: Archi
     async def accept_non_staff(vpd: Vpd, request: Request, response: Response) -> Json | Response:
         """Accept a batch of people, all or none. Sending it again returns the same receipt and changes nothing."""
         if context.config.trust(vpd) is None:
-            raise HTTPException(404, "this bridge does not serve that trust")
+            raise HTTPException(404, "trust not found on this bridge")
         try:
             batch = read_people(await read_body(request))
         except BatchTooLargeError:
-            raise HTTPException(413, f"a request may have {MAX_BATCH_RECORDS} people at most") from None
+            raise HTTPException(413, f"a request must contain no more than {MAX_BATCH_RECORDS} people") from None
         return await respond_to_batch(context.work, archive_path, vpd, "trust", batch, response)

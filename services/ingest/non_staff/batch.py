@@ -20,7 +20,7 @@ def read_people(body: bytes) -> Batch | list[BatchFault]:
     """
     items = parse_items(body, "people")
     if items is None:
-        text = "the request is not a JSON object with a list 'people' of 1 to 5000 people"
+        text = "the request must be a JSON object with a 'people' list of 1 to 5000 people"
         return [BatchFault(None, "people", LmsCode.L005, text)]
     parser, faults = NonStaffRowParser(non_staff_profile()), check_date_order(items, non_staff_profile())
     seen: dict[str, tuple[int, dict[str, str]]] = {}
@@ -29,7 +29,7 @@ def read_people(body: bytes) -> Batch | list[BatchFault]:
         faults += errors
         first, first_fields = seen.setdefault(fields.get("reference", ""), (index, fields))
         if "reference" in fields and first_fields != fields:
-            text = f"reference: {LmsCode.L106.meaning}; see number {first} too"
+            text = f"reference: {LmsCode.L106.meaning}; see also item {first}"
             faults.append(BatchFault(index, "reference", LmsCode.L106, text))
     if faults:
         return faults
@@ -39,9 +39,9 @@ def read_people(body: bytes) -> Batch | list[BatchFault]:
 
 def _read_item(parser: NonStaffRowParser, index: int, item: object) -> tuple[dict[str, str], list[BatchFault]]:
     if not isinstance(item, Mapping):
-        return {}, [BatchFault(index, "", LmsCode.L105, "a person is an object with a text for each field")]
+        return {}, [BatchFault(index, "", LmsCode.L105, "a person must be an object with string values")]
     faults = [
-        BatchFault(index, name[:_MAX_FIELD_NAME_CHARS], LmsCode.L105, "this field is not known, or is not text")
+        BatchFault(index, name[:_MAX_FIELD_NAME_CHARS], LmsCode.L105, "this field is unknown or is not a string")
         for name, value in item.items()
         if value is not None and (name not in COLUMNS or not isinstance(value, str))
     ]

@@ -30,7 +30,7 @@ PART: Final = "dead-letters"
 MAX_LINES_PER_PAGE: Final = 20_000
 """Lines read within one transaction, however few of them failed."""
 
-REBUILT_REASON: Final = "rebuilt from the archive after the broker lost it; replay it to see the original reason"
+REBUILT_REASON: Final = "rebuilt from the archive after the broker lost it. Replay it to see the original reason"
 
 log = structlog.get_logger(__name__)
 
@@ -73,7 +73,7 @@ class DeadLetterRebuilder:
         try:
             lines, end = await asyncio.to_thread(self._read_failed, source, file, start, failed, limit)
         except (FileNotFoundError, FileRefusedError) as error:
-            log.warning("dead letters cannot be rebuilt", vpd=file.vpd, file=file.name, error=type(error).__name__)
+            log.warning("failed to rebuild dead letters", vpd=file.vpd, file=file.name, error=type(error).__name__)
             return FileOffset()
         stored_codes = await load_error_codes(uow.connection, file.vpd, file.name)
         origin = Origin(file.vpd, file.name, file.number)

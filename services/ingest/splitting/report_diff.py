@@ -95,7 +95,7 @@ async def _delete_removed(connection: AsyncConnection, lease: SplitLease, report
     counts = (await connection.execute(_COUNT, params)).one()
     too_many = counts.missing > max(MAX_REMOVED_ROWS, MAX_REMOVED_SHARE * counts.rows)
     if too_many:
-        log.warning("a report leaves out many rows", vpd=lease.vpd, file=lease.name, records=counts.missing)
+        log.warning("too many rows missing from report", vpd=lease.vpd, file=lease.name, records=counts.missing)
     rows = await connection.execute(_DELETE_REMOVED, params | {"all": not too_many})
     removed = [ReportRowKey(row.user_idnumber, row.certification_idnumber, row.moment) for row in rows]
     if too_many:

@@ -88,7 +88,7 @@ class FileSplitter:
         except FileNotFoundError:  # archive recovery handles it; the file is skipped until then
             return 0
         except FileRefusedError:  # it was admitted under a different profile
-            log.warning("file is checked again", vpd=lease.vpd, file=lease.name)
+            log.warning("file invalid under current profile, rechecking", vpd=lease.vpd, file=lease.name)
             async with self._work.engine.begin() as connection:
                 await leases.revalidate(connection, lease)
             return 0

@@ -45,6 +45,6 @@ class StalledFileMonitor:
         async with self._work.engine.begin() as connection:
             files = await leases.find_stalled(connection, STALL_TIMEOUT_SECONDS)
             for vpd, name in files:
-                log.warning("a file did not add up and is sent again", vpd=vpd, file=name)
+                log.warning("file stalled, resending records", vpd=vpd, file=name)
                 await leases.start_over(connection, vpd, name)
         return len(files)

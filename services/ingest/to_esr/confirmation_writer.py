@@ -104,7 +104,7 @@ class ConfirmationWriter:
                 continue
             except (OSError, StorageUnavailableError, FileRefusedError) as error:
                 # The disk is full, the file is unreadable, or our output is invalid. Continue with the others.
-                log.warning("file cannot be answered", vpd=row.vpd, file=row.name, error=type(error).__name__)
+                log.warning("failed to write confirmation", vpd=row.vpd, file=row.name, error=type(error).__name__)
                 failed = error
         written += await self._deliver()
         if failed is not None:
@@ -178,9 +178,7 @@ class ConfirmationWriter:
         last = await store.last_confirmation(uow.connection, vpd)
         if departed is None or departed.number <= (last.number if last else 0):
             return last
-        log.warning(
-            "the database is older than the files sent; their numbers are passed over", vpd=vpd, file=departed.name
-        )
+        log.warning("database is behind the files sent, skipping used numbers", vpd=vpd, file=departed.name)
         await store.add_recovered(uow.connection, vpd, departed, self._work.clock.now())
         return await store.last_confirmation(uow.connection, vpd)
 
@@ -230,7 +228,7 @@ class ConfirmationWriter:
             except FileNotFoundError:  # the archive lost it before delivery; rewrite it with the same number
                 async with self._work.engine.begin() as connection:
                     await store.delete_undelivered(connection, row)
-                log.warning("confirmation is written again", vpd=row.vpd, file=row.name)
+                log.warning("confirmation missing from archive, rewriting", vpd=row.vpd, file=row.name)
                 return delivered + 1
             except (OSError, StorageUnavailableError) as error:
                 blocked[row.vpd] = error

@@ -49,7 +49,9 @@ class FullFileRequester:
         profile = self._profiles.get(vpd)
         kind = request_kind(profile) if profile else None
         if profile is None or kind is None:
-            raise FileActionError(f"trust {vpd} is not served here, or its profile has no request for a full file")
+            raise FileActionError(
+                f"trust {vpd} is not on this bridge, or its profile does not support full file requests"
+            )
         now = self._work.clock.now()
         async with self._work.unit() as uow:
             await lock_trust(uow.connection, vpd)
@@ -66,9 +68,9 @@ class FullFileRequester:
         return {"vpd": vpd, "file": name, "as_at": as_at.isoformat()}
 
     async def on_window_gap(self, vpd: str) -> None:
-        """Request a full file after a gap between windows, if the profile says to. Otherwise an operator decides."""
+        """Request a full file after a gap between windows, if the profile enables it. Otherwise an operator decides."""
         if self._profiles[vpd].control.window.on_break == "hold_and_request_full":
-            await self.request(vpd, "ingest", "a file's window does not begin where the last one ended (F008)")
+            await self.request(vpd, "ingest", "a file's window does not start where the previous one ended (F008)")
 
     async def deliver(self) -> int:
         """Deliver recorded requests to the folders ESR collects from, and return their number.
@@ -100,7 +102,7 @@ class FullFileRequester:
         profile = self._profiles[row.vpd]
         kind = request_kind(profile)
         if kind is None:
-            raise FileActionError(f"the profile of trust {row.vpd} no longer has a request for a full file")
+            raise FileActionError(f"the profile for trust {row.vpd} no longer supports full file requests")
         return write_file(
             profile,
             kind.code,

@@ -65,7 +65,7 @@ def _add_accounts(router: APIRouter, work: UnitOfWorkFactory, reader: TrustReade
         async with reader.trust(vpd) as connection:
             account = await commands.get_account_status(connection, vpd, person_id)
         if account is None:
-            raise HTTPException(404, "no account is kept for this person")
+            raise HTTPException(404, "no account found for this person")
         return account
 
 
@@ -121,4 +121,4 @@ def _add_lms(router: APIRouter, work: UnitOfWorkFactory, reader: TrustReader, re
 
 def _require_trust(reconciler: Reconciler, vpd: str) -> None:
     if vpd not in reconciler.trusts:
-        raise HTTPException(404, "this bridge does not serve that trust")
+        raise HTTPException(404, "trust not found on this bridge")

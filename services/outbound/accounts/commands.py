@@ -44,12 +44,12 @@ class AccountCommands:
         async with self._work.unit() as uow:
             stored = (await match_store.load_matches(uow.connection, vpd, [person_id])).get(person_id)
             if stored is None:
-                raise DecisionError("nothing is to be decided about this person's account")
+                raise DecisionError("this person has no account match to decide")
             changed = _apply_verdict(stored, verdict, lms_id)
             if changed.lms_id and changed.lms_id != stored.lms_id:
                 owner = (await match_store.find_owners(uow.connection, vpd, [lms_id])).get(lms_id)
                 if owner not in (None, person_id):
-                    raise DecisionError(f"this account is linked to person {owner}; undo that first")
+                    raise DecisionError(f"this account is linked to person {owner}. Undo that link first")
             now = self._work.clock.now()
             await match_store.update_match(uow.connection, vpd, changed, now)
             state = "asked" if verdict == "undo" else changed.state
@@ -87,13 +87,13 @@ def _apply_verdict(row: StoredMatch, verdict: MatchVerdict, lms_id: str) -> Stor
             raise DecisionError("no account is linked to this person")
         return replace(row, state="returning", reason="undone")
     if row.state != "asked":
-        raise DecisionError(f"this has been decided: {row.state}; undo it first")
+        raise DecisionError(f"this match has already been decided ({row.state}). Undo the decision first")
     if verdict == "new":
         others = tuple({*row.excluded, *(option.lms_id for option in row.candidates)})
         return replace(row, state="new", reason="decided", excluded=others)
     candidate = row.candidate(lms_id)
     if candidate is None:
-        raise DecisionError("this account is not among the candidates")
+        raise DecisionError("this account is not one of the candidates")
     return replace(row, state="linked", reason="decided", lms_id=lms_id, idnumber_before=candidate.idnumber)
 
 

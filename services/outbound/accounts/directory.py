@@ -36,11 +36,14 @@ _ACCOUNT_CONTROL: Final = "userAccountControl"
 _ACCOUNT_DISABLED_FLAG: Final = 0x2
 
 _INCOMPLETE: Final = {
-    RESULT_REFERRAL: "refers to another server, which is not followed; set 'url' and 'base' to where the people are",
-    RESULT_SIZE_LIMIT_EXCEEDED: (
-        f"cut the search short at its size limit; allow at least {2 * SEARCH_BATCH_SIZE} entries"
+    RESULT_REFERRAL: (
+        "returned a referral to another server, which is not followed. Set 'url' and 'base' to the location of the "
+        "user entries"
     ),
-    RESULT_TIME_LIMIT_EXCEEDED: "cut the search short at its time limit; index the attribute in 'search'",
+    RESULT_SIZE_LIMIT_EXCEEDED: (
+        f"stopped the search at its size limit. Allow at least {2 * SEARCH_BATCH_SIZE} entries"
+    ),
+    RESULT_TIME_LIMIT_EXCEEDED: "stopped the search at its time limit. Index the attribute in 'search'",
 }
 """Results for which ldap3 raises nothing, although entries may be missing."""
 
@@ -54,7 +57,7 @@ class Directory:
         self._password = password
         address = urlsplit(settings.url)
         if address.scheme not in ("ldap", "ldaps") or not address.hostname:
-            raise ConfigurationError("directory.url is not an address such as ldaps://directory.example")
+            raise ConfigurationError("directory.url must be a URL such as ldaps://directory.example")
         self._secured = address.scheme == "ldaps"
         self._local = address.hostname in _LOOPBACK_HOSTS
         self._host, self._port = address.hostname, address.port
@@ -79,7 +82,7 @@ class Directory:
             # The library's error text may contain the search values.
             cause = tls.failure or error
             finding = UNTRUSTED_FINDING if find_verification_error(cause) else ""
-            message = f"the directory did not answer ({describe_failure(cause)})"
+            message = f"the directory did not respond ({describe_failure(cause)})"
             raise DirectoryUnavailableError(message, finding=finding) from None
         return {number: next(iter(names)) for number, names in usernames.items() if len(names) == 1}
 
@@ -113,7 +116,7 @@ class Directory:
             yield connection
         finally:
             connection.unbind()
-            if connection.socket is not None:  # the library leaves it open when nobody answered
+            if connection.socket is not None:  # ldap3 leaves it open if the server did not respond
                 connection.socket.close()
 
     def _collect(self, connection: ldap3.Connection, numbers: Sequence[str], usernames: dict[str, set[str]]) -> None:
@@ -136,15 +139,15 @@ class Directory:
 def _require_success(connection: ldap3.Connection) -> None:
     code = connection.result["result"]
     if code != RESULT_SUCCESS:
-        problem = _INCOMPLETE.get(code, f"answered with result code {code}")
+        problem = _INCOMPLETE.get(code, f"returned result code {code}")
         raise DirectoryUnavailableError(f"the directory {problem}", finding="directory-incomplete")
 
 
 def _is_disabled(attributes: Mapping[str, Any]) -> bool:
     """Whether Active Directory has disabled an entry.
 
-    It is tested here, not in the search: a server that does not know the attribute evaluates the usual filter, and its
-    negation too, as undefined, and would return nobody.
+    It is tested here, not in the search: a server without the attribute evaluates both the usual filter and its
+    negation as undefined, and would return no entries.
     """
     values = _as_strings(attributes.get(_ACCOUNT_CONTROL))
     return any(value.isdecimal() and int(value) & _ACCOUNT_DISABLED_FLAG for value in values)

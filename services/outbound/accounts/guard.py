@@ -88,7 +88,7 @@ async def refuse(uow: UnitOfWork, vpd: str, day: date, *, expected: int, who: st
 
 def _require_expected(number: int, expected: int) -> None:
     if number != expected:
-        raise DecisionError(f"there are not {expected} suspensions waiting: look again and decide anew")
+        raise DecisionError(f"the number of suspensions on hold is not {expected}. Check them again before you decide")
 
 
 async def hold(uow: UnitOfWork, vpd: str, day: date) -> None:

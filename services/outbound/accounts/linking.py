@@ -112,7 +112,7 @@ class AccountLinker:
             )
             if exists and (await self._accounts.adopt(seen.lms_id, seen.idnumber)).is_successful:
                 results.append(AccountResult(row.person_id, row.revision, refused=IDNUMBER_RESTORED, done=False))
-                log.warning("an account had another idnumber, and has ours again", vpd=self._trust.vpd)
+                log.warning("account idnumber was changed in LMS, restored", vpd=self._trust.vpd)
             elif similar or step.operation != "suspend":
                 match = Match("ask", "account-gone", among=tuple(candidate.lms_id for candidate in similar))
                 attempts.append(MatchAttempt(row.person_id, row.revision, match, similar))

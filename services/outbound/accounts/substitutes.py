@@ -1,6 +1,6 @@
-"""Substitutes for values that Totara or Moodle would refuse, so that nobody goes without an account. No I/O here.
+"""Substitutes for values that Totara or Moodle would reject, so that everyone gets an account. No I/O here.
 
-One set of rules serves both: a trust that changes its channel keeps its accounts as they are.
+Both use the same rules, so a trust that changes its channel keeps its accounts unchanged.
 """
 
 import re

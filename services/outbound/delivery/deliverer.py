@@ -126,8 +126,8 @@ class FileDeliverer:
             if await _matches_remote(session, target.folder, remote_entry, file):
                 return
             raise TransportConflictError(
-                f"{address}: '{target.folder}' holds another file under the name of one for it; compare the two, and "
-                "remove the wrong one"
+                f"{address}: '{target.folder}' already contains a different file with the same name as an outgoing "
+                "file. Compare them and remove the wrong one"
             )
         part = f".{file.name}.part"
         try:
@@ -140,14 +140,16 @@ class FileDeliverer:
         await session.rename(target.folder, part, file.name)
         arrived = await session.find(target.folder, file.name)
         if arrived is not None and arrived.size != file.size:  # None: it was collected at once
-            raise TransportUnavailableError(f"{address}: a file is not whole under its final name")
+            raise TransportUnavailableError(f"{address}: a file is incomplete after being renamed to its final name")
 
 
 def _verify_upload(arrived: Entry | None, file: OutgoingFile, address: str) -> None:
     if not file.is_unchanged:
-        raise StorageUnavailableError("a file changed while it was delivered; whole files only may stand there")
+        raise StorageUnavailableError(
+            "a file changed during delivery. The outgoing folder must contain only complete files"
+        )
     if arrived is None or arrived.size != file.size:
-        raise TransportUnavailableError(f"{address}: a file did not arrive whole")
+        raise TransportUnavailableError(f"{address}: an uploaded file is incomplete")
 
 
 async def _matches_remote(session: Session, folder: str, remote_entry: Entry, file: OutgoingFile) -> bool:
@@ -167,5 +169,5 @@ async def _matches_remote(session: Session, folder: str, remote_entry: Entry, fi
     except TransportFolderError:
         return True  # our login may write there and not read
     if bytes_read != remote_entry.size:
-        raise TransportUnavailableError("a file that was to be compared did not come whole")
+        raise TransportUnavailableError("a file downloaded for comparison is incomplete")
     return digest.hexdigest() == file.sha256

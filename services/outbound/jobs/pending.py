@@ -131,7 +131,7 @@ async def load_pending_people(connection: AsyncConnection, vpd: str, rows: int) 
 async def load_active_jobs(connection: AsyncConnection, vpd: str, people: Sequence[str]) -> dict[str, list[str]]:
     """Return the idnumbers of these people's jobs that are in the LMS, primary job first.
 
-    Leavers are omitted: they manage nobody, although their jobs stay in the LMS.
+    Leavers are omitted because they cannot be managers, although their jobs stay in the LMS.
     """
     by_person: dict[str, list[str]] = {}
     for row in await connection.execute(_ACTIVE_JOBS, {"vpd": vpd, "person_id": sorted(set(people))}):

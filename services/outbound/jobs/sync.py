@@ -286,4 +286,4 @@ def _sort_parents_first(rows: Sequence[tuple[HierarchyRow, HierarchyItem]]) -> l
 def _raise_if_unknown(results: Sequence[OperationResult]) -> None:
     """Raise LmsBusyError if any outcome is unknown, so that the idempotent calls are retried after a backoff."""
     if any(result.status == "unknown" for result in results):
-        raise LmsBusyError("what became of a call to the LMS is not known; it is looked up later")
+        raise LmsBusyError("the outcome of an LMS request is unknown and will be checked later")

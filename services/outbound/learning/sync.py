@@ -56,7 +56,7 @@ class TrainingSync:
             await self._save_results(members, results)
             unknown += sum(result.status == "unknown" for result in results)
         if unknown:
-            raise LmsBusyError("what became of a call to the LMS is not known; it is looked up later")
+            raise LmsBusyError("the outcome of an LMS request is unknown and will be checked later")
         return len(rows)
 
     async def _deliver(self, kind: str, rows: Sequence[DeliveryRow]) -> list[OperationResult]:

@@ -36,13 +36,13 @@ class CompletionCommands:
         """
         selectors = {name: value for name, value in (("reference", reference), ("file", file), ("code", code)) if value}
         if len(selectors) != 1:
-            raise DecisionError("name one of reference, file and code")
+            raise DecisionError("specify exactly one of reference, file or code")
         (kind, subject), *_ = selectors.items()
         async with self._work.unit() as uow:
             params = {"vpd": vpd, "reference": reference, "file": file, "code": code}
             count = (await uow.connection.execute(_RESEND, params)).rowcount
             if not count:
-                raise DecisionError("nothing is to be sent again: ESR loaded it, or nothing was sent under that")
+                raise DecisionError("there is nothing to resend. Either ESR has loaded it or no sent completions match")
             await self._audit(uow.connection, vpd, subject, "resend", why, {kind: subject, "completions": count})
         return {"decision": "resend", "completions": count}
 
@@ -128,10 +128,10 @@ WHERE (c.vpd, c.person_id, c.key) = (:vpd, :person_id, :key) AND c.given_up IS N
 }
 
 _NOT_APPLICABLE_MESSAGES: Final[dict[CompletionVerdict, str]] = {
-    "withdraw": "no such completion is known, or it was withdrawn by an operator before",
-    "restore": "no operator withdrew such a completion",
-    "settle": "no such completion is known, or there is nothing about it to give up",
-    "reopen": "no operator gave up such a completion",
+    "withdraw": "the completion was not found, or an operator has already withdrawn it",
+    "restore": "no matching completion has been withdrawn by an operator",
+    "settle": "the completion was not found, or has nothing left to abandon",
+    "reopen": "no matching completion has been abandoned by an operator",
 }
 
 _OPEN_CASES: Final = text(f"""

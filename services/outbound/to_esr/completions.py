@@ -55,7 +55,7 @@ class CompletionFileService:
         now = self._clock.now()
         today = int(now.strftime("%Y%m%d"))
         if day > today or (day == today and now.strftime("%H:%M") < self._trusts[vpd].completions.cut_off):
-            raise DecisionError("the cut-off of that day has not come; without a day a file is written now")
+            raise DecisionError("the cut-off for that day has not passed yet. To write a file now, leave out the day")
         return await self.write(vpd, once_on=day)
 
     async def write(self, vpd: str, *, once_on: int = 0) -> int:

@@ -30,7 +30,7 @@ WaitsFor = Literal["", "answer", "person", "content", "day", "operator"]
 
 @dataclass(frozen=True, slots=True)
 class DesiredCompletion:
-    """What ESR should hold, and any operator decisions about it."""
+    """A completion's desired state in ESR, and any operator decisions about it."""
 
     content: CompletionContent
     is_active: bool = True

@@ -75,7 +75,7 @@ class CompletionFileDelivery:
                         break
             except (TransportConflictError, StorageUnavailableError) as error:
                 self._waiting[trust.vpd] = error.code
-                log.warning("completion file kept back", vpd=trust.vpd, code=error.code, reason=error.sentence)
+                log.warning("completion file not delivered", vpd=trust.vpd, code=error.code, reason=error.sentence)
         return done
 
     async def _deliver_file(self, trust: TrustConfig, file: OutFile) -> tuple[int, bool]:
@@ -140,11 +140,11 @@ def put_once(path: Path, content: bytes) -> bool:
             if path.read_bytes() == content:
                 return False
             raise TransportConflictError(
-                f"'to-esr' holds another file under the name {path.name}; compare the two, and remove the wrong one"
+                f"'to-esr' already contains a different file named {path.name}. Compare them and remove the wrong one"
             )
         write_atomically(path, content)
     except OSError as error:
-        raise StorageUnavailableError(f"{path.name} cannot be put into 'to-esr' ({error.strerror})") from error
+        raise StorageUnavailableError(f"could not write {path.name} to 'to-esr' ({error.strerror})") from error
     return True
 
 

@@ -69,10 +69,10 @@ def loaded_references(items: Sequence[CompletionItem]) -> dict[str, CompletionCo
 
 
 def possibly_loaded(items: Sequence[CompletionItem]) -> dict[str, CompletionItem]:
-    """Return the newest item of each reference that ESR may hold without having confirmed it, oldest first.
+    """Return the newest item of each reference that ESR may have loaded without confirming it, oldest first.
 
-    A resend refused for its file or format says nothing about an unconfirmed earlier send. A refusal by a business rule
-    proves it was not held, because ESR checks for a known reference before the rules.
+    A resend rejected for its file or format proves nothing about an unconfirmed earlier send. A rejection by a business
+    rule proves that ESR had not loaded it, because ESR checks for a known reference before the rules.
     """
     by_reference: dict[str, CompletionItem] = {}
     removed = {reference for item in items for reference in _removed_references(item)}

@@ -130,9 +130,9 @@ def _repeats_item(step: NextStep, last: CompletionItem) -> bool:
 def _step_for_refused(
     desired: DesiredCompletion, last: CompletionItem, person: PersonSummary | None, day: date
 ) -> NextStep:
-    """Decide on a refused item that is still desired unchanged.
+    """Decide on a rejected item that is still desired unchanged.
 
-    ``shared.contracts.confirmation_codes.remedies`` says what can fix it.
+    ``shared.contracts.confirmation_codes.remedies`` lists the possible fixes.
     """
     fix = get_remedy(last.code)
     if desired.resend_requested:

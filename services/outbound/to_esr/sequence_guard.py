@@ -70,10 +70,8 @@ class SequenceGuard:
         )
         if sent_file is None or not await _advance_past(connection, vpd, sent_file, self._work.clock.now()):
             return
-        log.warning(
-            "the database is older than the files sent; their numbers are passed over", vpd=vpd, file=sent_file.name
-        )
-        why = "the database does not know this file: it was restored from an older backup"
+        log.warning("database is behind the files sent, skipping used numbers", vpd=vpd, file=sent_file.name)
+        why = "this file is not in the database, which was restored from an older backup"
         await self._audit(connection, vpd, sent_file, RULE_ACTOR, why)
 
     async def continue_after(self, vpd: str, name: str, until: datetime | None, who: str, why: str) -> dict[str, Any]:
@@ -85,9 +83,9 @@ class SequenceGuard:
         now = self._work.clock.now()
         async with trust_lock(self._work.engine, WRITE_LOCK, vpd) as acquired, self._work.engine.begin() as connection:
             if not acquired:
-                raise DecisionError("a completion file is being written just now; try again in a moment")
+                raise DecisionError("a completion file is being written. Try again in a moment")
             if kind == COMPLETION_FILE_KIND and not await _advance_past(connection, vpd, sent_file, now):
-                raise DecisionError("the next file has a higher number than that already; numbers never go back")
+                raise DecisionError("the next file already has a higher number. File numbers cannot decrease")
             await self._audit(connection, vpd, sent_file, who, why)
             # ``ingest`` numbers the confirmations, and checks this record before writing the next.
             await asyncio.to_thread(record_sent_file, self._files / vpd, kind, sent_file)
@@ -100,7 +98,7 @@ class SequenceGuard:
                 kind = profile.kinds[parts.kind]
                 if kind.flow == "lms_to_esr" and kind.mode != "request":
                     return build_sent_marker(parts, until), kind.code
-        raise DecisionError("that is not the name of a completion file or confirmation of this trust")
+        raise DecisionError("that is not a valid completion or confirmation file name for this trust")
 
     async def _audit(
         self, connection: AsyncConnection, vpd: str, sent_file: SentFileMarker, who: str, why: str

@@ -27,7 +27,7 @@ PAUSED_STATUSES: Final = frozenset(
         "suspend with pay",
     }
 )
-"""The assignment goes on, but the person is away: still an employee. An internal secondment is worked here."""
+"""The assignment continues and the absent person is still an employee. An internal secondment is not an absence."""
 
 EMPLOYED_TYPES: Final = frozenset({"EMP", "EMP_APL", "CWK"})
 LEFT_TYPES: Final = frozenset({"EX_EMP", "EX_EMP_APL"})
@@ -131,7 +131,7 @@ class AssignmentSlice(msgspec.Struct, frozen=True, kw_only=True, gc=False):
 
     @property
     def paused(self) -> bool:
-        """Whether the person is away from this assignment."""
+        """Whether the person is temporarily absent from this assignment."""
         return self.system_assignment_status == "SUSP_ASSIGN" or self.normalised_status in PAUSED_STATUSES
 
     @property

@@ -16,8 +16,8 @@ _WORD: Final = re.compile(r"[^\W_]+")
 def is_another_person(known: Entry, new: Entry, *, same_file: bool) -> bool:
     """Whether ``new`` differs from ``known`` by more than a correction or a change of name would explain.
 
-    From one list to the next, a person may change one of first name, last name and date of birth. Nobody changes their
-    name within one file. A detail that either entry lacks counts neither way.
+    From one list to the next, a person may change one of first name, last name and date of birth. A name cannot change
+    within one file. A detail that either entry lacks is ignored.
     """
     first_differs, last_differs = (_differ(known, new, name, name) for name in ("first_name", "last_name"))
     if not (first_differs or last_differs) or _are_swapped(known, new):

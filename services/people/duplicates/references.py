@@ -87,7 +87,7 @@ def _check_person(record: Record, entries: _Entries) -> Record | RecordError:
     """Return an error if the reference belongs to another person. Otherwise cache the record as the newest."""
     key, version = (record.message.vpd, record.fields[_FIELD]), record.version
     known_version, entry = entries.get(key, (version, {}))
-    if known_version.file_no > version.file_no:  # it is superseded, whoever it names
+    if known_version.file_no > version.file_no:  # superseded, so its identity does not matter
         return record
     same_file = known_version.file_no == version.file_no
     if known_version.order != version.order and is_another_person(entry, record.fields, same_file=same_file):

@@ -29,7 +29,7 @@ _TRANSPORTS_BY_SETTING: Final = {
     "ca_file": ("ftps",),
 }
 
-_HOST_KEY_HINT: Final = "a line as OpenSSH writes public keys is needed, such as 'ssh-ed25519 AAAA...'"
+_HOST_KEY_HINT: Final = "use the OpenSSH public key format, such as 'ssh-ed25519 AAAA...'"
 
 _PATH_SETTINGS: Final = ("password_file", "key_file", "key_passphrase_file", "host_key_file", "ca_file", "path")
 
@@ -73,11 +73,11 @@ class Connection(BaseModel):
     def _check_consistency(self) -> Self:
         for name, transports in _TRANSPORTS_BY_SETTING.items():
             if getattr(self, name) and self.transport not in transports:
-                raise ValueError(f"'{name}' is not for transport '{self.transport}'")
+                raise ValueError(f"'{name}' cannot be used with transport '{self.transport}'")
         if not self.remote and self.model_fields_set - {"transport"}:
-            raise ValueError("nothing is connected: say 'path', or transport 'sftp' or 'ftps'")
+            raise ValueError("no connection is configured. Set 'path', or use transport 'sftp' or 'ftps'")
         if not (self.collect_from or self.deliver_to):
-            raise ValueError("'collect_from' and 'deliver_to' are both empty: there is nothing to do")
+            raise ValueError("set at least one of 'collect_from' and 'deliver_to'")
         missing = [name for name in ("host", "user") if self.transport != "folder" and not getattr(self, name)]
         if missing:
             raise ValueError(f"transport '{self.transport}' needs {' and '.join(repr(name) for name in missing)}")
@@ -90,11 +90,11 @@ class Connection(BaseModel):
         if self.transport != "sftp":
             return
         if (self.password_file is None) == (self.key_file is None):
-            raise ValueError("transport 'sftp' needs either 'key_file' or 'password_file', and not both")
+            raise ValueError("transport 'sftp' needs either 'key_file' or 'password_file', but not both")
         if self.key_passphrase_file and not self.key_file:
-            raise ValueError("'key_passphrase_file' is for 'key_file'")
+            raise ValueError("'key_passphrase_file' needs 'key_file'")
         if bool(self.host_key) == (self.host_key_file is not None):
-            raise ValueError("transport 'sftp' needs either 'host_key' or 'host_key_file', and not both")
+            raise ValueError("transport 'sftp' needs either 'host_key' or 'host_key_file', but not both")
         if self.host_key:
             check_host_keys(self.host_key)
 
@@ -123,9 +123,9 @@ def check_host_keys(text: str) -> list[str]:
     """Return a text's public keys, one per line. Raises ValueError without quoting the text."""
     lines = [line for line in map(str.strip, text.splitlines()) if line and not line.startswith("#")]
     if not lines:
-        raise ValueError(f"no host key: {_HOST_KEY_HINT}")
+        raise ValueError(f"no host key found: {_HOST_KEY_HINT}")
     if not all(map(_is_public_key, lines)):
-        raise ValueError(f"a host key cannot be read: {_HOST_KEY_HINT}")
+        raise ValueError(f"invalid host key: {_HOST_KEY_HINT}")
     return lines
 
 

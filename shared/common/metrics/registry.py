@@ -28,21 +28,26 @@ class Metrics:
         )
         self.outbox_rows = gauge("esrbridge_outbox_rows", "Outbox rows not published yet.", "service")
         self.outbox_seconds = gauge("esrbridge_outbox_seconds", "Age of the oldest unpublished row.", "service")
-        self.gates_waiting = gauge("esrbridge_gates_waiting", "Complete files whose effects wait for events.", "vpd")
+        self.gates_waiting = gauge(
+            "esrbridge_gates_waiting", "Complete files that are waiting for events before being applied.", "vpd"
+        )
         self.gates_forced = counter(
-            "esrbridge_gates_forced_total", "Files whose effects began although some events never arrived.", "vpd"
+            "esrbridge_gates_forced_total", "Files applied although some of their events never arrived.", "vpd"
         )
 
         self.loop_waiting = gauge(
             "esrbridge_loop_waiting", "1 while a loop waits for an unavailable system.", "service", "loop"
         )
         self.loop_stuck = gauge(
-            "esrbridge_loop_stuck", "1 while a loop makes no progress and waits for nothing.", "service", "loop"
+            "esrbridge_loop_stuck",
+            "1 while a loop makes no progress and is not waiting for a dependency.",
+            "service",
+            "loop",
         )
         self.loops_waiting_for = gauge("esrbridge_loops_waiting_for", "Waiting loops, by cause.", "service", "code")
         self.job_failures = counter("esrbridge_job_failures_total", "Background runs that failed.", "service", "job")
         self.late_steps = gauge(
-            "esrbridge_late_steps", "Days of a nightly step that are late and not done.", "service", "step", "vpd"
+            "esrbridge_late_steps", "Overdue runs of a scheduled step, one per day.", "service", "step", "vpd"
         )
         self.figures_unread = gauge(
             "esrbridge_figures_unread", "1 while metrics of a kind cannot be read and are stale.", "service", "kind"
@@ -77,7 +82,7 @@ class Metrics:
             "esrbridge_completions_oldest_open_seconds", "Age of the oldest unconfirmed completion.", "vpd"
         )
         self.completions_refused = counter(
-            "esrbridge_completions_refused_total", "Completions that ESR refused, by its code.", "vpd", "code"
+            "esrbridge_completions_refused_total", "Completions that ESR rejected, by error code.", "vpd", "code"
         )
         self.confirmations_unmatched = gauge(
             "esrbridge_confirmations_unmatched", "Unresolved anomalies in ESR's confirmations.", "vpd"

@@ -38,9 +38,13 @@ ACKNOWLEDGED: Final = SnapshotGauge(
 )
 TRUSTS: Final = SnapshotGauge("esrbridge_trust", "1 for each trust that is served, with its name.", ("vpd", "name"))
 FILES: Final = SnapshotGauge(
-    "esrbridge_recent_files", "Files of the last 24 hours from the trust's folders, by status.", ("vpd", "status")
+    "esrbridge_recent_files",
+    "Files received from the trust's folders in the last 24 hours, by status.",
+    ("vpd", "status"),
 )
-LINES: Final = SnapshotGauge("esrbridge_recent_lines", "Lines of those files, by outcome.", ("vpd", "fate"))
+LINES: Final = SnapshotGauge(
+    "esrbridge_recent_lines", "Lines in files received in the last 24 hours, by outcome.", ("vpd", "fate")
+)
 
 
 class SnapshotCollector(Collector):

@@ -11,43 +11,50 @@ from shared.contracts.confirmation_codes.remedies import Remedy, get_remedy
 from shared.esr.faults import FileCode, RecordCode
 
 NEXT_STEPS: Final[dict[Remedy, str]] = {
-    "person": "sent again by itself, marked as a resend, when ESR sends something new about the person",
-    "content": "sent again by itself when the completion or its mapping changes",
-    "day": "sent again by itself on the day of the achievement",
-    "file": "sent in another file when an operator says so",
-    "settled": "nothing more is sent",
-    "operator": "waits for an operator",
+    "person": "resent automatically, marked as a resend, when ESR sends an update for the person",
+    "content": "resent automatically when the completion or its mapping changes",
+    "day": "resent automatically on the date of the achievement",
+    "file": "sent in a new file when an operator requests it",
+    "settled": "nothing more will be sent",
+    "operator": "an operator needs to decide what to do",
 }
 """The bridge's next step after a rejection, by remedy."""
 
-_THEN_RESEND: Final = "then have the file's records sent again (`esrbridge completions resend`)."
-_CORRECT_VALUE: Final = "Correct the value in the LMS, in the mapping or, if it is about the person, in ESR"
+_THEN_RESEND: Final = "Then resend the file's records (`esrbridge completions resend`)."
+_CORRECT_VALUE: Final = "Correct the value in the LMS or the mapping, or in ESR if it is about the person."
 
 OUTBOUND_ADVICE: Final[dict[str, str]] = {
-    "F000": "Look at the refused records of the file; each has its own code.",
-    "F001": f"Compare the profile's names of completion files with what ESR expects; {_THEN_RESEND}",
-    "F002": f"Compare the profile's header with what ESR expects; {_THEN_RESEND}",
-    "F003": f"Find out who renames files on their way to ESR; {_THEN_RESEND}",
-    "F004": f"Compare the trust's VPD and its connection with what ESR has set up; {_THEN_RESEND}",
-    "F005": f"The file was cut short on its way, or `trailer_count` of the profile is not ESR's; {_THEN_RESEND}",
+    "F000": "Check the file's rejected records. Each has its own code.",
+    "F001": f"Check that the completion file names in the profile match what ESR expects. {_THEN_RESEND}",
+    "F002": f"Check that the header in the profile matches what ESR expects. {_THEN_RESEND}",
+    "F003": f"Find out what is renaming files on their way to ESR. {_THEN_RESEND}",
+    "F004": f"Check that the trust's VPD and connection match the setup in ESR. {_THEN_RESEND}",
+    "F005": (
+        "Check whether the file arrived incomplete, or `trailer_count` in the profile does not match ESR. "
+        f"{_THEN_RESEND}"
+    ),
     "F006": (
-        f"A file before it did not reach ESR: `esrbridge completions files` shows one without an answer; {_THEN_RESEND}"
+        "An earlier file did not reach ESR. Run `esrbridge completions files` to find the unconfirmed one. "
+        f"{_THEN_RESEND}"
     ),
-    "F007": "Nothing to do: the file came twice, and its first answer counts.",
+    "F007": "No action is needed. ESR received the file twice, and the first confirmation applies.",
     "F008": (
-        f"A file before it has not reached ESR, or another interface writes files for this trust too; {_THEN_RESEND}"
+        "Check whether an earlier file did not reach ESR, or another interface also sends files for this trust. "
+        f"{_THEN_RESEND}"
     ),
-    "F009": f"Ask ESR which version it takes, and set it in the profile; {_THEN_RESEND}",
-    "F010": f"Compare the profile's columns of completion records with what ESR expects; {_THEN_RESEND}",
-    "R101": f"{_CORRECT_VALUE}: a field that ESR needs is empty.",
-    "R102": f"{_CORRECT_VALUE}: it is too long for ESR.",
-    "R103": f"{_CORRECT_VALUE}: ESR does not accept it as a date.",
-    "R104": "Compare the value with ESR's list. ESR also answers this for a reference that it has already loaded with "
-    "other content.",
-    "R105": "Compare the profile's record types with what ESR expects.",
-    "R106": f"{_CORRECT_VALUE}: it holds a character that ESR's files cannot carry.",
-    "R107": f"{_CORRECT_VALUE}: it does not have the form that ESR expects.",
-    "R108": "Compare the profile's columns of completion records with the built-in profile: one is missing.",
+    "F009": f"Ask ESR which version it accepts, and set that in the profile. {_THEN_RESEND}",
+    "F010": f"Check that the completion record columns in the profile match what ESR expects. {_THEN_RESEND}",
+    "R101": f"A field that ESR needs is empty. {_CORRECT_VALUE}",
+    "R102": f"A value is too long for ESR. {_CORRECT_VALUE}",
+    "R103": f"ESR did not accept a date. {_CORRECT_VALUE}",
+    "R104": (
+        "Check the value against ESR's list. ESR also uses this code for a reference that it has already loaded with "
+        "different content."
+    ),
+    "R105": "Check that the record types in the profile match what ESR expects.",
+    "R106": f"A value contains a character that is not allowed in ESR files. {_CORRECT_VALUE}",
+    "R107": f"A value is not in the format that ESR expects. {_CORRECT_VALUE}",
+    "R108": "A completion record column is missing from the profile. Compare it with the built-in profile.",
 }
 """Advice for codes that mean something different for files we send than for files we receive."""
 
@@ -61,9 +68,9 @@ def describe_code(code: str) -> dict[str, str]:
     known = _CODES.get(code)
     description = {
         "code": code,
-        "meaning": known.meaning if known else "a code that this release does not know",
+        "meaning": known.meaning if known else "this release does not recognise the code",
         "advice": OUTBOUND_ADVICE.get(code)
-        or (known.advice if known else "Ask ESR what it means, then decide for these items."),
+        or (known.advice if known else "Ask ESR what the code means, then decide what to do with these records."),
     }
     if isinstance(known, ConfirmationCode | CompletionCode):
         return description

@@ -32,8 +32,8 @@ class Roles:
     def __post_init__(self) -> None:
         if not _VALID_PREFIX.fullmatch(self.prefix):
             raise ConfigurationError(
-                f"{PREFIX_VARIABLE} must be up to 40 lower-case letters, digits and underscores, "
-                "and begin with a letter but not with 'pg_'"
+                f"{PREFIX_VARIABLE} must be up to 40 lower-case letters, digits and underscores. It must start with a "
+                "letter and must not start with 'pg_'"
             )
 
     def login(self, service: str) -> str:
@@ -72,9 +72,9 @@ async def claim_roles(connection: AsyncConnection, requested: Roles | None, *, t
     owner = await connection.scalar(_OWNER, {"names": roles.names, "comment": _COMMENT})
     if owner not in (None, database) and not take_over:
         raise ConfigurationError(
-            f"the roles {roles.prefix}_* belong to the database '{owner}' on this server; nothing was changed. "
-            f"For a second installation, set {PREFIX_VARIABLE} to a prefix of its own. "
-            f"If '{database}' replaces '{owner}', as after a restore, run `esrbridge migrate --take-over-roles`. "
+            f"the roles {roles.prefix}_* belong to the database '{owner}' on this server. Nothing was changed. "
+            f"For a second installation, set {PREFIX_VARIABLE} to a different prefix. "
+            f"If '{database}' replaces '{owner}', such as after a restore, run `esrbridge migrate --take-over-roles`. "
             "See docs/postgresql.md"
         )
     for service in SERVICES:

@@ -129,7 +129,9 @@ class BarrierStore:
             if barrier.timed_out:
                 metrics.gates_forced.labels(barrier.vpd).inc()
                 log.warning(
-                    "events of a file never came; what rests on it begins", vpd=barrier.vpd, file_no=barrier.file_no
+                    "timed out waiting for a file's events; continuing without them",
+                    vpd=barrier.vpd,
+                    file_no=barrier.file_no,
                 )
         if opened:
             upto = {(barrier.vpd, barrier.stream): barrier.file_no for barrier in opened}

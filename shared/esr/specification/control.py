@@ -70,7 +70,7 @@ def read_control(section: Section, kinds: Mapping[str, Kind]) -> Control:
         section.one_of(setting, (supported,))
     versions = section.texts("interface_versions")
     if not versions:
-        raise ConfigurationError(f"{section.place}: interface_versions must name at least one version.")
+        raise ConfigurationError(f"{section.place}: interface_versions must list at least one version.")
     return Control(
         interface_versions=versions,
         trailer_count=cast("TrailerCount", section.one_of("trailer_count", get_args(TrailerCount))),
@@ -101,8 +101,8 @@ def _read_window(section: Section) -> Window:
 def _read_confirm_detail(section: Section, kinds: Mapping[str, Kind]) -> dict[str, ConfirmDetail]:
     confirming = {code for code, kind in kinds.items() if kind.confirms}
     if set(section) != confirming:
-        expected = ", ".join(sorted(confirming)) or "none, as no kind confirms another"
-        raise ConfigurationError(f"{section.place} must name the confirming kinds: {expected}.")
+        expected = ", ".join(sorted(confirming)) or "none, because no file kind is a confirmation"
+        raise ConfigurationError(f"{section.place} must list the confirmation file kinds: {expected}.")
     # ESR's confirmations are processed per record: a record it omits stays open.
     allowed = {"lms_to_esr": get_args(ConfirmDetail), "esr_to_lms": ("every_record",)}
     return {kind: cast("ConfirmDetail", section.one_of(kind, allowed[kinds[kind].flow])) for kind in section}

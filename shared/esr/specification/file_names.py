@@ -46,7 +46,7 @@ class FileNames:
         name = self.template.format(**self.constants, vpd=vpd, kind=kind, date=_NAME_DATE_FORMAT.write(day), seq=number)
         known = kind in self.lowest and self.lowest[kind] <= seq < SEQUENCE_SPAN
         if not known or self.pattern.fullmatch(name) is None:
-            raise ValueError(f"the profile has no file name for these parts (kind {kind}, number {seq})")
+            raise ValueError(f"the profile cannot form a file name for kind {kind}, number {seq}")
         return name
 
     @property
@@ -69,9 +69,9 @@ def read_file_names(section: Section, lowest: Mapping[str, int], vpd_digits: int
     try:
         pattern = re.compile(section.text("regex"), flags)
     except re.error as error:
-        raise ConfigurationError(f"{section.place}: regex is not a regular expression: {error}.") from error
+        raise ConfigurationError(f"{section.place}: regex is not a valid regular expression: {error}.") from error
     if not set(_PARTS) <= pattern.groupindex.keys():
-        raise ConfigurationError(f"{section.place}: regex must name the groups {', '.join(_PARTS)}.")
+        raise ConfigurationError(f"{section.place}: regex must have the named groups {', '.join(_PARTS)}.")
     names = FileNames(
         pattern=pattern,
         template=section.text("template"),
@@ -90,8 +90,6 @@ def _verify_round_trip(location: str, names: FileNames, vpd_digits: int) -> None
         try:
             parsed = names.parse(names.spell(vpd, kind, day, seq))
         except (ValueError, LookupError, FileRefusedError) as error:
-            raise ConfigurationError(
-                f"{location}: template and regex do not fit each other for kind {kind}."
-            ) from error
+            raise ConfigurationError(f"{location}: template and regex do not match for kind {kind}.") from error
         if (parsed.vpd, parsed.kind, parsed.date, parsed.seq) != (vpd, kind, day, seq):
-            raise ConfigurationError(f"{location}: template and regex do not fit each other for kind {kind}.")
+            raise ConfigurationError(f"{location}: template and regex do not match for kind {kind}.")

@@ -26,11 +26,11 @@ def read_kinds(
         _check_relations(f"{section.place}, {kind.code}", kind, kinds, records)
     for code in holds:
         if code not in kinds and code != "ignore_silently":
-            raise ConfigurationError(f"{holds.place}: {code} is not a kind of this profile.")
+            raise ConfigurationError(f"{holds.place}: {code} is not a file kind in this profile.")
     ignored = frozenset(holds.texts("ignore_silently", ()))
     for code in ignored:
         if not RECORD_TYPE.fullmatch(code):
-            raise ConfigurationError(f"{holds.place}: {code!r} is not a record type.")
+            raise ConfigurationError(f"{holds.place}: {code!r} is not a valid record type.")
     for code in ignored & records.keys():
         raise ConfigurationError(f"{holds.place}: {code} has a layout, so it cannot be ignored silently.")
     return kinds, ignored
@@ -46,7 +46,7 @@ def _read_kind(
             raise ConfigurationError(f"{kinds_records.place}, {code}: unknown record {name}.")
         if records[name].code != name or name not in routing:
             raise ConfigurationError(
-                f"{kinds_records.place}, {code}: {name} has no entry in routing (none if it is not used)."
+                f"{kinds_records.place}, {code}: {name} has no entry in routing. Set it to none if it is not used."
             )
     header, trailer = entry.text("header"), entry.text("trailer")
     _check_control_lines(entry.place, header, trailer, records)
@@ -68,11 +68,11 @@ def _read_kind(
 def _check_relations(location: str, kind: Kind, kinds: Mapping[str, Kind], records: Mapping[str, RecordLayout]) -> None:
     for other in (*kind.confirms, *filter(None, [kind.confirmed_by, kind.seed])):
         if other not in kinds:
-            raise ConfigurationError(f"{location}: {other} is not a kind of this profile.")
+            raise ConfigurationError(f"{location}: {other} is not a file kind in this profile.")
     if any(kinds[other].confirmed_by != kind.code for other in kind.confirms) or (
         kind.confirmed_by is not None and kind.code not in kinds[kind.confirmed_by].confirms
     ):
-        raise ConfigurationError(f"{location}: confirms and confirmed_by do not fit each other.")
+        raise ConfigurationError(f"{location}: confirms and confirmed_by do not match.")
     if kind.seed is not None:
         full = kinds[kind.seed]
         if (
@@ -80,7 +80,10 @@ def _check_relations(location: str, kind: Kind, kinds: Mapping[str, Kind], recor
             or full.mode != "full"
             or _header_width(records, kind) == _header_width(records, full)
         ):
-            raise ConfigurationError(f"{location}: seed stands at a request and names a full kind with another header.")
+            raise ConfigurationError(
+                f"{location}: seed is only allowed on a request, and must name a full file kind whose header has a "
+                "different number of columns."
+            )
 
 
 def _header_width(records: Mapping[str, RecordLayout], kind: Kind) -> int:
@@ -89,11 +92,11 @@ def _header_width(records: Mapping[str, RecordLayout], kind: Kind) -> int:
 
 def _check_control_lines(location: str, header: str, trailer: str, records: Mapping[str, RecordLayout]) -> None:
     if header not in records or (trailer != "none" and trailer not in records):
-        raise ConfigurationError(f"{location}: header {header} or trailer {trailer} is not a record of this profile.")
+        raise ConfigurationError(f"{location}: header {header} or trailer {trailer} is not a record in this profile.")
     names = {column.name for column in records[header].columns if column.kept}
     if names not in (_LONG_HEADER, _SHORT_HEADER):
         raise ConfigurationError(
-            f"{location}: header {header} must hold {', '.join(sorted(_LONG_HEADER))}, or only file_name and as_at."
+            f"{location}: header {header} must contain {', '.join(sorted(_LONG_HEADER))}, or only file_name and as_at."
         )
     if trailer != "none" and [column.name for column in records[trailer].columns] != _TRAILER:
-        raise ConfigurationError(f"{location}: trailer {trailer} must hold record_type and record_count.")
+        raise ConfigurationError(f"{location}: trailer {trailer} must contain record_type and record_count.")

@@ -37,7 +37,7 @@ def read_records(section: Section, routing: Section, lists: Mapping[str, ValueLi
         columns = _parse_columns(location, section.texts(name), lists)
         code = name.split("_", maxsplit=1)[0]
         if not RECORD_TYPE.fullmatch(code):
-            raise ConfigurationError(f"{location}: a record type is written in capitals and digits.")
+            raise ConfigurationError(f"{location}: a record type must contain only capital letters and digits.")
         first = columns[0]
         if (first.name, first.type, first.length) != ("record_type", "F", len(code)):
             raise ConfigurationError(f"{location}: the first column must be record_type F({len(code)}) M.")
@@ -45,7 +45,7 @@ def read_records(section: Section, routing: Section, lists: Mapping[str, ValueLi
         records[name] = RecordLayout(code, columns, key, _read_routing(routing, name))
     for name in routing:
         if name not in records:
-            raise ConfigurationError(f"{routing.place}: {name} is not a record of this profile.")
+            raise ConfigurationError(f"{routing.place}: {name} is not a record in this profile.")
     _check_deletes(section.place, records)
     _reject_unused_lists(lists, records)
     return records
@@ -58,7 +58,9 @@ def _read_routing(routing: Section, name: str) -> str:
     if routing_key == _NOT_ROUTED:
         return ""
     if not _ROUTING.fullmatch(routing_key):
-        raise ConfigurationError(f"{routing.place}: {name} must read like person.upsert or person.delete, or none.")
+        raise ConfigurationError(
+            f"{routing.place}: {name} must be a routing key such as person.upsert or person.delete, or none."
+        )
     return routing_key
 
 
@@ -70,8 +72,8 @@ def _check_deletes(location: str, records: Mapping[str, RecordLayout]) -> None:
         upsert = keys.get(f"{entity}.upsert", ())
         if action == "delete" and (len(key) != 1 or upsert[:1] != key):
             raise ConfigurationError(
-                f"{location}: the record of {routing} must have one key column, the first key of {entity}.upsert:"
-                " a delete names one id and removes all its date slices."
+                f"{location}: the record for {routing} must have exactly one key column, which is the first key of "
+                f"{entity}.upsert. A delete gives one ID and removes all its date slices."
             )
 
 
@@ -79,7 +81,7 @@ def _reject_unused_lists(lists: Mapping[str, ValueList], records: Mapping[str, R
     used = {column.list.name for layout in records.values() for column in layout.columns if column.list is not None}
     for name in lists:
         if name not in used:
-            raise ConfigurationError(f"The list {name} stands at no column.")
+            raise ConfigurationError(f"The list {name} is not used by any column.")
 
 
 def _parse_columns(location: str, lines: tuple[str, ...], lists: Mapping[str, ValueList]) -> tuple[Column, ...]:
@@ -87,7 +89,7 @@ def _parse_columns(location: str, lines: tuple[str, ...], lists: Mapping[str, Va
     for number, line in enumerate(lines, start=1):
         column = _parse_column(f"{location}, column {number}", line, lists)
         if any(other.name == column.name for other in columns):
-            raise ConfigurationError(f"{location}, column {number}: {column.name} is given twice.")
+            raise ConfigurationError(f"{location}, column {number}: {column.name} is listed twice.")
         columns.append(column)
     if not columns:
         raise ConfigurationError(f"{location} has no columns.")
@@ -97,19 +99,21 @@ def _parse_columns(location: str, lines: tuple[str, ...], lists: Mapping[str, Va
 def _parse_column(location: str, line: str, lists: Mapping[str, ValueList]) -> Column:
     match = _COLUMN.fullmatch(line)
     if match is None:
-        raise ConfigurationError(f'{location}: {line!r} is not of the form "name TYPE USE [@list] [key]".')
+        raise ConfigurationError(f'{location}: {line!r} is not in the format "name TYPE USE [@list] [key]".')
     form, use, list_name = match["type"], match["use"], match["list"]
     length, scale = int(match["length"] or 0), int(match["scale"] or 0)
     if form not in _SIZED_TYPES | _DATE_TYPES:
-        raise ConfigurationError(f"{location}: unknown type {form}; known are D, DT, F, L, N, T, X.")
+        raise ConfigurationError(f"{location}: unknown type {form}. Use D, DT, F, L, N, T or X.")
     if (form in _SIZED_TYPES) != (length > 0) or scale > length or (scale and form != "N"):
-        raise ConfigurationError(f"{location}: {line!r} has a length that does not fit its type.")
+        raise ConfigurationError(f"{location}: the length in {line!r} is not valid for its type.")
     if use not in ("M", "C", "O", "I", "U"):
-        raise ConfigurationError(f"{location}: unknown use {use}; known are M, C, O, I, U.")
+        raise ConfigurationError(f"{location}: unknown use {use}. It must be M, C, O, I or U.")
     if match["key"] and use in ("I", "U"):
-        raise ConfigurationError(f"{location}: a key column must be kept, so its use cannot be {use}.")
+        raise ConfigurationError(f"{location}: a key column must be stored, so its use cannot be {use}.")
     if list_name is not None and (list_name not in lists or form in _DATE_TYPES):
-        raise ConfigurationError(f"{location}: @{list_name} is not a list of this profile, or stands at a date.")
+        raise ConfigurationError(
+            f"{location}: @{list_name} is not a list in this profile, or is used on a date column."
+        )
     values = lists[list_name] if list_name is not None else None
     # The patterns above leave only the literals of Column.
     return Column(match["name"], form, length, scale, use, values, bool(match["key"]))  # type: ignore[arg-type]

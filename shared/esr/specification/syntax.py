@@ -83,7 +83,9 @@ def read_syntax(section: Section) -> Syntax:
     endings.one_of("read", ("any",))
     delimiter = section.text("delimiter")
     if len(delimiter) != 1 or not delimiter.isascii() or delimiter.isalnum() or delimiter in "\r\n\0":
-        raise ConfigurationError(f"{section.place}: delimiter must be one ASCII sign, no letter, digit or line end.")
+        raise ConfigurationError(
+            f"{section.place}: delimiter must be a single ASCII character that is not a letter, digit or line ending."
+        )
     return Syntax(
         encoding=section.one_of("encoding", _ENCODINGS),
         delimiter=delimiter,
@@ -105,5 +107,8 @@ def _read_time_format(section: Section, key: str, *, has_time: bool) -> TimeForm
     except ValueError as error:
         raise ConfigurationError(f"{section.place}: {key} {error}.") from error
     if time_format.has_time != has_time:
-        raise ConfigurationError(f"{section.place}: {key} has a time of day where it must not, or lacks one.")
+        raise ConfigurationError(
+            f"{section.place}: {key} has the wrong format. Date formats must not include a time of day, and timestamp "
+            "formats must include one."
+        )
     return time_format

@@ -22,7 +22,7 @@ class Section:
             raise ConfigurationError(f"{place} must be a mapping of names to values.")
         for key in value:
             if not isinstance(key, str):
-                raise ConfigurationError(f"{place}: key {key!r} must be text; put it in quotes.")
+                raise ConfigurationError(f"{place}: key {key!r} must be text. Put it in quotes.")
         self.place = place
         self._values = cast("dict[str, object]", value)
 
@@ -36,7 +36,9 @@ class Section:
         """Reject unknown keys, which are usually typos."""
         for key in self._values:
             if key not in allowed:
-                raise ConfigurationError(f"{self.place}: {key} is not a setting; known are {_join_sorted(allowed)}.")
+                raise ConfigurationError(
+                    f"{self.place}: unknown setting {key}. The valid settings are {_join_sorted(allowed)}."
+                )
 
     def raw(self, key: str) -> object:
         """The value as it is written."""
@@ -54,14 +56,16 @@ class Section:
         if value is None and key not in self._values:
             raise ConfigurationError(f"{self.place}: {key} is missing.")
         if not isinstance(value, str) or not value:
-            raise ConfigurationError(f"{self.place}: {key} must be text; put it in quotes.")
+            raise ConfigurationError(f"{self.place}: {key} must be text. Put it in quotes.")
         return value
 
     def one_of(self, key: str, allowed: Collection[str], default: str | None = None) -> str:
         """Return a string from a fixed set."""
         value = self.text(key, default)
         if value not in allowed:
-            raise ConfigurationError(f"{self.place}: {key} is {value!r}; supported: {_join_sorted(allowed)}.")
+            raise ConfigurationError(
+                f"{self.place}: {key} cannot be {value!r}. The supported values are {_join_sorted(allowed)}."
+            )
         return value
 
     def texts(self, key: str, default: tuple[str, ...] | None = None) -> tuple[str, ...]:
@@ -70,7 +74,7 @@ class Section:
             return default
         value = self.raw(key)
         if not isinstance(value, list) or not all(isinstance(item, str) for item in value):
-            raise ConfigurationError(f"{self.place}: {key} must be a list of texts.")
+            raise ConfigurationError(f"{self.place}: {key} must be a list of text values.")
         return tuple(value)
 
     def flag(self, key: str, *, default: bool) -> bool:
@@ -97,7 +101,7 @@ def parse_yaml(text: str, place: str) -> Section:
     try:
         document = read_yaml(text)
     except InvalidYamlError as error:
-        raise ConfigurationError(f"{place} is not readable YAML: {error.text}.") from error
+        raise ConfigurationError(f"{place} is not valid YAML: {error.text}.") from error
     for duplicate in document.duplicates:
         raise ConfigurationError(f"{place}: {duplicate.place[-1]} {duplicate.text}. {duplicate.remedy}")
     return Section(place, document.data)

@@ -12,7 +12,7 @@ NO_RESULT: Final = "#VALUE!"
 """Placeholder for a formula saved without its result, or an error that ``CELL_ERROR`` does not match."""
 
 MERGED: Final = "#MERGED!"
-"""Stands for a cell that is merged with the one to its left: the value may belong to either column."""
+"""Marks a cell merged with the one to its left, whose value could belong to either column."""
 
 _WHOLE_DECIMAL: Final = re.compile(r"([0-9]+)\.0+")
 

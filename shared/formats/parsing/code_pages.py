@@ -9,7 +9,7 @@ from typing import Final
 
 WINDOWS: Final = "windows-1252"
 CODE_PAGE_NAMES: Final = {WINDOWS: "CSV (Comma delimited)", "cp850": "CSV (MS-DOS)", "mac_roman": "CSV (Macintosh)"}
-"""What Excel calls each."""
+"""Excel's name for each code page."""
 
 _UPPER: Final = "\u00c0-\u00d6\u00d8-\u00de\u0152\u0160\u017d\u0178"
 _LOWER: Final = "\u00df-\u00f6\u00f8-\u00ff\u0153\u0161\u017e"

@@ -50,7 +50,7 @@ def parse_datetime(text: str, *, birth: bool = False) -> datetime | None:
 
 
 def convert_serial(serial: float, epoch: datetime) -> datetime | None:
-    """Return the time that a spreadsheet's count of days stands for, to the second; None outside the calendar.
+    """Convert a spreadsheet's serial date to a datetime, to the second; None if it is out of range.
 
     23:59:59.997, which is how SQL Server writes the end of a day, stays on its day.
     """

@@ -44,11 +44,13 @@ class HeadingMatch:
     def error_message(self) -> str:
         """The error message. It quotes nothing from the file, where a cell may hold a person's name."""
         if self.duplicated:
-            return f"the heading {_join_quoted(self.duplicated)} stands twice"
+            return f"the heading {_join_quoted(self.duplicated)} appears twice"
         if self.missing:
-            return f"the headings lack {_join_quoted(self.missing)}"
+            return f"the heading row is missing {_join_quoted(self.missing)}"
         number, similar = self.unexpected[0]
-        advice = f"may be meant as {similar!r}; call it so, or take it out" if similar else "is not known; take it out"
+        advice = (
+            f"may be a misspelling of {similar!r}. Rename or remove it" if similar else "is not recognised. Remove it"
+        )
         return f"column {number} ({column_letters(number)}) {advice}"
 
 

@@ -30,7 +30,7 @@ class TextFormat(Protocol):
 
     @property
     def encoding(self) -> str:
-        """What a file is in that is not UTF-8. With "utf-8", the code page is detected."""
+        """The encoding of a file that is not UTF-8. With "utf-8", the code page is detected."""
         ...
 
     @property
@@ -75,7 +75,7 @@ def read_rows(file: BinaryIO, form: TextFormat, offset: int = 0, line: int = 0) 
         position.row_bytes = 0
         try:
             cells = next(rows, None)
-        except UnicodeDecodeError:  # its text holds what stands in the file
+        except UnicodeDecodeError:  # its message quotes the file's content
             raise UnreadableFileError(LmsCode.L001, position.line) from None
         except csv.Error:
             raise UnreadableFileError(LmsCode.L004, first_line) from None
@@ -127,9 +127,9 @@ def _decode_lines(file: BinaryIO, encoding: str, position: _ReadPosition) -> Ite
 
 
 def detect_code_page(file: BinaryIO) -> str:
-    """Return the code page of the whole file, wherever reading stands; empty for ASCII and UTF-8.
+    """Detect the code page of the whole file, regardless of the read position; empty for ASCII and UTF-8.
 
-    If any line is UTF-8 beyond ASCII, a line that is not is damaged, and no sign of a code page.
+    If any line is non-ASCII UTF-8, lines that are not valid UTF-8 count as damaged and do not indicate a code page.
     """
     position, sample = file.tell(), bytearray()
     file.seek(0)

@@ -13,7 +13,7 @@ def read_key(path: Path) -> str:
     except OSError as error:
         raise ConfigurationError(f"{path} cannot be read: {error.strerror}") from None
     except NotTextError:
-        raise ConfigurationError(f"{path} is not text; save it as UTF-8") from None
+        raise ConfigurationError(f"{path} is not a text file. Save it as UTF-8") from None
 
 
 def read_secret(path: Path) -> str:
@@ -23,7 +23,7 @@ def read_secret(path: Path) -> str:
     """
     secret = read_key(path).strip()
     if not secret:
-        raise ConfigurationError(f"{path} is empty: it must hold one line, and that is the secret")
+        raise ConfigurationError(f"{path} is empty. It must contain the secret on a single line")
     if len(secret.splitlines()) > 1:
-        raise ConfigurationError(f"{path} must hold one line, and that is the secret")
+        raise ConfigurationError(f"{path} must contain only the secret, on a single line")
     return secret

@@ -91,7 +91,7 @@ class Table:
             return None
         if len(cells) > self.width and not "".join(cells[self.width :]).strip():
             return cells[: self.width]
-        if self._min_width <= len(cells) < self.width:  # what is missing is none of ours
+        if self._min_width <= len(cells) < self.width:  # the missing columns are not used
             return cells + [""] * (self.width - len(cells))
         return cells
 
@@ -120,7 +120,7 @@ class _TextTable(Table):
         code_page = detect_code_page(self._file) if self._form.encoding == "utf-8" else ""
         if code_page in ("", WINDOWS):
             return super().list_warnings()
-        text = f"the file is not UTF-8, and was read as Excel's {CODE_PAGE_NAMES[code_page]}"
+        text = f"the file is not UTF-8, so it was read as Excel's {CODE_PAGE_NAMES[code_page]} format"
         return [*super().list_warnings(), (LmsCode.L302, text)]
 
 
@@ -179,7 +179,7 @@ def _open_workbook_table(file: BinaryIO, headings: Headings) -> Table:
             others[number] = sheet
     with_data = [table for table in hits if next(table.rows(), None)]
     if len(with_data) > 1:
-        message = "more than one sheet of the workbook holds such a table; save each as a file of its own"
+        message = "more than 1 sheet in the workbook has these headings. Save each sheet as a separate file"
         raise UnreadableFileError(LmsCode.L007, 1, message)
     if not hits:
         raise search.to_error()
@@ -194,8 +194,8 @@ def _refuse_near_miss(number: int, sheet: Sheet, headings: Headings) -> None:
         match = headings.find(row.cells)
         if len(match.missing) <= 1 < len(match.columns) and next(sheet.rows(row.number), None):
             message = (
-                f"visible sheet {number} holds nearly such a table ({match.error_message}); save it as a file of its "
-                "own"
+                f"visible sheet {number} has most of the required headings ({match.error_message}). Save it as a "
+                "separate file"
             )
             raise UnreadableFileError(LmsCode.L002, row.number, f"{message}, or hide it")
 
@@ -230,9 +230,7 @@ class _HeadingSearch:
             return self._error
         if self._best:
             names = ", ".join(repr(heading.name) for heading in self._headings.wanted if heading.needed)
-            return UnreadableFileError(
-                LmsCode.L002, self._best[1], f"no row holds the headings that are needed ({names})"
-            )
+            return UnreadableFileError(LmsCode.L002, self._best[1], f"no row contains the required headings ({names})")
         return UnreadableFileError(LmsCode.L006, 1)
 
 

@@ -55,7 +55,7 @@ class _TranscodingReader(io.RawIOBase):
 
     def seek(self, offset: int, whence: int = io.SEEK_SET) -> int:
         if whence != io.SEEK_SET:
-            raise io.UnsupportedOperation("such a file has no known end")
+            raise io.UnsupportedOperation("only seeking from the start of the file is supported")
         if offset < self._position:
             self._rewind()
         while self._position < offset and (step := len(self.read(min(_CHUNK_BYTES, offset - self._position)) or b"")):

@@ -38,7 +38,7 @@ _DECODER: Final = msgspec.json.Decoder(SheetRow)
 
 
 def is_workbook(head: bytes) -> bool:
-    """Tell by its first bytes whether a file is one."""
+    """Return whether a file's first bytes identify it as a workbook."""
     return head.startswith((_ZIP_SIGNATURE, _OLE_SIGNATURE))
 
 
@@ -121,9 +121,9 @@ def _identify(file: BinaryIO) -> tuple[int, ...]:
 
 def _read_book(content: bytes) -> tuple[Sheet, ...]:
     if len(content) > MAX_FILE_BYTES:
-        raise UnreadableFileError(LmsCode.L008, 1, f"the workbook has more than {MAX_FILE_BYTES >> 20} MiB")
+        raise UnreadableFileError(LmsCode.L008, 1, f"the workbook is larger than {MAX_FILE_BYTES >> 20} MiB")
     if content.startswith(_OLE_SIGNATURE):
-        message = "this is an old workbook (.xls), or one with a password; save it as .xlsx without one"
+        message = "the workbook is in the old .xls format or has a password. Save it as .xlsx without a password"
         raise UnreadableFileError(LmsCode.L007, 1, message)
     try:
         with zipfile.ZipFile(io.BytesIO(content)) as archive:

@@ -45,13 +45,13 @@ class DuplicateKey:
 
     @property
     def text(self) -> str:
-        """What is wrong."""
-        return f"is given twice on lines {self.first} and {self.line}"
+        """The error message."""
+        return f"is set twice, on lines {self.first} and {self.line}"
 
     @property
     def remedy(self) -> str:
-        """What to do."""
-        return f"Keep one{', or begin the second entry with a dash' if self.in_list else ''}."
+        """Advice on fixing the error."""
+        return f"Remove one{', or start the second entry with a dash' if self.in_list else ''}."
 
 
 class YamlDocument:
@@ -87,7 +87,7 @@ def read_yaml(text: str, *, blanks: bool = False) -> YamlDocument:
         return YamlDocument((yaml.BaseLoader if blanks else _StringLoader)(text))
     except yaml.reader.ReaderError as error:
         line = text.count("\n", 0, error.position) + 1
-        raise InvalidYamlError(f"line {line} holds a control character", line) from None
+        raise InvalidYamlError(f"line {line} contains a control character", line) from None
     except yaml.MarkedYAMLError as error:
         raise _describe_error(error, text.splitlines()) from None
 
@@ -97,14 +97,14 @@ def _describe_error(error: yaml.MarkedYAMLError, lines: list[str]) -> InvalidYam
     for mark in marks:
         source_line = lines[mark.line] if mark.line < len(lines) else ""
         if "\t" in source_line[: len(source_line) - len(source_line.lstrip())]:
-            return InvalidYamlError(f"line {mark.line + 1} is indented with a tab; use blanks", mark.line + 1)
+            return InvalidYamlError(f"line {mark.line + 1} is indented with a tab. Use spaces", mark.line + 1)
     if not marks:
-        return InvalidYamlError("it cannot be understood", 0)
-    return InvalidYamlError(f"look at line {marks[0].line + 1}, column {marks[0].column + 1}", marks[0].line + 1)
+        return InvalidYamlError("it cannot be parsed", 0)
+    return InvalidYamlError(f"check line {marks[0].line + 1}, column {marks[0].column + 1}", marks[0].line + 1)
 
 
 def _walk_lines(path: KeyPath, node: yaml.Node, seen: set[int]) -> Iterator[tuple[KeyPath, int]]:
-    """Yield the line of each setting. What is repeated by an alias is looked at once: it may repeat itself."""
+    """Yield the line of each setting. An aliased node is visited only once, because it may be recursive."""
     if id(node) in seen:
         return
     seen.add(id(node))

@@ -97,7 +97,11 @@ class NonStaffRowParser:
                     errors.append(self._field_error(LmsCode.L110, name))
                 fields[name] = iso or fields[name]
         if not errors and fields.get("end", "9") < fields.get("start", ""):
-            errors.append(FieldError(LmsCode.L103, self._header("end"), f"{self._header('end')}: is before the start"))
+            errors.append(
+                FieldError(
+                    LmsCode.L103, self._header("end"), f"{self._header('end')}: the end date is before the start date"
+                )
+            )
         if not errors and fields.get("date_of_birth", "") >= fields.get("start", "9"):
             errors.append(self._field_error(LmsCode.L110, "date_of_birth"))
         return errors

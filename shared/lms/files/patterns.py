@@ -13,7 +13,7 @@ ISO: Final = "iso"
 
 _PATTERN: Final = re.compile(r"(?:[^%]|%[aAdmyYbBHIMSp])+")
 _MONTH_FIRST: Final = re.compile(r"[^%]*%m[^%]*%d")
-_SAMPLE_DATE: Final = datetime(2026, 3, 4)  # noqa: DTZ001 - only its day is looked at
+_SAMPLE_DATE: Final = datetime(2026, 3, 4)  # noqa: DTZ001 - only the date is used
 
 
 def read_time_zone(times: Section) -> ZoneInfo:
@@ -22,7 +22,7 @@ def read_time_zone(times: Section) -> ZoneInfo:
     try:
         return ZoneInfo(name)
     except (ZoneInfoNotFoundError, ValueError, OSError):
-        raise ConfigurationError(f"{times.place}: {name} is not the name of a time zone.") from None
+        raise ConfigurationError(f"{times.place}: {name} is not a valid time zone.") from None
 
 
 def read_formats(times: Section, name: str) -> tuple[str, ...]:
@@ -31,9 +31,8 @@ def read_formats(times: Section, name: str) -> tuple[str, ...]:
     for pattern in formats:
         if pattern != ISO and not _is_full_date_pattern(pattern):
             raise ConfigurationError(
-                f"{times.place}, {name}: {pattern!r} is neither iso nor a pattern of %a %A %d %m %y %Y %b %B %H %I %M "
-                "%S "
-                "%p that tells a whole date."
+                f"{times.place}, {name}: {pattern!r} must be iso or a pattern for a full date that uses only %a %A %d "
+                "%m %y %Y %b %B %H %I %M %S %p."
             )
     if not formats:
         raise ConfigurationError(f"{times.place}, {name} must list at least one format.")

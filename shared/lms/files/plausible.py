@@ -22,5 +22,5 @@ def find_impossible_date(completed: date, expires: date | None, today: date | No
     if today is not None and is_in_future(completed, today):
         return "completed_at", "is in the future"
     if expires is not None and expires < completed:
-        return "expires_on", "is before the completion"
+        return "expires_on", "is before the completion date"
     return None

@@ -135,7 +135,7 @@ def completions_profile(name_or_path: str) -> LmsProfile:
     """Load a completion or certification profile. Raises ConfigurationError for any other."""
     profile = load_lms_profile(name_or_path)
     if profile.subject not in (SUBJECTS["completions"], SUBJECTS["certifications"]):
-        raise ConfigurationError(f"{name_or_path} is no profile of completion files")
+        raise ConfigurationError(f"{name_or_path} is not a profile for completion files")
     return profile
 
 
@@ -173,7 +173,7 @@ def _load_source(name_or_path: str | Path) -> Section:
         known = _read_built_in_profiles()
         if name_or_path not in known:
             raise ConfigurationError(
-                f"{location} is not built in; known are {', '.join(sorted(known))}. Or give a file."
+                f"{location} is not built in. Use one of {', '.join(sorted(known))}, or the path of a file."
             )
         return parse_yaml(known[str(name_or_path)], location)
     try:
@@ -194,7 +194,7 @@ def _build_profile(source: Section) -> LmsProfile:
     _check_fields(columns, fields, subject)
     filter_field = source.text("ignore_rows_without") if "ignore_rows_without" in source else ""
     if filter_field and filter_field not in {field.name for field in fields if field.header}:
-        raise ConfigurationError(f"{source.place}: ignore_rows_without names no column of this profile.")
+        raise ConfigurationError(f"{source.place}: ignore_rows_without must name a column in this profile.")
     delimiter, quote = _read_delimiter_and_quote(file)
     return LmsProfile(
         name=source.text("lms_profile"),
@@ -218,17 +218,17 @@ def _build_profile(source: Section) -> LmsProfile:
 def _read_field(entry: Section, name: str) -> Field:
     entry.only(("header", "aliases", "needed", "fixed", "derived"))
     if sum(key in entry for key in ("header", "fixed", "derived")) != 1:
-        raise ConfigurationError(f"{entry.place} must have one of header, fixed and derived.")
+        raise ConfigurationError(f"{entry.place} must have exactly one of header, fixed and derived.")
     if "header" in entry:
         needed = cast("Requirement", entry.one_of("needed", get_args(Requirement), "column"))
         return Field(name, header=entry.text("header"), needed=needed, aliases=entry.texts("aliases", ()))
     for key in ("needed", "aliases"):
         if key in entry:
-            raise ConfigurationError(f"{entry.place}: {key} is said of a column, and there is none.")
+            raise ConfigurationError(f"{entry.place}: {key} can only be used with header.")
     if "fixed" in entry:
         return Field(name, fixed=entry.text("fixed"), needed="nothing")
     if name != "reference" or not entry.flag("derived", default=False):
-        raise ConfigurationError(f"{entry.place}: only reference may be derived, and then it is 'derived: true'.")
+        raise ConfigurationError(f"{entry.place}: only reference can be derived, using 'derived: true'.")
     return Field(name, derived=True, needed="nothing")
 
 
@@ -236,7 +236,9 @@ def _check_fields(columns: Section, fields: tuple[Field, ...], subject: Subject)
     for name in subject.mandatory:
         declared = next((field for field in fields if field.name == name), None)
         if declared is None or (declared.header and declared.needed != "value"):
-            raise ConfigurationError(f"{columns.place}: {name} is needed in every row; give it with 'needed: value'.")
+            raise ConfigurationError(
+                f"{columns.place}: {name} is required in every row. Declare it with 'needed: value'."
+            )
     headers = [header for field in fields if field.header for header in (field.header, *field.aliases)]
     duplicates = [header for header in headers if headers.count(header) > 1]
     if duplicates:
@@ -247,17 +249,17 @@ def _read_statuses(source: Section, fields: tuple[Field, ...], subject: Subject)
     """Map the file's status texts, in lower case, to the bridge's status names."""
     fixed = next((column.fixed for column in fields if column.name == "status"), "")
     if fixed and fixed not in (*STATUSES, HISTORY):
-        raise ConfigurationError(f"{source.place}: status may be fixed as one of {', '.join((*STATUSES, HISTORY))}.")
+        raise ConfigurationError(f"{source.place}: a fixed status must be one of {', '.join((*STATUSES, HISTORY))}.")
     if "statuses" not in source:
         return {}
     if subject != SUBJECTS["certifications"]:
-        raise ConfigurationError(f"{source.place}: statuses are said of certifications only.")
+        raise ConfigurationError(f"{source.place}: statuses can only be used for certifications.")
     section, status_by_text = source.section("statuses"), dict[str, str]()
     section.only(STATUSES)
     for status in STATUSES:
         for text in section.texts(status, ()):
             if status_by_text.setdefault(text.strip().casefold(), status) != status:
-                raise ConfigurationError(f"{section.place}: {text} stands for more than one status.")
+                raise ConfigurationError(f"{section.place}: {text} is listed under more than one status.")
     return status_by_text
 
 
@@ -269,7 +271,9 @@ def _read_delimiter_and_quote(file: Section) -> tuple[str, str]:
         if character and (
             len(character) != 1 or not character.isascii() or character in "\r\n\0" or character.isalnum()
         ):
-            raise ConfigurationError(f"{file.place}: delimiter and quote must each be one sign; quote may be none.")
+            raise ConfigurationError(
+                f"{file.place}: delimiter and quote must each be a single ASCII symbol. You can also set quote to none."
+            )
     if delimiter == quote:
-        raise ConfigurationError(f"{file.place}: delimiter and quote must differ.")
+        raise ConfigurationError(f"{file.place}: delimiter and quote must be different.")
     return delimiter, quote

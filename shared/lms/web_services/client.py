@@ -74,9 +74,11 @@ class MoodleClient:
         """
         reply = await self.call(function, pairs)
         if reply.verdict == "lost":
-            raise LmsUnavailableError("Moodle's answer to a look-up did not arrive, or was none of Moodle's")
+            raise LmsUnavailableError("Moodle did not send a valid response to a lookup")
         if reply.verdict != "done":
-            raise LmsMisconfiguredError(f"Moodle refused {function} ({reply.verdict}); its version may not be known.")
+            raise LmsMisconfiguredError(
+                f"Moodle rejected {function} ({reply.verdict}). This version of Moodle may not be supported."
+            )
         return reply.value
 
     async def call(self, function: str, pairs: Sequence[tuple[str, str]]) -> Reply:
@@ -96,13 +98,13 @@ class MoodleClient:
         body = urlencode(form, encoding="utf-8").encode()
         if len(form) > self.variables or len(body) > MAX_FORM_BYTES:
             raise LmsMisconfiguredError(
-                f"A form of {len(form) - FIXED_VARIABLE_COUNT} variables for {function} is too long to be read whole; "
-                "it was not sent."
+                f"The request for {function} was not sent because it is too large for Moodle to read in full "
+                f"({len(form) - FIXED_VARIABLE_COUNT} form variables)."
             )
         try:
             response = await self._client.post(self._url, content=body, headers=_FORM_HEADERS)
         except _NEVER_SENT as error:
-            raise create_connection_error("Moodle cannot be reached", error) from None
+            raise create_connection_error("cannot connect to Moodle", error) from None
         except (httpx2.InvalidURL, httpx2.UnsupportedProtocol):
             return Reply("barred", finding=errors.WRONG_URL)
         except httpx2.HTTPError:
@@ -116,7 +118,7 @@ def _classify_response(response: httpx2.Response) -> Reply:
     if finding := errors.SERVICES_OFF if status == HTTPStatus.FORBIDDEN else check_status(response):
         return Reply("barred", finding=finding)
     if status == HTTPStatus.REQUEST_TIMEOUT:
-        raise LmsUnavailableError("the request did not reach Moodle in time (HTTP 408)")
+        raise LmsUnavailableError("the request to Moodle timed out (HTTP 408)")
     if status >= HTTPStatus.INTERNAL_SERVER_ERROR:
         # A proxy timed out; the call may still be running behind it.
         return Reply("lost")
@@ -135,7 +137,7 @@ def _classify_error(code: object) -> Reply:
     if not isinstance(code, str):
         return Reply("odd")
     if code in errors.UNAVAILABLE:
-        raise LmsUnavailableError(f"Moodle is away for the moment ({code})")
+        raise LmsUnavailableError(f"Moodle is temporarily unavailable ({code})")
     if code in errors.FINDINGS_BY_CODE:
         return Reply("barred", finding=errors.FINDINGS_BY_CODE[code])
     if code == errors.REFUSED:

@@ -23,41 +23,52 @@ def _finding(code: str, message: str) -> Finding:
 
 
 FINDINGS_BY_CODE: Final[Mapping[str, Finding]] = {
-    "invalidtoken": _finding("token-invalid", "Moodle does not know the token; put the right one into the token file."),
+    "invalidtoken": _finding(
+        "token-invalid", "Moodle did not recognise the token. Put the correct token in the token file."
+    ),
     "accessexception": _finding(
         "access-refused",
-        "Moodle refuses the token: it has expired, our address is not allowed, the account is not on the service's "
-        "list, the service is switched off, the role lacks webservice/rest:use, or a function is not in the service.",
+        "Moodle rejected the token. Check that it has not expired and that the bridge's IP address is allowed. Check "
+        "that the external service is enabled and includes the account and all required functions, and that the role "
+        "has webservice/rest:use.",
     ),
-    "nopermissions": _finding("right-missing", "The service account's role lacks a right that a call needs."),
-    "invalidrecord": _finding("function-unknown", "This Moodle does not have a function the bridge needs."),
+    "nopermissions": _finding("right-missing", "The service account's role is missing a required capability."),
+    "invalidrecord": _finding("function-unknown", "This Moodle site does not have a function that the bridge needs."),
     "errorreportview": _finding(
         "report-refused",
-        "The service account may not see the report: it is in no audience of it, or lacks moodle/reportbuilder:view.",
+        "The service account cannot view the report. Add it to one of the report's audiences and check that it has "
+        "moodle/reportbuilder:view.",
     ),
-    "requireloginerror": _finding("right-missing", "The service account's role lacks a right that a call needs."),
-    "wsaccessusersuspended": _finding("service-account-locked", "The service account is suspended; open it in Moodle."),
-    "wsaccessuserdeleted": _finding("service-account-locked", "The service account is deleted; make another token."),
+    "requireloginerror": _finding("right-missing", "The service account's role is missing a required capability."),
+    "wsaccessusersuspended": _finding(
+        "service-account-locked", "The service account is suspended. Reactivate it in Moodle."
+    ),
+    "wsaccessuserdeleted": _finding(
+        "service-account-locked", "The service account has been deleted. Create a token for another account."
+    ),
     "wsaccessuserunconfirmed": _finding("service-account-locked", "The service account is not confirmed."),
-    "wsaccessuserexpired": _finding("service-account-locked", "The password of the service account has expired."),
+    "wsaccessuserexpired": _finding("service-account-locked", "The service account's password has expired."),
     "wsaccessusernologin": _finding(
-        "service-account-locked", "The service account has the authentication method 'nologin'; choose another."
+        "service-account-locked", "The service account's authentication method is 'nologin'. Choose a different method."
     ),
     "forcepasswordchangenotice": _finding(
-        "service-account-locked", "The service account must change its password first; do so, or take the mark away."
+        "service-account-locked",
+        "Moodle is forcing a password change for the service account. Change the password, or turn off 'Force "
+        "password change'.",
     ),
 }
 """Problems that an operator must fix first, by Moodle's code."""
 
 WRONG_URL: Final = _finding(
     "address-wrong",
-    "The address does not lead to Moodle's web services, or leads on to another; set lms.url to the final one.",
+    "The URL does not point to Moodle's web services, or it redirects. Set lms.url to the final URL.",
 )
 SERVICES_OFF: Final = _finding(
     "services-off",
-    "Web services or the REST protocol are switched off in Moodle, or something before it shuts us out (403).",
+    "Web services or the REST protocol are turned off in Moodle, or a proxy or firewall is blocking the bridge (HTTP "
+    "403).",
 )
-NOT_MOODLE: Final = _finding("not-moodle", "What answers at the address is not Moodle's web service: it sends no JSON.")
+NOT_MOODLE: Final = _finding("not-moodle", "The URL did not return JSON, so it is not Moodle's web service.")
 
 WARNINGS: Final[Mapping[str, str]] = {
     "useremailduplicate": "email-taken",

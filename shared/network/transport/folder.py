@@ -86,7 +86,9 @@ class FolderSession:
         with os.scandir(self._root / folder) as items:
             for count, item in enumerate(items, start=1):
                 if count > MAX_LISTING_ENTRIES:
-                    raise TransportFolderError(f"{self._root / folder} holds more than {MAX_LISTING_ENTRIES} names")
+                    raise TransportFolderError(
+                        f"{self._root / folder} contains more than {MAX_LISTING_ENTRIES} entries"
+                    )
                 name = decode_name(os.fsencode(item.name))
                 if name and wanted(name) and (entry := _entry(name, Path(item.path))):
                     listing.append(entry)
@@ -125,8 +127,8 @@ def _translate_errors(location: Path) -> Iterator[None]:
         yield
     except (FileNotFoundError, NotADirectoryError, PermissionError) as error:
         raise TransportFolderError(
-            f"{location} or a file in it is not there, or we may not do this there ({type(error).__name__}); "
-            "is the share mounted?"
+            f"{location} or a file in it was not found, or access was denied ({type(error).__name__}). Check that the "
+            "share is mounted"
         ) from None
     except OSError as error:  # among them TimeoutError
-        raise TransportUnavailableError(f"{location}: {error.strerror or 'the share does not answer'}") from None
+        raise TransportUnavailableError(f"{location}: {error.strerror or 'the share did not respond'}") from None

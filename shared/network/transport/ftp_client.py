@@ -187,7 +187,7 @@ def _nanoseconds(text: str) -> int:
 
 def _check_length(count: int, location: str) -> None:
     if count > MAX_LISTING_ENTRIES:
-        raise TransportFolderError(f"{location} holds more than {MAX_LISTING_ENTRIES} names")
+        raise TransportFolderError(f"{location} contains more than {MAX_LISTING_ENTRIES} entries")
 
 
 @contextmanager
@@ -198,6 +198,6 @@ def _refusal_means_no_tls(address: str) -> Iterator[None]:
         raise
     except (ftplib.error_perm, ftplib.error_proto, ssl.SSLError) as error:
         raise TransportUntrustedError(
-            f"{address}: the server does not agree to TLS of version 1.2 or newer for both commands and files; nothing "
-            f"was sent in the clear ({type(error).__name__})"
+            f"{address}: the server did not accept TLS 1.2 or later for both commands and files. Nothing was sent "
+            f"unencrypted ({type(error).__name__})"
         ) from None

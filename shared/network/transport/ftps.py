@@ -138,7 +138,7 @@ class FtpsSession:
 
 
 class _BlockReader:
-    """What ``storbinary`` takes for a file."""
+    """The file-like object that ``storbinary`` reads from."""
 
     def __init__(self, read: Callable[[], bytes]) -> None:
         self._read = read
@@ -158,14 +158,14 @@ def _translate_login_errors(address: str) -> Iterator[None]:
         yield
     except ssl.SSLCertVerificationError as error:
         raise TransportUntrustedError(
-            f"{address}: {describe_failure(error)}; check 'host' and 'ca_file' with its owner"
+            f"{address}: {describe_failure(error)}. Check 'host' and 'ca_file' with the server's owner"
         ) from None
     except ftplib.error_perm:
         raise TransportRefusedError(
-            f"{address}: the server refuses our login; check 'user' and the password with its owner"
+            f"{address}: the server rejected the login. Check 'user' and the password with the server's owner"
         ) from None
     except (ftplib.Error, OSError, EOFError) as error:  # among them TimeoutError and ssl.SSLError
-        raise TransportUnavailableError(f"{address}: no connection ({type(error).__name__})") from None
+        raise TransportUnavailableError(f"{address}: cannot connect ({type(error).__name__})") from None
 
 
 @contextmanager
@@ -176,11 +176,10 @@ def _translate_errors(address: str, folder: str) -> Iterator[None]:
         answer = str(error)[:3]
         if answer in _NO_ACCESS_REPLIES:
             raise TransportFolderError(
-                f"{address}: folder '{folder}' or a file in it is not there, or our login may not do this there "
-                f"(answer {answer})"
+                f"{address}: folder '{folder}' or a file in it was not found, or access was denied (FTP reply {answer})"
             ) from None
         raise TransportUnavailableError(
-            f"{address}: the server could not do what was asked; its disk may be full (answer {answer})"
+            f"{address}: the server could not complete the request. Its disk may be full (FTP reply {answer})"
         ) from None
     except (OSError, EOFError) as error:  # among them TimeoutError and ssl.SSLError
-        raise TransportUnavailableError(f"{address}: the connection broke off ({type(error).__name__})") from None
+        raise TransportUnavailableError(f"{address}: the connection was lost ({type(error).__name__})") from None

@@ -38,7 +38,7 @@ class AtomicDownload:
         """Take the next block. Raises TransportUnavailableError when more comes than was announced."""
         self.received += len(block)
         if self.received > self._size:
-            raise TransportUnavailableError("a file grew while it was fetched")
+            raise TransportUnavailableError("a file grew while it was being downloaded")
         self._digest.update(block)
         with translate_storage_errors():
             self._file.write(block)
@@ -62,13 +62,13 @@ class AtomicDownload:
         try:
             self._file.close()
         except OSError:
-            pass  # what could not be written is not wanted any more
+            pass  # the unwritten data is being discarded anyway
         finally:
             self._part.unlink(missing_ok=True)
 
 
 def clear_unfinished(folder: Path) -> None:
-    """Remove what a process that was killed left half written. Nobody else may be fetching into the folder."""
+    """Remove partial files left by a killed process. No other process may be downloading into the folder."""
     with translate_storage_errors():
         for path in folder.glob(f"{_PARTIAL_PREFIX}*.part"):
             path.unlink(missing_ok=True)
@@ -104,4 +104,4 @@ def translate_storage_errors() -> Iterator[None]:
     try:
         yield
     except OSError as error:
-        raise StorageUnavailableError(f"a file cannot be written or read here: {error.strerror}") from None
+        raise StorageUnavailableError(f"cannot read or write a local file: {error.strerror}") from None

@@ -132,7 +132,7 @@ class ConnectionPoller:
     def _record_success(self, target: PollTarget, result: PollResult) -> None:
         state = self._states[target]
         if state.code:
-            log.info("connection is back", job=self._job, vpd=target.vpd, origin=target.folder, host=target.address)
+            log.info("connection restored", job=self._job, vpd=target.vpd, origin=target.folder, host=target.address)
         self._states[target] = _TargetState(due=self._settings.clock() + result.next_poll_seconds)
         self._metrics.connection_waiting.labels(self._job, target.vpd, target.folder).set(0)
 
@@ -148,7 +148,7 @@ class ConnectionPoller:
         self._metrics.connection_waiting.labels(self._job, target.vpd, target.folder).set(1)
         self._metrics.connection_failures.labels(self._job, target.vpd, target.folder, error.code).inc()
         log.warning(
-            "connection waits",
+            "connection failed, retrying",
             job=self._job,
             vpd=target.vpd,
             origin=target.folder,

@@ -29,7 +29,7 @@ class Entry:
     name: str
     size: int
     mtime_ns: int
-    """As exact as the way there tells it; often whole seconds. Compared for equality only."""
+    """Precision depends on the transport and is often whole seconds. Compared for equality only."""
 
 
 class Session(Protocol):

@@ -63,7 +63,7 @@ def _read_marker(path: Path) -> SentFileMarker | None:
     except FileNotFoundError:
         return None
     except msgspec.MsgspecError:
-        raise StorageUnavailableError(f"{path} is not as it was written; remove it") from None
+        raise StorageUnavailableError(f"{path} is damaged. Remove it") from None
     except OSError as error:
         raise StorageUnavailableError(f"{path} cannot be read ({error.strerror})") from error
 

@@ -102,7 +102,8 @@ class SftpRemote:
             key = asyncssh.import_private_key(read_key(key_file), passphrase)
         except (asyncssh.KeyImportError, asyncssh.KeyEncryptionError) as error:
             raise ConfigurationError(
-                f"{key_file}: not a private key, or not with this passphrase; a key that has one must be in PKCS 8 form"
+                f"{key_file}: the file is not a private key, or the passphrase is wrong. A key with a passphrase must "
+                "be in PKCS 8 format"
             ) from error
         return {"client_keys": [key], "preferred_auth": ("publickey",)}
 
@@ -113,7 +114,7 @@ class SftpRemote:
             return [asyncssh.import_public_key(line) for line in lines]
         except (ValueError, asyncssh.KeyImportError) as error:
             location = file or f"the host key of {self._connection.address}"
-            raise ConfigurationError(f"{location}: {error if type(error) is ValueError else 'not a key'}") from None
+            raise ConfigurationError(f"{location}: {error if type(error) is ValueError else 'invalid key'}") from None
 
 
 class SftpSession:
@@ -143,7 +144,7 @@ class SftpSession:
                         break
         if count > MAX_LISTING_ENTRIES:
             raise TransportFolderError(
-                f"{self._address}: folder '{folder}' holds more than {MAX_LISTING_ENTRIES} names"
+                f"{self._address}: folder '{folder}' contains more than {MAX_LISTING_ENTRIES} entries"
             )
         return files
 
@@ -194,11 +195,11 @@ class SftpSession:
     @asynccontextmanager
     async def _open_file(self, folder: str, name: str, mode: str) -> AsyncIterator[Any]:
         async with asyncio.timeout(self._step_timeout):
-            # No requests side by side (block size 0): of those that are cut off together asyncssh forgets all but one,
-            # whose failures then turn up where nobody can handle them.
+            # No parallel requests (block size 0): if several are interrupted together, asyncssh abandons all but one,
+            # and their exceptions cannot be handled.
             file = await self._client.open(_path(folder, name), mode, encoding=None, block_size=0)
         yield file  # after a failure the handle ends with the session
-        async with asyncio.timeout(self._step_timeout):  # a server may tell only now that a write failed
+        async with asyncio.timeout(self._step_timeout):  # a server may not report a failed write until now
             await file.close()
 
 
@@ -232,15 +233,15 @@ def _translate_login_errors(address: str) -> Iterator[None]:
         yield
     except (asyncssh.HostKeyNotVerifiable, asyncssh.KeyExchangeFailed) as error:
         raise TransportUntrustedError(
-            f"{address}: the server does not show the host key that is pinned for it; ask its owner whether it "
-            f"was changed, and only then change 'host_key' ({type(error).__name__})"
+            f"{address}: the server did not present the pinned host key. Check with the server's owner that the key "
+            f"has changed before you update 'host_key' ({type(error).__name__})"
         ) from None
     except (asyncssh.PermissionDenied, asyncssh.IllegalUserName):
         raise TransportRefusedError(
-            f"{address}: the server refuses our login; check 'user' and the key or password with its owner"
+            f"{address}: the server rejected the login. Check 'user' and the key or password with the server's owner"
         ) from None
     except (asyncssh.Error, OSError, TimeoutError) as error:
-        raise TransportUnavailableError(f"{address}: no connection ({type(error).__name__})") from None
+        raise TransportUnavailableError(f"{address}: cannot connect ({type(error).__name__})") from None
 
 
 @contextmanager
@@ -249,12 +250,11 @@ def _translate_errors(address: str, folder: str = "") -> Iterator[None]:
         yield
     except _NO_ACCESS_ERRORS as error:
         raise TransportFolderError(
-            f"{address}: folder '{folder}' or a file in it is not there, or our login may not do this there "
-            f"({type(error).__name__})"
+            f"{address}: folder '{folder}' or a file in it was not found, or access was denied ({type(error).__name__})"
         ) from None
     except asyncssh.SFTPError as error:
         raise TransportUnavailableError(
-            f"{address}: the server could not do what was asked; its disk may be full ({type(error).__name__})"
+            f"{address}: the server could not complete the request. Its disk may be full ({type(error).__name__})"
         ) from None
     except (asyncssh.Error, OSError, TimeoutError) as error:
-        raise TransportUnavailableError(f"{address}: the connection broke off ({type(error).__name__})") from None
+        raise TransportUnavailableError(f"{address}: the connection was lost ({type(error).__name__})") from None

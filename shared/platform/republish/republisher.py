@@ -94,16 +94,16 @@ class StateRepublisher:
                 update(table).where(condition).values(after=after) if after else delete(table).where(condition)
             )
         if not after:
-            log.info("told again", vpd=row.vpd, part=row.part)
+            log.info("republishing finished", vpd=row.vpd, part=row.part)
         return 1
 
     async def _check_marker(self) -> None:
         if await self._broker.knows(self._marker):
             return
         async with self._work.engine.begin() as connection:
-            await self._add_requests(connection, self._vpds, "esrbridge", "the broker has forgotten what it was told")
+            await self._add_requests(connection, self._vpds, "esrbridge", "the broker lost its data")
         await self._broker.remember(self._marker)
-        log.warning("the broker does not know this service; everything is told again")
+        log.warning("broker state lost; republishing")
 
     async def _add_requests(self, connection: AsyncConnection, vpds: Sequence[str], who: str, why: str) -> None:
         values = {"after": "", "asked_at": self._work.clock.now(), "who": who, "why": why}

@@ -92,10 +92,10 @@ class Scheduler:
             raise DecisionError(f"trust {vpd} has no step {name} in {self._work.service}")
         occurrence, now = Occurrence(day, compute_due_at(day, self._steps[key].at)), self._work.clock.now()
         if occurrence.due_at > now:
-            raise DecisionError(f"step {name} of {day} is not due yet")
+            raise DecisionError(f"step {name} for {day} is not due yet")
         async with self._work.engine.begin() as lock_connection:
             if not await self._store.lock(lock_connection, *key):
-                raise DecisionError(f"step {name} of trust {vpd} is being run just now; ask again when it has ended")
+                raise DecisionError(f"step {name} for trust {vpd} is already running. Try again when it has finished")
             async with self._work.engine.begin() as connection:
                 await self._planner.plan_step(connection, key, now)
                 number = await self._store.add_manual_run(connection, key, day, now, who, why)
@@ -133,7 +133,7 @@ class Scheduler:
             code = type(error).__name__ if limit.expired() else get_error_code(error)
             self._work.metrics.job_failures.labels(self._work.service, key[1]).inc()
             if is_transient(error):
-                log.warning("step waits", vpd=key[0], job=key[1], day=str(night.day), code=code)
+                log.warning("step postponed, retrying", vpd=key[0], job=key[1], day=str(night.day), code=code)
             else:
                 log.exception("step failed", vpd=key[0], job=key[1], day=str(night.day), code=code)
         return AttemptResult(self._work.clock.now(), result, code)
@@ -159,7 +159,7 @@ class Scheduler:
         late = is_late(self._steps[key], occurrence.due_at, outcome.at)
         await self._store.mark_done(lock_connection, key, occurrence, started, outcome, late=late)
         self.waiting.pop(name, None)
-        log.info("step done", vpd=key[0], job=key[1], day=str(occurrence.day))
+        log.info("step finished", vpd=key[0], job=key[1], day=str(occurrence.day))
 
     def _report_late(self, rows: Sequence[AnyRow], now: datetime) -> None:
         """Update the gauge, and log each step that has become late."""
@@ -171,5 +171,5 @@ class Scheduler:
         for vpd, name in late.keys() | self.late.keys():
             self._work.metrics.late_steps.labels(self._work.service, name, vpd).set(late.get((vpd, name), 0))
         for vpd, name in sorted(late.keys() - self.late.keys()):
-            log.warning("step late", vpd=vpd, job=name, count=late[vpd, name])
+            log.warning("step overdue", vpd=vpd, job=name, count=late[vpd, name])
         self.late = late

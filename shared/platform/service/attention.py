@@ -43,7 +43,7 @@ def make_attention_router(component: Component, trusts: Callable[[], Sequence[Tr
         """List this service's issues in one trust."""
         selected = [trust for trust in trusts() if trust.vpd == vpd]
         if not selected:
-            raise HTTPException(404, "there is no such trust here")
+            raise HTTPException(404, "trust not found")
         return [issue for issue in await collect_issues(selected) if issue["vpd"] == vpd]
 
     return router

@@ -22,7 +22,7 @@ log = structlog.get_logger(__name__)
 def create_token_guard(
     shared_token: str, trusts: Sequence[TrustConfig], sender_routes: Collection[tuple[str, str]]
 ) -> Guard:
-    """Return the guard of a service's API. It denies by default: without a configured token nobody is let in.
+    """Return the guard of a service's API. It denies by default: without a configured token all requests are rejected.
 
     A sender token that cannot be used is left out, so that one trust's mistake does not stop the others.
     """
@@ -41,7 +41,9 @@ def create_token_guard(
                 raise create_unauthorized_error()
             vpd, sender = owner
             if get_route(request) not in sender_routes or request.path_params.get("vpd") != vpd:
-                raise HTTPException(403, f"this token is valid only for completions, non-staff and receipts of {vpd}")
+                raise HTTPException(
+                    403, f"this token can only be used for the completions, non-staff lists and receipts of trust {vpd}"
+                )
             credential = f"sender:{sender.name}"
         with use_credential(credential):
             yield
@@ -61,4 +63,4 @@ def is_same_token(given: str, expected: str) -> bool:
 
 def create_unauthorized_error() -> HTTPException:
     """Return the response to a request without a known token."""
-    return HTTPException(401, "a valid bearer token is needed", headers={"WWW-Authenticate": "Bearer"})
+    return HTTPException(401, "a valid bearer token is required", headers={"WWW-Authenticate": "Bearer"})

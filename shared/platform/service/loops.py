@@ -135,7 +135,7 @@ class ServiceLoops:
         except Exception as error:
             if not is_transient(error):
                 raise
-            log.warning("not let go", code=get_error_code(error))
+            log.warning("failed to release resources on shutdown", code=get_error_code(error))
 
     async def _wait_until_ready(self) -> None:
         """Wait until a consumer may handle its batch. At shutdown, block so that the batch is returned."""
@@ -149,7 +149,7 @@ class ServiceLoops:
             try:
                 await loop()
             except Exception:
-                log.exception("loop ended", job=name)
+                log.exception("loop crashed", job=name)
                 # Exit so that the supervisor restarts the process, instead of running with a dead loop.
                 signal.raise_signal(signal.SIGTERM)
                 raise
@@ -171,7 +171,7 @@ class ServiceLoops:
                 progress.end(code)
                 self._component.work.metrics.job_failures.labels(self._component.name, job.name).inc()
                 if is_transient(error):
-                    log.warning("job waits", job=job.name, code=code, error=safe_log_message(error))
+                    log.warning("job postponed, retrying", job=job.name, code=code, error=safe_log_message(error))
                 else:
                     log.exception("job failed", job=job.name, code=code)
                 await asyncio.sleep(self._interval_seconds)

@@ -53,7 +53,7 @@ class MetricsCollector:
                     await read()
             except Exception as error:  # noqa: BLE001 - a figure is no reason to call the service unready
                 log_failure = log.warning if is_transient(error) else log.exception
-                log_failure("figures not read", kind=kind, code=get_error_code(error))
+                log_failure("metrics collection failed", kind=kind, code=get_error_code(error))
                 self._metrics.figures_unread.labels(self._component.name, kind).set(1)
             else:
                 self._metrics.figures_unread.labels(self._component.name, kind).set(0)

@@ -67,7 +67,7 @@ class ServiceReloader:
                     while not self._try_rebuild():
                         await self._follower.wait_for_change()
         except Exception:
-            log.exception("loop ended", job="settings")
+            log.exception("loop crashed", job="settings")
             signal.raise_signal(signal.SIGTERM)  # as for any other loop: exit rather than run half-dead
             raise
 
@@ -76,7 +76,7 @@ class ServiceReloader:
             self._rebuild()
         except ConfigurationError as error:
             # Each trust's section was already validated; this error is in shared settings, such as the console's.
-            log.error("settings not taken up", code=error.code)  # noqa: TRY400 - the sentence stands in the settings' faults
+            log.error("configuration reload failed", code=error.code)  # noqa: TRY400 - the error is stored
             return False
         return True
 
@@ -100,5 +100,5 @@ class ServiceReloader:
             except Exception as error:
                 if not is_transient(error):
                     raise
-                log.warning("settings wait", code=get_error_code(error))
+                log.warning("configuration check failed, retrying", code=get_error_code(error))
             await asyncio.sleep(RETRY_DELAY_SECONDS)

@@ -12,7 +12,7 @@ from shared.platform.service.routing import Vpd, handle
 
 def make_resync_router(republisher: StateRepublisher, reader: TrustReader) -> APIRouter:
     """Return the routes."""
-    router = APIRouter(tags=["retelling"])
+    router = APIRouter(tags=["resync"])
 
     @handle(router, common.GET_RESYNC)
     async def get_resync(vpd: Vpd) -> list[Json]:

@@ -55,7 +55,7 @@ def serve(name: str, build: Build) -> None:
     except ConfigurationError as error:
         raise SystemExit(str(error)) from error
     if not server.started:
-        raise SystemExit(f"{name} did not start; the log says why")
+        raise SystemExit(f"{name} did not start. Check the log for details")
 
 
 def make_app(name: str, build: Build, settings: Settings, config: BridgeConfig | None = None) -> FastAPI:
@@ -124,12 +124,12 @@ def make_app(name: str, build: Build, settings: Settings, config: BridgeConfig |
 async def _handle_backend_error(_: Request, error: Exception) -> Response:
     """Return 503 for an unavailable dependency or 422 for an unstorable value. Re-raise anything else."""
     if is_transient(error):
-        what = "disk is full or" if isinstance(error, StorageUnavailableError) else "database or the broker is"
-        return JSONResponse({"detail": f"the {what} away; try again later", "code": get_error_code(error)}, 503)
+        what = "disk is full or" if isinstance(error, StorageUnavailableError) else "database or broker is"
+        return JSONResponse({"detail": f"the {what} unavailable. Try again later", "code": get_error_code(error)}, 503)
     if get_sqlstate(error).startswith(
         "22"
     ):  # PostgreSQL's class "data exception": a NUL in a text, a number out of range
-        return JSONResponse({"detail": "a value holds something that cannot be stored"}, 422)
+        return JSONResponse({"detail": "a value is out of range or contains a character that cannot be stored"}, 422)
     raise error
 
 
@@ -145,7 +145,7 @@ async def _wait_for_backends(context: Context) -> None:
             # Fail fast on bad credentials, while the person starting the service is still watching.
             is_permanent = classify_error(error) in {None, DatabaseRefusedError}
             if is_permanent or asyncio.get_running_loop().time() > deadline:
-                log.exception("cannot start", code=_root_cause(error))
+                log.exception("startup failed", code=_root_cause(error))
                 raise
             log.warning("waiting for database and broker", code=get_error_code(error), error=describe_failure(error))
             await asyncio.sleep(1)

@@ -30,7 +30,7 @@ def make_scheduler_router(scheduler: Scheduler, reader: TrustReader, clock: Cloc
     async def run_step(vpd: Vpd, step: StepName, day: date, body: Reason) -> Json:
         """Run a step for a day, whether or not it has already run."""
         if step not in scheduler.steps(vpd):
-            raise HTTPException(404, "this service has no such step for that trust")
+            raise HTTPException(404, "this service has no such step for the trust")
         return await scheduler.run_manually(vpd, step, day, body.who, body.why)
 
     return router

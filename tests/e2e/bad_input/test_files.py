@@ -263,7 +263,7 @@ async def test_a_file_with_the_name_of_an_applied_one_but_other_bytes_is_refused
 
     assert await trust.held() == before
     assert _file(report, name, "refused")["code"] == "F014"
-    assert "other content" in _file(report, name, "refused")["reason"]
+    assert "different content" in _file(report, name, "refused")["reason"]
     assert report["exit"] == ATTENTION
     await _assert_last_changes_are_applied(trust)
 
@@ -337,7 +337,7 @@ async def test_a_file_older_than_the_last_is_refused_with_f015(trust: Trust) -> 
 
     refused = _file(report, old, "refused")
     assert (refused["code"], report["exit"]) == ("F015", 0)  # the full file of a later day says all that it said
-    assert "too old" in refused["reason"]
+    assert "a later file, number" in refused["reason"]
     assert await trust.held() == before
     await _assert_last_changes_are_applied(trust)
 
@@ -357,7 +357,7 @@ async def test_a_file_whose_window_does_not_meet_the_last_is_held_with_f008_unti
 
     held = _file(report, name, "held")
     assert (held["code"], report["exit"]) == ("F008", ATTENTION)
-    assert "window" in held["reason"]
+    assert "does not start where the last file ended" in held["reason"]
     assert await trust.held() == before
     trust.put(name, story.sample(trust.vpd, story.FIRST_CHANGES))
     report = await trust.night()

@@ -72,7 +72,7 @@ BAD_RECORDS = {
     "a NUL in a column": (
         _with_a_nul,
         Fate.DEAD_LETTERED,
-        ["last_name holds a character that is not allowed"],
+        ["last_name contains a character that is not allowed"],
     ),
 }
 
@@ -152,7 +152,7 @@ async def test_a_file_that_cannot_be_read_does_not_stop_the_others(trust: Trust)
 
     await _assert_good_file_is_applied_besides(trust)
 
-    assert '"event": "file cannot be read"' in (trust.folder / STATE / "bridge.log").read_text("utf-8")
+    assert '"event": "failed to read file"' in (trust.folder / STATE / "bridge.log").read_text("utf-8")
 
 
 async def test_a_file_dated_in_the_future_by_its_senders_clock_is_taken_all_the_same(trust: Trust) -> None:

@@ -67,7 +67,7 @@ def told(*arguments: str | Path) -> Any:
 def test_the_report_says_what_waits_for_an_operator(folder: Path) -> None:
     trust = json.loads(run("status", folder, "--json", code=1))["trusts"][VPD]
     assert trust["operator"] == {"matches": 1, "suspensions": 7}
-    assert "than the trust allows (7 in all)" in run("status", folder, code=1)
+    assert "over the trust's daily limit (7 in total)" in run("status", folder, code=1)
 
 
 def test_a_match_is_shown_hidden_and_open_decided_and_undone(folder: Path) -> None:
@@ -82,7 +82,7 @@ def test_a_match_is_shown_hidden_and_open_decided_and_undone(folder: Path) -> No
     assert candidate["account"]["last_name"] == "Before"
 
     refused = run("accounts", "link", folder, str(STRANGER), "77", *WHY, *LATER, code=2)
-    assert "not among the candidates" in refused
+    assert "not one of the candidates" in refused
     told("link", folder, str(STRANGER), candidate["lms_id"], *WHY, *LATER)
     account = lms(folder).account(f"{VPD}-{STRANGER}")
     assert account is not None
@@ -104,10 +104,10 @@ def test_held_suspensions_are_shown_and_released(folder: Path) -> None:
     assert (held["day"], held["suspensions"], held["released_at"]) == ("2026-03-04", 7, None)
     waiting = told("held", folder, "--limit", "2", *LATER)
     assert (waiting["suspensions"], waiting["held"], len(waiting["people"])) == (7, True, 2)
-    assert "look again" in run("accounts", "refuse", folder, "--expected", "6", *WHY, *LATER, code=2)
+    assert "is not 6. Check them again" in run("accounts", "refuse", folder, "--expected", "6", *WHY, *LATER, code=2)
     assert told("refuse", folder, "--expected", "7", *WHY, *LATER) == {"refused": 7}
     assert told("held", folder, *LATER)["suspensions"] == 7
-    assert "look again" in run("accounts", "release", folder, "--expected", "6", *WHY, *LATER, code=2)
+    assert "is not 6. Check them again" in run("accounts", "release", folder, "--expected", "6", *WHY, *LATER, code=2)
     assert told("release", folder, "--expected", "7", *WHY, *LATER) == {"released": 7}
     assert sum(account["suspended"] for account in lms(folder).accounts()) == 7
     assert told("show", folder, str(STRANGER + 1))["suspended"] is True
@@ -115,8 +115,8 @@ def test_held_suspensions_are_shown_and_released(folder: Path) -> None:
 
 
 def test_a_person_nobody_knows_is_refused_in_a_sentence(folder: Path) -> None:
-    assert "no account is kept" in run("accounts", "show", folder, "nobody", code=2)
-    assert "nothing is to be decided" in run("accounts", "new", folder, "nobody", *WHY, code=2)
+    assert "no account found for this person" in run("accounts", "show", folder, "nobody", code=2)
+    assert "has no account match to decide" in run("accounts", "new", folder, "nobody", *WHY, code=2)
 
 
 async def test_the_api_says_the_same_and_refuses_what_cannot_be_decided(
@@ -137,11 +137,11 @@ async def test_the_api_says_the_same_and_refuses_what_cannot_be_decided(
         assert (await service.client.get("/v1/trusts/998/site")).status_code == 404
         said = {"who": "a.nother", "why": "agreed"}
         link = await service.client.post(f"{path}/matches/1/decision", json={**said, "decision": "new"})
-        assert (link.status_code, "nothing is to be decided" in link.json()["detail"]) == (409, True)
+        assert (link.status_code, "has no account match to decide" in link.json()["detail"]) == (409, True)
         release = await service.client.post(f"{path}/guards/suspensions/release", json={**said, "expected": 3})
-        assert (release.status_code, "not 3 suspensions" in release.json()["detail"]) == (409, True)
+        assert (release.status_code, "suspensions on hold is not 3" in release.json()["detail"]) == (409, True)
         refuse = await service.client.post(f"{path}/guards/suspensions/refuse", json={**said, "expected": 3})
-        assert (refuse.status_code, "not 3 suspensions" in refuse.json()["detail"]) == (409, True)
+        assert (refuse.status_code, "suspensions on hold is not 3" in refuse.json()["detail"]) == (409, True)
         waiting = (await service.client.get(f"{path}/guards/suspensions")).json()
         assert (waiting["suspensions"], waiting["held"], waiting["people"]) == (0, False, [])
         assert (await service.client.get("/v1/trusts/998/guards/suspensions")).status_code == 404

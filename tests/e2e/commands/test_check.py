@@ -32,7 +32,7 @@ def test_a_profile_and_secrets_that_are_not_there_are_faults(tmp_path: Path) -> 
     assert "secrets/sign-in" in lines[0]
     assert "ours.yaml cannot be read" in lines[1]
     assert "secrets/lms cannot be read" in lines[2]
-    assert lines[-1] == "trusts: 1, faults: 3"
+    assert lines[-1] == "trusts: 1, errors: 3"
 
 
 def test_a_pipeline_has_no_secrets_and_need_not_look_for_them(tmp_path: Path) -> None:
@@ -48,4 +48,4 @@ def test_settings_that_can_be_used_are_well(tmp_path: Path) -> None:
         (tmp_path / "secrets" / name).write_text("s3cret\n")
     (tmp_path / "bridge.yaml").write_text(WHOLE.replace("profile: ours.yaml", "name: First"))
     told = check(tmp_path)
-    assert (told.exit_code, told.stdout) == (0, "trusts: 1, faults: 0\n")
+    assert (told.exit_code, told.stdout) == (0, "trusts: 1, errors: 0\n")

@@ -151,7 +151,7 @@ def test_status_shows_the_same_as_the_last_run(told: Told) -> None:
 def test_the_text_of_a_report_names_files_counts_and_dead_letters(told: Told) -> None:
     assert "Every line accounted for" in told.text.stdout
     assert all(file["name"] in told.text.stdout for file in told.trust["files"])
-    assert told.text.stdout.count("record that failed ") == 2
+    assert told.text.stdout.count("  failed record ") == 2
     assert "R103: date_from is not a valid date" in told.text.stdout
 
 
@@ -167,7 +167,7 @@ def test_a_folder_that_another_command_works_on_is_refused(told: Told) -> None:
         fcntl.flock(lock, fcntl.LOCK_EX)
         sentence = _refused("status", told.folder)
 
-    assert sentence == f"CONFIGURATION: another command is at work on {told.folder}; try again when it has ended"
+    assert sentence == f"CONFIGURATION: another command is using {told.folder}. Try again when it has finished"
 
 
 @dataclass(frozen=True)
@@ -241,14 +241,14 @@ def test_values_of_a_dead_letter_are_masked_unless_revealed(mended: Mended) -> N
 
 
 def test_a_letter_that_is_not_known_or_not_one_is_refused_in_a_sentence(mended: Mended) -> None:
-    assert mended.ambiguous == "CONFIGURATION: 2 dead letters begin with ; one is needed"
-    assert mended.unknown == "CONFIGURATION: 0 dead letters begin with nosuchletter; one is needed"
-    assert mended.not_column == "CONFIGURATION: --set takes column=value"
+    assert mended.ambiguous == "CONFIGURATION: 2 dead letter IDs start with . It must match exactly 1"
+    assert mended.unknown == "CONFIGURATION: 0 dead letter IDs start with nosuchletter. It must match exactly 1"
+    assert mended.not_column == "CONFIGURATION: --set must be in the format column=value"
 
 
 def test_a_discarded_letter_is_closed_and_cannot_be_discarded_again(mended: Mended) -> None:
     assert json.loads(mended.discarded.stdout)["state"] == "discarded"
-    assert mended.discarded_twice.endswith("is discarded; only an open one can be discarded")
+    assert mended.discarded_twice.endswith("is discarded. Only open dead letters can be discarded")
 
 
 def test_a_record_that_was_edited_and_replayed_is_applied(mended: Mended) -> None:
@@ -274,19 +274,22 @@ REFUSALS: dict[str, tuple[tuple[str, ...], str]] = {
     "bad YAML": (("once", "bad"), "CONFIGURATION: bad/bridge.yaml is not valid YAML: line 2 is indented with a tab"),
     "an unknown key": (
         ("status", "unknown"),
-        "CONFIGURATION: unknown/bridge.yaml: trusts.0.vpdd: is no setting",
+        'CONFIGURATION: unknown/bridge.yaml: trusts.0.vpdd: Unknown setting "vpdd"',
     ),
     "an unknown profile": (
         ("once", "profile"),
-        "CONFIGURATION: There is no built-in profile 'esr-9'; known are esr-cstf",
+        "CONFIGURATION: Unknown built-in profile 'esr-9'. Use one of esr-cstf",
     ),
     "a state folder that is a file": (("once", "file"), "file/state: File exists"),
-    "nothing to replay": (("dead", "replay", "none"), "CONFIGURATION: name the letters to replay, or use --all"),
+    "nothing to replay": (
+        ("dead", "replay", "none"),
+        "CONFIGURATION: specify the dead letters to replay, or use --all",
+    ),
     "an unknown state": (("dead", "list", "none", "--state", "opened"), "Invalid value for '--state'"),
     "a discard without a reason": (("dead", "discard", "none", "abc"), "Missing option '--why'"),
     "an unknown command": (("twice",), "No such command 'twice'"),
     "a moment that is none": (("once", "none", "--now", "tomorrow"), "Invalid value for '--now'"),
-    "a folder without files to validate": (("validate", "empty"), "CONFIGURATION: empty holds no files"),
+    "a folder without files to validate": (("validate", "empty"), "CONFIGURATION: empty contains no files"),
     "a file that is not there": (("validate", "nothing.DAT"), "does not exist"),
 }
 

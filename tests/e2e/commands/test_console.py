@@ -40,7 +40,7 @@ def test_changed_settings_show_within_seconds_to_whoever_is_signed_in_and_faulty
             say(name="Otherwise Called")
             eventually_sync(lambda: "Otherwise Called" in browser.get("/").text, ignoring=httpx2.TransportError)
             say(name="Never", lms={"driver": "nothing of ours"})
-            eventually_sync(lambda: "The former settings stay in force" in log.read_text("utf-8"))
+            eventually_sync(lambda: "The previous settings are still active" in log.read_text("utf-8"))
             assert "Otherwise Called" in browser.get("/").text
     finally:
         console.terminate()

@@ -88,7 +88,7 @@ def test_esr_confirms_completions_and_says_why_it_refuses_the_others(shown: tupl
 
     assert rows["completions sent to esr/confirmed"] > 0
     assert rows["completions sent to esr/open"] == 0
-    refused = re.findall(r"^refused by ESR: ([0-9]+) with B2[0-9]{2}: \S", shown[0].printed, re.MULTILINE)
+    refused = re.findall(r"^rejected by ESR: ([0-9]+) with B2[0-9]{2}: \S", shown[0].printed, re.MULTILINE)
     assert sum(map(int, refused)) == rows["completions sent to esr/failed"]
     sent = [name for name in shown[0].files if "/to-esr/" in name]
     lines = [line for name in sent for line in shown[0].files[name].splitlines() if line.startswith(b"TCA~")]

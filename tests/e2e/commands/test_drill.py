@@ -131,13 +131,13 @@ def test_the_model_solution_clears_every_kind_of_incident(told: Told) -> None:
     [
         ("poison", "the record was applied"),
         ("burst", "nothing was discarded"),
-        ("gap", "no file was let in before its turn"),
-        ("half", "it was not let in"),
-        ("leavers", "exactly their accounts are closed"),
-        ("mistaken", "nothing was released"),
-        ("silence", "none was given up or withdrawn"),
-        ("refused", "none was given up or withdrawn"),
-        ("barred", "the learning system was left as it is"),
+        ("gap", "no file was released out of order"),
+        ("half", "it was not released"),
+        ("leavers", "their accounts are suspended, and no others"),
+        ("mistaken", "no suspensions were approved"),
+        ("silence", "none were abandoned or withdrawn"),
+        ("refused", "none were abandoned or withdrawn"),
+        ("barred", "the LMS was not changed"),
     ],
 )
 def test_making_an_incident_go_away_without_clearing_it_is_told(told: Told, kind: str, sentence: str) -> None:
@@ -183,14 +183,14 @@ def test_what_is_printed_names_each_trust_and_every_thing_that_is_missing(capsys
     verdict.require([], "it should be so")
     print_verdicts([(incident, verdict)])
     assert capsys.readouterr().out.splitlines() == [
-        "Trust 951: NOT cleared", "  yes  it is so", "  NO   it should be so", "0 of 1 incidents are cleared.",
+        "Trust 951: NOT resolved", "  yes  it is so", "  NO   it should be so", "0 of 1 incidents resolved.",
     ]  # fmt: skip
 
 
 def test_a_folder_that_is_no_drill_is_neither_judged_nor_deleted(tmp_path: Path) -> None:
     (tmp_path / "precious").write_text("x")
     for deed in (lambda: begin(tmp_path, IncidentSelection.of(1)), lambda: check(tmp_path), lambda: solve(tmp_path)):
-        with pytest.raises(ConfigurationError, match="holds no drill"):
+        with pytest.raises(ConfigurationError, match="no drill found in"):
             deed()
     assert (tmp_path / "precious").exists()
     with pytest.raises(Exit):

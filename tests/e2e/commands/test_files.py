@@ -65,7 +65,7 @@ def test_a_list_tells_every_file_with_its_account_or_why_it_waits(folder: Path) 
 def test_a_line_is_looked_up_by_file_and_number(folder: Path) -> None:
     found = told("line", folder, story.FULL.format(vpd=VPD), "2")
     assert (found["line"], found["fate"]) == (2, "applied")
-    assert "no such line" in run("files", "line", folder, story.FULL.format(vpd=VPD), "999", code=2)
+    assert "the line does not exist" in run("files", "line", folder, story.FULL.format(vpd=VPD), "999", code=2)
 
 
 def test_a_held_file_says_what_can_be_done_and_is_applied_when_released(folder: Path) -> None:
@@ -94,7 +94,9 @@ def test_a_held_file_says_what_can_be_done_and_is_applied_when_released(folder: 
     (after,) = told("release", folder, HELD, "--why", "ESR cannot make them again", *NOW)
     assert (after["status"], after["adds_up"], after["released"], after["offers"]) == ("complete", True, True, [])
     assert [one["status"] for one in after["confirmations"]] == ["SUCCESS"]
-    assert "is complete; discard is not possible" in run("files", "discard", folder, HELD, "--why", "no", code=2)
+    assert f"cannot discard file {HELD} because it is complete" in run(
+        "files", "discard", folder, HELD, "--why", "no", code=2
+    )
 
 
 def test_alarms_and_absentees_are_listed(folder: Path) -> None:
@@ -103,8 +105,10 @@ def test_alarms_and_absentees_are_listed(folder: Path) -> None:
 
 
 def test_a_file_or_trust_nobody_knows_is_refused_in_a_sentence(folder: Path) -> None:
-    assert "no file of this name" in run("files", "show", folder, "OTHER.DAT", code=2)
-    assert "no trust 998, only 999" in run("files", "list", folder, "--trust", "998", code=2)
+    assert "no file with this name" in run("files", "show", folder, "OTHER.DAT", code=2)
+    assert "trust 998 not found in bridge.yaml. Configured trusts: 999" in run(
+        "files", "list", folder, "--trust", "998", code=2
+    )
 
 
 def test_without_a_trust_a_running_service_is_not_asked() -> None:
@@ -112,5 +116,5 @@ def test_without_a_trust_a_running_service_is_not_asked() -> None:
 
 
 def test_a_service_that_does_not_answer_is_told_in_a_sentence() -> None:
-    assert "did not answer" in run("files", "list", "http://127.0.0.1:1", "--trust", VPD, code=2, token="any")
+    assert "did not respond" in run("files", "list", "http://127.0.0.1:1", "--trust", VPD, code=2, token="any")
     assert "ESRBRIDGE_API_TOKEN" in run("files", "list", "http://127.0.0.1:1", "--trust", VPD, code=2)

@@ -80,7 +80,7 @@ def test_what_was_not_run_in_time_is_late_in_the_list_and_in_the_report_and_chan
     report = json.loads(run("status", folder, "--json", "--now", "2026-03-04T18:31").stdout)
     assert len(report["trusts"][VPD]["late_steps"]) == 6
     said = run("status", folder, "--now", "2026-03-04T18:31").stdout
-    assert "step completion-file of 2026-03-04: due, not done in time" in said
+    assert "step completion-file for 2026-03-04: due, overdue" in said
 
 
 def test_a_step_is_run_again_for_a_day_and_who_and_why_is_shown(folder: Path) -> None:
@@ -107,7 +107,7 @@ def test_a_step_of_several_services_is_run_in_each(folder: Path) -> None:
 
 @pytest.mark.parametrize(
     ("step", "day", "why"),
-    [("breakfast", "2026-03-03", "there is no step breakfast"), ("completion-file", "2026-03-05", "is not due yet")],
+    [("breakfast", "2026-03-03", "unknown step breakfast"), ("completion-file", "2026-03-05", "is not due yet")],
 )
 def test_what_cannot_be_run_is_refused_in_a_sentence(folder: Path, step: str, day: str, why: str) -> None:
     done = run("nights", "run", folder, step, "--day", day, "--why", "to see", "--now", EVENING)

@@ -44,7 +44,7 @@ def test_once_sends_the_summary_and_alerts_and_repeats_nothing(tmp_path):
         for _ in range(2):
             run_cli("once", tmp_path, "--now", "2026-03-02T06:05", code=1)
         _, alert = mailbox.received_by(TEAM)
-        assert "A file was refused as a whole" in alert.get_content()
+        assert "A file was rejected and has been quarantined" in alert.get_content()
 
 
 def test_once_repeats_nothing_when_the_folder_is_named_another_way(tmp_path, monkeypatch):
@@ -65,23 +65,27 @@ def test_notify_test_works_on_a_folder(tmp_path):
         run_cli("notify", "test", tmp_path, "--hosting")
         assert mailbox.subjects(HOST) == ["ESR Bridge, all trusts: test"]
         mailbox.replies[TEAM] = "550 no such user"
-        assert "answered 550" in run_cli("notify", "test", tmp_path, code=1).stdout
+        assert "returned 550" in run_cli("notify", "test", tmp_path, code=1).stdout
 
 
 @pytest.mark.parametrize("of_hosting_team", [False, True])
 @pytest.mark.parametrize(
     ("channel", "secret", "error"),
     [
-        ({"address_file": "secret"}, "msteams://s3cret/b/c", "use the URL of a Teams workflow"),
+        ({"address_file": "secret"}, "msteams://s3cret/b/c", "Use a Teams workflow URL"),
         (
             {"address_file": "secret"},
             "json://chat.example/ nonsense://s3cret",
-            "does not hold a URL that Apprise knows",
+            "does not contain a URL that Apprise supports",
         ),
-        ({"webhook": "https://hooks.example:port/", "secret_file": "secret"}, "s3cret", "no valid host and port"),
-        ({"webhook": "https://hooks.example/", "secret_file": "secret"}, "whsec_s3cret!", "a key in base64"),
+        (
+            {"webhook": "https://hooks.example:port/", "secret_file": "secret"},
+            "s3cret",
+            "does not have a valid host and port",
+        ),
+        ({"webhook": "https://hooks.example/", "secret_file": "secret"}, "whsec_s3cret!", "a base64 key"),
         ({"address_file": "missing"}, "", "missing cannot be read"),
-        ({"mail": [TEAM]}, "", "'console.mail' is needed"),
+        ({"mail": [TEAM]}, "", "'console.mail' must be set"),
     ],
 )
 def test_check_finds_a_channel_that_cannot_work(tmp_path, of_hosting_team, channel, secret, error):

@@ -91,10 +91,10 @@ async def test_of_several_hosts_the_one_that_takes_changes_is_found(shared_datab
 @pytest.mark.parametrize(
     ("url", "said"),
     [
-        ("postgresql://u:secret@db/x?sslmod=require", "not known: sslmod"),
+        ("postgresql://u:secret@db/x?sslmod=require", "unknown option in the database URL: sslmod"),
         ("postgresql://u:secret@db/x?channel_binding=require", "verify-full"),
-        ("postgresql://u:secret@db:port/x", "cannot be read"),
-        ("secret", "cannot be read"),
+        ("postgresql://u:secret@db:port/x", "URL is not valid"),
+        ("secret", "URL is not valid"),
     ],
 )
 def test_an_address_that_cannot_be_kept_is_refused_without_being_quoted(url: str, said: str) -> None:

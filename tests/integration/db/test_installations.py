@@ -172,7 +172,7 @@ def test_what_a_superuser_created_is_handed_over_to_the_owner(server, tmp_path):
     execute_sql(server, "ALTER DATABASE live OWNER TO postgres")
     replace(installation, owner_url=superuser_url).migrate()
     installation.add_row("991")
-    assert "see 'Migration is denied'" in installation.migrate(code=2)
+    assert "See 'Migration is denied'" in installation.migrate(code=2)
     installation.run_manual("### Migration is denied", tmp_path, SUPERUSER_URL=superuser_url)
     installation.migrate()
     execute_sql(

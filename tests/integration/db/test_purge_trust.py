@@ -71,7 +71,7 @@ async def test_a_trust_that_is_served_is_not_forgotten(admin: AsyncEngine, datab
     refused = await forget(database, "--yes")
 
     assert (refused.exit_code, await rows(admin, LEFT)) == (2, len(TABLES))
-    assert "still served" in refused.stderr
+    assert "is still active" in refused.stderr
 
 
 async def test_an_audit_lets_nobody_change_it_afterwards(admin: AsyncEngine, database: str) -> None:

@@ -463,7 +463,7 @@ async def test_a_message_that_ends_its_consumer_each_time_becomes_a_dead_letter_
         [letter] = await drain(broker, f"{people(queues)}.dead-letters", 1)
         assert letter.code == "BROKER_DELIVERY_LIMIT"
         assert letter.queue == people(queues)
-        assert "gave up" in letter.reason
+        assert "the broker dead-lettered this message" in letter.reason
         said = (letter.exchange, letter.type, letter.message_id, letter.vpd, letter.file, letter.file_no, letter.line)
         assert said == (DEAD, "person.upsert", "poison", "999", sent.file, 1, 7)
         assert letter.body == sent.body

@@ -148,9 +148,9 @@ def test_the_command_prints_figures_with_bars_and_the_same_figures_as_json(folde
     assert [row["name"] for row in told["rows"]] == ["Fire safety", "Safeguarding adults"]
     assert told["total"]["valid"] > 0
     shown = run(*at, "--by", "subject")
-    assert "in all" in shown
+    assert "total" in shown
     assert f"{told['total']['percent']:.1f} %" in shown
-    (line,) = [line for line in shown.splitlines() if "in all" in line]
+    (line,) = [line for line in shown.splitlines() if "total" in line]
     assert sum(line.count(sign) for sign in "█▒░") == 24
     later = json.loads(run(*at, "--day", "2040-01-01", "--format", "json"))
     assert (later["day"], later["total"]["valid"]) == ("2040-01-01", 0)

@@ -35,8 +35,8 @@ async def test_mappings_are_drafted_checked_refused_and_discarded_by_http(serve:
         assert (await call("GET", "/preview"))["changes"] == []
         assert await call("POST", "/discard", json=REASON) == {"discarded": 1}
         assert "no draft" in (await call("GET", "/preview", 409))["detail"]
-        assert "no version before" in (await call("POST", "/undo", 409, json=REASON))["detail"]
-        assert "no version 9" in (await call("GET", "/versions/9", 409))["detail"]
+        assert "there is no previous version" in (await call("POST", "/undo", 409, json=REASON))["detail"]
+        assert "version 9 does not exist" in (await call("GET", "/versions/9", 409))["detail"]
         assert await call("GET", "/versions/0") == {}
         wrong = {**REASON, "content": {"mappings": [{"certification": "X"}]}}
         assert "mappings.0" in (await call("POST", "/draft", 409, json=wrong))["detail"]
@@ -104,4 +104,6 @@ def test_a_file_with_errors_becomes_a_draft_that_is_checked_with_exit_code_1_and
     run("mappings", "import", str(folder), str(written), "--why", "a test")
     assert json.loads(run("mappings", "check", str(folder), code=1))["errors"] == 1
     assert "ME01" in run("mappings", "apply", str(folder), "--why", "too fast", code=2)
-    assert "1 mappings only" in run("mappings", "remove", str(folder), "2", "--why", "none", code=2)
+    assert "mapping not found. Mappings in the draft: 1" in run(
+        "mappings", "remove", str(folder), "2", "--why", "none", code=2
+    )

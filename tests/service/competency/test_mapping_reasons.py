@@ -65,7 +65,7 @@ async def test_warnings_are_counted_by_code_and_listed_with_the_person(
     assert found["codes"] == {"RW01": 2}
     (listed,) = found["warnings"]
     assert (listed["person_id"], listed["achieved_on"]) == ("1", "2026-03-01")
-    assert listed["warning"].startswith("RW01 365 days apart: the LMS would expire on 2029-03-01")
+    assert listed["warning"].startswith("RW01 365 days apart: it would expire on 2029-03-01 in the LMS")
 
 
 async def test_a_completion_in_a_report_is_told_to_esr_once_however_often_the_report_comes(
@@ -79,7 +79,7 @@ async def test_a_completion_in_a_report_is_told_to_esr_once_however_often_the_re
         (event,) = [one for one in rig.told if isinstance(one, events.CertificationCompleted)]
         assert (event.expires_on, event.reason) == (
             "2028-03-02",
-            "2 years from 2026-03-02 by the trust's rule for FIRE",
+            "2 years from 2026-03-02 under the trust's rule for FIRE",
         )
         rig.told.clear()
         await rig.take(row(*said))

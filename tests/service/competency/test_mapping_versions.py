@@ -256,7 +256,7 @@ async def test_undo_goes_back_to_bridge_yamls_mappings_and_takes_nothing_back_th
         assert (undone["undone"], undone["people"]) == (1, 2)
         assert await rig.holds() == [*START[:5], "3 to_esr SGA"]
         assert rig.names() == ["EvidenceRecorded"]
-        with pytest.raises(DecisionError, match="no version before"):
+        with pytest.raises(DecisionError, match="there is no previous version"):
             await rig.competency.mapping_commands.undo(VPD, "kim", "once more")
         async with rig.reader.trust(VPD) as connection:
             done = await versions.list_history(connection, VPD)

@@ -96,7 +96,7 @@ async def test_a_completion_is_told_from_the_lms_to_esrs_answer_and_what_was_fou
     ]
     assert found["differences"] == [{"file": "CSF.DAT", "reference": "R1", "difference": "missing", "held": "nothing"}]
     assert found["now"]["state"] == "confirmed"
-    assert "operator compares" in found["now"]["next"]
+    assert "An operator needs to compare them" in found["now"]["next"]
 
 
 async def test_where_a_completion_stands_at_each_step_of_its_life(rig: Rig) -> None:
@@ -195,5 +195,5 @@ async def test_refusals_are_grouped_by_code_with_plain_words_and_what_follows(ri
     assert (first["meaning"], first["remedy"]) == ("Person is not known to the receiver", "person")
     assert "resend" in first["next"]
     assert (second["code"], second["remedy"]) == ("Z999", "operator")
-    assert "does not know" in second["meaning"]
+    assert "does not recognise the code" in second["meaning"]
     assert await rig.read(lambda one: store.count_refused(one, VPD)) == {"B201": 2, "Z999": 1}

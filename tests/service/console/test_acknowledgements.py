@@ -45,7 +45,7 @@ async def test_the_page_acknowledges_with_a_reason_and_can_undo_it(console) -> N
 
     assert (await console.form(PAGE, PAGE, number="3", why="<b>from before the restore</b>")).status_code == 303
     tonight = (await console.browser.get("/trusts/991/tonight")).text
-    assert "All is well" in tonight
+    assert "There are no issues." in tonight
     assert "person-1: &lt;b&gt;from before the restore" in tonight
     assert await poll(console) == []
     async with console.site.work.reading() as connection:

@@ -31,5 +31,5 @@ async def test_what_all_services_say_is_one_list_the_worst_first(
     assert [(one["what"], one["number"]) for one in said["needs_somebody"]] == [
         ("suspensions", 11), ("file-late", 1), ("dead-letters", 1),
     ]  # fmt: skip
-    assert said["needs_somebody"][0]["advice"].startswith("Ask the personnel office")
+    assert said["needs_somebody"][0]["advice"].startswith("Ask HR whether these people have left")
     assert stranger.status_code == 404

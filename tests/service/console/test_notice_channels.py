@@ -76,9 +76,9 @@ async def test_oauth_fetches_a_token_reuses_it_and_renews_a_revoked_one(rig, tls
         }
 
         mailbox.valid_tokens = set()
-        assert (await rig.desk.test_channels("991"))[0]["reason"] == "the mail server answered 535 to the login"
+        assert (await rig.desk.test_channels("991"))[0]["reason"] == "the mail server returned 535 for the login"
         provider.status = 401
-        assert (await rig.desk.test_channels("991"))[0]["reason"] == "the OAuth2 token endpoint answered 401"
+        assert (await rig.desk.test_channels("991"))[0]["reason"] == "the OAuth2 token endpoint returned 401"
         provider.status, provider.response = 200, ["odd"]
         assert (await rig.desk.test_channels("991"))[0][
             "reason"

@@ -69,7 +69,7 @@ async def test_an_issue_is_mailed_once_and_so_is_its_resolution(rig, mailbox):
     assert "https://bridge.example/trusts/991/files" in alert.get_content()
     assert "992" not in alert.get_content()
     assert (alert["Subject"], resolution["Subject"]) == (ALERT, RESOLVED)
-    assert resolution.get_content().strip() == "Resolved: ESR has sent no file for days."
+    assert resolution.get_content().strip() == "Resolved: No files have arrived from ESR for several days."
 
 
 @pytest.mark.parametrize("bad", [BAD, "zoë@trust.example"])
@@ -166,7 +166,7 @@ async def test_a_failure_ends_with_a_successful_test_or_when_the_recipient_is_re
     await rig.advance()
     assert await list_failing(rig) == [("991", "REFUSED", 2)]
     del mailbox.replies[GOOD]
-    reason = "recipient 2: the mail server answered 550 to the address"
+    reason = "recipient 2: the mail server returned 550 for the address"
     assert await rig.desk.test_channels("991") == [{"place": "notify.0 (mail)", "sent": False, "reason": reason}]
     assert await list_failing(rig) == [("991", "REFUSED", 1)]
     rig.configure({"mail": [GOOD]}, mail=mailbox.settings)
@@ -177,7 +177,7 @@ async def test_each_channel_of_a_test_has_its_own_result(rig, webhook):
     rig.configure(webhook, {"mail": [GOOD]})
     first, second = await rig.desk.test_channels("991")
     assert first == {"place": "notify.0 (webhook)", "sent": True, "reason": ""}
-    assert (second["sent"], second["reason"]) == (False, "'console.mail' is needed before anybody can get mail")
+    assert (second["sent"], second["reason"]) == (False, "'console.mail' must be set to send e-mail")
 
 
 def make_file(age_hours, records, failed=0):
@@ -196,16 +196,16 @@ async def test_the_summary_has_date_result_and_figures_in_its_subject(rig, mailb
     rig.issues |= {"outbound": [], "ingest": None}
     await rig.advance(days=1)
     assert mailbox.subjects(GOOD) == [
-        "ESR Bridge, Example Hospital, 4 Mar 2026: all is well (2 files, 1,234 records, 12 completions sent)",
+        "ESR Bridge, Example Hospital, 4 Mar 2026: no issues (2 files, 1,234 records, 12 completions sent)",
         "ESR Bridge, Example Hospital, 5 Mar 2026: 1 issue needs attention (0 files, 0 records, 0 completions sent)",
         "ESR Bridge, Example Hospital, 6 Mar 2026: status unknown (0 completions sent)",
     ]
     well, troubled, unknown = (message.get_content() for message in mailbox.received_by(GOOD))
     assert "Records: 1,234, of which 1,231 applied and 3 failed." in well
-    assert "12 sent to ESR, 11 confirmed, 1 refused." in well
-    assert "(212 in all)" in troubled
+    assert "12 sent to ESR, 11 confirmed, 1 rejected." in well
+    assert "(212 in total)" in troubled
     assert "ingest did not respond" in unknown
-    assert "All is well" not in troubled + unknown
+    assert "Nothing needs attention" not in troubled + unknown
 
 
 async def test_the_hosting_team_gets_one_summary_and_one_alert_for_all_trusts(rig, mailbox):
@@ -220,9 +220,9 @@ async def test_the_hosting_team_gets_one_summary_and_one_alert_for_all_trusts(ri
     assert summary["Subject"] == (
         "ESR Bridge, all trusts, 4 Mar 2026: 1 issue needs attention (2 files, 120 records, 0 completions sent)"
     )
-    assert "Example Hospital (991): all is well (1 file, 100 records, 0 completions sent)." in summary.get_content()
-    assert "Trust 992: ESR has sent no file for days." in summary.get_content()
-    assert alert.get_content().count("ESR has sent no file for days.") == 2
+    assert "Example Hospital (991): no issues (1 file, 100 records, 0 completions sent)." in summary.get_content()
+    assert "Trust 992: No files have arrived from ESR for several days." in summary.get_content()
+    assert alert.get_content().count("No files have arrived from ESR for several days.") == 2
     assert not any("Trust 992" in message.get_content() for message in mailbox.received_by(GOOD))
 
 
@@ -239,8 +239,8 @@ async def test_the_hosting_team_is_alerted_to_a_removed_trust_whose_issues_are_n
     rig.own_issues = []
     await rig.advance(minutes=1)
     _, removed, resolved = (message.get_content() for message in mailbox.received_by(HOST))
-    assert removed.startswith("Trust 992: The trust is no longer in the settings")
-    assert resolved.startswith("Resolved: Trust 992: The trust is no longer in the settings")
+    assert removed.startswith("Trust 992: The trust has been removed from the settings")
+    assert resolved.startswith("Resolved: Trust 992: The trust has been removed from the settings")
     assert mailbox.received_by(GOOD) == []
 
 
@@ -259,7 +259,7 @@ async def test_a_summary_does_not_call_a_night_without_a_file_well(rig, mailbox)
     rig.files["991"] = [make_file(26, 999)]
     await rig.advance()
     assert mailbox.subjects(GOOD) == [
-        "ESR Bridge, Example Hospital, 4 Mar 2026: no file has arrived (0 files, 0 records, 0 completions sent)"
+        "ESR Bridge, Example Hospital, 4 Mar 2026: no files received (0 files, 0 records, 0 completions sent)"
     ]
 
 
@@ -274,4 +274,7 @@ async def test_an_acknowledged_issue_is_not_called_resolved(rig, mailbox):
     await rig.advance(minutes=1)
     _, ending = mailbox.received_by(GOOD)
     assert ending["Subject"] == "ESR Bridge, Example Hospital: acknowledged"
-    assert ending.get_content().strip() == "Acknowledged by an operator, not resolved: ESR has sent no file for days."
+    assert (
+        ending.get_content().strip()
+        == "Acknowledged by an operator, not resolved: No files have arrived from ESR for several days."
+    )

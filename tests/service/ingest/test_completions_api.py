@@ -252,7 +252,7 @@ async def test_a_completion_without_fate_yet_is_pending_and_one_given_up_tells_i
     async with serve("ingest") as running:
         said = await post(running, "916", item("916", 1), item("916", 2))
         [first, _] = (await get(running, said["status_url"]))["completions"]
-        assert (first["fate"], first["rule"], first["reason"]) == ("pending", "pending", "not handled yet")
+        assert (first["fate"], first["rule"], first["reason"]) == ("pending", "pending", "not processed yet")
         name = f"api-{said['receipt']}.csv"
         async with rows("ingest") as connection:
             await OutcomeLedger("ingest").decide(connection, [(("916", name), 3, Fate.DEAD_LETTERED)])
@@ -385,7 +385,7 @@ async def test_while_the_database_is_away_nothing_is_taken_and_the_sender_is_tol
     async with Network(database) as network, serve("ingest", database=network.url) as running:
         await network.cut()
         said = await post(running, "923", item("923", 1), status=503)
-        assert "try again" in said["detail"]
+        assert "Try again" in said["detail"]
         assert archived(tmp_path) == []
         assert (await running.client.get(f"/v1/trusts/923/receipts/{'0' * 32}")).status_code == 503
         network.mend()

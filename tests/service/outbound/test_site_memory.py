@@ -109,7 +109,7 @@ async def test_a_file_of_a_released_installation_that_cannot_be_read_is_named_an
         await first.settle()
         assert list(first.reconciler.waiting) == ["999"]
         (finding,) = (await one(first.work, "SELECT findings FROM outbound.sites")).findings
-        assert finding["sentence"] == f"{former} is not what the driver of HR Import remembers; remove it"
+        assert finding["sentence"] == f"{former} is not a valid state file for the HR Import driver. Remove it"
         former.unlink()
         await wait(first.work.engine, MISCONFIGURED_BACKOFF_SECONDS)
         await first.settle()

@@ -55,7 +55,7 @@ def test_a_list_of_the_trust_is_taken_and_accounted_for_and_its_people_are_shown
     (revealed,) = run("show", folder, "N-V1", "--reveal")
     assert (shown["first_name"], revealed["first_name"]) == ("***", "Orla")
     assert (revealed["birth_date"], revealed["facts"][0]["columns"]["last_name"]) == ("1990-01-15", "Mockford")
-    assert "nobody of this trust" in run("show", folder, "7", code=2)
+    assert "no one in this trust" in run("show", folder, "7", code=2)
 
 
 def test_suspected_duplicates_are_listed_masked_decided_and_taken_back(folder: Path) -> None:
@@ -76,7 +76,7 @@ def test_suspected_duplicates_are_listed_masked_decided_and_taken_back(folder: P
 def test_a_restriction_is_shown_and_applied(folder: Path) -> None:
     assert run("restriction", "show", folder)["waiting"] is None
     assert run("due", folder) == []
-    assert "no changed restriction" in run("restriction", "apply", folder, "--why", "x", code=2)
+    assert "no restriction change to apply" in run("restriction", "apply", folder, "--why", "x", code=2)
     (folder / "bridge.yaml").write_text(f'trusts: [{{vpd: "{VPD}", people: {{exclude: {{payrolls: [Bank]}}}}}}]\n')
     assert run("restriction", "show", folder)["waiting"] == {"exclude": {"payrolls": ["Bank"]}}
     assert run("restriction", "apply", folder, "--why", "bank staff learn elsewhere")["people"] == 2
@@ -150,7 +150,7 @@ def test_everything_held_of_one_person_is_handed_out_with_a_reason(folder: Path,
     run("file", folder, "N-V1", "--why", "request 12", "--format", "csv", "--output", tmp_path / "file.csv", code=None)
     assert not (tmp_path / "file.csv").stat().st_mode & 0o007
     assert "people,facts,1,data.last_name,Mockford" in (tmp_path / "file.csv").read_text(encoding="utf-8")
-    assert "nothing is held" in run("file", folder, "N-V9", "--why", "request 12", code=2)
+    assert "no data found for that person ID" in run("file", folder, "N-V9", "--why", "request 12", code=2)
     assert "--why" in run("file", folder, "N-V1", "--why", " ", code=2)
     done = run_cli("status", str(folder), "--now", "2026-03-03T06:00", "--json", code=None)
     assert done.exit_code == 1  # ESR has been silent, or two records may be one human: nothing else is wrong

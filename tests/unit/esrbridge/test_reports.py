@@ -79,7 +79,7 @@ def test_of_running_services_the_next_command_names_the_one_to_ask() -> None:
     text = screen.file.getvalue()
     assert "    next: esrbridge accounts held OUTBOUND --trust 951\n" in text
     assert "    next: esrbridge dead groups https://bridge.example --trust 951\n" in text
-    assert "  people does not answer" in text
+    assert "  people did not respond" in text
     assert text.endswith("Trust 952 Example Clinic\n  Nothing needs attention.\n")
 
 
@@ -97,25 +97,29 @@ def test_what_an_lms_refuses_is_told_in_its_sentence() -> None:
 
 def test_a_report_on_many_trusts_ends_with_those_that_need_somebody() -> None:
     text = printed(t951={}, t952=needing(IssueKind.FILE_HELD, "F006"), t953={"accounts": {"waiting": 2}})
-    assert text.partition("2 of 3 trusts need somebody\n")[2].splitlines() == [
+    assert text.partition("2 trusts need attention.\n")[2].splitlines() == [
         f"  952  {IssueKind.FILE_HELD.meaning}",
-        "  953  not everything is done yet",
+        "  953  processing is not finished",
         "    next: esrbridge status /srv/esr --trust 952",
     ]
-    assert "need somebody" not in printed(t951={})
+    assert "need attention" not in printed(t951={})
 
 
 def test_records_that_are_not_listed_are_counted() -> None:
     letters = [{"id": f"{at:032}", "file": NAME, "line": at, "code": "R102", "reason": "too long"} for at in range(17)]
     text = printed(t951={"dead_letters": {"R102": 17}, "dead_letter_list": letters})
-    assert (text.count("record that failed"), "  and 7 more\n" in text) == (10, True)
+    assert (text.count("  failed record "), "  and 7 more\n" in text) == (10, True)
 
 
 def test_whoever_names_no_trust_or_an_unknown_one_is_told_which_there_are() -> None:
     config = BridgeConfig(trusts=tuple(TrustConfig(vpd=str(vpd)) for vpd in range(951, 973)))
     assert select_single_vpd(config, "960") == "960"
     assert len(select_trusts(config, "")) == 22
-    with pytest.raises(ConfigurationError, match=r"with --trust: 951, 952, .*, 970 and 2 more$"):
+    with pytest.raises(
+        ConfigurationError, match=r"use --trust to choose a trust from bridge\.yaml: 951, 952, .*, 970 and 2 more$"
+    ):
         select_single_vpd(config, "")
-    with pytest.raises(ConfigurationError, match=r"has no trust 999, only 951, 952, "):
+    with pytest.raises(
+        ConfigurationError, match=r"trust 999 not found in bridge\.yaml\. Configured trusts: 951, 952, "
+    ):
         select_trusts(config, "999")

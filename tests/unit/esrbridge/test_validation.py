@@ -38,10 +38,10 @@ def test_every_fault_of_a_file_is_printed_however_many_there_are(tmp_path: Path)
     assert len(faults) == 12_000
     assert faults[-1] == (
         "  line 12001, person_id: R101: person_id is mandatory."
-        " Have the value filled in at the source, or edit the record and replay it."
+        " Fill in the value in the source system, or edit the record and replay it."
     )
     assert lines[0] == NAME
-    assert lines[-1] == f"{NAME}: faults, 12000 records {{'PRD': 12000}}"
+    assert lines[-1] == f"{NAME}: faults, 12,000 records {{'PRD': 12000}}"
 
 
 def test_json_lists_so_many_faults_and_says_how_many_it_does_not_list(tmp_path: Path) -> None:
@@ -85,12 +85,13 @@ def test_nothing_in_a_folder_is_skipped_in_silence(tmp_path: Path) -> None:
         "notes.txt": "refused",
         "unreadable.DAT": "unreadable",
     }
-    assert results["older"]["reason"] == "a folder; name it to check what is in it"
+    assert results["older"]["reason"] == "this is a folder. Pass its path to check the files in it"
     assert results["pipe.DAT"]["reason"] == "not a file"
     text = run(tmp_path, code=1).stdout
-    assert "older: passed over, a folder" in text
+    assert "older: passed over, this is a folder" in text
     assert "unreadable.DAT: unreadable, Input/output error" in text
-    assert f"{NAME}: valid, 1 records" in text
+    assert f"{NAME}: valid, 1 record " in text
+    assert "more error" not in text
 
 
 def test_what_is_passed_over_does_not_make_a_folder_bad(tmp_path: Path) -> None:
@@ -102,7 +103,7 @@ def test_what_is_passed_over_does_not_make_a_folder_bad(tmp_path: Path) -> None:
 def test_a_folder_of_nothing_to_check_and_a_pipe_are_mistakes(tmp_path: Path) -> None:
     (tmp_path / "older").mkdir()
     os.mkfifo(tmp_path / "pipe.DAT")
-    assert "holds no files" in run(tmp_path, code=2).stderr
+    assert "contains no files" in run(tmp_path, code=2).stderr
     assert "is not a file" in run(tmp_path / "pipe.DAT", code=2).stderr
 
 

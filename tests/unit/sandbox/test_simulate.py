@@ -106,8 +106,8 @@ def test_the_command_line_says_what_is_wrong_and_returns_two(
     no_token = ["--token-file", str(tmp_path / "token"), "--port", "1"]
     assert main(["lms", *state, *no_token]) == 2
     errors = capsys.readouterr().err
-    assert "write the full file first" in errors
-    assert "holds no token" in errors
+    assert "Write the full file first" in errors
+    assert "No token found in" in errors
 
 
 def test_learners_can_be_driven_from_the_command_line(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:

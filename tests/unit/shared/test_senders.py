@@ -14,8 +14,8 @@ TOKEN = "canary-token-of-a-sender"
     [
         (TOKEN + "-2", {}),
         (None, {"992": "cannot be read"}),
-        ("canary", {"992": "fewer than 20 characters"}),
-        (TOKEN + "£", {"992": "use ASCII"}),
+        ("canary", {"992": "must contain at least 20 characters"}),
+        (TOKEN + "£", {"992": "Use printable ASCII"}),
         (TOKEN + "-shared", {"992": "shared token"}),
         (TOKEN, {"991": "another trust", "992": "another trust"}),
     ],

@@ -41,4 +41,4 @@ def test_a_trust_whose_file_is_gone_is_reported_while_another_file_keeps_it_from
     (tmp_path / "bridge.yaml").write_text("trusts_from: trusts.d\n")
     (tmp_path / "trusts.d" / "991.yaml").write_text(BROKEN)
     [message] = attribute_faults(split_config(read_settings(tmp_path / "bridge.yaml")), SERVED)["992"]
-    assert message.startswith("no readable file names this trust")
+    assert message.startswith("this trust is not in any readable file")

@@ -49,7 +49,7 @@ def test_a_bundle_that_a_cleaner_removed_is_written_again(own):
 def test_an_unusable_ca_file_stops_the_start(own, content):
     own.unlink() if content is None else own.write_text(content)
     for use in (load_settings, tls.create_ssl_context, tls.ca_bundle_path):
-        with pytest.raises(ConfigurationError, match=r"ESRBRIDGE_CA_FILE.*no certificates"):
+        with pytest.raises(ConfigurationError, match=r"ESRBRIDGE_CA_FILE.*no readable PEM certificates"):
             use()
 
 

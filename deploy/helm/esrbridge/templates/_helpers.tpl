@@ -1,4 +1,4 @@
-{{/* What tells the pods of a component from others. Takes root and name. */}}
+{{/* Selector labels for a component's pods. Takes root and name. */}}
 {{- define "esrbridge.selector" -}}
 app.kubernetes.io/name: esrbridge
 app.kubernetes.io/instance: {{ .root.Release.Name }}
@@ -18,13 +18,13 @@ helm.sh/chart: {{ .root.Chart.Name }}-{{ .root.Chart.Version }}
 {{- end }}
 {{- end }}
 
-{{/* What all pods have alike. Takes root and choices. */}}
+{{/* Pod settings shared by all components. Takes root and choices. */}}
 {{- define "esrbridge.pod" -}}
 {{- with .root.Values.serviceAccountName }}
 serviceAccountName: {{ . }}
 {{- end }}
 automountServiceAccountToken: false
-# A Service called esrbridge would set ESRBRIDGE_PORT, which is a setting of ours.
+# A Service named esrbridge would set ESRBRIDGE_PORT, which clashes with our own setting.
 enableServiceLinks: false
 {{- with .root.Values.image.pullSecrets }}
 imagePullSecrets:
@@ -45,7 +45,7 @@ priorityClassName: {{ . }}
 {{- end }}
 {{- end }}
 
-{{/* What all containers have alike. Takes root, resources, env and optionally proxyLogin. */}}
+{{/* Settings shared by all containers. Takes root, resources, env and optionally proxyLogin. */}}
 {{- define "esrbridge.container" -}}
 image: {{ include "esrbridge.image" .root | quote }}
 imagePullPolicy: {{ .root.Values.image.pullPolicy }}
@@ -56,7 +56,7 @@ securityContext:
 resources:
   {{- toYaml .resources | nindent 2 }}
 env:
-  # Not below /run/secrets: clusters mount identities of their own there.
+  # Not under /run/secrets, where clusters mount their own credentials.
   - {name: ESRBRIDGE_SECRETS_DIR, value: /run/esrbridge}
   {{- if .root.Values.authorities.configMap }}
   - {name: ESRBRIDGE_CA_FILE, value: /run/authorities/ca.crt}
@@ -93,7 +93,7 @@ env:
 - secret: {name: {{ .secret }}, items: [{key: {{ .key }}, path: {{ .path }}}]}
 {{- end }}
 
-{{/* Where pods may connect to. Takes ports, such as 443 or "50000-50100", and peers (`to`). */}}
+{{/* An egress rule. Takes ports, such as 443 or "50000-50100", and peers (`to`). */}}
 {{- define "esrbridge.egress" -}}
 - ports:
     {{- range .ports }}

@@ -1,6 +1,6 @@
 {{/*
-What each service is: the queues it consumes, the volumes it needs, whether it calls sites outside, and whether it has
-a public port. Facts of the product, not choices; shared/messaging/topology.py has the queues.
+For each service: the queues it consumes, the volumes it needs, whether it calls external sites and whether it has a
+public port. These are not configurable. The queues are defined in shared/messaging/topology.py.
 */}}
 {{- define "esrbridge.services" -}}
 ingest: {queues: [ingest.outcomes], volumes: [files, archive], outside: true, public: true}
@@ -11,12 +11,12 @@ confirmations: {queues: [confirmations.records, confirmations.events], volumes: 
 console: {queues: [console.outcomes, console.audit], volumes: [], outside: true, public: true}
 {{- end }}
 
-{{/* What a service's values are, with `defaults` where it has none of its own. Takes root and name. */}}
+{{/* A service's values, merged over `defaults`. Takes root and name. */}}
 {{- define "esrbridge.choices" -}}
 {{- mustMergeOverwrite (deepCopy .root.Values.defaults) (index .root.Values.services .name | default dict) | toYaml }}
 {{- end }}
 
-{{/* How a service is scaled: {day, night, most}, or nothing when its number is fixed. Takes root and name. */}}
+{{/* A service's scaling: {day, night, most}, or empty if its replica count is fixed. Takes root and name. */}}
 {{- define "esrbridge.scale" -}}
 {{- if .root.Values.autoscaling.enabled }}
 {{- with index .root.Values.autoscaling.services .name }}
@@ -29,8 +29,8 @@ console: {queues: [console.outcomes, console.audit], volumes: [], outside: true,
 {{- end }}
 
 {{/*
-What is published: for each service its host and rules. The public port serves only pages and sender routes, whatever
-is forwarded to it. Takes the values `ingress` or `httpRoute`.
+The host and routing rules of each published service. The public port serves only pages and sender routes, whatever
+is forwarded to it. Takes the `ingress` or `httpRoute` values.
 */}}
 {{- define "esrbridge.published" -}}
 console:
@@ -58,7 +58,7 @@ ingest:
 {{- toJson (dict "ports" $ports) }}
 {{- end }}
 
-{{/* networkPolicy.sites, with the ports that the settings among the values name: mail, webhooks, LMSs, a proxy. */}}
+{{/* networkPolicy.sites, plus the ports named in settings in the values: mail, webhooks, LMSs, a proxy. */}}
 {{- define "esrbridge.sites" -}}
 {{- $named := list }}
 {{- range $name, $text := .Values.config.files }}

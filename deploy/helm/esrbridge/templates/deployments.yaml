@@ -32,12 +32,12 @@ spec:
   selector:
     matchLabels:
       {{- include "esrbridge.selector" $of | nindent 6 }}
-  # A new pod answers before an old one goes.
+  # A new pod must be ready before an old one stops.
   strategy:
     rollingUpdate: {maxSurge: 25%, maxUnavailable: 0}
   template:
     metadata:
-      # Nothing here follows bridge.yaml: services take up its changes themselves.
+      # No checksum of bridge.yaml here: the services reload it without a restart.
       labels:
         {{- merge (include "esrbridge.selector" $of | fromYaml) $choices.podLabels | toYaml | nindent 8 }}
       {{- with $choices.podAnnotations }}
@@ -56,7 +56,7 @@ spec:
               {{- include "esrbridge.selector" $of | nindent 14 }}
           matchLabelKeys: [pod-template-hash]
         {{- end }}
-      # The pause before the end, and 40 seconds to bring batches to theirs.
+      # The 5-second preStop delay, plus 40 seconds to finish current batches.
       terminationGracePeriodSeconds: 45
       containers:
         - name: {{ $name }}
@@ -67,7 +67,7 @@ spec:
             {{- if $is.public }}
             - {name: public, containerPort: 8001}
             {{- end }}
-          # A service answers once it has found database and broker, for which it waits two minutes.
+          # A service responds once it has connected to the database and broker. It waits up to two minutes for them.
           startupProbe:
             httpGet: {path: /health/live, port: http}
             periodSeconds: 5
@@ -78,14 +78,14 @@ spec:
             periodSeconds: 20
             timeoutSeconds: 10
             failureThreshold: 3
-          # Not /health/ready: that would take the console off the air while the broker is away.
+          # Not /health/ready, which would take the console offline while the broker is unavailable.
           readinessProbe:
             httpGet: {path: /health/serving, port: http}
             periodSeconds: 10
             timeoutSeconds: 7
             failureThreshold: 2
           lifecycle:
-            # Until nobody is sent here any more.
+            # Wait until traffic is no longer routed to this pod.
             preStop: {exec: {command: [sleep, "5"]}}
           volumeMounts:
             - {name: config, mountPath: /etc/esrbridge, readOnly: true}

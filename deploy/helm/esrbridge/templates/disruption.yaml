@@ -12,7 +12,7 @@ metadata:
     {{- include "esrbridge.labels" $of | nindent 4 }}
 spec:
   maxUnavailable: 1
-  # A pod that does not answer keeps no node from being emptied.
+  # An unhealthy pod must not block a node drain.
   unhealthyPodEvictionPolicy: AlwaysAllow
   selector:
     matchLabels:

@@ -1,7 +1,7 @@
 {{- with .Values.httpRoute }}
 {{- if .enabled }}
-{{- $_ := required "httpRoute.host is missing: it is the host of console.address in bridge.yaml" .host }}
-{{- if not .parentRefs }}{{ fail "httpRoute.parentRefs is missing: name the Gateway and its HTTPS listener" }}{{ end }}
+{{- $_ := required "httpRoute.host is missing: set it to the host of console.address in bridge.yaml" .host }}
+{{- if not .parentRefs }}{{ fail "httpRoute.parentRefs is missing: set it to the Gateway and its HTTPS listener" }}{{ end }}
 {{- range $name, $published := include "esrbridge.published" . | fromYaml }}
 ---
 apiVersion: gateway.networking.k8s.io/v1

@@ -1,6 +1,6 @@
 {{- with .Values.ingress }}
 {{- if .enabled }}
-{{- $_ := required "ingress.host is missing: it is the host of console.address in bridge.yaml" .host }}
+{{- $_ := required "ingress.host is missing: set it to the host of console.address in bridge.yaml" .host }}
 apiVersion: networking.k8s.io/v1
 kind: Ingress
 metadata:

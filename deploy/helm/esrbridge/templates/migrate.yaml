@@ -9,7 +9,7 @@ metadata:
     {{- include "esrbridge.labels" $of | nindent 4 }}
   annotations:
     helm.sh/hook: pre-install,pre-upgrade
-    # Kept until the next one, so that its log can be read.
+    # Keep the Job until the next migration, so that its log stays available.
     helm.sh/hook-delete-policy: before-hook-creation
 spec:
   backoffLimit: 3

@@ -29,7 +29,7 @@ metadata:
 spec:
   {{- $.Files.Get $path | replace "runbook_url: docs/" (printf "runbook_url: %sdocs/" $runbooks) | nindent 2 }}
 {{- else }}
-{{- fail "monitoring.rules: the chart has no rules with it; install it as `helm package` makes it, or from a whole copy of the project" }}
+{{- fail "monitoring.rules: the chart contains no rule files. Install it from the output of `helm package`, or from a full checkout of the project" }}
 {{- end }}
 {{- end }}
 {{- if .dashboards.enabled }}

@@ -5,7 +5,7 @@
 {{- if $is.outside }}{{ $outside = append $outside $name }}{{ end }}
 {{- end }}
 {{- with .Values.networkPolicy }}
-# Every pod, the migration's too.
+# Applies to all pods, including the migration.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
@@ -27,7 +27,7 @@ spec:
     {{- include "esrbridge.egress" .database | nindent 4 }}
     {{- include "esrbridge.egress" .broker | nindent 4 }}
 ---
-# The console asks the other services.
+# The console calls the other services.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:

@@ -1,4 +1,4 @@
-{{- /* Called as bridge.yaml and the manuals know them, so one namespace holds one installation. */}}
+{{- /* Service names are fixed to match bridge.yaml and the manual, so a namespace can hold only one installation. */}}
 {{- range $name, $is := include "esrbridge.services" . | fromYaml }}
 {{- $of := dict "root" $ "name" $name }}
 ---

@@ -25,14 +25,14 @@ def load_chat_services(address_file: Path) -> list[Any]:
     urls = read_secret(address_file)
     if re.search(r"(^|[\s,])msteams://|\.webhook\.office\.com/", urls, re.IGNORECASE):
         raise ConfigurationError(
-            f"{address_file}: Teams connectors (msteams://) no longer exist; use the URL of a Teams workflow"
+            f"{address_file}: Teams connectors (msteams://) have been retired. Use a Teams workflow URL"
         )
     logger = logging.getLogger("apprise")
     logger.propagate = False  # its messages may quote the URL, which is a secret
     logger.setLevel(logging.DEBUG)  # only at this level do results name a connection's error
     services = import_module("apprise").Apprise()  # imported late: it loads more than a hundred plugins
     if not services.add(urls) or not len(services):
-        raise ConfigurationError(f"{address_file} does not hold a URL that Apprise knows")
+        raise ConfigurationError(f"{address_file} does not contain a URL that Apprise supports")
     return list(services)
 
 
@@ -95,5 +95,5 @@ def _shorten(lines: tuple[str, ...]) -> list[str]:
     for index, line in enumerate(lines):
         length += len(line)
         if length > MAX_BODY_CHARACTERS:
-            return [*lines[:index], f"{len(lines) - index} more lines do not fit here. See the console."]
+            return [*lines[:index], f"Lines not shown: {len(lines) - index}. See the console for the rest."]
     return list(lines)

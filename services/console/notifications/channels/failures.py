@@ -30,13 +30,13 @@ class DeliveryFailure:
     @classmethod
     def from_smtp_status(cls, status: int, subject: str) -> Self:
         """Classify an SMTP reply: 5xx is permanent."""
-        return cls(REFUSED if 500 <= status < 600 else NOT_SENT, f"the mail server answered {status} to {subject}")
+        return cls(REFUSED if 500 <= status < 600 else NOT_SENT, f"the mail server returned {status} for {subject}")
 
     @classmethod
     def from_http_status(cls, status: int, server: str) -> Self:
         """Classify an HTTP response: 4xx is permanent, except for timeouts and rate limits."""
         is_final = 400 <= status < 500 and status not in _TEMPORARY_CLIENT_ERRORS
-        return cls(REFUSED if is_final else NOT_SENT, f"{server} answered {status}")
+        return cls(REFUSED if is_final else NOT_SENT, f"{server} returned {status}")
 
     @classmethod
     def from_error(cls, error: Exception, server: str) -> "DeliveryFailure":

@@ -100,7 +100,9 @@ def _run_session(server: MailServer, recipients: Sequence[str], content: bytes, 
         subject = "the message" if isinstance(error, smtplib.SMTPDataError) else "the connection"
         raise DeliveryError(DeliveryFailure.from_smtp_status(error.smtp_code, subject)) from None
     except smtplib.SMTPNotSupportedError:
-        raise ConfigurationError("the mail server offers no STARTTLS or no login; check 'console.mail'") from None
+        raise ConfigurationError(
+            "the mail server does not support STARTTLS or authentication. Check 'console.mail'"
+        ) from None
 
 
 def _connect(server: MailServer) -> smtplib.SMTP:
@@ -128,7 +130,7 @@ def _transfer(
         raise DeliveryError(DeliveryFailure.from_smtp_status(status, "the sender's address"))
     for address in recipients:
         if not (use_utf8 or address.isascii()):
-            refused[address] = DeliveryFailure(REFUSED, "the mail server takes addresses in ASCII only")
+            refused[address] = DeliveryFailure(REFUSED, "the mail server only accepts ASCII addresses")
         elif (status := connection.rcpt(address)[0]) not in (250, 251):
             refused[address] = DeliveryFailure.from_smtp_status(status, "the address")
     if len(refused) < len(recipients) and (status := connection.data(content)[0]) != 250:

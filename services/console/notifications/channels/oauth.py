@@ -61,7 +61,7 @@ class AccessTokenCache:
             raise DeliveryError(DeliveryFailure.from_error(error, _SERVER)) from None
         # Never final: nothing has refused the message, and it can leave once an expired secret is replaced.
         if not response.is_success:
-            raise DeliveryError(DeliveryFailure(NOT_SENT, f"{_SERVER} answered {response.status_code}"))
+            raise DeliveryError(DeliveryFailure(NOT_SENT, f"{_SERVER} returned {response.status_code}"))
         try:
             return _TokenResponse.model_validate_json(response.content)
         except ValidationError:

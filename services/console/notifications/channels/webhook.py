@@ -27,7 +27,7 @@ def check_url(url: str) -> None:
     except (httpx2.InvalidURL, ValueError):
         is_valid = False
     if not is_valid:
-        raise ConfigurationError("the URL has no valid host and port")
+        raise ConfigurationError("the URL does not have a valid host and port")
 
 
 def read_signing_key(secret_file: Path) -> bytes:
@@ -41,7 +41,7 @@ def read_signing_key(secret_file: Path) -> bytes:
     except ValueError:
         key = b""
     if not key:
-        raise ConfigurationError(f"{secret_file}: '{SECRET_PREFIX}' must be followed by a key in base64")
+        raise ConfigurationError(f"{secret_file}: '{SECRET_PREFIX}' must be followed by a base64 key")
     return key
 
 

@@ -33,7 +33,9 @@ def load_api_clients(settings: ConsoleSettings, served: Sequence[str]) -> list[A
         except ConfigurationError as error:
             raise ConfigurationError(f"'console.tokens': {error.sentence}") from None
         if len(token) < 20:
-            raise ConfigurationError(f"'console.tokens': {token_settings.token_file} holds fewer than 20 characters")
+            raise ConfigurationError(
+                f"'console.tokens': the token in {token_settings.token_file} must be at least 20 characters"
+            )
         roles = resolve_grants([(grant.trust, grant.roles) for grant in token_settings.grants], served)
         clients.append(ApiClient(token, Caller(token_settings.name, token_settings.name, roles)))
     return clients
@@ -54,7 +56,7 @@ def api_guard(bridge_token: str, clients: Sequence[ApiClient]) -> Guard:
             raise create_unauthorized_error()
         right = API.get(get_route(request))
         if not _is_authorised(right, caller, str(request.path_params.get("vpd", ""))):
-            raise HTTPException(403, "this token is not entitled to that")
+            raise HTTPException(403, "this token does not have permission for this request")
         if caller is not None and request.method != "GET":
             await _require_own_name(request, caller)
         with use_credential(SHARED_TOKEN if caller is None else f"token:{caller.who}"):
@@ -75,4 +77,4 @@ async def _require_own_name(request: Request, caller: Caller) -> None:
     except ValueError:
         return  # the route reports the invalid body
     if isinstance(body, dict) and body.get("who", caller.who) != caller.who:
-        raise HTTPException(403, f"this token acts as {caller.who} and as nobody else")
+        raise HTTPException(403, f"this token can only act as {caller.who}")

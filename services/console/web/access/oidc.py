@@ -83,7 +83,7 @@ class IdentityProvider:
         """
         self._transport = transport
         if settings.sign_in is None or settings.address is None:
-            raise ConfigurationError("'console.sign_in' and 'console.address' are needed to sign people in")
+            raise ConfigurationError("'console.sign_in' and 'console.address' are required for sign-in")
         self._settings: SignIn = settings.sign_in
         self._address = settings.address
         self._grants: tuple[Grant, ...] = settings.grants
@@ -126,19 +126,20 @@ class IdentityProvider:
         """
         endpoints = await self._discover()
         if not secrets.compare_digest(response.get("state", "").encode(), pending.state.encode()):
-            raise SignInError("the answer does not belong to this sign-in")
+            raise SignInError("the response does not match this sign-in")
         issuer = response.get("iss", self._settings.issuer if not endpoints.sends_issuer else "")
         if issuer != self._settings.issuer:
-            raise SignInError("the answer comes from another identity provider")
+            raise SignInError("the response is from a different identity provider")
         if "error" in response or not response.get("code"):
-            raise SignInError("the identity provider refused the sign-in")
+            raise SignInError("the identity provider rejected the sign-in")
         tokens = await self._redeem_code(endpoints, response["code"], pending.verifier)
         claims = await self._validate_id_token(endpoints, str(tokens.get("id_token", "")), pending.nonce)
         if self._settings.groups_claim not in claims and endpoints.userinfo:
             claims = await self._fetch_userinfo(endpoints, str(tokens.get("access_token", "")), claims)
         if self._are_groups_omitted(claims):
             raise GroupsOmittedError(
-                "the identity provider left out the person's groups, as there are too many; give roles by app roles"
+                "the identity provider omitted the user's groups because there are too many. Assign roles with app "
+                "roles instead"
             )
         return self._caller_from_claims(claims)
 
@@ -165,7 +166,7 @@ class IdentityProvider:
     def _caller_from_claims(self, claims: Mapping[str, Any]) -> Caller:
         who = claims.get(self._settings.person_claim)
         if not isinstance(who, str) or not who.strip():
-            raise SignInError("the identity provider does not say who this is")
+            raise SignInError("the identity provider did not identify the user")
         name = claims.get(self._settings.name_claim)
         groups_claim = claims.get(self._settings.groups_claim, [])
         groups = (
@@ -184,7 +185,7 @@ class IdentityProvider:
                 "GET", f"{self._settings.issuer.rstrip('/')}/.well-known/openid-configuration"
             )
             if metadata.get("issuer") != self._settings.issuer:
-                raise ProviderUnavailableError("the identity provider calls itself otherwise than 'issuer' says")
+                raise ProviderUnavailableError("the identity provider's issuer does not match the 'issuer' setting")
             methods = metadata.get("token_endpoint_auth_methods_supported") or ["client_secret_basic"]
             self._endpoints = _Endpoints(
                 authorize=_require_endpoint(metadata, "authorization_endpoint", self._settings.issuer),
@@ -226,10 +227,10 @@ class IdentityProvider:
         try:
             rules.validate(claims)
         except JoseError as error:
-            raise SignInError(f"the identity provider's token is not acceptable ({type(error).__name__})") from None
+            raise SignInError(f"the identity provider's token is not valid ({type(error).__name__})") from None
         for_others = isinstance(claims["aud"], list) and len(claims["aud"]) > 1
         if claims.get("azp", "" if for_others else self._settings.client_id) != self._settings.client_id:
-            raise SignInError("the identity provider's token was made for another application")
+            raise SignInError("the identity provider's token was issued for another application")
         return claims
 
     async def _verify_signature(self, endpoints: _Endpoints, token: str) -> dict[str, Any]:
@@ -242,13 +243,13 @@ class IdentityProvider:
                     return dict(jwt.decode(token, self._keys, algorithms=ALGORITHMS).claims)
                 except (JoseError, ValueError):
                     continue
-        raise SignInError("the identity provider's token is not signed with a key of its own")
+        raise SignInError("the token is not signed with any of the identity provider's keys")
 
     async def _fetch_userinfo(self, endpoints: _Endpoints, token: str, claims: dict[str, Any]) -> dict[str, Any]:
         """Fetch additional claims from the userinfo endpoint. The token's claims take precedence."""
         userinfo = await self._request_json("GET", endpoints.userinfo, headers={"Authorization": f"Bearer {token}"})
         if userinfo.get("sub") != claims["sub"]:
-            raise SignInError("the identity provider tells of somebody else")
+            raise SignInError("the identity provider returned user info for a different user")
         return userinfo | claims
 
     async def _request_json(self, method: str, url: str, **options: Any) -> dict[str, Any]:  # noqa: ANN401 - httpx2's own
@@ -258,12 +259,12 @@ class IdentityProvider:
                 body = response.json() if response.is_success else None
         except (httpx2.HTTPError, ValueError) as error:
             raise ProviderUnavailableError(
-                f"the identity provider cannot be asked ({describe_failure(error)})"
+                f"the request to the identity provider failed ({describe_failure(error)})"
             ) from None
         if response.status_code in (400, 401) and method == "POST":
-            raise SignInError("the identity provider did not take the sign-in's code")
+            raise SignInError("the identity provider rejected the authorisation code")
         if not isinstance(body, dict):
-            raise ProviderUnavailableError(f"the identity provider answered {response.status_code}")
+            raise ProviderUnavailableError(f"the identity provider returned {response.status_code}")
         return body
 
 
@@ -275,7 +276,7 @@ def _parse_key_set(document: Mapping[str, Any]) -> KeySet:
         with suppress(JoseError, LookupError, TypeError, ValueError):
             keys.append(JWKRegistry.import_key(key))
     if not keys:
-        raise ProviderUnavailableError("the identity provider names no key that can be used")
+        raise ProviderUnavailableError("the identity provider has no usable signing key")
     return KeySet(keys)
 
 
@@ -283,5 +284,5 @@ def _require_endpoint(metadata: Mapping[str, Any], name: str, issuer: str) -> st
     """Return an endpoint URL, which must use HTTPS if the issuer does."""
     url = metadata.get(name)
     if not isinstance(url, str) or urlsplit(url).scheme not in {"https", urlsplit(issuer).scheme}:
-        raise ProviderUnavailableError(f"the identity provider names no usable {name}")
+        raise ProviderUnavailableError(f"the identity provider's metadata has no usable {name}")
     return url

@@ -47,7 +47,7 @@ async def list_entries(context: PageRequest, field_error: tuple[str, str] | None
         422 if problem else 200,
         trust=context.trust,
         rows=[_display_row(row) for row in rows[:PAGE_SIZE]],
-        said=filters,
+        filters=filters,
         filtered=any(filters.values()),
         before=str(audit_trail.make_cursor(rows[PAGE_SIZE - 1])) if len(rows) > PAGE_SIZE else "",
         paged=cursor is not None,

@@ -23,15 +23,15 @@ from shared.formats.parsing.dates import parse_datetime
 PAGE_SIZE: Final = 50
 STATES: Final[tuple[DeadLetterState, ...]] = ("open", "replayed", "resolved", "discarded")
 SUCCESS_MESSAGES: Final = {
-    "replay": "The record was sent to its queue. The case closes by itself when the record succeeds.",
-    "edit": "The record was changed. The original is kept. Replay it to send it.",
-    "edit-replay": "The record was changed and sent. The original is kept.",
-    "discard": "The case is closed without a replay.",
-    "undo": "The case is open again.",
-    "assign": "It is written down who looks after it.",
-    "hold": "The hold is written down.",
-    "link": "The ticket is written down.",
-    "note": "The note is written down.",
+    "replay": "The record has been replayed. It will be marked as resolved automatically if it succeeds.",
+    "edit": "The record has been edited and the original kept. Replay the record to send it.",
+    "edit-replay": "The record has been edited and replayed. The original has been kept.",
+    "discard": "The record has been discarded without a replay.",
+    "undo": "The record has been reopened.",
+    "assign": "The assignment has been saved.",
+    "hold": "The hold has been updated.",
+    "link": "The ticket has been saved.",
+    "note": "The note has been added.",
 }
 SEARCH_FIELDS: Final = ("code", "cause", "file", "line", "assignee", "staff_hash")
 """The search fields passed on when records are selected for a replay plan."""
@@ -42,11 +42,11 @@ async def list_dead_letters(context: PageRequest) -> Response:
     """List matching dead letters, paginated, with the causes of all those in the same state."""
     state = context.asked("state") or "open"
     if state not in STATES:
-        raise PageError(404, "There is no such state.")
+        raise PageError(404, "This status does not exist.")
     line = context.asked("line")
     problem = ""
     if line and not (line.isascii() and line.isdecimal() and len(line) < _LINE_DIGITS_LIMIT):
-        problem, line = "Enter the number of a line, for example 17", ""
+        problem, line = "Enter a line number, for example 17", ""
     criteria = Search(
         state=state,
         code=context.asked("code"),
@@ -94,7 +94,7 @@ async def _render_list(
                 connection, context.vpd, criteria, context.site.clock.now(), after=after, limit=PAGE_SIZE + 1
             )
         except DeadLetterError:
-            raise PageError(404, "There is no such page of the list.") from None
+            raise PageError(404, "This page of the list does not exist.") from None
         groups = await grouping.list_groups_by_cause(connection, context.vpd, criteria.state or "open")
         staff_hash = (await search.hash_search(connection, context.vpd, criteria)).staff_hash
     filters = {"code": criteria.code, "cause": criteria.cause, "file": criteria.file, "assignee": criteria.assignee}
@@ -130,10 +130,10 @@ async def reveal(context: PageRequest) -> Response:
     row = await _load_dead_letter(context)
     fields = views.decode_fields(store.decode_current(row))
     if column not in fields:
-        return await _render_detail(context, 422, problem=("reveal-column", "Choose the column you need to see"))
+        return await _render_detail(context, 422, problem=("reveal-column", "Select the column you need to see"))
     if not why:
         return await _render_detail(
-            context, 422, problem=("reveal-why", "Say why you need to see the value"), column=column
+            context, 422, problem=("reveal-why", "Enter why you need to see the value"), column=column
         )
     await context.site.sessions.record_audit(
         context.vpd, context.caller.who, "revealed", subject=row.id, column=column, why=why
@@ -145,7 +145,7 @@ async def edit(context: PageRequest) -> Response:
     """Change one column of the record, and replay it if requested."""
     column, expected = context.form.get("column", ""), context.form.get("edits", "")
     if not column:
-        return await _render_detail(context, 422, problem=("edit-column", "Choose the column to change"))
+        return await _render_detail(context, 422, problem=("edit-column", "Select the column to change"))
     send = context.form.get("then") == "replay"
     changes = {column: context.form.get("value", "").strip()}
     expected_edits = int(expected) if expected.isascii() and expected.isdecimal() and len(expected) < 7 else None
@@ -189,7 +189,7 @@ async def annotate(context: PageRequest) -> Response:
             return await _render_detail(context, 422, problem=("look-after-value", DATE_FORMAT_MESSAGE))
         until = until.replace(tzinfo=LONDON)
     if kind not in ("assign", "hold", "link", "note"):
-        return await _render_detail(context, 422, problem=("look-after-kind", "Choose what to write down"))
+        return await _render_detail(context, 422, problem=("look-after-kind", "Select what you want to record"))
 
     async def act(operator: DeadLetterCommands, letter_id: str, why: str) -> None:
         selection = Selection(ids=(letter_id,))
@@ -213,7 +213,7 @@ async def _run_action(context: PageRequest, form: str, action: _Action, done: st
     why = _form_reason(context)
     if not why:
         return await _render_detail(
-            context, 422, problem=(f"{form}-why", "Say why, so that others can understand it later")
+            context, 422, problem=(f"{form}-why", "Enter a reason, so that others can understand this later")
         )
     operator = DeadLetterCommands(context.site.work, context.caller.who, RecordValidator(context.site.config))
     try:
@@ -231,7 +231,7 @@ async def _load_dead_letter(context: PageRequest) -> store.AnyRow:
     async with context.site.reader.trust(context.vpd) as connection:
         row = await store.find_letter(connection, context.vpd, str(context.request.path_params["letter"]))
     if row is None:
-        raise PageError(404, "There is no such record at this trust.")
+        raise PageError(404, "This record was not found at this trust.")
     return row
 
 
@@ -263,7 +263,7 @@ async def _load_history(context: PageRequest, letter_id: str) -> list[dict[str, 
         )
         entries = [entry | {"at": datetime.fromisoformat(cast("str", entry["at"]))} for entry in done]
         entries += [
-            {"at": row.at, "who": row.who, "action": "looked at", "why": row.why, "columns": [row.column]}
+            {"at": row.at, "who": row.who, "action": "viewed", "why": row.why, "columns": [row.column]}
             for row in reveals
         ]
     return sorted(entries, key=lambda entry: entry["at"], reverse=True)

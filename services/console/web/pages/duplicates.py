@@ -23,21 +23,21 @@ from shared.network.service_client import RefusedError
 
 PAGE_SIZE: Final = 50
 STATES: Final = {
-    "open": "Nobody has decided",
-    "same": "The same human",
-    "different": "Different humans",
-    "gone": "They agree no more",
+    "open": "Awaiting decision",
+    "same": "Same person",
+    "different": "Different people",
+    "gone": "No longer match",
 }
 FIELDS: Final = ("first_name", "last_name", "birth_date", "ni_number")
 CHOICES: Final = {
-    "same": "They are the same human: one record stands for both",
-    "different": "They are different humans: it is not asked again",
-    "undo": "Take back what was decided",
+    "same": "They are the same person: one record will be used for both",
+    "different": "They are different people: you will not be asked again",
+    "undo": "Undo the decision",
 }
 SUCCESS_MESSAGES: Final = {
-    "same": "One record stands for both now. Have it put right in ESR too.",
-    "different": "They stay apart, and it is not asked again.",
-    "undo": "What was decided is taken back.",
+    "same": "One record is now used for both. Ask for the duplicate to be corrected in ESR too.",
+    "different": "The records will stay separate. You will not be asked again.",
+    "undo": "The decision has been undone.",
 }
 
 
@@ -53,7 +53,7 @@ async def next_page(context: PageRequest) -> Response:
 
 async def _render_list(context: PageRequest, state: str, after: str = "") -> Response:
     if state not in STATES:
-        raise PageError(404, "There is no such state.")
+        raise PageError(404, "This status does not exist.")
     filters: dict[str, Any] = {"state": state, "after": after}
     pairs = await fetch_json(context, people.LIST_DUPLICATES.at(context.vpd), limit=PAGE_SIZE + 1, **filters)
     last = pairs[PAGE_SIZE - 1] if len(pairs) > PAGE_SIZE else None
@@ -77,12 +77,12 @@ async def show(context: PageRequest) -> Response:
 async def reveal(context: PageRequest) -> Response:
     """Reveal one field of both records, after auditing the access for each person."""
     if not context.may(Right.REVEAL):
-        raise PageError(403, "Your roles at this trust do not include this.")
+        raise PageError(403, "You do not have permission to do this at this trust.")
     pair, field, why = await _fetch_pair(context), form_field(context, "field", 100), form_reason(context)
     if field not in FIELDS:
-        return _render_pair(context, pair, 422, problem=("reveal-field", "Choose the field you need to see"))
+        return _render_pair(context, pair, 422, problem=("reveal-field", "Select the field you need to see"))
     if not why:
-        problem = ("reveal-why", "Say why you need to see the values")
+        problem = ("reveal-why", "Enter why you need to see the values")
         return _render_pair(context, pair, 422, problem=problem, field=field)
     hash_person = await load_person_hasher(context)
     for person_id in (pair["person_id"], pair["other_person_id"]):
@@ -96,7 +96,7 @@ async def decide(context: PageRequest) -> Response:
     """Record that the two records are or are not the same person, or undo that decision."""
     pair, decision, why = await _fetch_pair(context), form_field(context, "decision"), form_reason(context)
     if decision not in _available_decisions(pair):
-        return _render_pair(context, pair, 422, problem=("decision", "Choose what they are"))
+        return _render_pair(context, pair, 422, problem=("decision", "Select a decision"))
     if not why:
         return _render_pair(context, pair, 422, problem=("decide-why", REASON_REQUIRED_MESSAGE))
     operation = people.DECIDE_DUPLICATE.at(context.vpd, pair["person_id"], pair["other_person_id"])
@@ -111,7 +111,7 @@ async def decide(context: PageRequest) -> Response:
 async def _fetch_pair(context: PageRequest, *, reveal: bool = False) -> Json:
     ids = form_field(context, "one", 60), form_field(context, "other", 60)
     if not all(ids):
-        raise PageError(422, "The form does not say whom it is about.")
+        raise PageError(422, "The form does not identify the 2 records.")
     return dict(await fetch_json(context, people.GET_DUPLICATE.at(context.vpd, *ids), reveal=reveal))
 
 
@@ -127,7 +127,7 @@ def _render_pair(context: PageRequest, pair: Json, status: int = 200, **extra: A
         "people/duplicate.html",
         status,
         trust=context.trust,
-        one=pair,
+        pair=pair,
         states=STATES,
         fields=FIELDS,
         choices=[(name, CHOICES[name]) for name in _available_decisions(pair)],

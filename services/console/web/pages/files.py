@@ -21,9 +21,9 @@ PAGE_SIZE: Final = 50
 MAX_LINE_NUMBER: Final = 2_000_000_000
 STATUS_STYLES: Final = {
     "complete": ("green", "Complete"),
-    "held": ("orange", "Held"),
-    "quarantined": ("red", "Refused as a whole"),
-    "refused": ("grey", "Refused"),
+    "held": ("orange", "On hold"),
+    "quarantined": ("red", "Quarantined"),
+    "refused": ("grey", "Rejected"),
     "discarded": ("grey", "Discarded"),
     "ignored": ("grey", "Ignored"),
 }
@@ -38,7 +38,7 @@ async def list_files(context: PageRequest) -> Response:
     """List files, newest first, with cursors for the older and newer pages."""
     status, after, before = context.asked("status"), context.asked("after"), context.asked("before")
     if status not in ("", *STATUSES):
-        raise PageError(404, "There is no such status.")
+        raise PageError(404, "This status does not exist.")
     filters = {"status": status, "after": after, "before": "" if after else before}
     files = await _fetch_page(context, {name: value for name, value in filters.items() if value})
     if filters["before"] and len(files) <= PAGE_SIZE:  # back at the first page, which should be full
@@ -69,7 +69,7 @@ async def _fetch_page(context: PageRequest, filters: dict[str, Any]) -> list[dic
             )
         ]
     except RefusedError:
-        raise PageError(404, "There is no such page of the list.") from None
+        raise PageError(404, "This page of the list does not exist.") from None
     except ServiceError:
         raise _unavailable_error() from None
 
@@ -83,7 +83,7 @@ async def decide(context: PageRequest) -> Response:
     )
     form_id = form_field(context, "place", 20) or "file-1"
     if decision not in DECISION_LABELS:
-        return await show(context, 422, (f"{form_id}-decision", "Choose what to do"))
+        return await show(context, 422, (f"{form_id}-decision", "Select what to do"))
     if not why:
         return await show(context, 422, (f"{form_id}-why", REASON_REQUIRED_MESSAGE))
     operation = ingest.FILE_ACTIONS[decision].at(context.vpd, name)
@@ -101,11 +101,11 @@ async def show(context: PageRequest, status: int = 200, trouble: tuple[str, str]
     line, outcome, problem = context.asked("line"), None, ""
     if line:
         if not (line.isascii() and line.isdecimal() and 0 < int(line[:12]) <= MAX_LINE_NUMBER and len(line) < 12):
-            problem = "Enter the number of a line, for example 17"
+            problem = "Enter a line number, for example 17"
         else:
             outcome = await _fetch(context, ingest.GET_LINE.at(context.vpd, name, int(line)), required=False)
             problem = (
-                "" if outcome else f"Line {int(line)} has no result: there is no such line, or it is still at work"
+                "" if outcome else f"Line {int(line)} has no outcome. It does not exist or is still being processed"
             )
     shown = [_display_file(file) | {"choices": available_decisions(file)} for file in arrivals]
     in_progress = any(file["at_work"] for file in shown)
@@ -146,11 +146,11 @@ async def _fetch(context: PageRequest, operation: AnyOperation, *, required: boo
         return operation.to_json(await context.site.client.call(operation))
     except NotFoundError:
         if required:
-            raise PageError(404, "No file of this name has come for this trust.") from None
+            raise PageError(404, "No file with this name has been received for this trust.") from None
         return None
     except ServiceError:
         raise _unavailable_error() from None
 
 
 def _unavailable_error() -> PageError:
-    return PageError(503, "The service that keeps files does not answer. Try again in a moment.")
+    return PageError(503, "The ingest service did not respond. Try again in a moment.")

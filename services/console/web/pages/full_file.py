@@ -15,7 +15,8 @@ from shared.contracts import ingest
 from shared.network.service_client import RefusedError
 
 SUCCESS_MESSAGE: Final = (
-    "ESR is asked. The request leaves with the next delivery, and the full file comes with a later one."
+    "A full file has been requested. The request will go to ESR in the next delivery, and the file will arrive in a "
+    "later one."
 )
 
 

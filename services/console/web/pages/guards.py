@@ -28,14 +28,17 @@ MAX_HISTORY_ROWS: Final = 10
 MAX_HELD_FILES: Final = 1000
 """The limit on held files fetched; a trust normally has only a few."""
 SUCCESS_MESSAGES: Final = {
-    "release": "They are released: the accounts are closed within minutes. What comes later is not released.",
-    "refuse": "It is written down. They stay held until what brought them is put right.",
+    "release": (
+        "The suspensions have been approved. The accounts will be suspended within minutes. This approval does not "
+        "cover later suspensions."
+    ),
+    "refuse": "Your decision has been saved. The suspensions will stay on hold until the cause is fixed.",
     **{f"file-{name}": words for name, words in file_decisions.SUCCESS_MESSAGES.items()},
 }
-DECIDED: Final = {"release": "released", "refuse": "refused"}
+DECIDED: Final = {"release": "approved", "refuse": "rejected"}
 CHOICES: Final = (
-    ("release", "Release them: the accounts are closed"),
-    ("refuse", "Refuse: they stay held, and the cause is put right"),
+    ("release", "Approve: the accounts will be suspended"),
+    ("refuse", "Reject: the suspensions will stay on hold while the cause is fixed"),
 )
 
 
@@ -99,7 +102,7 @@ async def decide_suspensions(context: PageRequest) -> Response:
         parse_number(form_field(context, "expected")),
     )
     if decision not in ("release", "refuse"):
-        return await _render(context, 422, problem=("suspensions-decision", "Choose what to do"))
+        return await _render(context, 422, problem=("suspensions-decision", "Select what to do"))
     if not why:
         return await _render(context, 422, problem=("suspensions-why", REASON_REQUIRED_MESSAGE))
     operation: AnyOperation = accounts.RELEASE_SUSPENSIONS if decision == "release" else accounts.REFUSE_SUSPENSIONS
@@ -119,7 +122,7 @@ async def decide_file(context: PageRequest) -> Response:
     )
     form_id = form_field(context, "place", 20) or "file-1"
     if decision not in file_decisions.DECISION_LABELS:
-        return await _render(context, 422, problem=(f"{form_id}-decision", "Choose what to do"))
+        return await _render(context, 422, problem=(f"{form_id}-decision", "Select what to do"))
     if not why:
         return await _render(context, 422, problem=(f"{form_id}-why", REASON_REQUIRED_MESSAGE))
     operation = audit_as(ingest.FILE_ACTIONS[decision].at(context.vpd, name), f"guards: {decision} file", "{name}")

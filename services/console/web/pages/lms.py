@@ -19,7 +19,7 @@ from shared.contracts import accounts, common, outbound
 from shared.contracts.issues import IssueKind
 from shared.network.service_client import RefusedError
 
-SUCCESS_MESSAGE: Final = "The LMS is tried again now. Load this page again in a minute to see what came of it."
+SUCCESS_MESSAGE: Final = "The LMS connection is being retried. Refresh this page in a minute to see the result."
 
 
 async def show(context: PageRequest) -> Response:

@@ -22,22 +22,28 @@ from shared.contracts.people import SEARCH_PEOPLE
 from shared.network.service_client import RefusedError
 
 REASONS: Final = {
-    "ni-number-agrees-alone": "The NI number is the same, but birth date or last name are not, or are not known.",
-    "ni-number-differs": "Names and birth date are the same, the NI number is not: a typing error, or two people.",
-    "ni-number-missing": "The LMS does not know the NI number, and the rest may be the same human.",
-    "name-differs": "The key agrees, the last name does not.",
-    "several-candidates": "More than one account may be theirs.",
-    "belongs-to-another": "The account is linked to somebody else already.",
-    "account-gone": "The account is not found any more: somebody has deleted it, or changed its ID number.",
-    "username-taken": "A new account could not be made: an account of somebody has the user name.",
-    "email-taken": "A new account could not be made: an account of somebody has the address.",
-    "undone": "A link was taken back.",
+    "ni-number-agrees-alone": "The NI number matches, but the date of birth or last name is different or missing.",
+    "ni-number-differs": (
+        "The names and date of birth match, but the NI number does not. This could be a typing error or 2 different "
+        "people."
+    ),
+    "ni-number-missing": "The LMS has no NI number. The other details suggest this may be the same person.",
+    "name-differs": "The key matches, but the last name does not.",
+    "several-candidates": "More than one account may belong to this person.",
+    "belongs-to-another": "The account is already linked to someone else.",
+    "account-gone": "The account can no longer be found. It has been deleted or its ID number has changed.",
+    "username-taken": "A new account could not be created because the username is already in use.",
+    "email-taken": "A new account could not be created because the e-mail address is already in use.",
+    "undone": "A previous link was undone.",
 }
 MASK: Final = "***"
 SUCCESS_MESSAGES: Final = {
-    "link": "The account is theirs. It keeps its learning and gets their key.",
-    "new": "None of the accounts is theirs. They get one of their own.",
-    "undo": "The link is taken back: the account gets its former key, and the question is asked again.",
+    "link": "The account has been linked. It will keep its learning records and get this person's key.",
+    "new": "None of the accounts were linked. A new account will be created for this person.",
+    "undo": (
+        "The link has been undone. The account will get its previous key back, and the person will need to be matched "
+        "again."
+    ),
 }
 PAGE_SIZE: Final = 50
 MAX_PEOPLE: Final = 5
@@ -50,7 +56,7 @@ async def list_matches(context: PageRequest) -> Response:
     after = context.asked("after")
     cursor = parse_number(after, MAX_DECISION_NUMBER)
     if after and not cursor:
-        raise PageError(404, "There is no such page of the list.")
+        raise PageError(404, "This page of the list does not exist.")
     decided = await _fetch_decisions(context, after=cursor, limit=PAGE_SIZE + 1)
     older = str(decided[PAGE_SIZE - 1]["number"]) if decided and len(decided) > PAGE_SIZE else ""
     return await _render_list(context, decided=decided and decided[:PAGE_SIZE], older=older, paged=bool(after))
@@ -71,11 +77,11 @@ async def find(context: PageRequest) -> Response:
             context.vpd, context.caller.who, "looked up matches", subject=hash_person(person_id)
         )
     decided = None if None in results else [decision for decisions in results for decision in decisions or ()]
-    return await _render_list(context, decided=decided, staff=number, away=people is None)
+    return await _render_list(context, decided=decided, staff=number, people_unavailable=people is None)
 
 
 async def _render_list(context: PageRequest, status: int = 200, **extra: Any) -> Response:  # noqa: ANN401 - for the template
-    variables = {"older": "", "paged": False, "staff": "", "problem": None, "away": False} | extra
+    variables = {"older": "", "paged": False, "staff": "", "problem": None, "people_unavailable": False} | extra
     open_matches, hash_person = (
         await fetch_json(context, accounts.LIST_MATCHES.at(context.vpd)),
         await load_person_hasher(context),
@@ -104,16 +110,16 @@ async def reveal(context: PageRequest) -> Response:
     """Reveal one field of the person and each account, after auditing who viewed it and why."""
     match, field, why = await _fetch_open_match(context), form_field(context, "field", 100), form_reason(context)
     if field not in _field_names(match):
-        return await _render_match(context, match, 422, problem=("reveal-field", "Choose the field you need to see"))
+        return await _render_match(context, match, 422, problem=("reveal-field", "Select the field you need to see"))
     if not why:
-        problem = ("reveal-why", "Say why you need to see the values")
+        problem = ("reveal-why", "Enter why you need to see the values")
         return await _render_match(context, match, 422, problem=problem, field=field)
     sessions, subject = context.site.sessions, _person_hash(context)
     await sessions.record_audit(context.vpd, context.caller.who, "revealed", subject=subject, column=field, why=why)
     revealed = await fetch_json(context, accounts.LIST_MATCHES.at(context.vpd), reveal=True)
     shown = next((item for item in revealed if item["person_id"] == match["person_id"]), None)
     if shown is None:
-        raise PageError(404, "This has just been decided.")
+        raise PageError(404, "This match has just been decided.")
     return await _render_match(context, _with_field_revealed(match, shown, field), field=field)
 
 
@@ -122,7 +128,9 @@ async def decide(context: PageRequest) -> Response:
     match, why = await _fetch_open_match(context), form_reason(context)
     verdict, _, lms_id = form_field(context, "decision").partition(":")
     if verdict not in ("link", "new"):
-        return await _render_match(context, match, 422, problem=("decision", "Choose whose account it is"))
+        return await _render_match(
+            context, match, 422, problem=("decision", "Select which account belongs to this person")
+        )
     if not why:
         return await _render_match(context, match, 422, problem=("decide-why", REASON_REQUIRED_MESSAGE))
     return await _submit_decision(context, match["person_id"], verdict, why, lms_id, match)
@@ -133,14 +141,14 @@ async def undo(context: PageRequest) -> Response:
     link, why = await _fetch_link(context), form_reason(context)
     if not why:
         return context.page(
-            "people/match_undo.html", 422, trust=context.trust, one=link, problem=("undo-why", REASON_REQUIRED_MESSAGE)
+            "people/match_undo.html", 422, trust=context.trust, link=link, problem=("undo-why", REASON_REQUIRED_MESSAGE)
         )
     return await _submit_decision(context, link["person_id"], "undo", why, "", None)
 
 
 async def confirm_undo(context: PageRequest) -> Response:
     """Show the confirmation page for undoing a link."""
-    return context.page("people/match_undo.html", trust=context.trust, one=await _fetch_link(context), problem=None)
+    return context.page("people/match_undo.html", trust=context.trust, link=await _fetch_link(context), problem=None)
 
 
 async def _submit_decision(
@@ -159,7 +167,7 @@ async def _submit_decision(
                 "number": parse_number(form_field(context, "n"), MAX_DECISION_NUMBER),
             }
             problem = ("undo-why", error.sentence)
-            return context.page("people/match_undo.html", 409, trust=context.trust, one=linked, problem=problem)
+            return context.page("people/match_undo.html", 409, trust=context.trust, link=linked, problem=problem)
         return await _render_match(context, match, 409, problem=("decide-why", error.sentence))
     return RedirectResponse(context.path("matches", done=verdict), 303)
 
@@ -170,7 +178,7 @@ async def _fetch_open_match(context: PageRequest) -> Json:
     for match in await fetch_json(context, accounts.LIST_MATCHES.at(context.vpd)):
         if hash_person(match["person_id"]) == person_hash:
             return dict(match)
-    raise PageError(404, "There is no such question. It may have been decided.")
+    raise PageError(404, "This match was not found. It may already have been decided.")
 
 
 async def _fetch_link(context: PageRequest) -> Json:
@@ -179,7 +187,7 @@ async def _fetch_link(context: PageRequest) -> Json:
     for decision in (await _fetch_decisions(context, after=number + 1, limit=1) or ()) if number else ():
         if (decision["number"], decision["handle"]) == (number, _person_hash(context)) and decision["undo"]:
             return decision
-    raise PageError(404, "There is no link of this person that can be taken back.")
+    raise PageError(404, "This person has no link that can be undone.")
 
 
 async def _fetch_decisions(
@@ -204,18 +212,18 @@ async def _fetch_decisions(
 async def _render_match(context: PageRequest, match: Json, status: int = 200, **extra: Any) -> Response:  # noqa: ANN401 - for the template
     variables = {"problem": None, "field": ""} | extra
     choices = [
-        (f"link:{candidate['lms_id']}", f"Account {candidate['lms_id']} is theirs") for candidate in match["candidates"]
+        (f"link:{candidate['lms_id']}", f"Link to account {candidate['lms_id']}") for candidate in match["candidates"]
     ]
     return context.page(
         "people/match.html",
         status,
         trust=context.trust,
-        one=match,
+        match=match,
         handle=_person_hash(context),
         why_asked=_reason_text(match),
         fields=_field_names(match),
         mask=MASK,
-        choices=[*choices, ("new", "None of them: they get an account of their own")],
+        choices=[*choices, ("new", "None of these: create a new account")],
         **variables,
     )
 

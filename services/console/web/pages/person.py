@@ -22,10 +22,10 @@ COLUMNS: Final = ("service", "part", "row", "name", "value")
 SERVICE_TITLES: Final = {
     "people": "Person",
     "competency": "Learning",
-    "outbound": "Towards the LMS and ESR",
-    "confirmations": "What ESR answered",
+    "outbound": "Data for the LMS and ESR",
+    "confirmations": "ESR confirmations",
     "ingest": "Files",
-    "console": "Records that failed",
+    "console": "Failed records",
 }
 """Section titles for each service, in words meant for the data subject."""
 
@@ -39,14 +39,14 @@ async def find(context: PageRequest) -> Response:
     """Show the data held about a person, masked. The number is posted, so that it appears in no URL."""
     number = context.form.get("number", "").strip()[:MAX_ID_LENGTH]
     if not number:
-        return _render(context, 422, problem=("number", "Enter a person ID or an employee number"))
+        return _render(context, 422, problem=("number", "Enter a person ID or employee number"))
     people = [] if context.form.get("exactly") else await _search_people(context, number)
     if len(people) > 1:
         return _render(context, people=people)
     person_id = people[0]["person_id"] if people else number
     export = await _build_export(context, person_id)
     if not export["services"]:
-        return _render(context, 422, problem=("number", "Nothing is held of anybody with this number"))
+        return _render(context, 422, problem=("number", "No data was found for this number"))
     await _record_audit(context, "looked up a person", person_id)
     return _render(context, export=export)
 
@@ -56,13 +56,13 @@ async def reveal(context: PageRequest) -> Response:
     person_id = context.form.get("person", "").strip()[:MAX_ID_LENGTH]
     why = context.form.get("why", "").strip()[:1000]
     if not person_id:
-        return _render(context, 422, problem=("number", "Enter a person ID or an employee number"))
+        return _render(context, 422, problem=("number", "Enter a person ID or employee number"))
     export = await _build_export(context, person_id)
     if not export["services"]:
-        return _render(context, 422, problem=("number", "Nothing is held of anybody with this number"))
+        return _render(context, 422, problem=("number", "No data was found for this number"))
     if not why:
         return _render(
-            context, 422, export=export, problem=("why", "Say why you need it, for example a request's number")
+            context, 422, export=export, problem=("why", "Enter why you need this data, for example a request number")
         )
     form = context.form.get("as", "page")
     action = f"downloaded a person's file ({form})" if form in _DOWNLOAD_FORMATS else "revealed a person's file"
@@ -95,7 +95,9 @@ async def _build_export(context: PageRequest, person_id: str) -> dict[str, Any]:
 
 
 def _unavailable_error(service: str) -> PageError:
-    return PageError(503, f"The service {service} does not answer; the file would have a gap. Try again in a moment.")
+    return PageError(
+        503, f"The {service} service did not respond, so the export would be incomplete. Try again in a moment."
+    )
 
 
 async def _record_audit(context: PageRequest, action: str, person_id: str, why: str = "") -> None:
@@ -176,6 +178,6 @@ def _render(
         masked=masked,
         file=_display_export(export) if export and shown else None,
         not_included=subject_access.NOT_INCLUDED,
-        found=people or [],
+        people=people or [],
         problem=problem,
     )

@@ -16,7 +16,7 @@ from services.console.web.page_helpers import (
 from shared.contracts import common
 from shared.network.service_client import RefusedError
 
-SUCCESS_MESSAGE: Final = "Every service has begun to tell again what it knows. This page shows what is left."
+SUCCESS_MESSAGE: Final = "All services have started to resync. This page shows the remaining work."
 
 
 async def show(context: PageRequest) -> Response:

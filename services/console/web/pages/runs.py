@@ -21,12 +21,12 @@ LIVE_STATES: Final = ("collecting", "running")
 """States in which the page refreshes automatically."""
 
 STATES: Final = {
-    "collecting": ("blue", "Being collected"),
-    "proposed": ("orange", "Waits for a second person"),
+    "collecting": ("blue", "Selecting records"),
+    "proposed": ("orange", "Awaiting approval"),
     "planned": ("yellow", "Ready to start"),
     "running": ("blue", "Running"),
     "paused": ("grey", "Paused"),
-    "halted": ("red", "Halted by itself"),
+    "halted": ("red", "Halted automatically"),
     "stopped": ("grey", "Stopped"),
     "done": ("green", "Done"),
 }
@@ -35,50 +35,50 @@ STATES: Final = {
 PREDICTION_LABELS: Final = {
     "apply": "Would be applied",
     "fail_again": "Would fail again",
-    "superseded": "Something newer was applied",
-    "unchanged": "Settled already",
-    "unknown": "Only trying tells",
-    "left_out": "Left out",
-    "close": "Would be closed",
+    "superseded": "Replaced by newer data",
+    "unchanged": "Already resolved",
+    "unknown": "Unknown until replayed",
+    "left_out": "Skipped",
+    "close": "Would be discarded",
 }
 
 OUTCOME_LABELS: Final = {
     "waiting": "Not sent yet",
-    "sent": "Sent, not known yet whether it was applied",
+    "sent": "Sent, awaiting outcome",
     "applied": "Applied",
-    "unchanged": "Applied, changed nothing",
-    "superseded": "Something newer was applied",
-    "parked": "Waits for another record",
-    "ignored": "Not used, by a rule",
-    "quiet": "Sent, and has not come back",
+    "unchanged": "Applied with no change",
+    "superseded": "Replaced by newer data",
+    "parked": "Waiting for another record",
+    "ignored": "Ignored by a rule",
+    "quiet": "Sent, no failure reported",
     "failed": "Failed again",
-    "skipped": "Left out",
-    "discarded": "Closed without a replay",
-    "undone": "Opened again",
+    "skipped": "Skipped",
+    "discarded": "Discarded",
+    "undone": "Reopened",
 }
 """Labels for record outcomes, in display order."""
 
 SKIP_REASONS: Final = {
-    "CHANGED": "somebody touched it after the plan was made",
-    "HELD": "it is held",
+    "CHANGED": "it was changed after the plan was created",
+    "HELD": "it is on hold",
     "EXPECTED_TO_FAIL": "it would fail again",
-    "NO_QUEUE": "it does not say which queue it came from",
+    "NO_QUEUE": "its source queue is unknown",
 }
 
 SUCCESS_MESSAGES: Final = {
-    "plan": "The plan is made. Nothing is sent or closed yet.",
-    "approve": "The plan is approved. It can be started.",
+    "plan": "The plan has been created. Nothing has been replayed or discarded yet.",
+    "approve": "The plan has been approved and is ready to start.",
     "start": "The plan has started.",
-    "pause": "It sends no more until it is resumed.",
-    "resume": "It goes on.",
-    "stop": "It has ended for good. What was sent stays sent.",
-    "undo": "What the plan closed is open again.",
+    "pause": "The plan has been paused. Nothing more will be sent until you resume it.",
+    "resume": "The plan has resumed.",
+    "stop": "The plan has been stopped and cannot be restarted. Records already sent are not affected.",
+    "undo": "The records that this plan discarded have been reopened.",
 }
 
 _PACE_FIELDS: Final = {
-    "canary": (1, 100, "Enter how many records go first: 1 to 100"),
-    "per_second": (1, 10_000, "Enter how many records go in a second: 1 to 10,000"),
-    "allowed_percent": (0, 100, "Enter how many in a hundred may fail: 0 to 100"),
+    "canary": (1, 100, "Enter the number of records to send first, from 1 to 100"),
+    "per_second": (1, 10_000, "Enter the number of records per second, from 1 to 10,000"),
+    "allowed_percent": (0, 100, "Enter the percentage allowed to fail, from 0 to 100"),
 }
 
 
@@ -103,7 +103,7 @@ async def prepare(context: PageRequest) -> Response:
     picked = tuple(value for name, value in sorted(context.form.items()) if name.startswith("pick-") and value)
     if context.form.get("which") != "all" and not picked:
         return await dead_letter_pages.show_selection_error(
-            context, "Choose at least one record, or plan for all that match"
+            context, "Select at least 1 record, or create a plan for all matching records"
         )
     return _render_form(context, () if context.form.get("which") == "all" else picked)
 
@@ -113,13 +113,13 @@ async def create_plan(context: PageRequest) -> Response:
     ids = tuple(letter_id for letter_id in context.form.get("ids", "").split() if letter_id)[:PAGE_SIZE]
     kind: Literal["replay", "discard"] = "discard" if context.form.get("kind") == "discard" else "replay"
     if context.form.get("kind") not in ("replay", "discard"):
-        return _render_form(context, ids, ("kind", "Choose what is to be done"))
+        return _render_form(context, ids, ("kind", "Select what to do"))
     if kind == "discard" and not context.may(Right.DISCARD):
-        raise PageError(403, "Your roles at this trust do not include closing records.")
+        raise PageError(403, "You do not have permission to discard records at this trust.")
     pace, problem = _parse_pace(context.form)
     why = context.form.get("why", "").strip()[:1000]
     if not why:
-        problem = problem or ("why", "Say why, so that others can understand it later")
+        problem = problem or ("why", "Enter a reason, so that others can understand this later")
     if problem:
         return _render_form(context, ids, problem)
     selection = Selection(ids=ids) if ids else Selection(search=dead_letter_pages.search_from_form(context.form))
@@ -159,7 +159,7 @@ def _render_form(
         ids=ids,
         search=search_fields,
         limits=limits,
-        said=context.form,
+        form=context.form,
         problem=problem,
     )
 
@@ -172,7 +172,7 @@ def _decision_handler(name: str, decide: _Decision) -> Page:
         why = context.form.get("why", "").strip()[:1000]
         if not why:
             return await _render_plan(
-                context, 422, problem=(f"{name}-why", "Say why, so that others can understand it later")
+                context, 422, problem=(f"{name}-why", "Enter a reason, so that others can understand this later")
             )
         number = _plan_number(context)
         try:
@@ -197,7 +197,7 @@ undo: Final = _decision_handler("undo", BulkPlanner.undo)
 async def _check_start(context: PageRequest, number: int) -> None:
     plan = await _planner(context).show(context.vpd, number)
     if plan["kind"] == "discard" and not context.may(Right.DISCARD):
-        raise PageError(403, "Your roles at this trust do not include closing records.")
+        raise PageError(403, "You do not have permission to discard records at this trust.")
 
 
 def _planner(context: PageRequest) -> BulkPlanner:
@@ -207,7 +207,7 @@ def _planner(context: PageRequest) -> BulkPlanner:
 def _plan_number(context: PageRequest) -> int:
     text = str(context.request.path_params["number"])
     if not (text.isascii() and text.isdecimal() and len(text) < 20 and 0 < int(text) <= MAX_PLAN_NUMBER):
-        raise PageError(404, "There is no such plan at this trust.")
+        raise PageError(404, "This plan was not found at this trust.")
     return int(text)
 
 
@@ -218,7 +218,7 @@ async def _render_plan(context: PageRequest, status: int = 200, **extra: Any) ->
         try:
             plan = await get_operation(connection, context.vpd, number)
         except DeadLetterError:
-            raise PageError(404, "There is no such plan at this trust.") from None
+            raise PageError(404, "This plan was not found at this trust.") from None
         rows = await list_items(connection, context.vpd, number, state=state, after=cursor, limit=PAGE_SIZE + 1)
     variables = {"problem": None, "done": ""} | extra
     return context.page(

@@ -24,10 +24,10 @@ EXCLUDED_SETTINGS: Final = {"mappings"}
 """Settings that have their own page."""
 FLOWS: Final = {"esr_to_lms": "From ESR", "lms_to_esr": "To ESR"}
 MODES: Final = {
-    "full": "everybody and everything",
-    "changes": "what has changed",
-    "request": "asks for a full file",
-    "confirm": "says what became of a file",
+    "full": "all records",
+    "changes": "changes only",
+    "request": "request for a full file",
+    "confirm": "confirmation of a file",
 }
 
 

@@ -16,11 +16,11 @@ MAX_ATTEMPTS_PER_IP: Final = 100
 """The limit on attempts per window. Many users may share one IP address."""
 
 GROUPS_OMITTED_MESSAGE: Final = (
-    "You are in so many groups that your organisation's sign-in does not say which. "
-    "Ask whoever runs the bridge to give you an app role instead."
+    "You are in too many groups for your organisation's sign-in service to list them. Ask your ESR Bridge "
+    "administrator to give you an app role instead."
 )
 
-TOO_MANY_ATTEMPTS_MESSAGE: Final = "There were too many attempts to sign in. Try again in 15 minutes."
+TOO_MANY_ATTEMPTS_MESSAGE: Final = "There have been too many sign-in attempts. Try again in 15 minutes."
 
 log = structlog.get_logger(__name__)
 
@@ -36,14 +36,14 @@ async def sign_in_locally(context: PageRequest) -> Response:
     """Sign in with a demo account."""
     demo = context.site.demo
     if demo is None:
-        raise PageError(404, "There are no local accounts here.")
+        raise PageError(404, "Local accounts are not enabled.")
     account = context.form.get("account", "")[:60]
     allowed = await context.site.sessions.count_attempt(f"account {account}", MAX_ATTEMPTS_PER_ACCOUNT)
     if not allowed or not await _count_ip_attempt(context):
         return _render_form(context, 429, TOO_MANY_ATTEMPTS_MESSAGE)
     caller = demo.authenticate(account, context.form.get("password", ""))
     if caller is None:
-        return _render_form(context, 403, "The account or the password is wrong.")
+        return _render_form(context, 403, "The account name or password is incorrect.")
     await context.site.sessions.reset_attempts(f"account {account}")
     return await _start_session(context, caller, context.form.get("next", ""))
 
@@ -60,7 +60,7 @@ async def start(context: PageRequest) -> Response:
         response = RedirectResponse(await site.provider.start(pending), 303)
     except ProviderUnavailableError as error:
         log.warning("sign-in", code=error.code, error=error.sentence)
-        return _render_form(context, 503, "The identity provider does not answer. Try again in a moment.")
+        return _render_form(context, 503, "The identity provider did not respond. Try again in a moment.")
     site.set_cookie(response, "sign-in", cookie, seconds=600)
     return response
 
@@ -70,20 +70,22 @@ async def callback(context: PageRequest) -> Response:
     site = context.site
     pending = await site.sessions.consume_sign_in(context.request.cookies.get(site.cookie_name("sign-in"), ""))
     if site.provider is None or pending is None:
-        return _render_form(context, 403, "This sign-in has ended, or was begun in another browser. Sign in again.")
+        return _render_form(context, 403, "This sign-in has expired or was started in another browser. Sign in again.")
     try:
         caller = await site.provider.finish(pending, dict(context.request.query_params))
     except SignInError as error:
         log.warning("sign-in", code=error.code, error=error.sentence)
         await site.sessions.record_audit(NO_TRUST, "", "sign-in refused", why=error.sentence)
-        message = "You could not be signed in. Sign in again, or ask whoever runs the bridge."
+        message = "You could not be signed in. Try again, or contact your ESR Bridge administrator."
         return _render_form(context, 403, GROUPS_OMITTED_MESSAGE if isinstance(error, GroupsOmittedError) else message)
     except ProviderUnavailableError as error:
         log.warning("sign-in", code=error.code, error=error.sentence)
-        return _render_form(context, 503, "The identity provider does not answer. Try again in a moment.")
+        return _render_form(context, 503, "The identity provider did not respond. Try again in a moment.")
     if not caller.trusts:
         await site.sessions.record_audit(NO_TRUST, caller.who, "sign-in refused", why="no role at any trust")
-        return _render_form(context, 403, "You have no role at any trust here. Ask whoever runs the bridge for one.")
+        return _render_form(
+            context, 403, "You do not have a role at any trust. Ask your ESR Bridge administrator for one."
+        )
     response = await _start_session(context, caller, pending.next)
     site.delete_cookie(response, "sign-in")
     return response

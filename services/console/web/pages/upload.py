@@ -34,9 +34,9 @@ async def upload_file(context: PageRequest) -> Response:
     name, content = upload.name, upload.content
     origin, why = form_field(context, "origin"), form_reason(context)
     if not content:
-        return _render(context, 422, ("file", "Choose a file that is not empty"))
+        return _render(context, 422, ("file", "Select a file that is not empty"))
     if origin not in dict(ORIGINS):
-        return _render(context, 422, ("origin", "Choose where the file comes from"))
+        return _render(context, 422, ("origin", "Select where the file is from"))
     if not why:
         return _render(context, 422, ("why", REASON_REQUIRED_MESSAGE))
     operation = ingest.UPLOAD_FILE.at(context.vpd)
@@ -49,7 +49,7 @@ async def upload_file(context: PageRequest) -> Response:
         return _render(context, 409, ("file", error.sentence))
     except ServiceError:
         await record_action(context, operation, entry, "no answer")
-        raise PageError(503, "The service that keeps files does not answer. Try again in a moment.") from None
+        raise PageError(503, "The ingest service did not respond. Try again in a moment.") from None
     await record_action(context, operation, entry, "done")
     return RedirectResponse(context.path("files", name, done="hand-in"), 303)
 

@@ -1,24 +1,24 @@
-// Everything works without this file. It switches on the design system's components, and keeps the focus and the
-// reader's place when a part of a page is renewed.
+// Progressive enhancement: every page works without this file. It initialises the design system's components, and
+// preserves focus and scroll position when part of a page is refreshed.
 import { initAll } from "/static/nhsuk/nhsuk-frontend.min.js";
 
 document.body.classList.add("js-enabled", "nhsuk-frontend-supported");
 initAll();
 
-// Somebody whose session has ended while they typed is sent to sign in, and back to the page with "#typed".
-const KEPT = "typed";
-const who = () => document.querySelector(".nhsuk-header__account-item")?.textContent.trim() ?? "";
+// If the session expires while a form is being filled in, the user signs in again and returns to the page at "#typed".
+const STORAGE_KEY = "typed";
+const currentUser = () => document.querySelector(".nhsuk-header__account-item")?.textContent.trim() ?? "";
 
 document.addEventListener("submit", ({ target: form }) => {
-  if (form.method !== "post" || !who()) return;
-  const said = [...new FormData(form)].filter(([name, value]) => name !== "csrf" && typeof value === "string");
-  sessionStorage.setItem(KEPT, JSON.stringify({ who: who(), to: form.getAttribute("action"), said }));
+  if (form.method !== "post" || !currentUser()) return;
+  const fields = [...new FormData(form)].filter(([name, value]) => name !== "csrf" && typeof value === "string");
+  sessionStorage.setItem(STORAGE_KEY, JSON.stringify({ user: currentUser(), to: form.getAttribute("action"), fields }));
 });
 
-function putBack({ to, said }) {
-  const form = [...document.forms].find((one) => one.getAttribute("action") === to);
+function restoreForm({ to, fields }) {
+  const form = [...document.forms].find((candidate) => candidate.getAttribute("action") === to);
   if (!form) return;
-  for (const [name, value] of said) {
+  for (const [name, value] of fields) {
     for (const field of form.querySelectorAll(`[name="${CSS.escape(name)}"]:not([type=hidden])`)) {
       if (field.type === "radio" || field.type === "checkbox") field.checked ||= field.value === value;
       else if (field.tagName !== "BUTTON") field.value = value;
@@ -28,18 +28,18 @@ function putBack({ to, said }) {
   const note = document.createElement("p");
   note.className = "nhsuk-inset-text";
   note.tabIndex = -1;
-  note.textContent = "You were signed out. What you typed is here again: check it, and send it once more.";
+  note.textContent = "You were signed out. We saved what you entered. Check it, then submit the form again.";
   form.prepend(note);
   note.focus();
 }
 
-if (who()) {
-  const kept = JSON.parse(sessionStorage.getItem(KEPT) ?? "null");
-  sessionStorage.removeItem(KEPT);
-  if (kept && kept.who === who() && location.hash === "#typed") putBack(kept);
+if (currentUser()) {
+  const saved = JSON.parse(sessionStorage.getItem(STORAGE_KEY) ?? "null");
+  sessionStorage.removeItem(STORAGE_KEY);
+  if (saved && saved.user === currentUser() && location.hash === "#typed") restoreForm(saved);
 }
 
-// Choosing a certification ticks its row; taking the tick away brings back what was proposed.
+// Selecting a certification ticks its row. Unticking the row restores the suggested certification.
 for (const row of document.querySelectorAll("[data-choice]")) {
   const tick = row.querySelector("input[type=checkbox]");
   const choice = row.querySelector("select");

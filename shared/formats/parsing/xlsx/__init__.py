@@ -1,1 +1,1 @@
-"""A streaming reader of Excel workbooks (.xlsx); docs/adr/0039-streaming-workbook-reader.md says why it is our own."""
+"""A streaming reader for Excel workbooks (.xlsx). See docs/adr/0039-streaming-workbook-reader.md for the rationale."""

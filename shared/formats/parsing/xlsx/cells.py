@@ -135,7 +135,9 @@ class SheetHandler(RichTextHandler):
         if self._row > MAX_ROWS:
             raise UnreadableFileError(LmsCode.L008, MAX_ROWS + 1, f"a sheet has more than {MAX_ROWS:,} rows")
         if self._row * self.width > MAX_CELLS:
-            raise UnreadableFileError(LmsCode.L008, 1, "a sheet has data far from its table; take them out")
+            raise UnreadableFileError(
+                LmsCode.L008, 1, "a sheet has data a long way outside its table. Remove that data"
+            )
 
     def _add_merge(self, cells: str) -> None:
         match = _RANGE.fullmatch(cells)
@@ -146,7 +148,7 @@ class SheetHandler(RichTextHandler):
         if left <= right and top <= min(bottom, self._last_filled_row):
             self._merged_cells += right - left + 1
             if self._merged_cells > MAX_CELLS:
-                raise ValueError("merges overlap")
+                raise ValueError("merged ranges overlap")
             self._merges[top].extend((left - 1, right - 1, bottom))
 
 
@@ -154,7 +156,7 @@ class SheetHandler(RichTextHandler):
 def _number_column(letters: str) -> int:
     """Return the number of a column, from 1. Raises ValueError."""
     if not _COLUMN.fullmatch(letters):
-        raise ValueError("not the name of a cell")
+        raise ValueError("invalid cell reference")
     number = 0
     for letter in letters:
         number = number * 26 + ord(letter) - ord("A") + 1

@@ -56,7 +56,7 @@ class Package:
     def read_contents(self) -> Contents:
         """Find the parts through the workbook's relationships: their names are up to the program that saved it."""
         if _MAIN_PART not in self._names:
-            message = "this is no workbook of Excel (.xlsx); save it as one, or as CSV UTF-8"
+            message = "the file is not an Excel workbook (.xlsx). Save it as .xlsx or as CSV UTF-8"
             raise UnreadableFileError(LmsCode.L007, 1, message)
         by_id, by_type = {}, {}
         for _, _, link in self.list_elements("xl/_rels/workbook.xml.rels", {"Relationship"}):
@@ -85,7 +85,7 @@ class Package:
             parser.Parse(chunk, False)
             fed_bytes += len(chunk)
             if fed_bytes - parser.CurrentByteIndex > _MAX_TAG_BYTES or sum(map(len, handler.text)) > _MAX_TAG_BYTES:
-                raise ValueError("a tag or a text without end")
+                raise ValueError("XML tag or text is too long")
         parser.Parse(b"", True)
 
     def _read_chunks(self, part: str) -> Iterator[bytes]:
@@ -124,7 +124,7 @@ class _LocalNames(dict[str, str]):
 
     def __missing__(self, name: str) -> str:
         if len(self) > _MAX_ELEMENT_NAMES:
-            raise ValueError("more kinds of element than a workbook has")
+            raise ValueError("too many distinct XML element names")
         self[name] = name.rpartition(":")[2]
         return self[name]
 
@@ -138,7 +138,7 @@ def _create_parser(
         nonlocal depth
         depth += 1
         if depth > _MAX_DEPTH:
-            raise ValueError("nested too deeply")
+            raise ValueError("XML is nested too deeply")
         text.clear()
         on_start(local_names[name], attributes)
 
@@ -148,7 +148,7 @@ def _create_parser(
         on_end(local_names[name])
 
     def refuse_doctype(*_: object) -> None:
-        raise ValueError("a workbook has no document type, whose entities could expand without limit")
+        raise ValueError("document type declarations are not allowed, because entities could expand without limit")
 
     parser = expat.ParserCreate()
     parser.buffer_text = True

@@ -76,7 +76,7 @@ class CompletionTimeResolver:
         """Return a function's result, or None if Moodle rejects the call, because there is a fallback."""
         reply = await self._call.exchange(function, pairs)
         if reply.verdict == "lost":
-            raise LmsUnavailableError("Moodle's answer to a look-up did not arrive, or was none of Moodle's")
+            raise LmsUnavailableError("Moodle did not send a valid response to a lookup")
         return reply.value if reply.verdict == "done" else None
 
     async def _bisect_report(self, row: ReportRow, first: int, last: int) -> int:

@@ -40,7 +40,8 @@ class MoodlePlugin:
             results = None
         if not isinstance(results, list) or len(results) != len(rows):
             raise LmsMisconfiguredError(
-                "The ESR Bridge plugin in Moodle does not do what this bridge needs: install the one of this release.",
+                "The ESR Bridge plugin in Moodle is not compatible with this release. Install the plugin from this "
+                "release.",
                 "plugin-old",
             )
         return results
@@ -54,6 +55,6 @@ class MoodlePlugin:
             batch = idnumbers[first : first + MAX_IDNUMBERS_PER_CALL]
             results = await self.request("accounts", batch)
             if results is None:
-                raise LmsUnavailableError("Moodle's answer to a look at accounts did not arrive")
+                raise LmsUnavailableError("Moodle did not respond to an account lookup")
             missing += [idnumber for idnumber, exists in zip(batch, results, strict=True) if not exists]
         return missing

@@ -97,6 +97,6 @@ class Moodle(Product):
 
     def validate(self, settings: MoodleSiteSettings, routing: Routing) -> None:
         if routing.learning == RestDriver.name and settings.moodle.framework is None:
-            raise ValueError("driver 'moodle-rest' takes completions as competency ratings: set 'moodle.framework'")
+            raise ValueError("driver 'moodle-rest' records completions as competency ratings. Set 'moodle.framework'")
         if settings.moodle.completions.report and not (settings.has_private_url and settings.token_file):
-            raise ValueError("'moodle.completions' needs 'token_file' and a 'url' that begins with https:")
+            raise ValueError("'moodle.completions' needs 'token_file' and a 'url' that starts with https:")

@@ -120,4 +120,6 @@ def _parse_names(competencies: Any) -> dict[str, str]:  # noqa: ANN401 - any JSO
     try:
         return {str(row["idnumber"]): str(row["shortname"]) for row in competencies if row["idnumber"]}
     except (KeyError, TypeError) as error:
-        raise LmsUnavailableError(f"Moodle sent competencies of another shape ({type(error).__name__})") from None
+        raise LmsUnavailableError(
+            f"Moodle sent competencies in an unexpected format ({type(error).__name__})"
+        ) from None

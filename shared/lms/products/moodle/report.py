@@ -41,7 +41,9 @@ class CompletionReport:
         """Check that the filter exists: Moodle accepts an unknown filter and then returns everything."""
         _, total = await self._fetch_page(EARLIEST_TIMESTAMP, EARLIEST_TIMESTAMP, PAGE_SIZE)
         if total:
-            raise LmsMisconfiguredError("The report has no filter on the time of completion; add it.", "filter-missing")
+            raise LmsMisconfiguredError(
+                "The report has no filter for the completion time. Add one in Moodle.", "filter-missing"
+            )
 
     async def fetch_rows(self, first: int, last: int) -> set[ReportRow]:
         """Return the completions in an inclusive time range. A person with two enrolments appears once."""
@@ -65,23 +67,31 @@ class CompletionReport:
             rows = {self._parse_row(row_cells) for row_cells in cells}
             return {row for row in rows if row.user and row.course}, int(data["totalrowcount"])
         except (KeyError, TypeError, ValueError, IndexError, AttributeError) as error:
-            raise LmsUnavailableError(f"Moodle sent a report of another shape ({type(error).__name__})") from None
+            raise LmsUnavailableError(
+                f"Moodle sent a report in an unexpected format ({type(error).__name__})"
+            ) from None
 
     async def _request(self, function: str, pairs: list[tuple[str, str]]) -> Any:  # noqa: ANN401 - any JSON
         reply = await self._call.exchange(function, [("reportid", str(self._report)), *pairs])
         if reply.finding is not None and reply.finding.code == "function-unknown":
-            raise LmsMisconfiguredError("Moodle has no report with the id of lms.moodle.completions.", "report-unknown")
+            raise LmsMisconfiguredError(
+                "Moodle has no report with the ID set in lms.moodle.completions.", "report-unknown"
+            )
         if reply.finding is not None and reply.verdict == "barred":
             raise LmsMisconfiguredError(reply.finding.sentence, reply.finding.code)
         if reply.verdict == "lost":
-            raise LmsUnavailableError("Moodle's report did not arrive, or what came was not Moodle's")
+            raise LmsUnavailableError("Moodle did not send a valid response to a report request")
         if reply.verdict != "done":
-            raise LmsMisconfiguredError(f"Moodle refused {function} ({reply.verdict}); its version may not be known.")
+            raise LmsMisconfiguredError(
+                f"Moodle rejected {function} ({reply.verdict}). This version of Moodle may not be supported."
+            )
         return reply.value
 
     def _require_columns(self, number: int) -> None:
         if max(self._columns.user, self._columns.course, self._columns.completed) >= number:
-            raise LmsMisconfiguredError(f"The report has {number} columns, fewer than are named.", "column-missing")
+            raise LmsMisconfiguredError(
+                f"The report has fewer columns ({number}) than the settings refer to.", "column-missing"
+            )
 
     def _parse_row(self, cells: list[Any]) -> ReportRow:
         """Parse a row. Its cells are rendered for a web page, so they may contain HTML entities."""

@@ -43,7 +43,7 @@ class MoodleSettings(Section):
     variables: int = Field(default=900, ge=50, le=900)
     """Form variables per call. PHP silently drops those over its limit, which defaults to 1,000."""
     framework: int | None = Field(default=None, ge=1)
-    """Id of the competency framework in which a competency stands for each certification, by its idnumber."""
+    """The ID of the competency framework that has one competency per certification, matched by idnumber."""
     grade: int | None = Field(default=None, ge=1)
     """Position of the rating on the scale, from 1. Defaults to the highest proficient rating."""
     evidence_competency: str = ""

@@ -82,7 +82,7 @@ def _parse_warnings(value: object) -> dict[Key, Code]:
         warnings = value["warnings"]  # type: ignore[index]
         return {int(warning["itemid"]): _map_warning_code(warning["warningcode"]) for warning in warnings}
     except (KeyError, TypeError, ValueError) as error:
-        raise LmsUnavailableError(f"what answered is not Moodle ({type(error).__name__})") from None
+        raise LmsUnavailableError(f"the response is not from Moodle ({type(error).__name__})") from None
 
 
 def _map_warning_code(code: str) -> Code:

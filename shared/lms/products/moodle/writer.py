@@ -163,7 +163,9 @@ def _load_zone(name: str) -> ZoneInfo:
     try:
         return ZoneInfo(name)
     except (KeyError, ValueError, OSError):
-        raise ConfigurationError(f"lms.time_zone '{name}' is no time zone; write it like Europe/London") from None
+        raise ConfigurationError(
+            f"lms.time_zone '{name}' is not a valid time zone. Use a name such as Europe/London"
+        ) from None
 
 
 def _lock_keys(account: Account) -> tuple[str, ...]:

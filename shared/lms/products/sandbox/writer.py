@@ -139,23 +139,21 @@ class SandboxDriver:
                 for item in response.json()["answers"]
             ]
         if len(results) != len(operations):
-            raise LmsUnavailableError("the LMS answered another number of operations than it was sent")
+            raise LmsUnavailableError("the LMS returned the wrong number of results")
         return results
 
     async def _send(self, method: str, path: str, **options: Any) -> httpx2.Response:  # noqa: ANN401
         try:
             response = await self._client.request(method, path, **options)
         except httpx2.HTTPError as error:
-            raise create_connection_error("the LMS did not answer", error) from error
+            raise create_connection_error("the LMS did not respond", error) from error
         is_not_found = method == "GET" and response.status_code == httpx2.codes.NOT_FOUND
         if response.is_success or is_not_found:
             return response
         if response.status_code == httpx2.codes.UNAUTHORIZED:
-            raise LmsMisconfiguredError(
-                "the LMS answered HTTP 401: it refuses the token ('lms.token_file')", "unauthorised"
-            )
+            raise LmsMisconfiguredError("the LMS rejected the token (HTTP 401). Check 'lms.token_file'", "unauthorised")
         raise_for_refusal(response)
-        raise LmsUnavailableError(f"the LMS answered HTTP {response.status_code}")
+        raise LmsUnavailableError(f"the LMS returned HTTP {response.status_code}")
 
 
 @contextmanager
@@ -164,7 +162,7 @@ def _parsing_response() -> Iterator[None]:
     try:
         yield
     except (ValueError, KeyError, TypeError, AttributeError) as error:
-        raise LmsUnavailableError(f"what answered is not the LMS ({type(error).__name__})") from None
+        raise LmsUnavailableError(f"the response is not from the LMS ({type(error).__name__})") from None
 
 
 def _parse_candidate(payload: Json) -> Candidate:

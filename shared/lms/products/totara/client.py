@@ -27,7 +27,10 @@ _NEVER_SENT: Final = (
     httpx2.ProxyError,
     httpx2.UnsupportedProtocol,
 )
-_NO_TOKEN: Final = "the LMS gives no token: check 'graphql.client_id', the client's secret and that it is enabled"  # noqa: S105
+_CLIENT_REJECTED: Final = (
+    "Totara rejected the client secret. Replace it, then try again. If it is correct, check 'graphql.client_id' and "
+    "that the API client is enabled"
+)
 _UNKNOWN_OUTCOME_STATUSES: Final = (
     HTTPStatus.INTERNAL_SERVER_ERROR,
     HTTPStatus.BAD_GATEWAY,
@@ -112,7 +115,7 @@ class TotaraClient:
             if is_new_token:
                 break
         raise LmsMisconfiguredError(
-            "the LMS refuses tokens it has just given; is the API client enabled there?", "client-refused"
+            "Totara rejected a token it had just issued. Check that the API client is enabled", "client-refused"
         )
 
     def _raise_deferred(self) -> None:
@@ -126,11 +129,11 @@ class TotaraClient:
         try:
             body = response.json()
         except ValueError:
-            raise LostReplyError("what the LMS answered cannot be read") from None
+            raise LostReplyError("Totara's response cannot be read") from None
         if isinstance(body, dict):  # the request as a whole is refused
             return [self._handle_rejection(read_reply(body))]
         if not isinstance(body, list) or len(body) != len(documents):
-            raise LostReplyError("the LMS answered another number of documents than it was sent")
+            raise LostReplyError("Totara returned the wrong number of results")
         try:
             return [read_reply(item) for item in body]
         except LmsUnavailableError as error:
@@ -139,11 +142,13 @@ class TotaraClient:
     def _handle_rejection(self, reply: Reply) -> Reply:
         if reply.code == "service-account":
             raise LmsMisconfiguredError(
-                "the service account of the API client is suspended or deleted in the LMS", "service-account-locked"
+                "the API client's service account is suspended or deleted in Totara", "service-account-locked"
             )
         if reply.code in (TOKEN, ERROR_HIDDEN):  # an error level of "none" hides that a token ran out
             return Reply(None, TOKEN)
-        raise LmsMisconfiguredError("the LMS refuses what its API is asked; is it Totara 17 or later?", "api-differs")
+        raise LmsMisconfiguredError(
+            "Totara rejected the API request. Check that the site runs Totara 17 or later", "api-differs"
+        )
 
     async def _fetch_token(self) -> str:
         form = {
@@ -153,24 +158,24 @@ class TotaraClient:
         }
         response = await self._send(TOKEN_PATH, data=form)
         if response.status_code in (HTTPStatus.BAD_REQUEST, HTTPStatus.UNAUTHORIZED):  # as OAuth 2 refuses a client
-            raise LmsMisconfiguredError(f"{_NO_TOKEN} (HTTP {response.status_code})", "client-refused")
+            raise LmsMisconfiguredError(f"{_CLIENT_REJECTED} (HTTP {response.status_code})", "client-refused")
         _require_success(response)
         try:
-            body = response.json()  # whatever the content type says
+            body = response.json()  # regardless of the content type
         except ValueError:
-            raise LmsUnavailableError("what the LMS's token page answered cannot be read") from None
+            raise LmsUnavailableError("the response from Totara's token endpoint cannot be read") from None
         token = body.get("access_token") if isinstance(body, dict) else None
         if isinstance(token, str) and token:
             return token
-        raise LmsMisconfiguredError(_NO_TOKEN, "client-refused")
+        raise LmsMisconfiguredError(_CLIENT_REJECTED, "client-refused")
 
     async def _send(self, path: str, **options: Any) -> httpx2.Response:  # noqa: ANN401
         try:
             return await self._client.post(path, **options)
         except _NEVER_SENT as error:
-            raise create_connection_error("the LMS cannot be reached", error) from None
+            raise create_connection_error("cannot connect to Totara", error) from None
         except httpx2.HTTPError as error:
-            raise LostReplyError(f"the LMS did not answer ({describe_failure(error)})") from None
+            raise LostReplyError(f"Totara did not respond ({describe_failure(error)})") from None
 
 
 def _require_success(response: httpx2.Response) -> None:
@@ -180,9 +185,9 @@ def _require_success(response: httpx2.Response) -> None:
         finding = describe_redirect(response)
         raise LmsMisconfiguredError(finding.sentence, finding.code)
     if status in _UNKNOWN_OUTCOME_STATUSES:
-        raise LostReplyError(f"the LMS answered HTTP {status}")
+        raise LostReplyError(f"Totara returned HTTP {status}")
     if response.is_client_error and status != HTTPStatus.REQUEST_TIMEOUT:
-        message = f"the LMS answered HTTP {status}; check 'lms.url', and that its external API is switched on"
+        message = f"Totara returned HTTP {status}. Check 'lms.url' and that the external API is enabled"
         raise LmsMisconfiguredError(message, "api-differs")
     if not response.is_success:
-        raise LmsUnavailableError(f"the LMS answered HTTP {status}")
+        raise LmsUnavailableError(f"Totara returned HTTP {status}")

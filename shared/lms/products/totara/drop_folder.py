@@ -124,7 +124,7 @@ class LocalDropFolder:
         try:
             yield
         except OSError as error:
-            raise LmsUnavailableError(f"{self._ready} cannot be written to: {error.strerror}") from None
+            raise LmsUnavailableError(f"cannot write to {self._ready}: {error.strerror}") from None
 
     def _list_pending(self, pattern: str) -> frozenset[str]:
         try:
@@ -187,7 +187,7 @@ class RemoteDropFolder:
             content = bytearray()
             await session.fetch(self._reports, newest.name, content.extend)
             if len(content) < newest.size:
-                raise LmsUnavailableError("the HR Import log did not come whole")
+                raise LmsUnavailableError("the HR Import log download was incomplete")
             return bytes(content)
 
     async def list_pending(self, pattern: str) -> frozenset[str]:
@@ -206,7 +206,7 @@ class RemoteDropFolder:
         if arrived is None or arrived.size != len(content):
             with suppress(BridgeError):  # the next attempt writes over it
                 await session.remove(self._ready, part)
-            raise LmsUnavailableError("a file did not arrive whole")
+            raise LmsUnavailableError("a file upload was incomplete")
 
     @asynccontextmanager
     async def _session(self) -> AsyncIterator[Session]:
@@ -252,4 +252,4 @@ def _link(part: Path, path: Path) -> None:
 
 
 def _busy_error(name: str) -> LmsBusyError:
-    return LmsBusyError(f"'{name}' still waits to be imported; another would overwrite it")
+    return LmsBusyError(f"'{name}' has not been imported yet, and a new file would overwrite it")

@@ -123,7 +123,7 @@ class GraphqlPluginClient:
         if reply.data is not None:
             return _require_complete(operation, reply.data.get(f"{NAME}_{operation}"))
         if reply.code == "busy":
-            raise LmsBusyError("the plugin is at work for somebody else")
+            raise LmsBusyError("the plugin is busy with another request")
         if reply.code == "right-missing":
             raise _permission_error()
         if reply.code == "schema-differs":
@@ -149,14 +149,14 @@ class RestPluginClient:
             try:
                 return _require_complete(operation, json.loads(reply.value))
             except (TypeError, ValueError):
-                raise LostReplyError("what the plugin answered cannot be read") from None
+                raise LostReplyError("the plugin's response cannot be read") from None
         if reply.finding is not None and reply.finding.code == "function-unknown":
             raise _plugin_missing_error()
         if reply.finding is not None and reply.verdict == "barred":
             raise LmsMisconfiguredError(reply.finding.sentence, reply.finding.code)
         if reply.verdict == "odd":
-            raise LmsBusyError("the plugin could not work just now")
-        raise LostReplyError(f"the plugin's answer did not arrive ({reply.verdict})")
+            raise LmsBusyError("the plugin is temporarily unavailable")
+        raise LostReplyError(f"the plugin did not respond ({reply.verdict})")
 
 
 def _build_document(operation: str, params: Mapping[str, Any]) -> Mapping[str, Any]:
@@ -173,10 +173,10 @@ def _require_complete(operation: str, response: object) -> PluginResponse:
     if response is None:
         raise _plugin_missing_error()
     if not isinstance(response, dict):
-        raise LmsUnavailableError("what answered is not the plugin")
+        raise LmsUnavailableError("the response is not from the plugin")
     if has_missing_fields(response, OPERATIONS[operation].selection):
         raise LmsMisconfiguredError(
-            "The ESR Bridge plugin in Totara is older than this bridge needs: install the one of this release.",
+            "The ESR Bridge plugin in Totara is out of date. Install the plugin from this release.",
             "plugin-old",
         )
     return response
@@ -184,12 +184,12 @@ def _require_complete(operation: str, response: object) -> PluginResponse:
 
 def _plugin_missing_error() -> LmsMisconfiguredError:
     return LmsMisconfiguredError(
-        "Totara does not have the ESR Bridge plugin: install it (docs/lms-totara.md).", "plugin-missing"
+        "The ESR Bridge plugin is not installed in Totara. Install it (see docs/lms-totara.md).", "plugin-missing"
     )
 
 
 def _permission_error() -> LmsMisconfiguredError:
     return LmsMisconfiguredError(
-        "The service account's role lacks the capability local/esrbridge:exchange in the system context.",
+        "The service account's role needs the capability local/esrbridge:exchange in the system context.",
         "right-missing",
     )

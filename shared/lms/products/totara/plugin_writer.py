@@ -15,10 +15,11 @@ from shared.lms.writer_port import Certification, Evidence, Finding, OperationRe
 _SUCCESS_OUTCOMES: Final = frozenset({"certified", "history", "held", "added", "withdrawn", "absent"})
 
 PREREQUISITE_ADVICE: Final[Mapping[str, str]] = {
-    "certifications-off": "Certifications are switched off in Totara: enable them among its features.",
-    "evidence-off": "Evidence is switched off in Totara: enable it among its features.",
-    "evidence-refused": "The service account's role lacks totara/evidence:manageanyevidenceonothers in the system "
-    "context.",
+    "certifications-off": "Certifications are turned off in Totara. Enable them in the site's feature settings.",
+    "evidence-off": "Evidence is turned off in Totara. Enable it in the site's feature settings.",
+    "evidence-refused": (
+        "The service account's role needs totara/evidence:manageanyevidenceonothers in the system context."
+    ),
 }
 """Advice for each missing prerequisite that the plugin can report."""
 
@@ -38,18 +39,19 @@ class TotaraPlugin:
         except LmsMisconfiguredError as error:
             return [Finding(error.finding, error.sentence)]
         findings = [
-            Finding(code, PREREQUISITE_ADVICE.get(code, "Totara lacks something the plugin needs."))
+            Finding(code, PREREQUISITE_ADVICE.get(code, "Totara does not meet one of the plugin's requirements."))
             for code in site["lacks"]
         ]
         if site["protocol"] < MIN_PROTOCOL_VERSION:
             findings.append(
-                Finding("plugin-old", "The ESR Bridge plugin in Totara is too old: install this release's.")
+                Finding(
+                    "plugin-old",
+                    "The ESR Bridge plugin in Totara is out of date. Install the plugin from this release.",
+                )
             )
         if site["time_zone"] != self._zone:
             findings.append(
-                Finding(
-                    "time-zone", f"The site's time zone is {site['time_zone']}, and lms.time_zone says {self._zone}."
-                )
+                Finding("time-zone", f"The site's time zone is {site['time_zone']}, but lms.time_zone is {self._zone}.")
             )
         return findings
 

@@ -77,11 +77,11 @@ def read_reply(body: object) -> Reply:
     such a response.
     """
     if not isinstance(body, dict):
-        raise LmsUnavailableError("what answered is not Totara's API")
+        raise LmsUnavailableError("the response is not from Totara's API")
     errors = body.get("errors")
     if errors:
         if not isinstance(errors, list) or not isinstance(errors[0], dict):
-            raise LmsUnavailableError("what answered is not Totara's API")
+            raise LmsUnavailableError("the response is not from Totara's API")
         return Reply(None, _error_code(errors[0]), "trace" in errors[0])
     data = body.get("data")
     if data == []:  # so PHP writes an object that holds nothing

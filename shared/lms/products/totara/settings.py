@@ -46,7 +46,7 @@ class HrImportSettings(Section):
 
 
 class CompletionUploadSettings(Section):
-    """Totara's upload of completion records, by CSV files that somebody submits."""
+    """Totara's completion upload, which uses manually submitted CSV files."""
 
     connection: Connection = Connection()
     """Delivers to the folder that files are uploaded from.

@@ -223,11 +223,11 @@ async def test_a_secret_that_is_changed_is_used_from_the_next_connection_on(ssh:
         ({"key_file": "absent"}, "absent cannot be read"),
         ({"key_file": "garbage"}, "not a private key"),
         ({"key_file": None, "password_file": "absent"}, "absent cannot be read"),
-        ({"key_file": None, "password_file": "empty"}, "one line"),
-        ({"key_file": None, "password_file": "garbage"}, "one line"),
+        ({"key_file": None, "password_file": "empty"}, "secret on a single line"),
+        ({"key_file": None, "password_file": "garbage"}, "only the secret, on a single line"),
         ({"host_key": None, "host_key_file": "absent"}, "absent cannot be read"),
         ({"host_key": None, "host_key_file": "empty"}, "no host key"),
-        ({"host_key": None, "host_key_file": "garbage"}, "a host key cannot be read"),
+        ({"host_key": None, "host_key_file": "garbage"}, "invalid host key"),
     ],
 )
 def test_a_secret_file_of_sftp_that_cannot_be_used_is_refused_at_start(

@@ -62,7 +62,7 @@ async def test_incident_1_the_age_of_the_oldest_letter_alerts_and_573_letters_ar
 
     rig.owner.refuses = lambda fields: ""
     plan = await rig.planner.plan(VPD, "replay", OPEN, "ann", "the owner was mended")
-    with pytest.raises(DeadLetterError, match="a second person must approve it"):
+    with pytest.raises(DeadLetterError, match="A second person must approve it"):
         await rig.planner.start(VPD, plan["operation"], "ann", "go")
     await rig.planner.approve(VPD, plan["operation"], "bob", "seen")
     await rig.planner.start(VPD, plan["operation"], "ann", "go")

@@ -131,7 +131,7 @@ async def test_pages_by_keyset_bring_each_letter_once(rig: Rig) -> None:
         while rows := await list_page(connection, VPD, Search(), NOON, after=seen[-1] if seen else "", limit=3):
             seen += [row.id for row in rows]
         assert seen == letters
-        with pytest.raises(DeadLetterError, match="has no dead letter nowhere"):
+        with pytest.raises(DeadLetterError, match="dead letter nowhere not found in trust"):
             await list_page(connection, VPD, Search(), NOON, after="nowhere")
 
 
@@ -219,7 +219,7 @@ async def test_of_two_people_who_replay_at_once_one_is_told_it_is_done_already(r
 async def test_an_edit_of_what_somebody_else_has_edited_since_is_refused(rig: Rig) -> None:
     [letter] = await rig.letters("A!")
     await rig.one.operator("ann").edit(VPD, letter, {"last_name": "B"}, "first", expected=0)
-    with pytest.raises(DeadLetterError, match="was edited since you looked"):
+    with pytest.raises(DeadLetterError, match="has been edited since you viewed it"):
         await rig.one.operator("bob").edit(VPD, letter, {"last_name": "C"}, "second", expected=0)
 
 
@@ -249,7 +249,9 @@ async def test_an_edit_that_makes_something_wrong_is_refused_and_names_columns_n
 
 async def test_edit_and_replay_sends_nothing_and_keeps_nothing_while_a_fault_is_left(rig: Rig) -> None:
     [letter] = await rig.letters("A!", hire_date="31 February")
-    with pytest.raises(DeadLetterError, match=r"was not sent: R103: hire_date .* date. Correct the date \(YYYY"):
+    with pytest.raises(
+        DeadLetterError, match=r"was not sent: R103: hire_date .* date. Correct the date, .* YYYY-MM-DD"
+    ):
         await rig.one.operator().edit_and_replay(VPD, letter, {"last_name": "A"}, "half mended")
     assert rig.post.sent() == []
     row = await rig.row(letter)
@@ -266,13 +268,13 @@ async def test_edit_and_replay_sends_nothing_and_keeps_nothing_while_a_fault_is_
 async def test_a_discard_is_undone_with_a_reason_and_the_letter_can_be_replayed(rig: Rig) -> None:
     [letter] = await rig.letters("A!")
     operator = rig.one.operator()
-    with pytest.raises(DeadLetterError, match="a reason is needed"):
+    with pytest.raises(DeadLetterError, match="a reason is required"):
         await operator.discard(VPD, letter, "  ")
     await operator.discard(VPD, letter, "not ours")
-    with pytest.raises(DeadLetterError, match="is discarded; only an open one can be replayed"):
+    with pytest.raises(DeadLetterError, match=r"is discarded\. Only open dead letters can be replayed"):
         await operator.replay(VPD, letter, "why")
     await operator.undo(VPD, letter, "it is ours")
-    with pytest.raises(DeadLetterError, match="is open; only a discarded one can be opened again"):
+    with pytest.raises(DeadLetterError, match=r"is open\. Only discarded dead letters can be reopened"):
         await operator.undo(VPD, letter, "again")
     await operator.edit_and_replay(VPD, letter, {"last_name": "A"}, "mended")
     assert [(one["action"], one["before"], one["after"]) for one in await rig.audit()] == [
@@ -286,7 +288,7 @@ async def test_a_discard_is_undone_with_a_reason_and_the_letter_can_be_replayed(
 async def test_a_held_letter_is_not_replayed_before_its_moment(rig: Rig) -> None:
     [letter] = await rig.letters("A!")
     await rig.one.operator().hold(VPD, Selection(ids=(letter,)), NOON + timedelta(days=1), "the ward will ring")
-    with pytest.raises(DeadLetterError, match="is held until"):
+    with pytest.raises(DeadLetterError, match="is on hold until"):
         await rig.one.operator().replay(VPD, letter, "mended")
     rig.clock.set(NOON + timedelta(days=2))
     await rig.one.operator().replay(VPD, letter, "mended")
@@ -308,7 +310,7 @@ async def test_all_that_match_are_assigned_linked_and_noted_and_each_has_it_in_i
     async with rig.engine.connect() as connection:
         mine = await list_page(connection, VPD, Search(assignee="bob", ticket="INC-77"), NOON)
     assert [one.id for one in mine] == letters[:2]
-    with pytest.raises(DeadLetterError, match="has no such dead letter"):
+    with pytest.raises(DeadLetterError, match="dead letter not found in trust"):
         await operator.assign(VPD, Selection(search=Search(code="R999")), "bob", "none")
 
 

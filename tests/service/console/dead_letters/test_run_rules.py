@@ -51,7 +51,7 @@ async def test_what_names_no_queue_is_left_out_and_the_run_goes_on(rig: Rig) -> 
     await rig.settle()
     assert await ends(rig, number) == [("applied", ""), ("skipped", "NO_QUEUE")]
     assert await rig.states() == {first: "resolved", nowhere.message_id: "open"}
-    with pytest.raises(DeadLetterError, match="does not say which queue it came from"):
+    with pytest.raises(DeadLetterError, match="has no source queue, so it cannot be replayed"):
         await rig.one.operator().replay(VPD, nowhere.message_id, "why not")
 
 
@@ -103,7 +103,7 @@ async def test_a_run_counts_what_it_sent_and_not_what_it_left_out(rig: Rig) -> N
     await rig.planner.start(VPD, told["operation"], "ann", "go")
     await rig.settle()
     shown = await rig.planner.show(VPD, told["operation"])
-    assert (shown["state"], shown["sent"], shown["reason"]) == ("halted", 2, "1 of 2 failed again in the canary")
+    assert (shown["state"], shown["sent"], shown["reason"]) == ("halted", 2, "1 of 2 failed again (stage: canary)")
 
 
 async def test_a_record_whose_line_says_nothing_is_waited_for_and_never_called_quiet(

@@ -164,7 +164,7 @@ async def test_a_run_halts_by_itself_in_the_canary_when_the_cause_is_not_mended(
     number = await started(rig, canary=5)
     await rig.settle()
     told = await rig.planner.show(VPD, number)
-    assert (told["state"], told["reason"]) == ("halted", "5 of 5 failed again in the canary")
+    assert (told["state"], told["reason"]) == ("halted", "5 of 5 failed again (stage: canary)")
     assert len(rig.post.sent()) == 5
     assert await rig.states() == dict.fromkeys(letters, "open")
     assert [(one["who"], one["action"]) for one in await rig.audit(operation=number) if not one["letter"]] == [
@@ -184,7 +184,7 @@ async def test_a_run_halts_later_too_when_more_fail_than_is_allowed_and_goes_on_
         halted = await rig.planner.show(VPD, number)
         assert halted["state"] == "halted"
         assert halted["letters"] == {"applied": 40, "failed": 10, "waiting": 30}
-        with pytest.raises(DeadLetterError, match="is halted; only one that is planned can be started"):
+        with pytest.raises(DeadLetterError, match=r"is halted\. It can only be started when it is planned"):
             await rig.planner.start(VPD, number, "ann", "go on")
         rig.owner.refuses = lambda fields: ""
         await rig.planner.resume(VPD, number, "ann", "the owner was mended again")
@@ -200,7 +200,7 @@ async def test_a_paused_run_sends_nothing_and_a_stopped_one_never_again(rig: Rig
     await rig.planner.pause(VPD, number, "bob", "look first")
     await rig.settle()
     assert len(rig.post.sent()) == 5
-    with pytest.raises(DeadLetterError, match="is paused; only one that is running can be paused"):
+    with pytest.raises(DeadLetterError, match=r"is paused\. It can only be paused when it is running"):
         await rig.planner.pause(VPD, number, "bob", "again")
     await rig.planner.resume(VPD, number, "bob", "fine")
     await rig.one.runner.run()
@@ -276,10 +276,10 @@ async def test_a_large_replay_needs_a_second_person_and_never_the_same(
     async with rigged(module_database, passwords, limits=DeadLetterLimits(per_second=1000, replays_alone=5)) as rig:
         await mended(rig, *["A!"] * 6)
         number = await planned(rig)
-        with pytest.raises(DeadLetterError, match="is about 6 letters; a second person must approve it first"):
+        with pytest.raises(DeadLetterError, match=r"affects 6 dead letters\. A second person must approve it first"):
             await rig.planner.start(VPD, number, "bob", "go")
         for same in ("ann", "Ann", " ANN "):
-            with pytest.raises(DeadLetterError, match="was proposed by ann; somebody else must approve it"):
+            with pytest.raises(DeadLetterError, match=r"was proposed by ann\. Someone else must approve it"):
                 await rig.planner.approve(VPD, number, same, "fine")
         await rig.planner.approve(VPD, number, "bob", "fine")
         await rig.planner.start(VPD, number, "ann", "go")
@@ -310,15 +310,15 @@ async def test_a_small_plan_starts_without_a_second_person_and_a_replay_is_not_u
     await mended(rig, "A!")
     number = await started(rig)
     await rig.settle()
-    with pytest.raises(DeadLetterError, match="is a replay; what was sent cannot be taken back"):
+    with pytest.raises(DeadLetterError, match="is a replay, which cannot be undone"):
         await rig.planner.undo(VPD, number, "ann", "oh")
 
 
 async def test_a_plan_without_letters_or_reason_is_refused_and_leaves_nothing_behind(rig: Rig) -> None:
     for selection in (OPEN, Selection(), Selection(ids=("none",)), Selection(search=Search(code="R1"))):
-        with pytest.raises(DeadLetterError, match="has no dead letter that matches"):
+        with pytest.raises(DeadLetterError, match="no dead letters match in trust"):
             await rig.planner.plan(VPD, "replay", selection, "ann", "why")
-    with pytest.raises(DeadLetterError, match="a reason is needed"):
+    with pytest.raises(DeadLetterError, match="a reason is required"):
         await rig.planner.plan(VPD, "replay", OPEN, "ann", " ")
     async with rig.engine.connect() as connection:
         assert await operations.list_operations(connection, VPD) == []

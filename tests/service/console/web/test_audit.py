@@ -58,7 +58,7 @@ async def test_deeds_on_letters_and_on_pages_are_one_list_the_newest_first(site:
     await did(site, "three", "discard", 2, plan="7")
     body = await text_of(site, "?until=2026-03-04")
     assert body.index("Discard") < body.index("Revealed (last_name)") < body.index("Replay")
-    assert "State: open became x" in body
+    assert "State: changed from open to x" in body
     assert '<a href="/trusts/991/dead-letter-runs/7">plan 7</a>' in body
 
 
@@ -79,7 +79,7 @@ async def test_deeds_are_found_by_person_kind_matter_place_and_day(site: Web) ->
     }.items():
         body = await text_of(site, query)
         assert (query, {one for one in everybody if f">{one}</td>" in body}) == (query, found)
-    assert "Nothing matches." in await text_of(site, "?who=nobody")
+    assert "No activity matches your search." in await text_of(site, "?who=nobody")
 
 
 async def test_another_trusts_deeds_and_sign_ins_are_not_shown(site: Web) -> None:
@@ -104,7 +104,7 @@ async def test_pages_meet_without_a_gap_or_a_repetition_even_within_one_moment(s
         place = AuditCursor.parse(str(audit_trail.make_cursor(rows[-1])))
     assert (len(seen), len(set(seen))) == (120, 120)
     first = await text_of(site, "?who=busy")
-    assert ("Older deeds" in first, "The newest deeds" in first) == (True, False)
+    assert ("Older activity" in first, "Latest activity" in first) == (True, False)
 
 
 @pytest.mark.parametrize(
@@ -118,7 +118,7 @@ async def test_a_place_that_is_none_begins_at_the_newest(site: Web, odd: str) ->
 async def test_a_day_that_is_none_is_said_at_its_field_and_nothing_is_downloaded(site: Web) -> None:
     for path in ("?since=tomorrow", "/download?until=32.3.2026"):
         body = await text_of(site, path, 422)
-        assert "Write the day as 31/03/2026" in body
+        assert "Enter the date in the format 31/03/2026" in body
     await text_of(site, "?until=9999-12-31")
 
 

@@ -47,7 +47,7 @@ LIFE: dict[str, Any] = {
 }  # fmt: skip
 WAITING: dict[str, Any] = LIFE | {
     "key": "lms-18", "items": [], "differences": [], "withheld": None,
-    "now": {"state": "waiting", "code": "", "next": "goes with the next completion file"},
+    "now": {"state": "waiting", "code": "", "next": "it will be sent in the next completion file"},
 }  # fmt: skip
 NIGHT = {"day": "2026-03-03", "files": 1, "sent": 5, "confirmed": 1, "refused": 1, "open": 3, "overdue": 2, "named": []}
 REFUSED = {
@@ -60,7 +60,7 @@ SENT_FILE: dict[str, Any] = {
     "answers": [{"file": CMC, "line": 1, "status": "PARTIAL", "code": "F000"}],
 }  # fmt: skip
 ODD = {
-    "code": "C102", "meaning": "the answer repeats a reference that was never sent", "advice": "Ask ESR.",
+    "code": "C102", "meaning": "the confirmation contains a reference that was never sent", "advice": "Ask ESR.",
     "file": CMC, "line": 5, "reference": "X-1", "sent_file": FILE, "position": 0,
     "found_at": "2026-03-04T06:00:00+00:00",
 }  # fmt: skip
@@ -121,12 +121,12 @@ async def test_each_day_shows_whether_sent_is_confirmed_refused_and_open_togethe
 
 async def test_what_needs_somebody_is_counted_and_a_service_that_is_away_is_not_taken_for_nothing(site: Web) -> None:
     body = await text_of(site, HERE)
-    for name, number in (("Refused by ESR", "2"), ("Cases", "2"), ("Answers that fit nothing", "1")):
+    for name, number in (("Rejected by ESR", "2"), ("Cases", "2"), ("Unmatched confirmations", "1")):
         assert f">{number}</strong>" in around(body, f"{name}</a>")
     site.said["outbound/completion-cases"] = 503
-    assert "Not known" in around(await text_of(site, HERE), "Cases</a>")
+    assert "Unknown" in around(await text_of(site, HERE), "Cases</a>")
     site.said["confirmations/completions/nights"] = 503
-    assert "The service confirmations does not answer." in await text_of(site, HERE, 503)
+    assert "The confirmations service did not respond." in await text_of(site, HERE, 503)
 
 
 async def test_where_nothing_was_sent_the_pages_say_so(site: Web) -> None:
@@ -135,16 +135,22 @@ async def test_where_nothing_was_sent_the_pages_say_so(site: Web) -> None:
         "confirmations/completions/refused": [], "confirmations/completions/files": {"files": [], "next": ""},
         "confirmations/completions/unmatched": {"unmatched": [], "next": ""}, "outbound/completion-cases": [],
     }  # fmt: skip
-    assert "Nothing was sent." in await text_of(site, HERE)
-    said = {"refused": "ESR has refused nothing.", "files": "None has been sent."}
+    assert "No completions were sent." in await text_of(site, HERE)
+    said = {
+        "items": "No records found.",
+        "refused": "ESR has not rejected any completions.",
+        "unmatched": "There are no unmatched confirmations.",
+        "cases": "There are no cases.",
+        "files": "No completion files have been sent.",
+    }
     for page in ("items", "refused", "unmatched", "cases", "files"):
-        assert said.get(page, "<p>None.</p>") in await text_of(site, f"{HERE}/{page}")
-    assert "No completion file of this name" in await text_of(site, f"{HERE}/files/none.DAT", 404)
+        assert said[page] in await text_of(site, f"{HERE}/{page}")
+    assert "No completion file with this name" in await text_of(site, f"{HERE}/files/none.DAT", 404)
 
 
 async def test_refusals_stand_by_code_with_plain_words_what_to_do_and_what_follows(site: Web) -> None:
     body = await text_of(site, f"{HERE}/refused")
-    for said in ("B201: Person is not known to the receiver", "Wait for the person", "2 standing", "by itself"):
+    for said in ("B201: Person is not known to the receiver", "Wait for the person", "2 unresolved", "by itself"):
         assert said in body
     assert f'href="{HERE}/items?state=rejected&amp;code=B201"' in body
 
@@ -155,24 +161,24 @@ async def test_one_life_is_told_from_the_lms_to_esrs_answer_to_now(site: Web) ->
          "details": {}},
     ]  # fmt: skip
     body = await text_of(site, LIFE_PAGE)
-    steps = ("completions-1.csv", "It was withheld. <strong>O101:", "Sent 3 March 2026, 6:00pm as new",
-             "ESR answered fail, B201", "Odd about it: <strong>C104:", "shows otherwise: missing",
+    steps = ("completions-1.csv", "Withheld. <strong>O101:", "Sent 3 March 2026, 6:00pm as new",
+             "ESR reported fail, B201", "Warning: <strong>C104:", "shows a difference: missing",
              "sam: resend. lost")  # fmt: skip
     places = [body.index(step) for step in steps]
     assert places == sorted(places)
     assert "1 March 2026" in body
     site.said["confirmations/completions/ledger"] = {"completions": [], "next": ""}
-    assert "Nothing was sent under this reference." in await text_of(site, f"{HERE}/references/none", 404)
+    assert "Nothing has been sent with this reference." in await text_of(site, f"{HERE}/references/none", 404)
 
 
 @pytest.mark.parametrize(
     ("code", "meaning", "advice"),
     [
-        ("O101", "the person is not on the staff of the trust", "Nothing is to be done. When they are hired"),
-        ("O201", "ESR has not answered, and it was sent again", "Ask ESR whether the file arrived"),
+        ("O101", "the person is not a member of the trust&#39;s staff", "No action is needed. If they are hired"),
+        ("O201", "ESR has not confirmed the completion, and the trust&#39;s limit", "Ask ESR whether the file arrived"),
         ("B204", "Competence ID not known in this VPD", "Check the mapping"),
-        ("F005", "Trailer missing", "The file was cut short on its way"),
-        ("X999", "a code that this release does not know", "Ask ESR what it means"),
+        ("F005", "Trailer missing", "Check whether the file arrived incomplete"),
+        ("X999", "this release does not recognise the code", "Ask ESR what the code means"),
     ],
 )
 async def test_wherever_a_completion_shows_a_code_it_stands_in_plain_words_with_what_to_do(
@@ -267,7 +273,7 @@ async def test_a_file_a_code_and_what_was_never_sent_are_decided_where_they_are_
     assert file.headers["location"] == f"{HERE}/files/{FILE}?done=resend"
     named = {"person_id": PERSON, "key": "lms-18", "place": "life-2"}
     person = await site.form(HERE, f"{HERE}/decide", decision="withdraw", why="not theirs", **named)
-    assert (person.status_code, "ESR is asked to give it back" in person.text) == (200, True)
+    assert (person.status_code, "The next file will ask ESR to remove it" in person.text) == (200, True)
     assert [said["decision"] for _, said in site.posted] == ["resend", "resend", "withdraw"]
     assert site.posted[-1][1].keys() == {"who", "why", "decision", "person_id", "key"}
 
@@ -297,7 +303,7 @@ async def test_without_a_reason_or_a_choice_nothing_is_asked_of_anybody(site: We
 async def test_a_service_that_does_not_answer_is_not_said_to_have_done_nothing(site: Web) -> None:
     site.said["POST outbound/completion-decisions"] = 503
     answer = await site.form(LIFE_PAGE, f"{HERE}/decide", decision="resend", why="a test", reference=REFERENCE)
-    assert (answer.status_code, "It may have done this: look before" in answer.text) == (503, True)
+    assert (answer.status_code, "The action may have been completed, so check before" in answer.text) == (503, True)
     assert await deed(site) == ("person-1", "completions: resend (no answer)", "a test")
 
 
@@ -308,7 +314,7 @@ async def test_a_file_is_written_now_or_for_a_day_that_missed_it(site: Web) -> N
     assert [said.get("day") for _, said in site.posted] == [None, "2026-03-03"]
     site.said["POST outbound/completion-files"] = {"completions": 0}
     nothing = await site.form(HERE, f"{HERE}/write", why="a test")
-    assert "There was nothing to write." in await text_of(site, nothing.headers["location"])
+    assert "There was nothing to send, so no file was created." in await text_of(site, nothing.headers["location"])
 
 
 async def test_what_is_offered_follows_from_where_it_stands_and_what_was_decided(site: Web) -> None:
@@ -324,7 +330,7 @@ async def test_what_is_offered_follows_from_where_it_stands_and_what_was_decided
     site.said["confirmations/completions/ledger"] = {"completions": [confirmed], "next": ""}
     assert offered(await text_of(site, LIFE_PAGE)) == ["withdraw"]
     site.said["outbound/decisions"] = 503
-    assert "the service outbound does not answer" in await text_of(site, LIFE_PAGE)
+    assert "The outbound service did not respond" in await text_of(site, LIFE_PAGE)
     site.browser.cookies.clear()
     await site.sign_in("viewer")
     assert offered(await text_of(site, LIFE_PAGE)) == []
@@ -343,9 +349,9 @@ async def test_confirmations_and_outbound_answer_what_these_pages_ask_and_refuse
         for page in (f"/files/{FILE}", f"/references/{REFERENCE}", "/items?after=x", "/files?after=x"):
             await text_of(site, f"{HERE}{page}", 404)
         found = await site.form(HERE, HERE, staff=PERSON)
-        assert (found.status_code, "Nothing is known under this number." in found.text) == (200, True)
+        assert (found.status_code, "No completions were found for this number." in found.text) == (200, True)
         wrong = await site.form(HERE, f"{HERE}/decide", decision="resend", why="a test", code="B201", place="resend")
-        assert (wrong.status_code, "Nothing is to be sent again" in wrong.text) == (409, True)
+        assert (wrong.status_code, "There is nothing to resend" in wrong.text) == (409, True)
         written = await site.form(HERE, f"{HERE}/write", why="a test")
         assert written.headers["location"] == f"{HERE}?done=nothing"
 

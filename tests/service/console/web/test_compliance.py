@@ -80,11 +80,13 @@ async def test_figures_are_a_chart_with_words_and_a_table_behind_it(site: Web) -
     body = await text_of(site, PAGE)
     bars = [ET.fromstring(one) for one in re.findall(r"<svg class=\"app-bar\".*?</svg>", body, re.DOTALL)]
     assert len(bars) == 1
-    assert bars[0].attrib["aria-label"] == "80.0% valid, of which 30.0% expire within 90 days; 20.0% lacking"
+    assert bars[0].attrib["aria-label"] == (
+        "80.0% valid, including 30.0% that expires within 90 days. 20.0% expired or never achieved"
+    )
     spans = [(float(one.attrib["x"]), float(one.attrib["width"])) for one in bars[0] if "width" in one.attrib]
     assert (spans, bars[0][-1].attrib["x1"]) == ([(0, 50), (50, 30), (80, 20)], "85")
     assert ("style=" in body, "12,345" in body, "Compliance on 4 March 2026" in body) == (False, True, True)
-    assert f'href="{PEOPLE}?status=lacking&amp;subject=fire_safety">2 people lack it' in body
+    assert f'href="{PEOPLE}?status=lacking&amp;subject=fire_safety">2 people need this training' in body
 
 
 async def test_figures_are_asked_for_by_day_group_and_what_they_are_narrowed_to(site: Web) -> None:
@@ -92,7 +94,7 @@ async def test_figures_are_asked_for_by_day_group_and_what_they_are_narrowed_to(
     site.said[f"competency/compliance?{asked}"] = FIGURES | {"day": "2026-06-01"}
     body = await text_of(site, f"{PAGE}?{asked}")
     assert ("Compliance on 1 June 2026" in body, "Figures by staff group" in body) == (True, True)
-    assert ("100234" in body, "Show everybody" in body) == (True, True)
+    assert ("100234" in body, "Show everyone" in body) == (True, True)
     assert "Compliance on 1 June 2026" in await text_of(site, f"{PAGE}?{asked.replace('2026-06-01', '1/6/2026')}")
     assert ComplianceQuery(organisation=UNASSIGNED).params == {"organisation": ""}
     for odd in ("?by=nonsense", "?page=x", "?status=nonsense"):
@@ -102,32 +104,32 @@ async def test_figures_are_asked_for_by_day_group_and_what_they_are_narrowed_to(
 async def test_a_day_that_is_none_is_said_at_its_field(site: Web) -> None:
     for path in (PAGE, f"{PAGE}/download", PEOPLE):
         for odd in ("tomorrow", "2026-02-30", "1.6"):
-            assert "Write the day as 31/03/2026" in await text_of(site, f"{path}?day={odd}", 422)
+            assert "Enter the date in the format 31/03/2026" in await text_of(site, f"{path}?day={odd}", 422)
 
 
 async def test_where_nothing_is_required_the_page_says_so(site: Web) -> None:
     for total in ({}, TOTAL | COUNTS | {"required": 0}):
         site.said["competency/compliance"] = FIGURES | {"rows": [], "total": total}
         body = await text_of(site, PAGE)
-        assert ("Nothing is required of anybody here" in body, "<svg" in body) == (True, False)
+        assert ("No training is required for this group" in body, "<svg" in body) == (True, False)
     site.said["competency/compliance/people"] = listed(0)
     body = await text_of(site, PEOPLE)
-    assert ("Nobody." in body, "See who they are" in body) == (True, False)
+    assert ("No people found." in body, "View names" in body) == (True, False)
 
 
 async def test_a_board_sees_the_target_the_worst_first_and_the_course_over_months(site: Web) -> None:
     rows = [ROW | COUNTS | {"name": f"Ward {n}", "key": str(n), "percent": 80.0 + n} for n in range(20)]
     site.said["competency/compliance"] = FIGURES | {"rows": rows[::-1]}
     body = await text_of(site, f"{PAGE}?by=organisation")
-    assert ('<svg class="app-plot"' in body, "5 of 20 organisations are below it" in body) == (False, True)
-    assert body.index("Ward 0<") < body.index("Ward 1<") < body.index("The other 5") < body.index("Ward 19<")
+    assert ('<svg class="app-plot"' in body, "5 of 20 organisations are below target" in body) == (False, True)
+    assert body.index("Ward 0<") < body.index("Ward 1<") < body.index("Show 5 more") < body.index("Ward 19<")
     site.said["competency/compliance/trend"] = {"day": "2026-03-04", "target_percent": 85, "months": MONTHS}
     body = await text_of(site, PAGE)
     words = (
-        "Valid training, month by month: 60.0% in December 2025, 70.0% now, 40.0% in April 2026 if nobody learns "
-        "anything. The target is 85%."
+        "Valid training by month: 60.0% in December 2025, 70.0% now, forecast 40.0% in April 2026 with no further "
+        "training. The target is 85%."
     )
-    assert (words in body, "10.0 points more than three months ago" in body) == (True, True)
+    assert (words in body, "10.0 percentage points higher than 3 months ago" in body) == (True, True)
 
 
 @given(
@@ -156,7 +158,7 @@ async def test_figures_are_downloaded_for_excel_or_as_csv_without_anybody_in_the
     rows = list(csv.DictReader(io.StringIO(answer.content.decode("utf-8-sig"))))
     assert [(row["Organisation"], row["Required"], row["Valid, %"]) for row in rows] == [
         ("'=ward", "10", "80.0"),
-        ("In all", "10", "80.0"),
+        ("Total", "10", "80.0"),
     ]
     workbook = await site.browser.get(f"{PAGE}/download?by=organisation&format=xlsx")
     heading, ward, _ = load_workbook(io.BytesIO(workbook.content)).worksheets[0].iter_rows(values_only=True)
@@ -187,7 +189,7 @@ async def test_nobody_else_sees_names(site: Web) -> None:
     site.browser.cookies.clear()
     await site.sign_in("viewer", "operator", "approver", "auditor", who="looks-only")
     csrf = await site.csrf("/trusts/991/tonight")
-    assert "See who they are" not in await text_of(site, PEOPLE)
+    assert "View names" not in await text_of(site, PEOPLE)
     answer = await site.browser.post(PEOPLE, data={"csrf": csrf, "status": "due", "why": "curious"})
     assert (answer.status_code, NAME in answer.text) == (403, False)
 
@@ -203,7 +205,7 @@ async def test_a_list_comes_in_pages(site: Web) -> None:
 async def test_while_the_service_is_away_the_page_says_so(site: Web) -> None:
     site.said["competency/compliance"] = site.said["competency/compliance/people"] = 503
     for path in (PAGE, PEOPLE, f"{PAGE}/download"):
-        assert "does not answer" in await text_of(site, path, 503)
+        assert "service did not respond" in await text_of(site, path, 503)
 
 
 async def test_the_service_itself_answers_what_the_pages_ask(
@@ -237,6 +239,6 @@ async def test_the_service_itself_answers_what_the_pages_ask(
             said = {"csrf": csrf, "status": "lacking", "why": "of a test", "as": "csv"}
             taken = await browser.post(PEOPLE, data=said)
             assert len(list(csv.DictReader(io.StringIO(taken.text)))) == 11
-            assert "Month by month" in figures.text
+            assert "Monthly trend" in figures.text
             assert "Mockford" in taken.text
     await engine.dispose()

@@ -45,15 +45,15 @@ async def site(module_database: str, passwords: Mapping[str, str]) -> AsyncItera
 
 async def test_pairs_are_listed_by_what_was_decided_and_no_address_holds_a_person(site: Web) -> None:
     body = await text_of(site, HERE)
-    assert ("They agree in" in body, "birth date, NI number" in body, "applicant" in body) == (True, True, True)
+    assert ("Matching fields" in body, "birth date, NI number" in body, "applicant" in body) == (True, True, True)
     addresses = [part.partition('"')[0] for word in ("href", "action") for part in body.split(f'{word}="')[1:]]
     assert not any(ONE in one or OTHER in one for one in addresses)
     assert "sam: asked her" in await text_of(site, f"{HERE}?state=same")
     await text_of(site, f"{HERE}?state=nonsense", 404)
     site.said["people/duplicates"] = []
-    assert "<p>None.</p>" in await text_of(site, f"{HERE}?state=gone")
+    assert "<p>No duplicates found.</p>" in await text_of(site, f"{HERE}?state=gone")
     site.said["people/duplicates"] = 503
-    assert "The service people does not answer." in await text_of(site, HERE, 503)
+    assert "The people service did not respond." in await text_of(site, HERE, 503)
 
 
 async def test_the_list_goes_on_by_a_form(site: Web) -> None:
@@ -67,10 +67,10 @@ async def test_the_list_goes_on_by_a_form(site: Web) -> None:
 
 async def test_two_records_stand_side_by_side_hidden_with_what_to_do_in_esr(site: Web) -> None:
     body = (await site.form(HERE, f"{HERE}/pair", **BOTH)).text
-    assert (body.count(">hidden<"), body.count("Agrees")) == (8, 2)
+    assert (body.count(">hidden<"), body.count(">Match<")) == (8, 2)
     assert not any(value in body for value in PLAIN.values())
-    assert "have it put right in ESR" in body
-    assert body.count(">File<") == 2
+    assert "can only be ended or corrected in ESR" in body
+    assert body.count(">View data<") == 2
     assert 'value="undo"' not in body
     assert (await site.form(HERE, f"{HERE}/pair", one=ONE)).status_code == 422
     assert (await site.form(HERE, f"{HERE}/pair", one=ONE, other="7")).status_code == 404
@@ -109,10 +109,10 @@ async def test_what_is_decided_goes_to_people_in_the_visitors_name_and_into_the_
 async def test_a_decision_can_be_taken_back_and_a_refusal_is_told(site: Web) -> None:
     site.said[f"people/duplicates/{ONE}/{OTHER}"] = DECIDED
     body = (await site.form(HERE, f"{HERE}/pair", **BOTH)).text
-    assert ("says sam" in body, 'value="same"' in body, 'value="undo"' in body) == (True, False, True)
-    site.said[f"POST people/duplicates/{ONE}/{OTHER}"] = "nothing was decided about these two"
+    assert ("Decided by sam" in body, 'value="same"' in body, 'value="undo"' in body) == (True, False, True)
+    site.said[f"POST people/duplicates/{ONE}/{OTHER}"] = "there is no decision to undo for these 2 records"
     answer = await site.form(HERE, f"{HERE}/decide", **BOTH, decision="undo", why="a test")
-    assert (answer.status_code, "Nothing was decided about these two" in answer.text) == (409, True)
+    assert (answer.status_code, "There is no decision to undo for these 2 records" in answer.text) == (409, True)
 
 
 @pytest.mark.parametrize("role", ["viewer", "learning manager", "approver", "auditor"])
@@ -131,7 +131,7 @@ async def test_only_operators_see_and_decide(site: Web, role: Any) -> None:
 async def test_people_answers_what_these_pages_ask_and_refuses_in_a_sentence(serve: Serve, site: Web) -> None:
     async with serve("people") as people:
         with_services(site, people=people.client)
-        assert "<p>None.</p>" in await text_of(site, HERE)
+        assert "<p>No duplicates found.</p>" in await text_of(site, HERE)
         assert (await site.form(HERE, HERE, state="same", after=f"{ONE}~{OTHER}")).status_code == 200
         assert (await site.form(HERE, f"{HERE}/pair", **BOTH)).status_code == 404
 

@@ -20,9 +20,9 @@ async def test_a_trust_sees_its_failing_recipient_but_no_address_of_the_hosting_
             await desk.test_channels("*")
             await pages.sign_in("operator")
             page = (await pages.browser.get("/trusts/991/settings")).text
-    section = page.partition("Notifications that are not delivered")[2].partition("</section>")[0]
+    section = page.partition("Undelivered notifications")[2].partition("</section>")[0]
     assert "gone@trust.example" in section
-    assert "the mail server answered 550 to the address" in section
+    assert "the mail server returned 550 for the address" in section
     assert "console.notify.0 (mail)" in section
     assert "esr@trust.example" not in section
     assert "ops@host.example" not in page

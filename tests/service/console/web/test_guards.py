@@ -51,16 +51,22 @@ async def site(module_database: str, passwords: Mapping[str, str]) -> AsyncItera
 
 async def test_what_waits_is_told_with_how_many_what_share_and_whom(site: Web) -> None:
     body = await text_of(site, HERE)
-    for said in ("212 accounts", "5.3% of 4,000 open accounts", "80 in a day go by themselves", "9000001", "Leaver"):
+    for said in (
+        "212 accounts",
+        "5.3% of 4,000 active accounts",
+        "Up to 80 a day can be suspended without approval",
+        "9000001",
+        "Leaver",
+    ):
         assert said in body
     assert "212 of 4000 people held are not in it" in body
-    assert "sam: 200 refused. half a file" in body
+    assert "sam: 200 rejected. half a file" in body
 
 
 async def test_whoever_looks_next_reads_that_these_were_refused_but_not_that_others_were(site: Web) -> None:
-    assert "sam refused these" not in await text_of(site, HERE)
+    assert "sam rejected these suspensions" not in await text_of(site, HERE)
     site.said["outbound/guards/suspensions"] = WAITING | {"suspensions": 200}
-    assert "sam refused these on 4 March 2026, 7:00am: half a file." in await text_of(site, HERE)
+    assert "sam rejected these suspensions on 4 March 2026, 7:00am: half a file." in await text_of(site, HERE)
 
 
 async def test_a_held_file_waits_here_however_many_came_after_it(site: Web) -> None:
@@ -73,12 +79,16 @@ async def test_where_nothing_waits_the_page_says_so_and_a_service_that_is_away_i
 ) -> None:
     site.said |= {"outbound/guards/suspensions": NOTHING, "outbound/guards": [], "ingest/files": [SOUND]}
     body = await text_of(site, HERE)
-    for said in ("Nothing waits for a release.", "No file waits for a release.", "No accounts were held before."):
+    for said in (
+        "No suspensions need approval.",
+        "No files need approval.",
+        "No suspensions have been put on hold before.",
+    ):
         assert said in body
     assert 'type="radio"' not in body
     site.said |= {"outbound/guards/suspensions": 503, "ingest/files": 503}
     body = await text_of(site, HERE)
-    assert body.count("does not answer") == 2
+    assert body.count("service did not respond") == 2
     assert "app-part--act" in body
 
 
@@ -104,7 +114,7 @@ async def test_a_held_file_is_let_in_or_discarded_by_its_checksum(site: Web, dec
 
 async def test_a_held_file_that_only_waits_for_another_is_not_offered_for_release(site: Web) -> None:
     site.said[f"ingest/files/{FILE}"] = [HELD_FILE | {"offers": ["discard"], "confirmations": []}]
-    assert "No file waits for a release." in await text_of(site, HERE)
+    assert "No files need approval." in await text_of(site, HERE)
 
 
 async def test_without_a_choice_or_a_reason_nothing_is_decided_and_a_refusal_is_told(site: Web) -> None:
@@ -135,9 +145,9 @@ async def test_outbound_and_ingest_answer_what_this_page_asks_and_refuse_in_a_se
     async with serve("outbound") as outbound, serve("ingest") as ingest:
         with_services(site, outbound=outbound.client, ingest=ingest.client)
         body = await text_of(site, HERE)
-        assert ("Nothing waits for a release." in body, "No file waits for a release." in body) == (True, True)
+        assert ("No suspensions need approval." in body, "No files need approval." in body) == (True, True)
         for decision in ("release", "refuse"):
             answer = await site.form(HERE, f"{HERE}/suspensions", decision=decision, why="a test", expected="5")
-            assert (answer.status_code, "There are not 5 suspensions waiting" in answer.text) == (409, True)
+            assert (answer.status_code, "The number of suspensions on hold is not 5" in answer.text) == (409, True)
         answer = await site.form(HERE, f"{HERE}/files/{FILE}", decision="release", why="a test", sha256="")
-        assert (answer.status_code, "0 files of trust 991 match" in answer.text) == (409, True)
+        assert (answer.status_code, "0 files in trust 991 match" in answer.text) == (409, True)

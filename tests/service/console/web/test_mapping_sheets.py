@@ -59,11 +59,12 @@ async def test_what_is_wrong_with_a_spreadsheet_is_told_with_row_and_column_and_
     head = b"Competence ID;Certification in the LMS;Direction;First day\n"
     wrong = await put(site, head + b"1;FIRE;sideways;\n2;FIRE;;soon\n")
     assert wrong.status_code == 422
-    assert "row 2, Direction: write Both ways, To the LMS, To ESR; row 3, First day: write the day as 31/03/2026" in (
-        wrong.text
+    assert (
+        "row 2, Direction: enter one of Both ways, To the LMS, To ESR; row 3, First day: enter the date in the format "
+        "31/03/2026" in (wrong.text)
     )
-    assert "no row holds the headings that are needed" in (await put(site, b"a,b\n1,2\n")).text
-    assert "Choose the spreadsheet" in (await put(site, b"")).text
+    assert "no row contains the required headings" in (await put(site, b"a,b\n1,2\n")).text
+    assert "Select a spreadsheet" in (await put(site, b"")).text
     assert (await put(site, head, why="")).status_code == 422
     assert (await put(site, head, seen="another")).status_code == 409
     assert (await put(site, b"PK\x03\x04 broken")).status_code == 422
@@ -149,9 +150,9 @@ def test_the_last_day_is_read_under_its_usual_headings() -> None:
     ("rows", "message"),
     [
         (["100,FIRE,03-02-2026", "200,A,03-25-2026"], "row 3, Last day: dates have the month before the day"),
-        (["100,#N/A,"], "row 2, Certification in the LMS: a spreadsheet has spoilt the value"),
-        (["1.2E+07,FIRE,"], "row 2, Competence ID: a spreadsheet has spoilt the value"),
-        (["100,Fire, level 1,31/03/2026"], "row 2: a row has the wrong number of columns"),
+        (["100,#N/A,"], "row 2, Certification in the LMS: a spreadsheet has damaged the value"),
+        (["1.2E+07,FIRE,"], "row 2, Competence ID: a spreadsheet has damaged the value"),
+        (["100,Fire, level 1,31/03/2026"], "row 2: wrong number of columns"),
     ],
 )
 def test_what_would_be_misread_is_refused(rows: list[str], message: str) -> None:

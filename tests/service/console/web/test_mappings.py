@@ -106,13 +106,21 @@ def drafted(site: Web) -> Any:
 
 async def test_what_is_in_force_the_draft_what_is_not_mapped_and_what_was_done_are_told(site: Web) -> None:
     body = await text_of(site, HERE)
-    for said in ("In force: version 3", "Version 4", "By sam", "1,214", "MOVE1", "sam changed the draft,", "for_esr"):
+    for said in (
+        "Active mappings: version 3",
+        "Version 4",
+        "By sam",
+        "1,214",
+        "MOVE1",
+        "sam changed the draft,",
+        "for_esr",
+    ):
         assert said in body
     assert (f'href="{DRAFT}/lines/new?certification=MOVE1"' in body, "In the draft" in body) == (True, True)
     assert f"{DRAFT}/lines/new?competence_id=3100002" not in body  # the draft maps it, and nothing is mapped twice
     site.said["competency/mappings"] = SHOWN | {"draft": MADE | {"who": "the bridge"}, "version": 0}
     body = await text_of(site, HERE)
-    assert ("Proposed by the bridge" in body, "as the settings say" in body) == (True, True)
+    assert ("Suggested by ESR Bridge" in body, "from the settings" in body) == (True, True)
 
 
 async def test_what_was_just_mapped_is_not_told_as_missing_while_people_are_decided_for(site: Web) -> None:
@@ -121,63 +129,68 @@ async def test_what_was_just_mapped_is_not_told_as_missing_while_people_are_deci
     content = {"mappings": [ended, {"competence": "Moving", "certification": "MOVE1"}]}
     site.said["competency/mappings"] = SHOWN | {"in_force": content, "draft": None}
     body = (await text_of(site, HERE)).partition("Not mapped yet")[2]
-    assert ("MOVE1" in body, "Safeguarding" in body, "Map it" in body) == (False, True, True)
+    assert ("MOVE1" in body, "Safeguarding" in body, "Add mapping" in body) == (False, True, True)
 
 
 async def test_where_there_is_nothing_the_pages_say_so(site: Web) -> None:
     site.said["competency/mappings"] = {"version": 0, "in_force": {}, "later": None, "draft": None}
     site.said |= {"competency/mappings/missing": [], "competency/mappings/history": []}
     body = await text_of(site, HERE)
-    for said in ("Nothing is mapped.", "Nobody has any training yet.", "Nothing yet.", "Begin a draft"):
+    for said in (
+        "There are no mappings.",
+        "There are no training records yet.",
+        "There is no activity yet.",
+        "Create a draft",
+    ):
         assert said in body
-    assert "There is no draft" in await text_of(site, DRAFT, 404)
-    site.said["competency/mappings/preview"] = "there is no draft of the mappings"
-    assert "There is no draft of the mappings" in await text_of(site, f"{HERE}/preview", 404)
+    assert "There are no draft mappings" in await text_of(site, DRAFT, 404)
+    site.said["competency/mappings/preview"] = "there are no draft mappings"
+    assert "There are no draft mappings" in await text_of(site, f"{HERE}/preview", 404)
     assert "There is no version 9" in await text_of(site, f"{HERE}/versions/9", 404)
     site.said["competency/mappings"] = 503
-    assert "The service competency does not answer." in await text_of(site, HERE, 503)
+    assert "The competency service did not respond." in await text_of(site, HERE, 503)
 
 
 async def test_a_draft_shows_its_faults_and_where_they_are(site: Web) -> None:
     body = await text_of(site, DRAFT)
-    assert ("1 error" in body, "It cannot be applied." in body, "ME02, error:" in body) == (True, True, True)
+    assert ("1 error" in body, "This draft cannot be applied." in body, "ME02, error:" in body) == (True, True, True)
     assert 'href="#line-2"' in body
     assert 'id="line-2"' in body
     site.said["competency/mappings/check"] = {"version": 4, "errors": 0, "findings": [FINDING | {"level": "warning"}]}
-    assert "It can be applied." in await text_of(site, DRAFT)
+    assert "This draft can be applied." in await text_of(site, DRAFT)
     site.said["competency/mappings/check"] = {"version": 4, "errors": 0, "findings": []}
-    assert "No faults" in await text_of(site, DRAFT)
+    assert "No errors" in await text_of(site, DRAFT)
     site.said["competency/mappings/check"] = 503
-    assert "Not known" in await text_of(site, DRAFT)
+    assert "Unknown" in await text_of(site, DRAFT)
 
 
 async def test_a_preview_begins_with_what_changes_for_people_and_tells_how_many_with_samples(site: Web) -> None:
     body = await text_of(site, f"{HERE}/preview")
-    for said in ("1,214 people were looked at", "in place of version 3", "9000001, 9000002 and others", "In the LMS"):
+    for said in ("1,214 people were checked", "would replace version 3", "9000001, 9000002 and others", "In the LMS"):
         assert said in body
-    first = body.index("1,214 people get a certification in the LMS for training that ESR holds.")
+    first = body.index("1,214 people get an LMS certification for training recorded in ESR.")
     assert first < body.index("9000001")
     assert ("It cannot be applied" in body, 'id="apply-why"' in body) == (True, False)
     site.said["competency/mappings/check"] = {"version": 4, "errors": 0, "findings": []}
     assert 'id="apply-why"' in await text_of(site, f"{HERE}/preview")
     nothing = {"changes": [], "people": dict.fromkeys(("to-lms", "to-esr", "evidence"), NOBODY)}
     site.said["competency/mappings/preview"] = MAPPINGS["competency/mappings/preview"] | nothing
-    assert "Nothing changes for anybody today." in await text_of(site, f"{HERE}/preview")
+    assert "No one is affected today." in await text_of(site, f"{HERE}/preview")
 
 
 @pytest.mark.parametrize(
     ("people", "said"),
     [
-        ({"to-lms": (1, 0)}, "1 person gets a certification in the LMS for training that ESR holds."),
+        ({"to-lms": (1, 0)}, "1 person gets an LMS certification for training recorded in ESR."),
         (
             {"to-lms": (2000, 3), "to-esr": (1, 0)},
             (
-                "2,000 people get a certification in the LMS for training that ESR holds; training that 1 person has "
-                "completed in the LMS is sent to ESR, and training of 3 people no longer counts as the certification "
-                "it counted as."
+                "2,000 people get an LMS certification for training recorded in ESR; training that 1 person has "
+                "completed in the LMS is sent to ESR, and training for 3 people no longer counts towards its current "
+                "certification."
             ),
         ),
-        ({"evidence": (2, 1)}, "Only evidence in the LMS changes, for 2 people."),
+        ({"evidence": (2, 1)}, "Only LMS evidence changes, for 2 people."),
     ],
 )
 def test_what_changes_for_people_is_one_sentence(people: dict[str, tuple[int, int]], said: str) -> None:
@@ -261,13 +274,13 @@ async def test_a_whole_file_becomes_the_draft_and_what_is_wrong_with_it_is_told(
         assert (await put("mappings: [{competence: Séance, certification: X}]\r\n".encode(encoding))).status_code == 303
         assert drafted(site) == {"mappings": [{"competence": "Séance", "certification": "X"}]}
     done = len(site.posted)
-    assert "look at line" in (await put(b"mappings: [")).text
-    assert "is given twice on lines 1 and 2" in (await put(b"mappings: []\nmappings: []")).text
+    assert "check line" in (await put(b"mappings: [")).text
+    assert "is set twice, on lines 1 and 2" in (await put(b"mappings: []\nmappings: []")).text
     wrong = await put(b"mappings: [{certification: X}]")
     assert (wrong.status_code, "mappings.0" in wrong.text) == (422, True)
     for odd in (b"PK\x03\x04\x14\0", b"\0\1"):
         refused = await put(odd)
-        assert (refused.status_code, "neither text nor an Excel workbook" in refused.text) == (400, True)
+        assert (refused.status_code, "must be a text file or an Excel workbook" in refused.text) == (400, True)
     assert (await put(b"{}", why=" ")).status_code == 422
     assert (await put(b"{}", seen="of another draft")).status_code == 409
     assert (await put(b"#" * 1_100_000)).status_code == 413
@@ -306,7 +319,11 @@ PROPOSAL = f"{HERE}/proposal"
 
 async def test_the_whole_set_is_proposed_with_reasons_and_what_is_ticked_becomes_the_draft(site: Web) -> None:
     body = await text_of(site, PROPOSAL)
-    for said in ("2 competences are not mapped yet. For 1,", "The same subject, level and period", "87 people hold it"):
+    for said in (
+        "2 competences are not mapped yet. 1 has a certification with a matching",
+        "The same subject, level and period",
+        "87 people have this competence",
+    ):
         assert said in body
     assert body.index("2 certifications fit: choose one") < body.index("The same subject, level and period")
     assert body.count(" checked>") == 1
@@ -328,7 +345,7 @@ async def test_the_whole_set_is_proposed_with_reasons_and_what_is_ticked_becomes
     nothing = await site.form(
         PROPOSAL, PROPOSAL, seen=seen, why="x", **{"as-3100003": "SGA2", "offered-3100003": "SGA2"}
     )
-    assert (nothing.status_code, "Tick at least one competence" in nothing.text) == (422, True)
+    assert (nothing.status_code, "Select at least 1 competence" in nothing.text) == (422, True)
     site.said["POST competency/mappings/draft"] = "the mappings are not as they should be"
     assert (await site.form(PROPOSAL, PROPOSAL, **form)).status_code == 409
     assert len(site.posted) == done + 1
@@ -337,9 +354,9 @@ async def test_the_whole_set_is_proposed_with_reasons_and_what_is_ticked_becomes
 async def test_where_everything_is_mapped_or_no_certification_is_known_the_page_says_so(site: Web) -> None:
     proposal = site.said["competency/mappings/proposal"]
     site.said["competency/mappings/proposal"] = proposal | {"competences": []}
-    assert "Every competence is mapped that ESR uses today." in await text_of(site, PROPOSAL)
+    assert "All the competences that ESR currently uses are mapped." in await text_of(site, PROPOSAL)
     site.said["competency/mappings/proposal"] = proposal | {"certifications": [], "listed": False}
-    assert "does not know which certifications the LMS has" in await text_of(site, PROPOSAL)
+    assert "there is no list of LMS certifications to choose from" in await text_of(site, PROPOSAL)
 
 
 # --- into force and back ----------------------------------------------------------------------------------------
@@ -367,7 +384,7 @@ async def test_going_back_goes_back_from_the_version_that_was_seen(site: Web) ->
     assert site.posted == [("competency/mappings/undo", {"who": "person-1", "why": "wrong"})]
     site.said["competency/mappings"] = SHOWN | {"later": {"version": 4, "from": "2026-04-01"}}
     body = await text_of(site, HERE)
-    assert ("Call off version 4" in body, "comes into force on 1 April 2026" in body) == (True, True)
+    assert ("Cancel version 4" in body, "will become active on 1 April 2026" in body) == (True, True)
     assert (await site.form(HERE, f"{HERE}/undo", why="not ready", seen="4")).status_code == 303
 
 
@@ -405,24 +422,24 @@ async def test_who_drafts_does_not_apply_and_who_applies_does_not_draft(site: We
 async def test_a_draft_goes_its_whole_way_at_the_service_itself(serve: Serve, site: Web) -> None:
     async with serve("competency") as competency:
         with_services(site, competency=competency.client)
-        assert "Nothing is mapped." in await text_of(site, HERE)
+        assert "There are no mappings." in await text_of(site, HERE)
         await site.form(HERE, DRAFT, why="a first draft")
         seen = await sealed(site, f"{DRAFT}/lines/new")
         await site.form(HERE, f"{DRAFT}/lines/new", **FORM, why="one mapping", seen=seen)
         assert "ME01, error:" in await text_of(site, DRAFT)
-        assert "Nothing changes for anybody today." in await text_of(site, f"{HERE}/preview")
+        assert "No one is affected today." in await text_of(site, f"{HERE}/preview")
         seen = await sealed(site, DRAFT)
         refused = await site.form(DRAFT, f"{HERE}/apply", why="agreed", seen=seen)
-        assert (refused.status_code, "The draft has 1 errors" in refused.text) == (409, True)
+        assert (refused.status_code, "The draft has errors (1)" in refused.text) == (409, True)
         await site.form(DRAFT, f"{LINE}/remove", why="ESR does not know it", seen=seen)
         applied = await site.form(DRAFT, f"{HERE}/apply", why="agreed", seen=await sealed(site, DRAFT))
         assert applied.headers["location"] == f"{HERE}?done=apply"
         body = await text_of(site, HERE)
-        assert ("person-1 applied" in body, "In force: version 1" in body) == (True, True)
+        assert ("person-1 applied" in body, "Active mappings: version 1" in body) == (True, True)
         await text_of(site, f"{HERE}/versions/1")
         undone = await site.form(HERE, f"{HERE}/undo", why="a test", seen="1")
         assert undone.headers["location"] == f"{HERE}?done=undo"
-        assert "person-1 went back from" in await text_of(site, HERE)
+        assert "person-1 rolled back" in await text_of(site, HERE)
 
 
 # --- rules ------------------------------------------------------------------------------------------------------

@@ -67,21 +67,21 @@ async def link(site: Web, ending: str = "") -> str:
 
 async def test_people_to_decide_about_are_listed_with_why_and_no_address_holds_a_staff_number(site: Web) -> None:
     body = await text_of(site, HERE)
-    assert ("1 person to decide about" in body, "The key agrees, the last name does not." in body) == (True, True)
+    assert ("1 person needs a decision" in body, "The key matches, but the last name does not." in body) == (True, True)
     links = [part.partition('"')[0] for part in body.split('href="')[1:]]
     assert not any(PERSON in one or "9000002" in one for one in links)
     site.said["outbound/matches"] = []
     site.said["outbound/decisions"] = 503
     body = await text_of(site, HERE)
-    assert "Nobody has to be decided about." in body
-    assert "the service outbound does not answer" in body
+    assert "There are no accounts to match." in body
+    assert "The outbound service did not respond" in body
 
 
 async def test_values_stand_side_by_side_hidden_and_what_agrees_is_told(site: Web) -> None:
     body = await text_of(site, await link(site))
     assert not any(value in body for value in PERSONAL)
     assert body.count(">hidden") == 4 + 6
-    assert body.count("Agrees") == 2
+    assert body.count(">Match<") == 2
     await text_of(site, f"{HERE}/{'0' * 32}", 404)
 
 
@@ -108,7 +108,7 @@ async def test_an_account_is_linked_or_a_new_one_made_in_the_visitors_name(site:
         assert path == f"outbound/matches/{PERSON}/decision"
         assert body == {"who": "person-1", "decision": said[0], "why": "asked them", "lms_id": said[1]}
         assert (await site.deeds())[-1] == ("991", "person-1", f"matches: {said[0]}", "", "asked them")
-    assert "The account is theirs." in await text_of(site, f"{HERE}?done=link")
+    assert "The account has been linked." in await text_of(site, f"{HERE}?done=link")
 
 
 async def test_without_a_choice_or_a_reason_nothing_is_decided_and_a_refusal_is_told(site: Web) -> None:
@@ -116,14 +116,16 @@ async def test_without_a_choice_or_a_reason_nothing_is_decided_and_a_refusal_is_
     for said in ({"decision": "", "why": "a test"}, {"decision": "undo", "why": "a test"}, {"decision": "new"}):
         assert (await site.form(page, f"{page}/decide", **said)).status_code == 422
     assert site.posted == []
-    site.said[f"POST outbound/matches/{PERSON}/decision"] = "this account is linked to person 9000007; undo that first"
+    site.said[f"POST outbound/matches/{PERSON}/decision"] = (
+        "this account is linked to person 9000007. Undo that link first"
+    )
     answer = await site.form(page, f"{page}/decide", decision="link:18", why="a test")
     assert (answer.status_code, "This account is linked to person 9000007" in answer.text) == (409, True)
 
 
 async def test_a_link_is_taken_back_once_and_only_while_it_stands(site: Web) -> None:
     page = await link(site, "/undo")
-    assert "Take the link of person 9000002 back" in await text_of(site, page)
+    assert "Unlink the account for person 9000002" in await text_of(site, page)
     assert (await site.form(page, page, why="")).status_code == 422
     answer = await site.form(page, page, why="it was her twin")
     assert answer.headers["location"] == f"{HERE}?done=undo"
@@ -151,7 +153,7 @@ async def test_any_link_is_found_however_many_were_made_since_and_taken_back(sit
     first = await text_of(site, HERE)
     assert (first.count("/undo?n="), "9000007" in first, f'href="{HERE}?after=951"' in first) == (50, False, True)
     second = await text_of(site, f"{HERE}?after=951")
-    assert ("9000007" in second, "Older decisions" in second, "Newest decisions" in second) == (True, False, True)
+    assert ("9000007" in second, "Older decisions" in second, "Latest decisions" in second) == (True, False, True)
     (page,) = [part.partition('"')[0] for part in second.split('href="')[1:] if "/undo" in part.partition('"')[0]]
     answer = await site.form(page, page.partition("?")[0], n="7", why="it was her twin")
     assert answer.headers["location"] == f"{HERE}?done=undo"
@@ -170,11 +172,13 @@ async def test_decisions_about_a_person_are_found_by_a_form_and_it_is_written_do
     assert (await site.deeds())[-1][:3] == ("991", "person-1", "looked up matches")
     links = [part.partition('"')[0] for part in answer.text.split('href="')[1:]]
     assert not any("9000007" in one or "20001234" in one for one in links)
-    assert "Nothing." in (await site.form(HERE, HERE, staff="9000008")).text
+    assert "No decisions found." in (await site.form(HERE, HERE, staff="9000008")).text
     empty = await site.form(HERE, HERE, staff=" ")
     assert (empty.status_code, "Enter a staff number" in empty.text) == (422, True)
     site.said["people/people?q=9000007"] = 503
-    assert "under this very number" in (await site.form(HERE, HERE, staff="9000007")).text
+    assert (
+        "only shows decisions where this number is the person ID" in (await site.form(HERE, HERE, staff="9000007")).text
+    )
 
 
 async def test_who_may_only_look_sees_neither_form_nor_value(site: Web) -> None:
@@ -191,15 +195,15 @@ async def test_outbound_answers_what_these_pages_ask_and_refuses_in_a_sentence(s
     page = await link(site)
     async with serve("outbound") as outbound:
         with_services(site, outbound=outbound.client)
-        assert "Nobody has to be decided about." in await text_of(site, HERE)
-        assert "Nothing." in await text_of(site, f"{HERE}?after=9")
+        assert "There are no accounts to match." in await text_of(site, HERE)
+        assert "No decisions found." in await text_of(site, f"{HERE}?after=9")
         await text_of(site, page, 404)
         answer = await outbound.client.post(
             f"/v1/trusts/991/matches/{PERSON}/decision", json={"who": "person-1", "decision": "new", "why": "a test"}
         )
         assert (answer.status_code, answer.json()["detail"]) == (
             409,
-            "nothing is to be decided about this person's account",
+            "this person has no account match to decide",
         )
 
 

@@ -37,7 +37,7 @@ async def site(module_database: str, passwords: Mapping[str, str]) -> AsyncItera
 
 async def test_a_release_says_what_will_be_lost_before_it_asks_and_a_full_file_is_offered(site: Web) -> None:
     body = await text_of(site, f"/trusts/991/files/{FILE}")
-    assert "whatever the missing file said is lost until ESR sends it again" in body
+    assert "data in the missing file will be lost until ESR sends it again" in body
     assert 'href="/trusts/991/full-file"' in body
     asked = await site.form("/trusts/991/full-file", "/trusts/991/full-file", why="file 4 is gone at ESR")
     assert asked.headers["location"] == "/trusts/991/full-file?done=yes"
@@ -51,7 +51,7 @@ async def test_a_refused_file_is_checked_again_with_a_reason(site: Web) -> None:
     assert (await site.form(here, here, decision="recheck")).status_code == 422
     assert (await site.form(here, here, why="x")).status_code == 422
     done = await site.form(here, here, decision="recheck", why="profile mended", sha256="cd" * 32)
-    assert "The file is checked again." in (await site.browser.get(done.headers["location"])).text
+    assert "The file is being checked again." in (await site.browser.get(done.headers["location"])).text
     site.said[f"POST ingest/files/{FILE}/recheck"] = "FILE_ACTION: file is complete; recheck is not possible"
     again = await site.form(here, here, decision="recheck", why="once more")
     assert (again.status_code, "File is complete; recheck is not possible" in again.text) == (409, True)
@@ -59,7 +59,7 @@ async def test_a_refused_file_is_checked_again_with_a_reason(site: Web) -> None:
 
 async def test_an_lms_that_was_put_right_is_tried_at_once(site: Web) -> None:
     here = "/trusts/991/lms"
-    assert "It works" in await text_of(site, here)
+    assert "The LMS connection is working" in await text_of(site, here)
     finding = {"code": "token-refused", "sentence": "the site refuses the token"}
     site.said["outbound/site"] = {
         "waits": True, "code": "LMS_MISCONFIGURED token-refused", "failures": 1, "findings": [finding],
@@ -74,7 +74,7 @@ async def test_what_a_working_lms_refused_can_be_tried_again_once_the_cause_was_
     site.said["outbound/outbound/summary"] = {
         "accounts": {"permanent": 7, "refused": 2}, "evidence": {"refused": 1}, "completions": {"refused": 9},
     }  # fmt: skip
-    assert "It refused 3 of the accounts, jobs and entries of training" in await text_of(site, here)
+    assert "The LMS rejected 3 of the accounts, jobs and training records" in await text_of(site, here)
     await site.form(here, here, why="the address is free")
     assert site.posted == [("outbound/site/try", {"why": "the address is free", "who": "person-1"})]
 

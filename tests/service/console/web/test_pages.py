@@ -36,7 +36,7 @@ async def text_of(site: Web, path: str, status: int = 200) -> str:
 
 async def test_when_all_is_well_the_night_says_so(site: Web) -> None:
     body = await text_of(site, "/trusts/991/tonight")
-    assert "All is well. Nothing needs you." in body
+    assert "There are no issues. You do not need to do anything." in body
     assert "app-part--act" not in body
 
 
@@ -44,13 +44,13 @@ async def test_a_service_that_is_away_makes_its_part_red_and_leaves_the_rest_as_
     site.said["confirmations/completions/nights"] = 503
     body = await text_of(site, "/trusts/991/tonight")
     assert body.count("app-part--act") == 1
-    assert "the service confirmations does not answer" in body
+    assert "the confirmations service did not respond" in body
 
 
 async def test_dead_letters_make_the_night_red_and_lead_to_their_list(site: Web) -> None:
     await site.letter()
     body = await text_of(site, "/trusts/991/tonight")
-    assert "1 thing needs you." in body
+    assert "1 issue needs attention." in body
     assert "A record could not be applied." in body
     assert 'href="/trusts/991/dead-letters"' in body
 
@@ -103,7 +103,7 @@ async def test_a_list_of_files_that_nobody_can_tell_is_not_found(site: Web) -> N
     await text_of(site, "/trusts/991/files?after=x", 404)
     await text_of(site, "/trusts/991/files?status=nonsense", 404)
     site.said["ingest/files?status=held"] = []
-    assert "<p>None.</p>" in await text_of(site, "/trusts/991/files?status=held")
+    assert "<p>No files found.</p>" in await text_of(site, "/trusts/991/files?status=held")
 
 
 async def test_tonight_knows_old_files_that_wait_and_days_that_fill_more_than_a_page(site: Web) -> None:
@@ -114,15 +114,15 @@ async def test_tonight_knows_old_files_that_wait_and_days_that_fill_more_than_a_
     held = {"vpd": "991", "what": "file-held", "code": "F018", "number": 1, "since": "2026-01-01T06:00:00+00:00"}
     site.said["ingest/attention"] = [held]
     body = await text_of(site, "/trusts/991/tonight")
-    assert (f"{name} is held (F018)." in body, "A file came and is not applied." in body) == (True, True)
+    assert (f"{name} is on hold (F018)." in body, "A file is on hold and has not been applied." in body) == (True, True)
 
     of_today = [file | {"name": f"LMS_20260304_{number:03}.csv", "records": 1} for number in range(250)]
     last = f"{file['received_at']}~LMS_20260304_199.csv~{file['sha256']}"
     site.said |= {"ingest/files?unsettled=true": [], "ingest/files": of_today[:200]}
     site.said[f"ingest/files?{urlencode({'after': last, 'requests': 'false'})}"] = of_today[200:]
-    assert "<dt>Files of the newest day</dt><dd>250</dd>" in await text_of(site, "/trusts/991/tonight")
+    assert "<dt>Files on the latest day</dt><dd>250</dd>" in await text_of(site, "/trusts/991/tonight")
     site.said["ingest/files?unsettled=true"] = 503
-    assert "the service ingest does not answer" in await text_of(site, "/trusts/991/tonight")
+    assert "the ingest service did not respond" in await text_of(site, "/trusts/991/tonight")
 
 
 async def test_a_file_shows_its_account_and_any_lines_fate(site: Web) -> None:
@@ -131,11 +131,11 @@ async def test_a_file_shows_its_account_and_any_lines_fate(site: Web) -> None:
     fate = {"file": FILE, "line": 2, "fate": "dead_lettered", "rule": "dead_lettered", "reason": "", "code": "R103"}
     site.said[f"ingest/files/{FILE}/lines/2"] = fate
     body = await text_of(site, f"/trusts/991/files/{FILE}")
-    assert "The account of every line" in body
+    assert "Results for all lines" in body
     assert "Line 2: failed." in await text_of(site, f"/trusts/991/files/{FILE}?line=2")
-    assert "Line 3 has no result" in await text_of(site, f"/trusts/991/files/{FILE}?line=3")
+    assert "Line 3 has no outcome" in await text_of(site, f"/trusts/991/files/{FILE}?line=3")
     for odd in ("0", "x", "-1", "99999999999999", "²"):
-        assert "Enter the number of a line" in await text_of(site, f"/trusts/991/files/{FILE}?line={odd}")
+        assert "Enter a line number" in await text_of(site, f"/trusts/991/files/{FILE}?line={odd}")
 
 
 async def test_a_file_at_work_is_shown_again_until_it_is_done_but_never_under_somebodys_hands(site: Web) -> None:
@@ -155,7 +155,7 @@ async def test_a_file_at_work_is_shown_again_until_it_is_done_but_never_under_so
 async def test_a_file_that_never_came_is_not_found_and_a_service_that_is_away_is_said_to_be(site: Web) -> None:
     await text_of(site, "/trusts/991/files/none.csv", 404)
     site.said["ingest/files"] = 500
-    assert "does not answer" in await text_of(site, "/trusts/991/files", 503)
+    assert "service did not respond" in await text_of(site, "/trusts/991/files", 503)
 
 
 # --- dead letters -----------------------------------------------------------------------------------------------
@@ -166,12 +166,12 @@ async def test_letters_are_listed_by_cause_and_in_pages(site: Web) -> None:
         await site.letter(number, code="R103" if number > 1 else "R104")
     first = await text_of(site, "/trusts/991/dead-letters")
     assert "R103, element.upsert" in first
-    assert "Next records" in first
+    assert "Next page" in first
     after = await text_of(site, "/trusts/991/dead-letters?state=open&after=letter-50")
-    assert ("letter-60" in after, "letter-49" in after, "First records" in after) == (True, False, True)
+    assert ("letter-60" in after, "letter-49" in after, "First page" in after) == (True, False, True)
     one = await text_of(site, f"/trusts/991/dead-letters?file={FILE}&line=7")
     assert one.count("/dead-letters/letter-") == 1
-    assert "Enter the number of a line" in await text_of(site, "/trusts/991/dead-letters?line=x", 422)
+    assert "Enter a line number" in await text_of(site, "/trusts/991/dead-letters?line=x", 422)
     await text_of(site, "/trusts/991/dead-letters?state=nonsense", 404)
     await text_of(site, "/trusts/991/dead-letters?after=nonsense", 404)
 
@@ -201,7 +201,7 @@ async def test_values_are_hidden_until_revealed_and_then_one_is(site: Web) -> No
     assert FIELDS["last_name"] not in await text_of(site, LETTER)
     deed = ("991", "person-1", "revealed", "last_name", "a caller asks about the name")
     assert deed in await site.deeds()
-    assert "looked at (last_name)" in await text_of(site, LETTER)
+    assert "viewed (last_name)" in await text_of(site, LETTER)
 
 
 async def test_nothing_is_revealed_without_a_reason_a_column_or_the_right(site: Web) -> None:
@@ -213,7 +213,7 @@ async def test_nothing_is_revealed_without_a_reason_a_column_or_the_right(site: 
     csrf_of_viewer = {"column": "last_name", "why": "a test"}
     site.browser.cookies.clear()
     await site.sign_in("viewer", who="looks-only")
-    assert "See one value" not in await text_of(site, LETTER)
+    assert "View a value" not in await text_of(site, LETTER)
     assert (await site.form(LETTER, f"{LETTER}/reveal", **csrf_of_viewer)).status_code == 403
     assert [deed for deed in (await site.deeds())[before:] if deed[2] == "revealed"] == []
 
@@ -272,7 +272,7 @@ async def test_a_letter_is_edited_replayed_and_its_history_told(site: Web) -> No
     body = await text_of(site, f"{LETTER}?done=replay")
     assert "person-1: edit (date_from). typing error" in body
     assert "2026-02-28" not in body
-    assert "whether it was applied is not known yet" in body
+    assert "The outcome is not known yet" in body
 
 
 async def test_a_second_edit_of_what_somebody_else_has_edited_is_told_so(site: Web) -> None:
@@ -280,7 +280,7 @@ async def test_a_second_edit_of_what_somebody_else_has_edited_is_told_so(site: W
     said = {"column": "date_from", "why": "typing error", "edits": "0", "then": "keep"}
     assert (await site.form(LETTER, f"{LETTER}/edit", value="2026-02-28", **said)).status_code == 303
     late = await site.form(LETTER, f"{LETTER}/edit", value="2026-02-27", **said)
-    assert (late.status_code, "was edited since you looked at it" in late.text) == (409, True)
+    assert (late.status_code, "has been edited since you viewed it" in late.text) == (409, True)
 
 
 async def test_a_letter_is_discarded_and_opened_again(site: Web) -> None:
@@ -343,5 +343,5 @@ async def test_while_the_database_is_away_the_page_says_so(passwords: Mapping[st
     async with Network(module_database) as network, web(network.url, passwords["console"]) as site:
         await site.sign_in("viewer")
         await network.cut()
-        assert "The database is away" in await text_of(site, "/trusts/991/tonight", 503)
+        assert "The database is unavailable" in await text_of(site, "/trusts/991/tonight", 503)
         network.mend()

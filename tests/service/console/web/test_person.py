@@ -52,7 +52,7 @@ async def test_a_file_is_found_by_a_form_and_shows_no_value(site: Web) -> None:
     assert answer.status_code == 200
     assert ("What ESR said" in answer.text, "data.last_name" in answer.text) == (True, True)
     assert (NAME in answer.text, "E77" in answer.text) == (False, False)
-    assert "Backups of the database" in answer.text
+    assert "Database and archive backups" in answer.text
     assert (await of_the_file(site))[-1] == ("reveals", "looked up a person", "", "")
 
 
@@ -70,7 +70,11 @@ async def test_without_a_reason_nothing_is_shown_handed_out_or_written_down(site
     before = await of_the_file(site)
     for form in ("page", "json", "csv", "html"):
         answer = await site.form(PERSON, f"{PERSON}/file", person=ID, why=" ", **{"as": form})
-        assert (answer.status_code, NAME in answer.text, "Say why you need it" in answer.text) == (422, False, True)
+        assert (answer.status_code, NAME in answer.text, "Enter why you need this data" in answer.text) == (
+            422,
+            False,
+            True,
+        )
     assert await of_the_file(site) == before
 
 
@@ -90,7 +94,7 @@ async def test_the_file_is_handed_out_as_json_as_a_table_and_to_read(site: Web) 
     assert ["people", "facts", "1", "data.last_name", NAME] in rows
     assert ["people", "facts", "1", "data.notes", "'=1+1"] in rows
     readable = await taken("html")
-    assert (NAME in readable, "Backups of the database" in readable, "<script" in readable) == (True, True, False)
+    assert (NAME in readable, "Database and archive backups" in readable, "<script" in readable) == (True, True, False)
 
 
 async def test_a_code_stands_with_what_it_means_and_what_to_do_where_people_read_it_and_bare_where_machines_do(
@@ -130,14 +134,14 @@ async def test_a_service_that_is_away_leaves_no_gap_but_no_file_at_all(site: Web
             (f"{PERSON}/file", {"person": ID, "why": "request 12", "as": "json"}),
         ):
             answer = await site.form(PERSON, to, **said)
-            assert (answer.status_code, f"The service {service} does not answer" in answer.text) == (503, True)
+            assert (answer.status_code, f"The {service} service did not respond" in answer.text) == (503, True)
         site.said[f"{service}/people/{ID}/file"] = kept
 
 
 async def test_of_two_with_one_number_somebody_chooses(site: Web) -> None:
     site.said["people/people"] = [{"person_id": ID, "state": "employee"}, {"person_id": "E77", "state": "leaver"}]
     answer = await site.form(PERSON, PERSON, number="E77")
-    assert "2 records of people have this number." in answer.text
+    assert "This number matches 2 person records." in answer.text
     chosen = await site.form(PERSON, PERSON, number=ID, exactly="yes")
     assert "What ESR said" in chosen.text
 
@@ -148,7 +152,7 @@ async def test_of_nobody_nothing_is_held_and_nothing_is_written_down(site: Web) 
     held(site, "none")
     for to, said in ((PERSON, {"number": "none"}), (f"{PERSON}/file", {"person": "none", "why": "x"})):
         answer = await site.form(PERSON, to, **said)
-        assert (answer.status_code, "Nothing is held of anybody" in answer.text) == (422, True)
+        assert (answer.status_code, "No data was found for this number" in answer.text) == (422, True)
     for to in (PERSON, f"{PERSON}/file"):
         assert (await site.form(PERSON, to, number=" ", person="")).status_code == 422
     assert await of_the_file(site) == before

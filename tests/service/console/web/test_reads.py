@@ -84,5 +84,5 @@ async def test_what_is_not_there_and_what_goes_wrong_is_said() -> None:
         for path in ("401", "403", "500", "503", "broken"):
             with pytest.raises(ServiceUnavailableError, match="ingest"):
                 await client.call(ECHO.at(path))
-    with pytest.raises(ServiceUnavailableError, match="does not answer"):
+    with pytest.raises(ServiceUnavailableError, match="did not respond"):
         await client.call(ECHO.at("files"))

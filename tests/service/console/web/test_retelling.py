@@ -37,11 +37,11 @@ async def test_the_page_shows_what_is_left_and_who_cannot_be_asked(site: Web) ->
     site.said |= {"people/retelling": LEFT, "outbound/retelling": 503}
     shown = (await site.browser.get(HERE)).text
     assert "people</dd>" in shown
-    assert "the service does not answer" in shown
+    assert "Unknown. The service did not respond." in shown
 
 
 async def test_a_viewer_sees_the_page_and_may_ask_for_nothing(site: Web) -> None:
     await site.sign_in("viewer")
-    assert "<form action" not in (await site.browser.get(HERE)).text.partition("What is left to tell")[2]
+    assert "<form action" not in (await site.browser.get(HERE)).text.partition("Still to resync")[2]
     assert (await site.form("/trusts/991/tonight", HERE, why="curious")).status_code == 403
     assert site.posted == []

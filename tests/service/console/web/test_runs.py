@@ -66,21 +66,21 @@ def cells(body: str) -> list[str]:
 async def test_chosen_records_become_a_plan_that_says_what_each_would_do_and_does_nothing_yet(site: Web) -> None:
     await letters(site, 3)
     asked = await site.form(LIST, f"{RUNS}/new", **{"pick-1": "letter-1", "pick-3": "letter-3", "which": "chosen"})
-    assert "For the 2 records you chose." in asked.text
+    assert "This plan covers the 2 records you selected." in asked.text
     made = await site.form(LIST, RUNS, ids="letter-1 letter-3", kind="replay", why="mended")
     assert made.headers["location"].endswith("?done=plan")
     body = (await site.browser.get(made.headers["location"])).text
-    assert "replay of 2 records" in body
-    assert "R903: no record of the trust" in body
+    assert "replay 2 records" in body
+    assert "R903: this record type is not in the trust" in body
     assert await states(site) == ["open", "open", "open"]
 
 
 async def test_a_plan_that_would_send_nothing_says_so_and_is_not_to_be_started(site: Web) -> None:
     await letters(site, 1)
     body = (await site.browser.get(await planned(site))).text
-    assert ("All of them would fail again, so nothing would be sent." in body, 'id="start"' in body) == (True, False)
+    assert ("All these records would fail again, so none would be sent." in body, 'id="start"' in body) == (True, False)
     body = (await site.browser.get(await planned(site, insist="yes"))).text
-    assert ("Nothing is sent until somebody starts it." in body, 'id="start"' in body) == (True, True)
+    assert ("No records will be sent until someone starts the plan." in body, 'id="start"' in body) == (True, True)
 
 
 async def test_a_plan_for_all_that_match_takes_the_lists_filters_and_nothing_else(site: Web) -> None:
@@ -89,13 +89,13 @@ async def test_a_plan_for_all_that_match_takes_the_lists_filters_and_nothing_els
     page = await site.browser.get(f"{LIST}?code=R104")
     assert '<input type="hidden" name="code" value="R104">' in page.text
     asked = await site.form(LIST, f"{RUNS}/new", which="all", code="R104")
-    assert "For all open records that match." in asked.text
+    assert "This plan covers all open records that match your search." in asked.text
     ticked = await site.form(LIST, f"{RUNS}/new", which="all", code="R104", **{"pick-1": "letter-1"})
     assert 'name="ids" value=""' in ticked.text
     plan = await planned(site, code="R104")
-    assert "replay of 1 record" in (await site.browser.get(plan)).text
+    assert "replay 1 record" in (await site.browser.get(plan)).text
     plan = await planned(site, file=FILE, line="2")
-    assert "replay of 1 record" in (await site.browser.get(plan)).text
+    assert "replay 1 record" in (await site.browser.get(plan)).text
     none = await site.form(LIST, RUNS, kind="replay", why="of a test", file="another-file.DAT")
     assert none.status_code == 409
 
@@ -105,20 +105,20 @@ async def test_a_search_by_staff_number_becomes_a_plan_without_the_number_on_any
     found = await site.form(LIST, LIST, staff=FIELDS["person_id"])
     (hashed,) = re.findall(r'name="staff_hash" value="([0-9a-f]{32})"', found.text)
     asked = await site.form(LIST, f"{RUNS}/new", which="all", staff_hash=hashed)
-    assert ("as you searched for" in asked.text, FIELDS["person_id"] in asked.text) == (True, False)
-    assert "replay of 2 records" in (await site.browser.get(await planned(site, staff_hash=hashed))).text
+    assert ("the number you searched for" in asked.text, FIELDS["person_id"] in asked.text) == (True, False)
+    assert "replay 2 records" in (await site.browser.get(await planned(site, staff_hash=hashed))).text
     none = await site.form(LIST, RUNS, kind="replay", why="of a test", staff_hash="0" * 32)
-    assert (none.status_code, "has no dead letter that matches" in none.text) == (409, True)
+    assert (none.status_code, "no dead letters match in trust 991" in none.text) == (409, True)
 
 
 @pytest.mark.parametrize(
     ("said", "sentence"),
     [
-        ({"why": "x"}, "Choose what is to be done"),
-        ({"kind": "replay", "why": " "}, "Say why"),
-        ({"kind": "replay", "why": "x", "canary": "0"}, "Enter how many records go first"),
-        ({"kind": "replay", "why": "x", "per_second": "fast"}, "Enter how many records go in a second"),
-        ({"kind": "replay", "why": "x", "allowed_percent": "101"}, "Enter how many in a hundred may fail"),
+        ({"why": "x"}, "Select what to do"),
+        ({"kind": "replay", "why": " "}, "Enter a reason"),
+        ({"kind": "replay", "why": "x", "canary": "0"}, "Enter the number of records to send first"),
+        ({"kind": "replay", "why": "x", "per_second": "fast"}, "Enter the number of records per second"),
+        ({"kind": "replay", "why": "x", "allowed_percent": "101"}, "Enter the percentage allowed to fail"),
     ],
 )
 async def test_what_is_missing_in_a_plan_is_said_at_its_field(site: Web, said: dict[str, str], sentence: str) -> None:
@@ -131,7 +131,7 @@ async def test_choosing_nothing_leads_back_to_the_same_list(site: Web) -> None:
     await letters(site, 1)
     await site.letter(2, code="R104")
     answer = await site.form(LIST, f"{RUNS}/new", which="chosen", code="R104")
-    assert (answer.status_code, "Choose at least one record" in answer.text) == (422, True)
+    assert (answer.status_code, "Select at least 1 record" in answer.text) == (422, True)
     assert ("/letter-2" in answer.text, "/letter-1" in answer.text) == (True, False)
 
 
@@ -141,10 +141,10 @@ async def test_a_run_sends_tells_sent_from_applied_and_ends(site: Web) -> None:
     assert (await decide(site, plan, "start")).headers["location"] == f"{plan}?done=start"
     await run(site)
     body = (await site.browser.get(plan)).text
-    assert "Sent, not known yet whether it was applied" in body
-    assert "1 of 3 records had their turn" in body
-    assert "The first few go, and their end is awaited." in body
-    assert re.search(r"Really applied</dt><dd>0<", body)
+    assert "Sent, awaiting outcome" in body
+    assert "1 of 3 records processed" in body
+    assert "Sending the first few records and waiting for their outcomes." in body
+    assert re.search(r"<dt>Applied</dt><dd>0<", body)
     assert await states(site) == ["replayed", "open", "open"]
 
 
@@ -157,7 +157,7 @@ async def test_a_page_of_a_run_renews_itself_until_it_is_told_not_to_or_the_run_
     assert "hx-trigger" not in (await site.browser.get(f"{plan}?updates=off")).text
     await decide(site, plan, "pause")
     body = (await site.browser.get(plan)).text
-    assert ("hx-trigger" in body, "Paused by person-1." in body, "Let it go on" in body) == (False, True, True)
+    assert ("hx-trigger" in body, "Paused by person-1." in body, "Resume this run" in body) == (False, True, True)
     assert (await decide(site, plan, "resume")).status_code == 303
     assert (await decide(site, plan, "stop")).status_code == 303
     assert (await decide(site, plan, "resume")).status_code == 409
@@ -168,7 +168,7 @@ async def test_a_large_discard_waits_for_a_second_person_who_is_not_the_first(si
     await letters(site, 11)
     plan = await planned(site, "discard")
     body = (await site.browser.get(plan)).text
-    assert "You made this plan, so somebody else has to approve it." in body
+    assert "You created this plan, so someone else must approve it." in body
     assert f'action="{plan}/approve"' not in body
     assert (await decide(site, plan, "approve")).status_code == 403
     assert (await decide(site, plan, "start")).status_code == 409
@@ -183,10 +183,10 @@ async def test_a_large_discard_waits_for_a_second_person_who_is_not_the_first(si
     await run(site)
     assert await states(site) == ["discarded"] * 11
     body = (await site.browser.get(plan)).text
-    assert ("11 discarded." in body, "Take it back" in body) == (True, True)
+    assert ("11 discarded." in body, "Undo this plan" in body) == (True, True)
     assert (await decide(site, plan, "undo")).status_code == 303
     assert await states(site) == ["open"] * 11
-    assert "Take it back" not in (await site.browser.get(plan)).text
+    assert "Undo this plan" not in (await site.browser.get(plan)).text
 
 
 async def test_a_run_in_which_too_much_fails_halts_and_says_why(site: Web) -> None:
@@ -198,8 +198,8 @@ async def test_a_run_in_which_too_much_fails_halts_and_says_why(site: Web) -> No
         await connection.execute(ITEMS.update().where(ITEMS.c.state == "sent").values(state="failed", code="R103"))
     await run(site)
     body = (await site.browser.get(plan)).text
-    assert "It halted by itself: 2 of 2 failed again in the canary." in body
-    assert "Failures until now are forgiven." in body
+    assert "The run halted automatically: 2 of 2 failed again (stage: canary)." in body
+    assert "Earlier failures will no longer count towards the limit." in body
     assert "Failed again: R103" in body
 
 
@@ -207,9 +207,9 @@ async def test_the_records_of_a_plan_come_in_pages_and_by_what_became_of_them(si
     await letters(site, 60)
     plan = await planned(site)
     first = (await site.browser.get(plan)).text
-    assert ("Next records" in first, "/letter-50" in first, "/letter-51" in first) == (True, True, False)
+    assert ("Next page" in first, "/letter-50" in first, "/letter-51" in first) == (True, True, False)
     second = (await site.browser.get(f"{plan}?after=50")).text
-    assert ("/letter-51" in second, "/letter-50" in second, "First records" in second) == (True, False, True)
+    assert ("/letter-51" in second, "/letter-50" in second, "First page" in second) == (True, False, True)
     assert "/letter-1" not in (await site.browser.get(f"{plan}?state=failed")).text
     for odd in ("?after=x", "?state=nonsense", "?after=-1"):
         assert (await site.browser.get(plan + odd)).status_code == 200

@@ -100,7 +100,7 @@ async def test_no_trusts_reader_sees_a_session(demo: Web) -> None:
 async def test_outside_a_demonstration_there_is_no_local_account(site: Web) -> None:
     page = await site.browser.get("/sign-in")
     assert "password" not in page.text
-    assert "names no identity provider" in page.text
+    assert "Sign-in is not set up yet. Add an identity provider" in page.text
     answer = await site.form_without_page("/sign-in", account="operator", password="operator")
     assert answer.status_code in (403, 404)
     assert site.site.cookie_name("session") not in site.browser.cookies

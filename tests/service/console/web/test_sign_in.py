@@ -24,7 +24,7 @@ async def test_somebody_in_too_many_groups_reads_what_helps_and_the_log_names_no
         with capture_logs() as logs:
             page = await console.browser.get("/sign-in/callback", params=answer)
         assert page.status_code == 403
-        assert "Ask whoever runs the bridge to give you an app role instead." in page.text
+        assert "Ask your ESR Bridge administrator to give you an app role instead." in page.text
         (said,) = [one for one in logs if one["event"] == "sign-in"]
         assert said["code"] == "SIGN_IN_GROUPS"
         assert "person-1" not in str(logs)

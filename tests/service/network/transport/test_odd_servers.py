@@ -138,7 +138,11 @@ async def test_a_refused_login_waits_a_quarter_of_an_hour_and_neither_password_n
         now.seconds += 1
         await all_of(job)
     assert job.waiting == {}
-    assert [entry["event"] for entry in logs] == ["connection waits", "files collected", "connection is back"]
+    assert [entry["event"] for entry in logs] == [
+        "connection failed, retrying",
+        "files collected",
+        "connection restored",
+    ]
     assert "anary" not in repr(logs)
 
 

@@ -157,7 +157,7 @@ async def test_the_lms_is_left_alone_for_as_long_as_it_asks(particular, kind) ->
 
 async def test_an_outage_that_needs_a_person_is_shown_with_its_cause(particular) -> None:
     outbound, driver = particular
-    error = create_connection_error("Moodle cannot be reached", ssl.SSLCertVerificationError())
+    error = create_connection_error("cannot connect to Moodle", ssl.SSLCertVerificationError())
     error.retry_after_seconds = 600
     fail_checks(driver, error)
     await outbound.night(somebody())

@@ -171,7 +171,7 @@ async def test_the_api_says_what_cannot_be_decided_and_what_a_request_lacks(serv
         unknown = await running.client.post(
             f"{mine}/completion-decisions", json=who | {"decision": "withdraw", "reference": "L991-0000000001"}
         )
-        assert (unknown.status_code, "no such completion" in unknown.json()["detail"]) == (409, True)
+        assert (unknown.status_code, "the completion was not found" in unknown.json()["detail"]) == (409, True)
         for wrong in (
             {"decision": "resend"},
             {"decision": "resend", "file": "f", "code": "c"},
@@ -201,7 +201,9 @@ def test_the_commands_decide_on_a_folder(tmp_path: Path) -> None:
     assert run("write", *why, "--day", "2026-03-03", "--now", "2026-03-04T09:00") == {"completions": 0}
     assert run("cases") == []
     assert "cut-off" in run("write", *why, "--day", "2026-03-05", "--now", "2026-03-04T09:00", code=2)
-    assert "no such completion" in run("withdraw", *why, "--reference", FIRST, code=2)
-    assert "nothing is to be sent again" in run("resend", *why, "--code", "B201", code=2)
-    assert "no operator gave up" in run("settle", *why, "--undo", "--person", "1", "--key", "k", code=2)
-    assert "in one way" in run("settle", *why, code=2)
+    assert "the completion was not found" in run("withdraw", *why, "--reference", FIRST, code=2)
+    assert "there is nothing to resend" in run("resend", *why, "--code", "B201", code=2)
+    assert "no matching completion has been abandoned" in run(
+        "settle", *why, "--undo", "--person", "1", "--key", "k", code=2
+    )
+    assert "give either 'reference', or 'person_id' and 'key'" in run("settle", *why, code=2)

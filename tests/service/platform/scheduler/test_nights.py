@@ -534,7 +534,7 @@ async def test_a_step_that_is_being_run_is_not_run_by_hand_at_the_same_time(
     running = asyncio.create_task(rig.nights.run())
     await asyncio.wait_for(worker.begun.wait(), TIMEOUT_SECONDS)
     async with another(Worker()) as second:
-        with pytest.raises(DecisionError, match="being run just now"):
+        with pytest.raises(DecisionError, match="is already running"):
             await second.nights.run_manually(VPD, "evening", DAY, "a.nother", "in a hurry")
     worker.gate.set()
     await running

@@ -23,7 +23,7 @@ def test_every_event_has_a_page_that_tells_each_of_its_members() -> None:
 
 
 def test_a_page_says_who_hears_the_event() -> None:
-    assert "Heard by `competency.events`, `outbound.events`." in render_pages()["people.EmployeeHired.md"]
+    assert "Consumed by `competency.events`, `outbound.events`." in render_pages()["people.EmployeeHired.md"]
 
 
 def test_what_stands_under_a_member_in_the_code_stands_in_the_page() -> None:

@@ -178,32 +178,32 @@ def test_a_record_that_was_loaded_with_a_warning_is_not_refused(trust: Trust) ->
     ("changes", "complaint"),
     [
         ({"confirmed_file": FULL.replace("CSF", "CSC")}, "was never sent"),
-        ({"confirmed_file": FULL}, "9 records read, 19 were sent"),
-        ({"records_read": "10", "records_success": "9"}, "10 records read, 9 were sent"),
+        ({"confirmed_file": FULL}, "reports 9 records read, but 19 were sent"),
+        ({"records_read": "10", "records_success": "9"}, "reports 10 records read, but 9 were sent"),
         ({"records_success": "9"}, "CFH: 9 read, 9 loaded"),
         ({"records_warning": "9"}, "CFH: 9 read, 8 loaded (9 with a warning)"),
         ({"records_read": "nine"}, "a count is not a number"),
         ({"records_read": "9.0"}, "a count is not a number"),
         ({"records_read": "\xb2"}, "a count is not a number"),
         ({"record_position": "\xb2"}, "is out of order or was never sent"),
-        ({"file_status": "SUCCESS"}, "status SUCCESS does not go"),
-        ({"file_status": "FAIL"}, "status FAIL does not go"),
-        ({"file_status": "DUPLICATE"}, "status DUPLICATE does not go"),
-        ({"file_status": "GOOD"}, "status GOOD does not go"),
-        ({"file_status": ""}, "status blank does not go"),
-        ({"records_success": "9", "records_failed": "0"}, "status PARTIAL does not go"),
-        ({"records_success": "7", "records_failed": "2"}, "CFH counts 2 failed, 1 are told"),
+        ({"file_status": "SUCCESS"}, "status SUCCESS is inconsistent"),
+        ({"file_status": "FAIL"}, "status FAIL is inconsistent"),
+        ({"file_status": "DUPLICATE"}, "status DUPLICATE is inconsistent"),
+        ({"file_status": "GOOD"}, "status GOOD is inconsistent"),
+        ({"file_status": ""}, "status blank is inconsistent"),
+        ({"records_success": "9", "records_failed": "0"}, "status PARTIAL is inconsistent"),
+        ({"records_success": "7", "records_failed": "2"}, "CFH reports 2 failed, but the CFD records list 1"),
         ({"record_position": "10"}, "record 10 is out of order or was never sent"),
         ({"record_position": "0"}, "record 0 is out of order or was never sent"),
         ({"record_position": "x"}, "record x is out of order or was never sent"),
-        ({"record_position": "7"}, "another record than this was sent at place 7"),
-        ({"confirmed_record_type": "CMD"}, "another record than this was sent at place 8"),
-        ({"echoed_reference": "9000099"}, "another record than this was sent at place 8"),
+        ({"record_position": "7"}, "does not match the record sent at position 7"),
+        ({"confirmed_record_type": "CMD"}, "does not match the record sent at position 8"),
+        ({"echoed_reference": "9000099"}, "does not match the record sent at position 8"),
         ({"load_status": "SUCCESS"}, "record 8 is neither"),
-        ({"message_type": "", "message_code": ""}, "does not go with its counts and message"),
+        ({"message_type": "", "message_code": ""}, "is inconsistent with the counts or message"),
         ({"message_code": "F" * 11}, "message code or text is too long"),
         ({"message_text": "x" * 201}, "message code or text is too long"),
-        ({"message_code": ""}, "message type and code do not go together"),
+        ({"message_code": ""}, "invalid combination of message type and code"),
     ],
 )
 def test_a_confirmation_that_is_not_true_or_does_not_add_up_is_complained_of(
@@ -230,23 +230,23 @@ def test_a_success_with_an_error_or_a_failure_with_an_id_is_complained_of(trust:
 @pytest.mark.parametrize(
     ("old", "new", "complaint"),
     [
-        (b"HDR~CS_999", b"HDR~CS_998", "the header names another file or trust"),
-        (b"041000~999~", b"041000~998~", "the header names another file or trust"),
-        (b"~20260303 041000", b"~20260303 246000", "something that is no time"),
-        (b"~20260302 040000", b"~20260230 040000", "something that is no time"),
-        (b"~20260302 040000", b"~20260304 040000", "go backwards"),
-        (b"~20260303 040000", b"~20260304 040000", "another day than the name's"),
+        (b"HDR~CS_999", b"HDR~CS_998", "the header has the wrong file name or VPD"),
+        (b"041000~999~", b"041000~998~", "the header has the wrong file name or VPD"),
+        (b"~20260303 041000", b"~20260303 246000", "the header contains an invalid timestamp"),
+        (b"~20260302 040000", b"~20260230 040000", "the header contains an invalid timestamp"),
+        (b"~20260302 040000", b"~20260304 040000", "run times are out of order"),
+        (b"~20260303 040000", b"~20260304 040000", "the end date does not match the file name"),
         (b"~01\r\n", b"~02\r\n", "version 01"),
-        (b"~01\r\n", b"~01~\r\n", "seven columns"),
-        (b"HDR~", b"HDX~", "the header is not HDR"),
-        (b"TRL~2", b"TRL~3", "does not count 2 records"),
-        (b"TRL~2\r\n", b"", "does not count 1 records"),
-        (b"TRL~2\r\n", b"TRL~2", "not every line ends with CR LF"),
-        (b"\r\nCFD", b"\nCFD", "not every line ends with CR LF"),
-        (b"\r\nCFD", b"\r\n\r\nCFD", "or one is blank"),
+        (b"~01\r\n", b"~01~\r\n", "with 7 columns"),
+        (b"HDR~", b"HDX~", "the header must be an HDR record"),
+        (b"TRL~2", b"TRL~3", "its record count is not 2"),
+        (b"TRL~2\r\n", b"", "the trailer is missing or its record count is not 1"),
+        (b"TRL~2\r\n", b"TRL~2", "does not end with CR LF"),
+        (b"\r\nCFD", b"\nCFD", "does not end with CR LF"),
+        (b"\r\nCFD", b"\r\n\r\nCFD", "a line is blank"),
         (b"~9000099~~", b"~9000099~", "CFD has 10 columns, not 11"),
-        (b"CFD~8", b"CFX~8", "one CFH and then CFD only"),
-        (b"CFH~", b"CFD~", "one CFH and then CFD only"),
+        (b"CFD~8", b"CFX~8", "one CFH record followed only by CFD records"),
+        (b"CFH~", b"CFD~", "one CFH record followed only by CFD records"),
     ],
 )
 def test_a_confirmation_that_breaks_the_format_is_complained_of(
@@ -262,9 +262,9 @@ def test_a_confirmation_that_breaks_the_format_is_complained_of(
 @pytest.mark.parametrize(
     ("name", "complaint"),
     [
-        (CONFIRMATION.lower(), "not spelt as the format has it"),
-        (CONFIRMATION.replace("_00000002", "_2"), "not spelt as the format has it"),
-        (CONFIRMATION.replace("999", "998"), "VPD 998 is not this trust's"),
+        (CONFIRMATION.lower(), "name does not match the required format"),
+        (CONFIRMATION.replace("_00000002", "_2"), "name does not match the required format"),
+        (CONFIRMATION.replace("999", "998"), "VPD 998 does not match this trust"),
     ],
 )
 def test_a_confirmation_under_another_name_is_complained_of(trust: Trust, name: str, complaint: str) -> None:
@@ -275,9 +275,9 @@ def test_a_confirmation_under_another_name_is_complained_of(trust: Trust, name: 
 def test_a_confirmation_that_changes_or_comes_under_a_second_name_is_complained_of(trust: Trust) -> None:
     assert trust.confirm(2) == []
     [said] = trust.confirm(2, message_text="other")
-    assert said == f"{CONFIRMATION}: came again with other bytes"
+    assert said == f"{CONFIRMATION}: received again with different content"
     [_, said] = trust.confirm(3)
-    assert said.endswith(f"{CONFIRMATION} has confirmed {CHANGES} before")
+    assert said.endswith(f"{CHANGES} was already confirmed by {CONFIRMATION}")
     assert trust.esr.inspect().refused_records(CHANGES) == [(8, "B201")]
 
 
@@ -286,7 +286,7 @@ def test_confirmations_are_numbered_without_a_gap(trust: Trust) -> None:
     summary |= {"records_failed": "0", "message_type": "", "message_code": "", "message_text": ""}
     assert trust.put(*ctc(7, format_record("CFH", summary))) == []
     [said] = trust.confirm(9)
-    assert said.endswith("number 00000008 was expected")
+    assert said.endswith("expected sequence number 00000008")
     assert trust.esr.inspect().confirmation(CHANGES) is not None
 
 
@@ -373,7 +373,7 @@ def test_the_same_full_file_comes_whether_or_not_the_days_changes_came_before_it
 
 def test_no_changes_file_passes_by_a_full_file_that_was_asked_for(living: Trust) -> None:
     assert living.put(*csr("20260304")) == []
-    with pytest.raises(ConfigurationError, match="as at 2026-03-04 was asked for"):
+    with pytest.raises(ConfigurationError, match="as at 2026-03-04 was requested"):
         living.esr.write_changes(living.from_esr, date(2026, 3, 5))
     living.esr.write_changes(living.from_esr, date(2026, 3, 4))
     living.esr.write_requested(living.from_esr, datetime(2026, 3, 4, 6))  # noqa: DTZ001
@@ -400,21 +400,21 @@ def test_several_requests_are_fulfilled_in_their_order(living: Trust) -> None:
 @pytest.mark.parametrize(
     ("request_", "complaint"),
     [
-        (csr("20260303"), "came after its moment"),
-        (csr("20260302"), "came after its moment"),
-        (csr("20260304", "20260304 120000"), "no midnight"),
-        (csr("20260304", "20260304 000001"), "no midnight"),
-        (csr("20260304", "20260305 000000"), "another day than the moment"),
-        (csr("20260304", "20260231 000000"), "the moment is none"),
-        (csr("20260304", "20260304"), "the moment is none"),
-        (csr("20260304", number=2), "numbered 00000001"),
+        (csr("20260303"), "arrived after the requested time"),
+        (csr("20260302"), "arrived after the requested time"),
+        (csr("20260304", "20260304 120000"), "must be midnight"),
+        (csr("20260304", "20260304 000001"), "must be midnight"),
+        (csr("20260304", "20260305 000000"), "file name does not match the requested time"),
+        (csr("20260304", "20260231 000000"), "the requested time is not a valid timestamp"),
+        (csr("20260304", "20260304"), "the requested time is not a valid timestamp"),
+        (csr("20260304", number=2), "must have sequence number 00000001"),
         ((csr("20260304")[0].replace("999", "998"), csr("20260304")[1]), "VPD 998"),
-        ((csr("20260304")[0], csr("20260305")[1]), "its own name"),
-        ((csr("20260304")[0], csr("20260304")[1] + b"TRL~0\r\n"), "one line"),
-        ((csr("20260304")[0], csr("20260304")[1].replace(b" 000000", b" 000000~01")), "one line"),
+        ((csr("20260304")[0], csr("20260305")[1]), "HDR, the file name and a timestamp"),
+        ((csr("20260304")[0], csr("20260304")[1] + b"TRL~0\r\n"), "must be a single line"),
+        ((csr("20260304")[0], csr("20260304")[1].replace(b" 000000", b" 000000~01")), "must be a single line"),
         ((csr("20260304")[0], csr("20260304")[1].strip()), "CR LF"),
-        ((csr("20260304")[0], b""), "one line"),
-        ((csr("20260304")[0].lower(), csr("20260304")[1]), "not spelt"),
+        ((csr("20260304")[0], b""), "must be a single line"),
+        ((csr("20260304")[0].lower(), csr("20260304")[1]), "name does not match the required format"),
     ],
 )
 def test_a_request_that_could_leave_a_gap_or_breaks_the_format_is_complained_of_and_not_fulfilled(
@@ -430,7 +430,7 @@ def test_a_request_is_in_time_until_its_midnight_in_the_uk(living: Trust) -> Non
     name, content = csr("20260604")
     assert living.put(name, content, last) == []
     [said] = living.put(*csr("20260605"), last + timedelta(days=1, seconds=1))
-    assert "came after its moment" in said
+    assert "arrived after the requested time" in said
 
 
 def test_a_request_for_a_window_that_is_sent_already_is_complained_of(living: Trust) -> None:

@@ -138,7 +138,7 @@ def test_changes_without_a_full_file_before_them_are_refused(tmp_path: Path) -> 
 def test_a_window_does_not_go_back(tmp_path: Path) -> None:
     esr = populated(tmp_path)
     esr.write_full(tmp_path, DAY)
-    with pytest.raises(ConfigurationError, match="choose a day after it"):
+    with pytest.raises(ConfigurationError, match="Choose a later date"):
         esr.write_changes(tmp_path, DAY)
 
 
@@ -337,7 +337,7 @@ def test_a_trust_of_two_thousand_people_is_written_whole(tmp_path: Path) -> None
 
 
 def test_a_value_with_a_delimiter_is_refused() -> None:
-    with pytest.raises(ValueError, match="cannot carry"):
+    with pytest.raises(ValueError, match="a value that the file format does not allow"):
         format_record("PRA", {"last_name": "Mock~ford"})
 
 

@@ -43,7 +43,7 @@ def look(folder: Path) -> list[str]:
 def test_it_knows_the_people_of_feed_files_that_were_dropped(folder: Path) -> None:
     drop(folder, CHANGES)
     drop(folder, FULL)
-    assert look(folder) == [f"took in {FULL}", f"took in {CHANGES}"]
+    assert look(folder) == [f"imported {FULL}", f"imported {CHANGES}"]
     truth = SandboxEsr(folder.parent / "esr.sqlite", "999").inspect()
     assert truth.person("9000002")["employee_number"] == "29900012"
     assert [one["competency_element_id"] for one in truth.achievements("9000001")] == ["12000001"]
@@ -68,13 +68,13 @@ def test_a_feed_file_that_is_still_being_written_waits(folder: Path) -> None:
     (folder / "from-esr" / FULL).write_bytes(whole[: whole.rindex(b"TRL")])
     assert look(folder) == []
     drop(folder, FULL)
-    assert look(folder) == [f"took in {FULL}"]
+    assert look(folder) == [f"imported {FULL}"]
 
 
 def test_a_record_that_cannot_be_held_does_not_stop_the_rest(folder: Path) -> None:
     odd = (PUBLISHED / FULL).read_bytes().replace(b"TRL~19", b"PRD~9000001\r\nPRA~9000002~cut\r\nTRL~21")
     (folder / "from-esr" / FULL).write_bytes(odd)
-    assert look(folder) == [f"took in {FULL}"]
+    assert look(folder) == [f"imported {FULL}"]
     assert SandboxEsr(folder.parent / "esr.sqlite", "999").inspect().person("9000002")["last_name"] == "Mockford"
 
 
@@ -104,7 +104,7 @@ def test_it_goes_on_until_it_is_stopped(folder: Path) -> None:
             assert process.stdout is not None
             for name in (FULL, CHANGES):
                 drop(folder, name)
-                assert process.stdout.readline() == f"took in {name}\n"
+                assert process.stdout.readline() == f"imported {name}\n"
             assert process.poll() is None
         finally:
             os.kill(process.pid, signal.SIGTERM)

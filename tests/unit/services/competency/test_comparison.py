@@ -70,7 +70,7 @@ def test_another_day_is_told_with_what_is_shown() -> None:
 
 
 def test_another_expiry_is_told_with_what_is_shown() -> None:
-    assert kinds(confirmed(), shown(until=None)) == [("other_expiry", "element 12000101, 2026-03-03 to no end")]
+    assert kinds(confirmed(), shown(until=None)) == [("other_expiry", "element 12000101, 2026-03-03 to no end date")]
 
 
 def test_an_expiry_that_was_not_sent_is_esrs_own_affair() -> None:

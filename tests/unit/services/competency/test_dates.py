@@ -76,7 +76,7 @@ def to_esr(*facts: Fact, by: Catalogue | None = None) -> Decision:
 def test_an_achievement_older_than_what_the_lms_holds_is_not_written_over_it() -> None:
     found = to_lms(element("2026-02-01"), completion("2026-03-01T14:05:00"))
     assert (found.verdict, found.why) == ("older", "newer_in_lms")
-    assert found.reason == "the LMS holds a newer completion on 2026-03-01"
+    assert found.reason == "the LMS has a newer completion on 2026-03-01"
 
 
 def test_of_two_achievements_only_the_newer_one_is_told_to_the_lms() -> None:
@@ -93,7 +93,7 @@ def test_a_newer_achievement_that_is_deleted_makes_room_for_the_one_before() -> 
 def test_a_completion_older_than_what_esr_holds_is_not_sent() -> None:
     found = to_esr(element("2026-03-01"), completion("2026-02-01T14:05:00"))
     assert (found.verdict, found.why) == ("held_by_esr", "newer_in_esr")
-    assert found.reason == "ESR holds a newer achievement on 2026-03-01"
+    assert found.reason == "ESR has a newer achievement on 2026-03-01"
 
 
 def test_a_completion_newer_than_what_esr_holds_is_sent() -> None:
@@ -104,7 +104,7 @@ def test_by_the_rule_for_esr_what_esr_holds_stands_as_long_as_it_runs() -> None:
     by = said(when_they_differ="esr")
     found = to_esr(element("2026-02-01"), completion("2026-03-01T14:05:00"), by=by)
     assert (found.verdict, found.why, found.reason) == (
-        "held_by_esr", "kept_by_esr", "what ESR holds of 2026-02-01 counts until 2027-02-01",
+        "held_by_esr", "kept_by_esr", "ESR's achievement on 2026-02-01 is valid until 2027-02-01",
     )  # fmt: skip
     assert to_esr(element("2024-02-01"), completion("2026-03-01T14:05:00"), by=by).verdict == "to_esr"
     late = to_esr(element("2025-03-01"), completion("2026-03-01T00:00:00"), by=by)
@@ -174,7 +174,7 @@ def test_two_certifications_that_are_one_competence_tell_esr_once() -> None:
 
 def test_what_has_run_out_is_evidence_and_certifies_nobody() -> None:
     found = to_lms(element("2025-03-01", "2026-03-09"))
-    assert (found.verdict, found.why, found.reason) == ("evidence", "run_out", "it ran out on 2026-03-09")
+    assert (found.verdict, found.why, found.reason) == ("evidence", "run_out", "it expired on 2026-03-09")
 
 
 def test_on_its_last_day_it_still_counts() -> None:
@@ -183,13 +183,13 @@ def test_on_its_last_day_it_still_counts() -> None:
 
 def test_without_a_date_of_its_own_an_achievement_runs_as_long_as_esrs_definition_says() -> None:
     found = to_lms(element("2025-06-01"))
-    assert (found.expires_on, found.reason) == ("2026-06-01", f"1 year from 2025-06-01 by ESR definition {FIRE}")
+    assert (found.expires_on, found.reason) == ("2026-06-01", f"1 year from 2025-06-01 under ESR definition {FIRE}")
     assert to_lms(element("2025-03-01")).why == "run_out"
 
 
 def test_what_the_lms_would_show_as_run_out_is_evidence_although_esr_counts_longer() -> None:
     found = to_lms(element("2025-03-01", "2027-03-01"), by=said(ANNUAL))
-    assert (found.why, found.reason) == ("run_out", "the LMS would show that it ran out on 2026-03-01")
+    assert (found.why, found.reason) == ("run_out", "the LMS would show it as expired on 2026-03-01")
 
 
 def test_past_the_opening_of_its_window_it_certifies_whoever_is_not_certified() -> None:
@@ -253,13 +253,13 @@ def test_the_last_expiry_of_somebody_whose_certification_has_expired_goes_with_t
 def test_esr_and_lms_that_would_disagree_are_warned_of() -> None:
     found = to_lms(element("2026-02-01", "2029-02-01"), by=said(ANNUAL))
     (warning,) = found.warnings
-    assert warning.startswith("RW01 731 days apart: the LMS would expire on 2027-02-01")
+    assert warning.startswith("RW01 731 days apart: it would expire on 2027-02-01 in the LMS")
 
 
 def test_the_same_learning_with_different_expiries_is_warned_of() -> None:
     found = to_lms(element("2026-03-01", "2027-03-01"), completion("2026-03-01T10:00:00", "2027-03-20"))
     (warning,) = found.warnings
-    assert warning == "RW01 19 days apart: the LMS shows 2027-03-20, ESR 2027-03-01 (ESR says 2027-03-01)."
+    assert warning == "RW01 19 days apart: the LMS shows 2027-03-20 and ESR shows 2027-03-01 (ESR shows 2027-03-01)."
     assert to_lms(element("2026-03-01"), completion("2026-03-01T10:00:00", "2027-03-01")).warnings == ()
 
 
@@ -278,11 +278,11 @@ def test_a_row_that_was_never_certified_says_nothing_of_completions() -> None:
     ("rule", "expires", "reason"),
     [
         ({}, "2029-01-01", "the LMS shows 2029-01-01 for FIRE"),
-        ({"expiry": "esr"}, "2027-03-01", f"1 year from 2026-03-01 by ESR definition {FIRE}"),
+        ({"expiry": "esr"}, "2027-03-01", f"1 year from 2026-03-01 under ESR definition {FIRE}"),
         (
             {"expiry": "local", "period": "2 years"},
             "2028-03-01",
-            "2 years from 2026-03-01 by the trust's rule for FIRE",
+            "2 years from 2026-03-01 under the trust's rule for FIRE",
         ),
         ({"expiry": "local"}, "", "does not expire: the trust's rule for FIRE has no period"),
     ],
@@ -296,7 +296,7 @@ def test_the_expiry_esr_is_told_is_by_the_mappings_rule_and_says_why(
 
 def test_where_the_lms_shows_no_expiry_esrs_own_period_counts() -> None:
     found = to_esr(completion("2026-03-01T14:05:00"), by=said())
-    assert (found.expires_on, found.reason) == ("2027-03-01", f"1 year from 2026-03-01 by ESR definition {FIRE}")
+    assert (found.expires_on, found.reason) == ("2027-03-01", f"1 year from 2026-03-01 under ESR definition {FIRE}")
 
 
 def test_days_are_counted_as_the_trust_says() -> None:

@@ -374,7 +374,7 @@ def test_a_certification_is_announced_as_achieved() -> None:
     event = told(only(decided(element(date_to="2027-03-03"))), revision=4)[0]
     assert event == events.CompetenceAchieved(
         vpd="999", cause=CAUSE, person_id="9000001", key="12000001", revision=4, competence_name=FIRE_NAME,
-        achieved_on="2026-03-03", expires_on="2027-03-03", reason="ESR says 2027-03-03", certification="FIRE",
+        achieved_on="2026-03-03", expires_on="2027-03-03", reason="ESR shows 2027-03-03", certification="FIRE",
     )  # fmt: skip
 
 

@@ -51,12 +51,16 @@ def test_a_whole_trust_is_proposed_by_names_and_also_by_id_numbers_alone(named: 
 @pytest.mark.parametrize(
     ("competence_id", "offer", "reason"),
     [
-        (FIRE, CertificationOption("X", "Fire training", "24 month"), "The same subject and period"),
-        (SGA1, CertificationOption("X", "Safeguarding Adults L1", "3 year"), "The same subject, level and period"),
-        (SGA1, CertificationOption("SGA1"), "The same subject and level"),
-        (BLS_ADULT, CertificationOption("X", "BLS adult, level 2", "1 year"), "The same subject, level and period"),
-        (PREVENT_HIGH, CertificationOption("X", "Prevent (WRAP) Level 3", "3 year"), "for some of these levels"),
-        (GASES, CertificationOption("X", "ward medical gases", "2 year"), "The same name"),
+        (FIRE, CertificationOption("X", "Fire training", "24 month"), "Same subject and period"),
+        (SGA1, CertificationOption("X", "Safeguarding Adults L1", "3 year"), "Same subject, level and period"),
+        (SGA1, CertificationOption("SGA1"), "Same subject and level"),
+        (BLS_ADULT, CertificationOption("X", "BLS adult, level 2", "1 year"), "Same subject, level and period"),
+        (
+            PREVENT_HIGH,
+            CertificationOption("X", "Prevent (WRAP) Level 3", "3 year"),
+            "covers only some of these levels",
+        ),
+        (GASES, CertificationOption("X", "ward medical gases", "2 year"), "Same name"),
     ],
 )
 def test_what_people_call_a_certification_is_understood(
@@ -69,24 +73,39 @@ def test_what_people_call_a_certification_is_understood(
 @pytest.mark.parametrize(
     ("competence_id", "offers", "name", "reason"),
     [
-        (FIRE, [CertificationOption("X", "Fire", "1 year")], "X", "the LMS renews it after 1 year, ESR after 2 years"),
+        (
+            FIRE,
+            [CertificationOption("X", "Fire", "1 year")],
+            "X",
+            "the renewal period is 1 year in the LMS and 2 years in ESR",
+        ),
         (
             SGC1,
             [CertificationOption("X", "Child protection for safeguarding", "3 year")],
             "X",
-            "the name tells no level",
+            "the name does not include a level",
         ),
-        (BLS_ADULT, [CertificationOption("X", "Resuscitation Level 2", "1 year")], "X", "does not say which kind"),
+        (BLS_ADULT, [CertificationOption("X", "Resuscitation Level 2", "1 year")], "X", "does not include the topic"),
         (
             CONFLICT,
             [CertificationOption("A", "Conflict A"), CertificationOption("B", "Conflict B")],
             "",
-            "2 certifications fit: choose one",
+            "2 certifications match. Choose one",
         ),
-        (RESUS1, [CertificationOption("X", "Resuscitation Level 2", "1 year")], "", "no certification whose name fits"),
-        (BLS_ADULT, [CertificationOption("X", "Paediatric life support L2")], "", "no certification whose name fits"),
-        (FIRE, [CertificationOption("X", "Mental Health Act")], "", "no certification whose name fits"),
-        (GASES, [CertificationOption("X", "Gases")], "", "no certification whose name fits"),
+        (
+            RESUS1,
+            [CertificationOption("X", "Resuscitation Level 2", "1 year")],
+            "",
+            "No LMS certification has a matching name",
+        ),
+        (
+            BLS_ADULT,
+            [CertificationOption("X", "Paediatric life support L2")],
+            "",
+            "No LMS certification has a matching name",
+        ),
+        (FIRE, [CertificationOption("X", "Mental Health Act")], "", "No LMS certification has a matching name"),
+        (GASES, [CertificationOption("X", "Gases")], "", "No LMS certification has a matching name"),
     ],
 )
 def test_what_is_not_certain_is_left_to_a_person_with_the_reason(

@@ -24,7 +24,7 @@ def test_a_letter_that_is_not_open_is_left_alone_and_the_refusal_says_why(
 ) -> None:
     with pytest.raises(DeadLetterError) as refused:
         check(letter)
-    assert str(refused.value) == f"DEAD_LETTER: dead letter abc is {letter.state}; only an open one can be {verb}"
+    assert str(refused.value) == f"DEAD_LETTER: dead letter abc is {letter.state}. Only open dead letters can be {verb}"
 
 
 def test_a_refusal_is_not_worth_trying_again() -> None:

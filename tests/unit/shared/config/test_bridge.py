@@ -125,7 +125,7 @@ def test_all_mistakes_are_told_at_once(tmp_path: Path) -> None:
 
 
 def test_a_trust_that_stands_twice_is_refused_by_its_number(tmp_path: Path) -> None:
-    assert "trust 999 stands more than once" in refusal(tmp_path, 'trusts: [{vpd: "999"}, {vpd: "999", name: x}]')
+    assert "trust 999 is listed more than once" in refusal(tmp_path, 'trusts: [{vpd: "999"}, {vpd: "999", name: x}]')
 
 
 @pytest.mark.parametrize(
@@ -173,7 +173,7 @@ def test_a_file_is_read_in_the_encodings_that_editors_save_it_in(tmp_path: Path,
 
 def test_a_file_that_is_no_text_is_refused_like_any_other_mistake(tmp_path: Path) -> None:
     (tmp_path / "bridge.yaml").write_bytes(b"PK\x03\x04\x14\0")
-    with pytest.raises(ConfigurationError, match=r"bridge\.yaml is not text$"):
+    with pytest.raises(ConfigurationError, match=r"bridge\.yaml is not a text file$"):
         load_config(tmp_path / "bridge.yaml")
 
 
@@ -267,20 +267,20 @@ def test_a_shared_folder_needs_only_its_path(tmp_path: Path) -> None:
         (SFTP.replace("key_file: keys/esr", "password_file: word, key_passphrase_file: x"), "key_passphrase_file"),
         (SFTP.partition(", host_key")[0], "'host_key' or 'host_key_file'"),
         (f"{SFTP}, host_key_file: keys", "not both"),
-        (SFTP.replace(HOST_KEY, "ssh-ed25519"), "host key cannot be read"),
-        (SFTP.replace(HOST_KEY, HOST_KEY[:-4]), "host key cannot be read"),
-        (SFTP.replace(HOST_KEY, HOST_KEY + "AAAA"), "host key cannot be read"),
-        (SFTP.replace(HOST_KEY, HOST_KEY.replace("ssh-ed25519", "ssh-rsa")), "host key cannot be read"),
-        (SFTP.replace(HOST_KEY, f"esr.example {HOST_KEY}"), "host key cannot be read"),
-        (SFTP.replace(HOST_KEY, HOST_KEY.replace("AAAA", "AA%A")), "host key cannot be read"),
+        (SFTP.replace(HOST_KEY, "ssh-ed25519"), "invalid host key"),
+        (SFTP.replace(HOST_KEY, HOST_KEY[:-4]), "invalid host key"),
+        (SFTP.replace(HOST_KEY, HOST_KEY + "AAAA"), "invalid host key"),
+        (SFTP.replace(HOST_KEY, HOST_KEY.replace("ssh-ed25519", "ssh-rsa")), "invalid host key"),
+        (SFTP.replace(HOST_KEY, f"esr.example {HOST_KEY}"), "invalid host key"),
+        (SFTP.replace(HOST_KEY, HOST_KEY.replace("AAAA", "AA%A")), "invalid host key"),
         (SFTP.replace(HOST_KEY, '"# none"'), "no host key"),
-        (f"{SFTP}, ca_file: x", "'ca_file' is not for transport 'sftp'"),
-        (f"{SFTP}, path: x", "'path' is not for transport 'sftp'"),
+        (f"{SFTP}, ca_file: x", "'ca_file' cannot be used with transport 'sftp'"),
+        (f"{SFTP}, path: x", "'path' cannot be used with transport 'sftp'"),
         (FTPS.replace(", password_file: keys/word", ""), "needs 'password_file'"),
-        (f"{FTPS}, key_file: x", "'key_file' is not for transport 'ftps'"),
-        (f"{FTPS}, host_key: {HOST_KEY}", "'host_key' is not for transport 'ftps'"),
+        (f"{FTPS}, key_file: x", "'key_file' cannot be used with transport 'ftps'"),
+        (f"{FTPS}, host_key: {HOST_KEY}", "'host_key' cannot be used with transport 'ftps'"),
         (f"{FTPS}, password: x", "password"),
-        (f"{FTPS}, collect_from: '', deliver_to: ''", "nothing to do"),
+        (f"{FTPS}, collect_from: '', deliver_to: ''", "set at least one of 'collect_from' and 'deliver_to'"),
         (f'{FTPS}, collect_from: "Out\\r\\nDELE x"', "collect_from"),
         (f'{FTPS}, user: "t999\\r\\nDELE x"', "user"),
         (f"{FTPS}, pattern: ''", "pattern"),
@@ -288,9 +288,9 @@ def test_a_shared_folder_needs_only_its_path(tmp_path: Path) -> None:
         (f"{FTPS}, every_seconds: 0", "every_seconds"),
         (f"{FTPS}, timeout_seconds: 0", "timeout_seconds"),
         (f"{FTPS}, timeout_seconds: 101", "timeout_seconds"),
-        ("collect_from: Out", "nothing is connected"),
-        ("host: esr.example", "'host' is not for transport 'folder'"),
-        ("path: x, user: y", "'user' is not for transport 'folder'"),
+        ("collect_from: Out", "no connection is configured"),
+        ("host: esr.example", "'host' cannot be used with transport 'folder'"),
+        ("path: x, user: y", "'user' cannot be used with transport 'folder'"),
     ],
 )
 def test_a_connection_that_cannot_work_is_refused_with_what_is_wrong(tmp_path: Path, said: str, word: str) -> None:

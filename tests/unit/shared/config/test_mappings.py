@@ -164,11 +164,14 @@ def test_a_day_may_be_written_as_in_britain(written: str, day: date) -> None:
     [
         (
             "mappings:\n- competence: A\n  certification: FIRE\n\n  competence: B\n  certification: COOK\n",
-            "line 5: mappings.0.competence: is given twice on lines 2 and 5. Keep one, or begin the second",
+            "line 5: mappings.0.competence: is set twice, on lines 2 and 5. Remove one, or start the second",
         ),
-        ("mappings: []\nmappings: []\n", "line 2: mappings: is given twice on lines 1 and 2. Keep one"),
+        ("mappings: []\nmappings: []\n", "line 2: mappings: is set twice, on lines 1 and 2. Remove one"),
         ("mappings:\n\t- competence: A\n", "line 2 is indented with a tab"),
-        ("mappings:\n- competence: A\n  certificate: B\n", "line 3: mappings.0.certificate: is no setting"),
+        (
+            "mappings:\n- competence: A\n  certificate: B\n",
+            'line 3: mappings.0.certificate: Unknown setting "certificate"',
+        ),
     ],
 )
 def test_a_slip_in_the_file_is_told_with_its_line(written: str, told: str) -> None:

@@ -100,11 +100,15 @@ def test_a_vpd_that_fits_its_profile_is_taken() -> None:
 @pytest.mark.parametrize("vpd", ["99", "1234", "", "A12", "99 "])
 def test_a_vpd_that_the_names_of_a_profile_cannot_spell_is_a_configuration_error(vpd: str) -> None:
     for profile in (CSTF, GDW):
-        with pytest.raises(ConfigurationError, match=r"VPD '.*' does not fit profile .*: .* files are named .*_<vpd>_"):
+        with pytest.raises(
+            ConfigurationError, match=r"VPD '.*' does not match profile .*: .* file names have the format .*_<vpd>_"
+        ):
             check_vpd(profile, vpd)
 
 
-@pytest.mark.parametrize(("width", "sentence"), [("L(3)", "vpd of HDR is L(3)"), ("L(4)", "vpd_code of CDA is X(3)")])
+@pytest.mark.parametrize(
+    ("width", "sentence"), [("L(3)", "vpd of HDR has the format L(3)"), ("L(4)", "vpd_code of CDA has the format X(3)")]
+)
 def test_a_vpd_that_a_column_cannot_hold_is_a_configuration_error(tmp_path: Path, width: str, sentence: str) -> None:
     text = SOURCE.replace("(?P<vpd>[0-9]{3})", "(?P<vpd>[0-9]{3,4})").replace("- vpd L(3) M", f"- vpd {width} M")
     (tmp_path / "trust.yaml").write_text(text, encoding="utf-8")

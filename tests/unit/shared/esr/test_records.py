@@ -197,7 +197,7 @@ def test_a_birth_that_cannot_be_right_is_kept_with_a_warning(tmp_path: Path, bor
 @pytest.mark.parametrize("wrong", ["1,0", "1e3", "123456.0", "0.12345", " 1"])
 def test_a_malformed_number_is_r107(tmp_path: Path, wrong: str) -> None:
     record = read_one(tmp_path, "ASA", {**ASSIGNMENT, "fte": wrong})
-    assert record.faults == (Fault("R107", 2, "fte", "fte is not of the form N(9,4)"),)
+    assert record.faults == (Fault("R107", 2, "fte", "fte is not in the format N(9,4)"),)
 
 
 def test_a_fixed_number_without_its_zeros_is_r107() -> None:

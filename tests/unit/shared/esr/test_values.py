@@ -57,7 +57,7 @@ def test_a_time_with_a_zone_is_refused() -> None:
 
 @pytest.mark.parametrize("pattern", ["", "YYYYMM", "YYYYMMDDHH", "YYYYMMDDYYYY"])
 def test_a_pattern_that_is_no_whole_date_is_refused(pattern: str) -> None:
-    with pytest.raises(ValueError, match="is not made of"):
+    with pytest.raises(ValueError, match="must contain YYYY, MM and DD"):
         TimeFormat(pattern)
 
 

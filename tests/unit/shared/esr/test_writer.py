@@ -130,7 +130,7 @@ def test_without_a_version_the_first_of_the_profile_is_written(tmp_path: Path) -
 
 
 def test_a_request_always_has_the_number_one() -> None:
-    with pytest.raises(ValueError, match="always has the number 1"):
+    with pytest.raises(ValueError, match="must have the number 1"):
         write([], "CSR")
     assert esr_writing.write(CSTF, "CSR", [], seq=1) == b"HDR~CS_999_CST_CSR_20260303_00000001.DAT~20260303 180000\r\n"
 
@@ -173,7 +173,7 @@ def test_a_name_is_written_in_the_encoding_of_the_profile() -> None:
 def test_characters_no_file_can_carry_are_refused(name: str) -> None:
     error = refusal(last_name=name)
     assert error.record_code == "R106"
-    assert error.sentence.startswith("Record 2 (TCA): last_name holds a character")
+    assert error.sentence.startswith("Record 2 (TCA): last_name contains a character")
     assert "Neil" not in str(error)
 
 
@@ -211,9 +211,9 @@ def test_a_field_the_record_does_not_have_is_a_mistake_of_the_caller(name: str) 
 
 
 def test_a_record_of_another_kind_is_a_mistake_of_the_caller() -> None:
-    with pytest.raises(ValueError, match="PRD is not a record of CMP files"):
+    with pytest.raises(ValueError, match="record type PRD is not allowed in CMP files"):
         write([("PRD", {"person_id": "1"})])
-    with pytest.raises(ValueError, match="XXX is not a kind"):
+    with pytest.raises(ValueError, match="XXX is not a file kind"):
         write([], "XXX")
 
 

@@ -126,6 +126,6 @@ def test_secret_files_of_windows_are_read(monkeypatch: pytest.MonkeyPatch, tmp_p
 
 def test_a_secret_file_that_is_no_text_is_named(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
     (tmp_path / "esrbridge_api_token").write_bytes(PASSWORD.encode() + b"\0")
-    with pytest.raises(ConfigurationError, match="esrbridge_api_token is not text") as refused:
+    with pytest.raises(ConfigurationError, match="esrbridge_api_token is not a text file") as refused:
         load(monkeypatch)
     assert PASSWORD not in "".join(traceback.format_exception(refused.value))

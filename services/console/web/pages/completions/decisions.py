@@ -12,11 +12,11 @@ from shared.contracts import accounts
 MAX_REFERENCES: Final = 5
 
 DECISION_LABELS: Final = {
-    "resend": "Send it again, marked as a resend",
-    "withdraw": "Withdraw it: ESR is to give it back, or is never sent it",
-    "restore": "Take the withdrawal back: it is to count again",
-    "settle": "Give it up: nothing more is sent of it",
-    "reopen": "Take it up again",
+    "resend": "Resend it: it will be marked as a resend",
+    "withdraw": "Withdraw it: ESR will be asked to remove it, or it will not be sent",
+    "restore": "Undo the withdrawal: it will count again",
+    "settle": "Abandon it: nothing more will be sent for it",
+    "reopen": "Reopen it",
 }
 _REVERSE_DECISIONS: Final = {"withdraw": "restore", "settle": "reopen"}
 

@@ -16,8 +16,8 @@ from shared.network.service_client import RefusedError
 
 PAGE_SIZE: Final = 50
 STATES: Final = ("open", "overdue", "confirmed", "rejected")
-NO_PAGE_MESSAGE: Final = "There is no such page of the list."
-SUCCESS_MESSAGE: Final = "They are sent again with the next file, marked as resends."
+NO_PAGE_MESSAGE: Final = "This page of the list does not exist."
+SUCCESS_MESSAGE: Final = "The completions will be sent again in the next file, marked as resends."
 
 Problem = tuple[str, str]
 
@@ -26,7 +26,7 @@ async def list_items(context: PageRequest) -> Response:
     """List items: all, or those of a state, a code or a file."""
     filters = {name: context.asked(name) for name in ("state", "code", "file", "reference")}
     if filters["state"] not in ("", *STATES):
-        raise PageError(404, "There is no such state.")
+        raise PageError(404, "This status does not exist.")
     return await show_items(context, {name: value for name, value in filters.items() if value})
 
 
@@ -71,7 +71,7 @@ async def list_unmatched(context: PageRequest) -> Response:
     return context.page(
         "completions/unmatched.html",
         trust=context.trust,
-        odd=result["unmatched"],
+        anomalies=result["unmatched"],
         after=result["next"],
         paged=bool(after),
     )
@@ -121,7 +121,7 @@ async def show_file(
     """Show one completion file."""
     result = await fetch_json(context, confirmations.LIST_SENT_FILES.at(context.vpd), file=name, limit=1)
     if not result["files"]:
-        raise PageError(404, "No completion file of this name has been sent.")
+        raise PageError(404, "No completion file with this name has been sent.")
     first = await fetch_optional_json(context, confirmations.LIST_ITEMS.at(context.vpd), file=name, limit=PAGE_SIZE)
     return context.page(
         "completions/file.html",

@@ -34,13 +34,13 @@ MAX_COUNTED: Final = 1000
 Problem = tuple[str, str]
 
 SUCCESS_MESSAGES: Final = {
-    "resend": "It is sent again with the next file, marked as a resend.",
-    "withdraw": "ESR is asked to give it back with the next file, or is never sent it.",
-    "restore": "It counts again; it goes with the next file.",
-    "settle": "It is given up: nothing more is sent of it until the LMS says something new.",
-    "reopen": "It is taken up again.",
-    "write": "The file was written; what is not delivered is on its way.",
-    "nothing": "There was nothing to write.",
+    "resend": "It will be sent again in the next file, marked as a resend.",
+    "withdraw": "The next file will ask ESR to remove it. If it has not been sent yet, it will not be sent.",
+    "restore": "It has been restored and will be sent in the next file.",
+    "settle": "It has been abandoned. Nothing more will be sent for it unless it changes in the LMS.",
+    "reopen": "It has been reopened.",
+    "write": "The file has been created. Anything not yet delivered is being sent.",
+    "nothing": "There was nothing to send, so no file was created.",
 }
 
 
@@ -106,7 +106,14 @@ async def _render_person(context: PageRequest, number: str, status: int = 200, *
         who, action = context.caller.who, "looked up completions"
         await context.site.sessions.record_audit(context.vpd, who, action, subject=hash_person(person_id))
     return await _render_completions(
-        context, completions, status, by_person=True, staff=number, more=more, away=people is None, **extra
+        context,
+        completions,
+        status,
+        by_person=True,
+        staff=number,
+        more=more,
+        people_unavailable=people is None,
+        **extra,
     )
 
 
@@ -121,7 +128,7 @@ async def _render_history(context: PageRequest, status: int = 200, **extra: Any)
         context, confirmations.GET_LEDGER.at(context.vpd), reference=reference, limit=MAX_COMPLETIONS
     )
     if not page["completions"]:
-        raise PageError(404, "Nothing was sent under this reference.")
+        raise PageError(404, "Nothing has been sent with this reference.")
     return await _render_completions(context, page["completions"], status, reference=reference, **extra)
 
 
@@ -135,15 +142,15 @@ async def _render_completions(context: PageRequest, completions: list[Json], sta
         "staff": "",
         "reference": "",
         "more": False,
-        "away": False,
+        "people_unavailable": False,
     }
     return context.page(
         "completions/completion.html",
         status,
         trust=context.trust,
-        lives=[
+        histories=[
             {
-                "said": completion,
+                "completion": completion,
                 "decisions": past_decisions,
                 "offers": available_decisions(completion, past_decisions),
                 "fault_column": columns.get((completion["person_id"], completion["key"])),
@@ -171,10 +178,10 @@ async def decide(context: PageRequest) -> Response:
     target = {name: form_field(context, name) for name in ("reference", "file", "code", "person_id", "key")}
     target = {name: value for name, value in target.items() if value}
     if not target:
-        raise PageError(422, "The form does not say what it is about.")
+        raise PageError(422, "The form does not identify any completions.")
     form_id = form_field(context, "place", 20) or "decide"
     if decision not in ("resend", "withdraw", "restore", "settle", "reopen"):
-        return await _render_error(context, target, 422, (f"{form_id}-decision", "Choose what to do"))
+        return await _render_error(context, target, 422, (f"{form_id}-decision", "Select what to do"))
     if not why:
         return await _render_error(context, target, 422, (f"{form_id}-why", REASON_REQUIRED_MESSAGE))
     fields: dict[str, Any] = {"decision": decision, **target}
@@ -213,7 +220,7 @@ async def write_file(context: PageRequest) -> Response:
     why, typed = form_reason(context), form_field(context, "day", 40)
     day = parse_form_date(typed)
     if typed and day is None:
-        return await _render_overview(context, 422, problem=("write-day", f"{DATE_FORMAT_MESSAGE}, or leave it empty"))
+        return await _render_overview(context, 422, problem=("write-day", f"{DATE_FORMAT_MESSAGE}, or leave it blank"))
     if not why:
         return await _render_overview(context, 422, problem=("write-why", REASON_REQUIRED_MESSAGE))
     try:

@@ -76,7 +76,7 @@ async def download(context: PageRequest) -> Response:
         return await show(context)
     statistics = await fetch_compliance(context, compliance.GET_STATISTICS, by=query.by, **query.params)
     rows = sorted(statistics["rows"], key=lambda row: (row["percent"], row["name"].casefold()))
-    total = [statistics["total"] | {"key": "", "name": "In all"}] if statistics["total"] else []
+    total = [statistics["total"] | {"key": "", "name": "Total"}] if statistics["total"] else []
     cells = [[row["name"] or "None", *(row[name] for name in COLUMNS)] for row in (*rows, *total)]
     file_format: DownloadFormat = "xlsx" if context.asked("format") == "xlsx" else "csv"
     table = Sheet(f"Compliance {statistics['day']}", [GROUPINGS[query.by], *COLUMNS.values()], cells)

@@ -40,7 +40,7 @@ async def reveal_names(context: PageRequest) -> Response:
     query, problem = parse_query(lambda name: context.form.get(name, "").strip()[:300])
     why = context.form.get("why", "").strip()[:1000]
     if not why:
-        problem = problem or ("why", "Say why you need the names")
+        problem = problem or ("why", "Enter why you need to see the names")
     if problem:
         return await _render(context, query, problem)
     requested_format = context.form.get("as", "")

@@ -57,9 +57,9 @@ def build_plot(months: Sequence[Mapping[str, Any]], target: float) -> Plot | Non
     points = [(round(LEFT + spacing * index, 1), height(share)) for index, share in enumerate(shares)]
     today_index = len(past) - 1
     first, last = past[0], past[-1]
-    description = f"Valid training, month by month: {first['percent']}% in {_month_name(first)}, {last['percent']}% now"
+    description = f"Valid training by month: {first['percent']}% in {_month_name(first)}, {last['percent']}% now"
     if len(months) > len(past):
-        description += f", {months[-1]['percent']}% in {_month_name(months[-1])} if nobody learns anything"
+        description += f", forecast {months[-1]['percent']}% in {_month_name(months[-1])} with no further training"
     return Plot(
         past=_polyline(points[: today_index + 1]),
         ahead=_polyline(points[today_index:]) if len(points) > today_index + 1 else "",

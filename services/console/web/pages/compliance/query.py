@@ -101,5 +101,5 @@ async def fetch_compliance(context: PageRequest, operation: AnyOperation, **para
     """Return the service's response. Raises PageError."""
     response = await fetch_optional_json(context, operation.at(context.vpd), **params)
     if response is None:
-        raise PageError(503, "The service that knows who has learnt what does not answer. Try again in a moment.")
+        raise PageError(503, "The competency service did not respond. Try again in a moment.")
     return dict(response)

@@ -36,7 +36,7 @@ from shared.contracts import mappings
 from shared.errors import DecisionError
 from shared.network.service_client import RefusedError
 
-CONFLICT_MESSAGE: Final = "Somebody changed the mappings meanwhile. Look at them again, then decide"
+CONFLICT_MESSAGE: Final = "Someone else has changed the mappings. Check them, then try again"
 NEW: Final = "new"
 
 
@@ -84,7 +84,7 @@ async def remove(context: PageRequest) -> Response:
     content, _ = await fetch_current(context)
     number, row = _find_row(context, content)
     if row is None:
-        raise PageError(404, "There is no such mapping in the draft.")
+        raise PageError(404, "This mapping is not in the draft.")
     why = form_reason(context)
     problem = None if why else ("remove-why", REASON_REQUIRED_MESSAGE)
     if problem is None and content_hash(content) != form_field(context, "seen"):
@@ -139,7 +139,7 @@ def _find_row(context: PageRequest, content: Json) -> tuple[int, MappingRow | No
     rows = mappings_from_json(content).mappings
     number = parse_number(name)
     if name != NEW and not 0 < number <= len(rows):
-        raise PageError(404, "There is no such mapping in the draft.")
+        raise PageError(404, "This mapping is not in the draft.")
     return (0, None) if name == NEW else (number, rows[number - 1])
 
 
@@ -179,7 +179,7 @@ async def _render_form(
         trust=context.trust,
         number=number,
         line=str(number) if number else NEW,
-        said=values | {"competence_id": key or values["competence"], "certification": chosen},
+        values=values | {"competence_id": key or values["competence"], "certification": chosen},
         seen=fingerprint,
         directions=DIRECTIONS,
         expiries=EXPIRIES,

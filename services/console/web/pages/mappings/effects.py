@@ -2,7 +2,7 @@
 
 from collections.abc import Mapping
 
-from services.console.web.formatting import format_count
+from shared.common.counts import format_count
 
 Counts = Mapping[str, Mapping[str, int]]
 
@@ -12,21 +12,19 @@ def describe_effects(people: Counts) -> str:
     lms, esr, evidence = people["to-lms"], people["to-esr"], people["evidence"]
     parts = []
     if lms["gain"]:
-        parts.append(
-            f"{_count_people(lms['gain'], 'gets', 'get')} a certification in the LMS for training that ESR holds"
-        )
+        parts.append(f"{_count_people(lms['gain'], 'gets', 'get')} an LMS certification for training recorded in ESR")
     if esr["gain"]:
         parts.append(f"training that {_count_people(esr['gain'], 'has', 'have')} completed in the LMS is sent to ESR")
     if lms["lose"]:
-        parts.append(f"training of {_count_people(lms['lose'])} no longer counts as the certification it counted as")
+        parts.append(f"training for {_count_people(lms['lose'])} no longer counts towards its current certification")
     if esr["lose"]:
         parts.append(
-            f"completions of {_count_people(esr['lose'])} no longer stand for the competence they stood for in ESR"
+            f"completions for {_count_people(esr['lose'])} no longer count towards their current ESR competence"
         )
     if not parts and (evidence["gain"] or evidence["lose"]):
-        parts.append(f"only evidence in the LMS changes, for {_count_people(max(evidence['gain'], evidence['lose']))}")
+        parts.append(f"only LMS evidence changes, for {_count_people(max(evidence['gain'], evidence['lose']))}")
     if not parts:
-        return "Nothing changes for anybody today."
+        return "No one is affected today."
     text = ", and ".join(filter(None, ("; ".join(parts[:-1]), parts[-1])))
     return f"{text[0].upper()}{text[1:]}."
 

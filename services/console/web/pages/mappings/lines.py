@@ -16,13 +16,13 @@ Problem = tuple[str, str]
 FIELDS: Final = ("competence_id", "competence", "certification", "direction", "from", "until", "expiry", "period")
 DIRECTIONS: Final = (
     ("both", "Both ways"),
-    ("to-lms", "To the LMS: what ESR holds counts there"),
-    ("to-esr", "To ESR: what people complete in the LMS is sent"),
+    ("to-lms", "To the LMS: training recorded in ESR counts in the LMS"),
+    ("to-esr", "To ESR: training completed in the LMS is sent to ESR"),
 )
 EXPIRIES: Final = (
-    ("lms", "What the LMS shows"),
-    ("esr", "By the renewal period of ESR's definition"),
-    ("local", "By a period of your own"),
+    ("lms", "Use the LMS expiry date"),
+    ("esr", "Use ESR's renewal period"),
+    ("local", "Use your own period"),
 )
 _PERIOD_PATTERN: Final = re.compile(PERIOD)
 
@@ -61,15 +61,15 @@ def read_form(said: dict[str, str], before: MappingRow | None) -> tuple[MappingR
         row = MappingRow.model_validate({name: value or None for name, value in said.items() if value})
     except ValidationError as error:
         name = str(error.errors()[0]["loc"][0]) if error.errors()[0]["loc"] else "competence_id"
-        return None, (name if name in FIELDS else "competence_id", "What was entered cannot be kept")
+        return None, (name if name in FIELDS else "competence_id", "This value is not valid")
     return (row.model_copy(update={"accept": before.accept}) if before else row), None
 
 
 def _validate(values: dict[str, str]) -> Problem | None:
     if not (values["competence_id"] or values["competence"]):
-        return "competence_id", "Choose the competence"
+        return "competence_id", "Select a competence"
     if not values["certification"]:
-        return "certification", "Choose the certification in the LMS"
+        return "certification", "Select an LMS certification"
     return _validate_dates(values) or _validate_period(values)
 
 
@@ -77,17 +77,17 @@ def _validate_dates(values: dict[str, str]) -> Problem | None:
     days = {name: parse_form_date(values[name]) for name in ("from", "until")}
     for name, day in days.items():
         if values[name] and day is None:
-            return name, f"{DATE_FORMAT_MESSAGE}, or leave it empty"
+            return name, f"{DATE_FORMAT_MESSAGE}, or leave it blank"
     if days["from"] and days["until"] and days["until"] < days["from"]:
-        return "until", "The last day is before the first"
+        return "until", "The last day must be the same as or after the first day"
     return None
 
 
 def _validate_period(values: dict[str, str]) -> Problem | None:
     if values["period"] and values["expiry"] != "local":
-        return "period", "A period needs the expiry by a period of your own"
+        return "period", "To enter a period, select 'Use your own period' for the expiry"
     if values["period"] and not _PERIOD_PATTERN.match(values["period"]):
-        return "period", "Write the period as 2 years, 18 months, 6 weeks or 90 days"
+        return "period", "Enter a period like 2 years, 18 months, 6 weeks or 90 days"
     return None
 
 

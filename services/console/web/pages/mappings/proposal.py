@@ -21,7 +21,7 @@ from shared.contracts import mappings
 from shared.network.service_client import RefusedError
 
 Problem = tuple[str, str]
-DEFAULT_REASON: Final = "Chosen from the proposal by subject, level and period"
+DEFAULT_REASON: Final = "Selected from the proposal, based on subject, level and period"
 
 
 async def show(context: PageRequest) -> Response:
@@ -98,9 +98,9 @@ def _build_rows(proposal: Json, form: Mapping[str, str]) -> list[Json]:
 
 def _validate(chosen: list[Json], why: str) -> Problem | None:
     if not chosen:
-        return "take-1", "Tick at least one competence"
+        return "take-1", "Select at least 1 competence"
     for row in chosen:
         if not row["chosen"]:
             name = row["subject"] or row["competence"]
-            return f"as-{row['place']}", f"Choose a certification for {name}, or take the tick away"
+            return f"as-{row['place']}", f"Select a certification for {name}, or untick it"
     return None if why else ("why", REASON_REQUIRED_MESSAGE)

@@ -88,7 +88,7 @@ def read_with_warnings(content: bytes, existing: MappingSet, names: DisplayNames
     try:
         table = open_table(io.BytesIO(content), _EXPECTED_HEADINGS, CsvFormat())
         if not {ID, COMPETENCE} & table.columns.keys():
-            raise SheetError(f"the headings lack '{COMPETENCE}'")
+            raise SheetError(f"the '{COMPETENCE}' column is missing")
         for number, values in _read_values(table, errors):
             values["certification"] = cells.get(_normalise(values["certification"]), values["certification"])
             row = _parse_row(values, number, errors)
@@ -114,7 +114,7 @@ def _read_values(table: Table, errors: list[str]) -> Iterator[tuple[int, dict[st
             order.add(values[name], f"row {line.line}, {_FIELDS[name]}")
         days = {name: parse_form_date(values[name]) for name in _DATE_FIELDS if values[name]}
         if len(line.cells) > table.width:
-            errors.append(f"row {line.line}: a row has the wrong number of columns; quote values that hold a comma")
+            errors.append(f"row {line.line}: wrong number of columns. Put quotes around values that contain a comma")
         elif corrupted := [name for name, value in values.items() if CELL_ERROR.fullmatch(value)]:
             errors.append(f"row {line.line}, {_FIELDS[corrupted[0]]}: {LmsCode.L109.meaning}")
         elif unreadable := [name for name, day in days.items() if day is None]:
@@ -122,14 +122,14 @@ def _read_values(table: Table, errors: list[str]) -> Iterator[tuple[int, dict[st
         else:
             yield line.line, values | {name: str(day) for name, day in days.items()}
     if order.location:
-        raise SheetError(f"{order.location}: {LmsCode.L009.meaning}; write every day as 31/03/2026")
+        raise SheetError(f"{order.location}: {LmsCode.L009.meaning}. Enter all dates in the format 31/03/2026")
 
 
 def _parse_row(values: dict[str, str], number: int, errors: list[str]) -> MappingRow | None:
     for name, words in (("direction", DIRECTIONS), ("expiry", EXPIRIES)):
         coded = {_normalise(word): code for code, word in words.items()} | {code: code for code in words}
         if values[name] and _normalise(values[name]) not in coded:
-            errors.append(f"row {number}, {_FIELDS[name]}: write {', '.join(words.values())}")
+            errors.append(f"row {number}, {_FIELDS[name]}: enter one of {', '.join(words.values())}")
             return None
         values[name] = coded.get(_normalise(values[name]), "")
     try:
@@ -137,7 +137,7 @@ def _parse_row(values: dict[str, str], number: int, errors: list[str]) -> Mappin
     except ValidationError as error:
         first = error.errors()[0]
         column = _FIELDS.get(str(first["loc"][0]), "") if first["loc"] else ""
-        message = "write it as 2 years, 18 months, 6 weeks or 90 days" if column == PERIOD else ""
+        message = "enter a period like 2 years, 18 months, 6 weeks or 90 days" if column == PERIOD else ""
         message = message or str(first["msg"]).removeprefix("Value error, ")
         errors.append(f"row {number}{f', {column}' if column else ''}: {message}")
         return None

@@ -62,7 +62,7 @@ async def upload(context: PageRequest) -> Response:
     file = context.files.get("file", uploads.Upload()).content
     content, _ = await fetch_current(context)
     if not file.strip():
-        return await _render(context, 422, ("file", "Choose the spreadsheet"))
+        return await _render(context, 422, ("file", "Select a spreadsheet"))
     if not form_reason(context):
         return await _render(context, 422, ("why", REASON_REQUIRED_MESSAGE))
     if content_hash(content) != form_field(context, "seen"):
@@ -76,7 +76,7 @@ async def upload(context: PageRequest) -> Response:
             context, mappings_to_json(mapping_set), form_reason(context)[: MAX_REASON_LENGTH - len(note)] + note
         )
     except sheet.SheetError as error:
-        return await _render(context, 422, ("file", f"Nothing is changed: {error}"))
+        return await _render(context, 422, ("file", f"Nothing was changed: {error}"))
     except RefusedError as error:
         return await _render(context, 409, ("file", error.sentence))
     return RedirectResponse(context.path("mappings", "draft" if warnings else "preview"), 303)

@@ -31,10 +31,13 @@ from shared.network.service_client import RefusedError
 MAX_UNMAPPED_SHOWN: Final = 20
 PREVIEW_SAMPLE_SIZE: Final = 3
 SUCCESS_MESSAGES: Final = {
-    "draft": "The draft is changed. Nothing is in force until it is applied.",
-    "discard": "The draft is thrown away.",
-    "apply": "The draft is in force, or will be on its day. The people concerned follow within minutes.",
-    "undo": "The version before is in force again, or what was to come is called off.",
+    "draft": "The draft has been updated. Changes will not take effect until you apply it.",
+    "discard": "The draft has been discarded.",
+    "apply": (
+        "The draft has been applied. It is active now, or will be on its start date. The people affected will then be "
+        "updated within minutes."
+    ),
+    "undo": "The previous version is active again, or the scheduled version has been cancelled.",
 }
 
 
@@ -115,7 +118,7 @@ async def draft(context: PageRequest) -> Response:
 async def _render_draft(context: PageRequest, status: int = 200, **extra: Any) -> Response:  # noqa: ANN401 - for the template
     state = await fetch_json(context, mappings.GET_MAPPINGS.at(context.vpd))
     if state["draft"] is None:
-        raise PageError(404, "There is no draft of the mappings. It may have been applied or thrown away.")
+        raise PageError(404, "There are no draft mappings. The draft may have been applied or discarded.")
     content = state["draft"]["content"]
     check, display_names = await asyncio.gather(
         fetch_optional_json(context, mappings.CHECK_DRAFT.at(context.vpd)), fetch_names(context)
@@ -148,7 +151,7 @@ async def preview(context: PageRequest) -> Response:
     return context.page(
         "mappings/preview.html",
         trust=context.trust,
-        found=result,
+        preview=result,
         effect=describe_effects(result["people"]),
         names=display_names,
         check=check,
@@ -194,7 +197,7 @@ async def apply(context: PageRequest) -> Response:
     why, day_text = form_reason(context), form_field(context, "day", 20)
     day = parse_form_date(day_text)
     if day_text and day is None:
-        return await _render_draft(context, 422, problem=("apply-day", f"{DATE_FORMAT_MESSAGE}, or leave it empty"))
+        return await _render_draft(context, 422, problem=("apply-day", f"{DATE_FORMAT_MESSAGE}, or leave it blank"))
     if not why:
         return await _render_draft(context, 422, problem=("apply-why", REASON_REQUIRED_MESSAGE))
     content, number = await fetch_current(context)
@@ -227,7 +230,7 @@ async def undo(context: PageRequest) -> Response:
     latest_version = str((state["later"] or state)["version"])
     if latest_version != seen:
         return await _render_overview(
-            context, 409, problem=("undo-why", "Another version is in force by now. Look again")
+            context, 409, problem=("undo-why", "A different version is now active. Check it, then try again")
         )
     return await _run_action(context, "undo", {"why": why}, f"version {latest_version}", _render_overview, "undo-why")
 

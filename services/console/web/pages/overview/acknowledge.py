@@ -10,7 +10,7 @@ from services.console.web.page_helpers import REASON_REQUIRED_MESSAGE, form_reas
 from shared.contracts.issues import IssueKind
 from shared.errors import DecisionError
 
-CONFLICT_MESSAGE: Final = "This issue has grown since the page was shown. Check it again before you acknowledge it"
+CONFLICT_MESSAGE: Final = "This issue has got worse since you opened the page. Check it again before you acknowledge it"
 
 
 async def show(context: PageRequest, status: int = 200, problem: tuple[str, str] | None = None) -> Response:

@@ -72,7 +72,7 @@ async def switch(context: PageRequest) -> Response:
     """Redirect to another trust's nightly summary."""
     vpd = context.asked("trust")
     if vpd not in context.caller.trusts:
-        raise PageError(404, "There is no such trust, or you have no role at it.")
+        raise PageError(404, "This trust does not exist, or you do not have a role there.")
     return RedirectResponse(f"/trusts/{vpd}/tonight", 303)
 
 

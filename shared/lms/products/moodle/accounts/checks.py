@@ -55,13 +55,17 @@ async def check_site(call: MoodleClient, search: MoodleSearch, extra_functions: 
     if reply.finding is not None:
         return [reply.finding]
     if reply.verdict == "lost":
-        raise LmsUnavailableError("Moodle did not answer")
+        raise LmsUnavailableError("Moodle did not respond")
     if reply.verdict != "done" or not isinstance(reply.value, dict):
         return [moodle_errors.NOT_MOODLE]
     search.load_site_info(reply.value)
     missing = _missing_functions(reply.value, (*FUNCTIONS, *extra_functions))
     if missing:
-        return [Finding("functions-missing", f"Add to the external service in Moodle: {', '.join(missing)}.")]
+        return [
+            Finding(
+                "functions-missing", f"Add these functions to the external service in Moodle: {', '.join(missing)}."
+            )
+        ]
     problems = _check_service_account(reply.value)
     try:
         problems += await _check_time_zone(search) + await _check_canary(search)
@@ -78,7 +82,9 @@ def _missing_functions(info: dict[str, Any], needed: Sequence[str]) -> list[str]
 def _check_service_account(info: dict[str, Any]) -> list[Finding]:
     if not info.get("userissiteadmin"):
         return []
-    message = "The token belongs to a site administrator, who could change other administrators; use a service account."
+    message = (
+        "The token belongs to a site administrator, so it could change other administrators. Use a service account."
+    )
     return [Finding("service-account-admin", message)]
 
 
@@ -87,14 +93,14 @@ async def _check_time_zone(search: MoodleSearch) -> list[Finding]:
     own_id = str(await search.own_id())
     rows = await search.by_field("id", [own_id])
     if not rows:
-        return [Finding("view-rights-missing", "Moodle does not show the service account to itself.")]
+        return [Finding("view-rights-missing", "The service account cannot view its own profile in Moodle.")]
     if rows[0].timezone == "99" or _is_equivalent_zone(rows[0].timezone, search.zone):
         return []
     return [
         Finding(
             "service-zone-wrong",
-            f"The service account lives in time zone {rows[0].timezone}, so dates it writes are another day's "
-            f"elsewhere; set it to the site's, {search.zone.key}.",
+            f"The service account's time zone is {rows[0].timezone}, so other users may see its dates as a different "
+            f"day. Set it to the site's time zone, {search.zone.key}.",
         )
     ]
 
@@ -113,18 +119,19 @@ def _is_equivalent_zone(name: str, zone: ZoneInfo) -> bool:
 async def _check_canary(search: MoodleSearch) -> list[Finding]:
     """Look up a known account with every search that we use. The token's own account is always visible."""
     if not search.known_user:
-        return [Finding("canary-unset", "Set lms.moodle.known_user to the idnumber of an account that will stay.")]
+        return [Finding("canary-unset", "Set lms.moodle.known_user to the ID number of a permanent account.")]
     rows = await search.by_field("idnumber", [search.known_user])
     if not rows:
         message = (
-            "Moodle does not show the known account (lms.moodle.known_user): it is not there, or the service account "
-            "lacks moodle/user:viewdetails and moodle/user:viewalldetails. Without them nobody seems to be there."
+            "Moodle did not return the known account (lms.moodle.known_user). Check that it exists and that the "
+            "service account has moodle/user:viewdetails and moodle/user:viewalldetails. Without these capabilities, "
+            "the site appears to have no accounts."
         )
         return [Finding("canary-unseen", message)]
     if rows[0].id == await search.own_id():
-        return [Finding("canary-own", "lms.moodle.known_user is the service account itself; name another account.")]
+        return [Finding("canary-own", "lms.moodle.known_user is the service account. Choose a different account.")]
     if len(rows) > 1:
-        return [Finding("canary-ambiguous", "Several accounts have the idnumber of lms.moodle.known_user.")]
+        return [Finding("canary-ambiguous", "More than 1 account has the ID number set in lms.moodle.known_user.")]
     return _check_hidden_fields(rows[0]) or await _check_searches(search, rows[0])
 
 
@@ -132,8 +139,9 @@ def _check_hidden_fields(row: MoodleUser) -> list[Finding]:
     if not row.missing:
         return []
     message = (
-        f"Moodle hides {', '.join(row.missing)} of other accounts: the service account lacks moodle/site:viewfullnames "
-        "or moodle/site:viewuseridentity, or 'email' is not among the site's user identity fields (showuseridentity)."
+        f"Moodle hides these fields for other accounts: {', '.join(row.missing)}. Check that the service account has "
+        "moodle/site:viewfullnames and moodle/site:viewuseridentity, and that 'email' is one of the site's user "
+        "identity fields (showuseridentity)."
     )
     return [Finding("view-rights-missing", message)]
 
@@ -147,7 +155,9 @@ async def _check_searches(search: MoodleSearch, row: MoodleUser) -> list[Finding
     failed = sorted(name for name, rows in searches.items() if row.id not in {item.id for item in rows})
     if not failed:
         return []
-    return [Finding("search-rights-missing", f"Moodle does not find the known account by its {', '.join(failed)}.")]
+    return [
+        Finding("search-rights-missing", f"Moodle cannot find the known account when searching by {', '.join(failed)}.")
+    ]
 
 
 async def _check_write_permissions(call: MoodleClient) -> list[Finding]:
@@ -155,5 +165,7 @@ async def _check_write_permissions(call: MoodleClient) -> list[Finding]:
     for function, code, capability, pairs in _WRITE_PROBES:
         reply = await call.exchange(function, pairs)
         if reply.finding is not None:
-            problems.append(Finding(code, f"The service account lacks {capability}; allow it in the account's role."))
+            problems.append(
+                Finding(code, f"The service account does not have {capability}. Allow it in the account's role.")
+            )
     return problems

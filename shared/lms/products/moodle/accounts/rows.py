@@ -46,11 +46,11 @@ class MoodleUser:
 def parse_users(value: object, zone: ZoneInfo) -> list[MoodleUser]:
     """Parse the accounts in a response. Raises LmsUnavailableError if it has an unexpected shape."""
     if not isinstance(value, list):
-        raise LmsUnavailableError("what answered a look-up is not Moodle: it sent no list")
+        raise LmsUnavailableError("the lookup response is not from Moodle (expected a list)")
     try:
         return [_parse_user(user, zone) for user in value]
     except (KeyError, TypeError, ValueError, AttributeError, OverflowError) as error:
-        raise LmsUnavailableError(f"Moodle sent an account of another shape ({type(error).__name__})") from None
+        raise LmsUnavailableError(f"Moodle sent an account in an unexpected format ({type(error).__name__})") from None
 
 
 def _parse_user(payload: Mapping[str, Any], zone: ZoneInfo) -> MoodleUser:

@@ -42,7 +42,9 @@ class MoodleSearch:
         """Store the service account's id and permitted functions from the site information."""
         user_id = info.get("userid") if isinstance(info, dict) else None
         if not isinstance(user_id, int):
-            raise LmsUnavailableError("what answered is not Moodle: its site information has another shape")
+            raise LmsUnavailableError(
+                "the response is not from Moodle (the site information is in an unexpected format)"
+            )
         self._own_id = user_id
         functions = info.get("functions", ()) if isinstance(info, dict) else ()
         self._functions = frozenset(str(item.get("name")) for item in functions if isinstance(item, dict))
@@ -55,7 +57,8 @@ class MoodleSearch:
         """
         if not self.known_user:
             raise LmsMisconfiguredError(
-                "lms.moodle.known_user is not set: nobody could tell an empty answer from a blind one", "canary-unset"
+                "lms.moodle.known_user is not set, so the bridge cannot check whether accounts are missing or hidden",
+                "canary-unset",
             )
         matches: dict[str, list[MoodleUser]] = {}
         for batch in batch_values(sorted(set(idnumbers) - {""}), self._call.variables, reserved=2):
@@ -63,7 +66,7 @@ class MoodleSearch:
             known = [row for row in rows if row.idnumber == self.known_user]
             if not known or known[0].missing:
                 raise LmsMisconfiguredError(
-                    "Moodle does not show the known account (lms.moodle.known_user) any more", "canary-unseen"
+                    "Moodle no longer returns the known account (lms.moodle.known_user)", "canary-unseen"
                 )
             for row in rows:
                 matches.setdefault(row.idnumber, []).append(row)
@@ -113,7 +116,9 @@ class MoodleSearch:
         )
         if not isinstance(response, dict) or response.get("warnings"):
             # Moodle ignores an unknown key and returns every user.
-            raise LmsMisconfiguredError(f"Moodle does not search accounts by {key}; its version may not be known.")
+            raise LmsMisconfiguredError(
+                f"Moodle cannot search for accounts by {key}. This version of Moodle may not be supported."
+            )
         return parse_users(response.get("users"), self.zone)
 
 

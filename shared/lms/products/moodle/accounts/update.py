@@ -136,7 +136,8 @@ class AccountUpdater:
                     self.cache_middle_names(desired[key])
             elif key in desired and has_time_zone_mismatch(row, desired[key], self._search.zone):
                 raise LmsMisconfiguredError(
-                    "Moodle keeps dates in another time zone than lms.time_zone: set the service account's right.",
+                    "Moodle stores dates in a different time zone from lms.time_zone. Correct the service account's "
+                    "time zone.",
                     "service-zone-wrong",
                 )
             else:

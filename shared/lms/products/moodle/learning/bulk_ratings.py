@@ -56,7 +56,7 @@ class BulkRatingWriter:
         queries = [{"user": rating.idnumber, "competency": rating.competency} for rating in ratings]
         lookups = await self._plugin.request("ratings", queries, framework=self._settings.framework)
         if lookups is None:
-            raise LmsUnavailableError("Moodle's answer to a look at ratings did not arrive")
+            raise LmsUnavailableError("Moodle did not respond to a ratings lookup")
         notes_by_pair: dict[tuple[int, int], list[Note]] = {}
         results: list[OperationResult] = []
         todo: dict[int, Json] = {}

@@ -15,17 +15,21 @@ from shared.lms.web_services.client import MoodleClient, Reply
 FUNCTIONS: Final = (*moodle_book.FUNCTIONS, GRADE, SUMMARY)
 
 _RIGHTS: Final = "moodle/competency:competencyview, :usercompetencyview and :competencygrade"
-_NO_RIGHT: Final = Finding("rating-right-missing", f"The service account lacks one of {_RIGHTS}; allow it in its role.")
-_NO_FRAMEWORK: Final = Finding(
-    "framework-unknown", "There is no competency framework with the id of lms.moodle.framework."
+_NO_RIGHT: Final = Finding(
+    "rating-right-missing", f"The service account is missing one of {_RIGHTS}. Allow it in the account's role."
 )
-_EMPTY: Final = Finding("framework-empty", "The competency framework of lms.moodle.framework has no competency yet.")
+_NO_FRAMEWORK: Final = Finding(
+    "framework-unknown", "There is no competency framework with the ID set in lms.moodle.framework."
+)
+_EMPTY: Final = Finding(
+    "framework-empty", "The competency framework set in lms.moodle.framework has no competencies yet."
+)
 _UNSUITABLE_SCALE: Final = Finding(
-    "scale-unfit", "The scale has no value that is proficient, or not the one that lms.moodle.grade names."
+    "scale-unfit", "The scale has no proficient value, or does not have the value set in lms.moodle.grade."
 )
 _NO_EVIDENCE_COMPETENCY: Final = Finding(
     "evidence-competency-unknown",
-    "No competency of the framework has the idnumber of lms.moodle.evidence_competency.",
+    "No competency in the framework has the ID number set in lms.moodle.evidence_competency.",
 )
 
 

@@ -57,7 +57,7 @@ class CompetencyLookup:
             pairs += [(f"filters[{number}][column]", name), (f"filters[{number}][value]", filter_value)]
         rows = await self._call.query(_LIST, pairs)
         if not isinstance(rows, list) or not all(isinstance(row, dict) for row in rows):
-            raise LmsUnavailableError("what answered a look-up of competencies is not Moodle")
+            raise LmsUnavailableError("the competency lookup response is not from Moodle")
         return rows
 
     async def _parse_competency(self, row: Mapping[str, Any]) -> Competency:
@@ -71,7 +71,9 @@ class CompetencyLookup:
         try:
             return Competency(int(row["id"]), await self._grade(scale_owner))
         except (KeyError, TypeError, ValueError) as error:
-            raise LmsUnavailableError(f"Moodle sent a competency of another shape ({type(error).__name__})") from None
+            raise LmsUnavailableError(
+                f"Moodle sent a competency in an unexpected format ({type(error).__name__})"
+            ) from None
 
     async def _grade(self, scale_owner: Any) -> int:  # noqa: ANN401 - JSON; what it lacks is caught by the caller
         """Return the grade that is set, else the highest proficient one; 0 when the scale does not have it."""

@@ -152,4 +152,4 @@ def _note_texts(summary: Any) -> list[str]:  # noqa: ANN401 - JSON
     try:
         return [item["note"] or "" for item in summary["evidence"]]
     except (KeyError, TypeError) as error:
-        raise LmsUnavailableError(f"Moodle sent ratings of another shape ({type(error).__name__})") from None
+        raise LmsUnavailableError(f"Moodle sent ratings in an unexpected format ({type(error).__name__})") from None

@@ -88,4 +88,6 @@ def read_legacy_file(path: Path) -> StateEntries:
         sent = {f"evidence/{digest}": True for digest in stored["evidence"]}
         return {"last/number": int(stored["number"])} | pending | sent
     except (OSError, ValueError, KeyError, TypeError, AttributeError):
-        raise ConfigurationError(f"{path} is not what the driver of uploads remembers; remove it") from None
+        raise ConfigurationError(
+            f"{path} is not a valid state file for the completion upload driver. Remove it"
+        ) from None

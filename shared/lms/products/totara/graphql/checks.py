@@ -16,23 +16,23 @@ MISSING_USER_ID: Final = "2147483647"
 
 ERROR_LEVEL: Final = Finding(
     "error-level",
-    "The error level of the API client must be 'normal': with 'none' a refusal cannot be told from an outage, and "
-    "'developer' sends the inside of the site along.",
+    "Set the API client's error level to 'normal'. With 'none', a rejection looks the same as an outage. With "
+    "'developer', responses include internal details of the site.",
 )
 USERS_HIDDEN: Final = Finding(
     "users-hidden",
-    "The service account sees no users but itself, which looks like a site without accounts: give its role the "
+    "The service account cannot see other users, so the site appears to have no accounts. Give its role the "
     "capability moodle/user:viewalldetails in the system context.",
 )
 FIELDS_MISSING: Final = Finding(
     "fields-missing",
-    "The site leaves out fields of users that are asked for: is it Totara 17 or later, and may the service account "
-    "see hidden profile fields?",
+    "Totara left out some of the requested user fields. Check that the site runs Totara 17 or later and that the "
+    "service account can see hidden profile fields.",
 )
 EMAILS_HIDDEN: Final = Finding(
     "emails-hidden",
-    "People are to be found by e-mail address, and the site hides addresses from the service account: put 'email' "
-    "among the site's 'showuseridentity' and give the role moodle/site:viewuseridentity, or install the ESR Bridge "
+    "People are matched by e-mail address, but the service account cannot see e-mail addresses. Add 'email' to the "
+    "site's 'showuseridentity' setting and give the role moodle/site:viewuseridentity, or install the ESR Bridge "
     "plugin.",
 )
 
@@ -44,14 +44,16 @@ async def check_site(call: TotaraClient, *, by_email: bool) -> list[Finding]:
     """
     status = await call.request({"query": STATUS_QUERY})
     if has_missing_fields(status.data or {}, {"totara_webapi_status": {"status": {}}}):
-        raise LmsMisconfiguredError("the LMS does not answer a status query; is it Totara 17 or later?", "api-differs")
+        raise LmsMisconfiguredError(
+            "Totara did not return its status. Check that the site runs Totara 17 or later", "api-differs"
+        )
     findings = []
     # An empty update of a missing user can only fail, which shows how errors are reported.
     probe = await call.request({"query": UPDATE, "variables": {"target": {"id": MISSING_USER_ID}, "input": {}}})
     if probe.code == ERROR_HIDDEN or probe.has_trace:
         findings.append(ERROR_LEVEL)
     elif probe.code != NOT_FOUND:
-        raise LmsUnavailableError(f"the LMS answered a probe in an unexpected way ({probe.code or 'no error'})")
+        raise LmsUnavailableError(f"Totara sent an unexpected response to a test request ({probe.code or 'no error'})")
     return findings + await _check_user_visibility(call, by_email=by_email)
 
 

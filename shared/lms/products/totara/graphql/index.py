@@ -131,7 +131,7 @@ class AccountCache:
             self._cursors.append(page["next_cursor"])
         if len(self._users) < page["total"]:
             self._loaded_at, self._cursors, self._last_ids = None, [""], []
-            raise LmsUnavailableError("the LMS did not list all of its users; they are read again")
+            raise LmsUnavailableError("Totara's user list was incomplete and will be read again")
 
     async def _fetch_page(self, cursor: str) -> Mapping[str, Any]:
         while True:
@@ -165,11 +165,13 @@ def extract_user_page(data: Mapping[str, Any] | None, code: str) -> Mapping[str,
     """Return a page of users. Raises LmsMisconfiguredError if the site withholds the requested data."""
     if data is None or code:
         if code in ("schema-differs", "refused", "not-found"):
-            raise LmsMisconfiguredError("the LMS does not list its users for the service account", "users-hidden")
-        raise LmsUnavailableError(f"the LMS did not list its users ({code or 'no data'})")
+            raise LmsMisconfiguredError("Totara does not allow the service account to list users", "users-hidden")
+        raise LmsUnavailableError(f"Totara did not return its user list ({code or 'no data'})")
     page = data.get("core_user_users")
     if not isinstance(page, dict) or has_missing_fields(page, PAGE_OF_USERS):
-        raise LmsMisconfiguredError("the LMS leaves out fields of users; is it Totara 17 or later?", "fields-missing")
+        raise LmsMisconfiguredError(
+            "Totara left out some user fields. Check that the site runs Totara 17 or later", "fields-missing"
+        )
     return page
 
 

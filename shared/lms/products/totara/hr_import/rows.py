@@ -55,12 +55,12 @@ def account_row(account: Account, settings: HrImportSettings) -> Row:
 
 
 def suspended_row(idnumber: str) -> Row:
-    """Return the row that suspends where ``deleted`` does: nothing else in it is looked at."""
+    """Return a row that suspends a user through ``deleted``. HR Import ignores its other columns."""
     return {"idnumber": idnumber, "deleted": "1"}
 
 
 def job_row(job: JobAssignment, settings: HrImportSettings, *, removed: bool = False, managed: bool = True) -> Row:
-    """Return the row of a job assignment; ``managed`` says whether the manager is in it."""
+    """Return a job assignment's row, including the manager if ``managed`` is true."""
     if removed:
         return {"idnumber": job.idnumber, "useridnumber": job.account, "deleted": "1"}
     row = {

@@ -152,7 +152,7 @@ def read_legacy_file(path: Path) -> StateEntries:
         rows = {_legacy_key(name): [str(text), int(seconds)] for name, (text, seconds) in stored["rows"].items()}
         items = {_legacy_key(name, "-there"): bool(exists) for name, exists in stored["items"].items()}
     except (OSError, ValueError, KeyError, TypeError, AttributeError):
-        raise ConfigurationError(f"{path} is not what the driver of HR Import remembers; remove it") from None
+        raise ConfigurationError(f"{path} is not a valid state file for the HR Import driver. Remove it") from None
     return {f"log/{name}": value for name, value in log.items()} | sent | rows | items
 
 

@@ -23,8 +23,8 @@ _KINDS: Final[dict[str, Literal["account", "job", "hierarchy"]]] = {
 
 DELETE_MODE_FINDING: Final = Finding(
     "delete-mode",
-    "HR Import deletes users in place of suspending them: set the user element's delete action to 'Suspend internal "
-    "user' and start 'outbound' again, or set it to 'Keep' and 'hr_import.delete_mode' to keep.",
+    "HR Import is deleting users instead of suspending them. Set the user element's delete action to 'Suspend "
+    "internal user' and restart 'outbound'. Or set it to 'Keep' and set 'hr_import.delete_mode' to keep.",
 )
 
 
@@ -89,7 +89,7 @@ class ImportUploader:
     async def require_no_pending_file(self, element: str) -> None:
         """Raise LmsBusyError while a file of this kind waits to be imported."""
         if await self._drop_folder.is_pending(f"{element}.csv"):
-            raise LmsBusyError(f"'{element}.csv' still waits to be imported; another would overwrite it")
+            raise LmsBusyError(f"'{element}.csv' has not been imported yet, and a new file would overwrite it")
 
     async def deliver(
         self,

@@ -19,7 +19,7 @@ from services.competency.renewal.periods import MonthRule, Period, PeriodUnit
 def test_an_expiry_by_esr_s_definition_says_which() -> None:
     found = expiry_from_esr(date(2024, 4, 10), 3, "Year", "3100002")
     assert found.day == date(2027, 4, 10)
-    assert found.reason == "3 years from 2024-04-10 by ESR definition 3100002"
+    assert found.reason == "3 years from 2024-04-10 under ESR definition 3100002"
 
 
 @pytest.mark.parametrize(
@@ -41,19 +41,22 @@ def test_a_definition_without_renewal_does_not_expire(frequency: int | None) -> 
 def test_a_renewal_period_that_cannot_be_used_is_not_guessed(frequency: int, units: str) -> None:
     found = expiry_from_esr(date(2024, 4, 10), frequency, units, "31")
     assert (found.day, found.known) == (None, False)
-    assert found.reason == "not known: the renewal period of ESR definition 31 cannot be used"
+    assert found.reason == "unknown: ESR definition 31 has an unusable renewal period"
 
 
 def test_the_day_before_the_anniversary_is_a_switch() -> None:
     counting = ExpiryRules(MonthRule.SHORTEN, DayRule.DAY_BEFORE)
     found = expiry_from_esr(date(2024, 2, 29), 1, "Year", "31", counting)
     assert found.day == date(2025, 2, 27)
-    assert found.reason == "1 year from 2024-02-29 by ESR definition 31, the day before"
+    assert found.reason == "1 year from 2024-02-29 under ESR definition 31, minus 1 day"
 
 
 def test_a_local_period_says_that_it_is_the_trust_s() -> None:
     found = expiry_from_local_period(date(2024, 4, 10), Period(2, PeriodUnit.YEAR), "FIRE-L1")
-    assert (found.day, found.reason) == (date(2026, 4, 10), "2 years from 2024-04-10 by the trust's rule for FIRE-L1")
+    assert (found.day, found.reason) == (
+        date(2026, 4, 10),
+        "2 years from 2024-04-10 under the trust's rule for FIRE-L1",
+    )
     assert expiry_from_local_period(date(2024, 4, 10), None, "FIRE-L1").day is None
 
 
@@ -61,7 +64,7 @@ def test_the_lms_s_expiry_is_taken_at_its_uk_day() -> None:
     found = expiry_from_lms(datetime(2027, 6, 30, 23, tzinfo=UTC), "FIRE-L1")
     assert (found.day, found.reason) == (date(2027, 7, 1), "the LMS shows 2027-07-01 for FIRE-L1")
     before = expiry_from_lms(date(2027, 7, 1), "FIRE-L1", DayRule.DAY_BEFORE)
-    assert (before.day, before.reason) == (date(2027, 6, 30), "the LMS shows 2027-07-01 for FIRE-L1, the day before")
+    assert (before.day, before.reason) == (date(2027, 6, 30), "the LMS shows 2027-07-01 for FIRE-L1, minus 1 day")
 
 
 @given(st.dates(date(1990, 1, 1), date(2090, 1, 1)), st.integers(1, 30), st.sampled_from(["Year", "Months", "Weeks"]))

@@ -224,7 +224,7 @@ def test_an_outcome_says_why() -> None:
         "history only: it is not newer than the current completion"
     )
     assert after_upload(standing(TotaraStatus.EXPIRED), COMPLETION, upload("2025-05-01")).reason == (
-        "1 year from 2025-05-01, the completion; the person is expired, and any date certifies"
+        "1 year from 2025-05-01, the completion date; the person is expired, so any completion date certifies them"
     )
 
 

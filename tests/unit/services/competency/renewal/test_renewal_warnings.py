@@ -72,8 +72,9 @@ def test_dates_that_differ_by_a_day_are_told_with_both_reasons() -> None:
     assert found(TotaraCertificationState(), upload("2024-02-29"), three, esr) == [
         RenewalWarning(
             RenewalCode.DATES_DIFFER,
-            "1 day apart: the LMS would expire on 2027-03-01 (3 years from 2024-02-29, the completion; the person is "
-            "assigned, and any date certifies), ESR on 2027-02-28 (3 years from 2024-02-29 by ESR definition 31).",
+            "1 day apart: it would expire on 2027-03-01 in the LMS (3 years from 2024-02-29, the completion date; the "
+            "person is assigned, so any completion date certifies them) and on 2027-02-28 in ESR (3 years from "
+            "2024-02-29 under ESR definition 31).",
         )
     ]
 
@@ -128,7 +129,7 @@ def test_an_upload_that_takes_an_extension_back_is_told() -> None:
 
 def test_a_completion_before_the_window_leaves_the_expiry_and_says_so() -> None:
     row = found(certified("2025-08-01", EXPIRY), upload("2026-02-20"), EXPIRY)
-    text = "It was completed before the window opened, so the expiry stays 2026-08-01."
+    text = "It was completed before the window opened, so the expiry date is still 2026-08-01."
     assert row == [RenewalWarning(RenewalCode.BEFORE_WINDOW, text)]
 
 

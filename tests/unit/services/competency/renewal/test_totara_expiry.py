@@ -164,9 +164,12 @@ def test_a_fixed_date_that_would_take_for_ever_to_find_is_refused() -> None:
 def test_each_result_says_why() -> None:
     renewal = RenewalRules.parse("expiry", *YEAR)
     late = dates_for_upload(renewal, at("2027-01-10"), moment("2026-12-01"), None)
-    assert late.reason == "1 year from 2027-01-10, the completion, as it came after the expiry"
+    assert late.reason == "1 year from 2027-01-10, the completion date, because it was after the expiry"
     timed = dates_for_learner(renewal, at("2026-11-10 14:05"), moment("2026-12-01 09:30"), None)
-    assert timed.reason == "1 year from 2026-12-01 09:30, the expiry before, as it was renewed in its window"
+    assert (
+        timed.reason
+        == "1 year from 2026-12-01 09:30, the previous expiry date, because it was renewed during its window"
+    )
 
 
 MOMENTS = st.datetimes(datetime(2000, 1, 1), datetime(2060, 1, 1)).map(lambda one: to_utc(one.replace(microsecond=0)))  # noqa: DTZ001

@@ -103,17 +103,17 @@ def test_capitals_and_blanks_make_nobody_another_person(name: str) -> None:
 
 def test_what_may_be_done_to_an_operation_follows_from_its_state() -> None:
     proposed = BulkOperation(1, "discard", "proposed", "ann", 50)
-    with pytest.raises(DeadLetterError, match="a second person must approve"):
+    with pytest.raises(DeadLetterError, match="A second person must approve"):
         check_start(proposed)
-    with pytest.raises(DeadLetterError, match="somebody else"):
+    with pytest.raises(DeadLetterError, match="Someone else must approve"):
         check_approve(proposed, "ANN")
     check_approve(proposed, "bob")
     for state in ("planned", "running", "done", "stopped"):
-        with pytest.raises(DeadLetterError, match="can be resumed"):
+        with pytest.raises(DeadLetterError, match="can only be resumed"):
             check_resume(BulkOperation(1, "replay", state, "ann", 5))
-    with pytest.raises(DeadLetterError, match="cannot be taken back"):
+    with pytest.raises(DeadLetterError, match="cannot be undone"):
         check_reverse(BulkOperation(1, "replay", "done", "ann", 5))
-    with pytest.raises(DeadLetterError, match="only a discarded one"):
+    with pytest.raises(DeadLetterError, match="Only discarded dead letters"):
         check_undo(DeadLetter("a", "resolved", 0))
 
 

@@ -103,7 +103,7 @@ def test_a_notice_says_how_many_what_to_do_and_where():
     config = BridgeConfig.model_validate({"trusts": [{"vpd": "991"}], "console": {"address": "https://bridge.example"}})
     text = MessageWriter(config, "991").write(Notification("alert", [LETTERS]), NOON.date(), {})
     assert text.title == "ESR Bridge, Trust 991: needs attention"
-    said = "A record could not be applied (212 in all). Fix the cause, and replay it."
+    said = "A record could not be applied (212 in total). Fix the cause, then replay the record."
     assert text.lines == (f"{said} https://bridge.example/trusts/991/dead-letters",)
 
 

@@ -116,9 +116,9 @@ def test_refusals_that_were_sent_again_since_are_not_told() -> None:
     assert parts(nights=nights, refused=[refused | {"standing": 0}])["sent"].state == "good"
     stands = parts(nights=nights, refused=[refused | {"standing": 1}])["sent"]
     assert stands.state == "wait"
-    assert stands.notes[0].startswith("1 refused: E100, a reason. What to do: Ask ESR")
+    assert stands.notes[0].startswith("1 rejected: E100, a reason. What to do: Ask ESR")
     [note] = parts(nights=nights, refused=[{"code": "B204", "number": 1}])["sent"].notes
-    assert note.startswith("1 refused: B204, Competence ID not known in this VPD. What to do: Check the mapping")
+    assert note.startswith("1 rejected: B204, Competence ID not known in this VPD. What to do: Check the mapping")
 
 
 def test_what_was_sent_again_is_overdue_once_or_not_at_all() -> None:

@@ -105,7 +105,7 @@ def test_a_reference_with_two_contents_is_l106_and_says_where_the_first_stands()
     again = ITEM | {"completed_at": "2026-03-04T09:00:00+00:00"}
     [fault] = read_batch("999", body(ITEM | {"reference": "r0"}, ITEM, again))  # type: ignore[misc]
     assert (fault.index, fault.field, fault.code) == (2, "reference", "L106")
-    assert fault.text.endswith("see number 1 too")
+    assert fault.text.endswith("see also item 1")
 
 
 def test_every_fault_of_every_completion_is_told() -> None:

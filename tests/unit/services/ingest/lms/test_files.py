@@ -236,7 +236,7 @@ def test_a_file_is_read_by_the_first_profile_whose_pattern_its_name_fits(tmp_pat
 def test_a_profile_of_other_files_is_refused() -> None:
     assert completions_profile(NATIVE_PROFILE_NAME).name == NATIVE_PROFILE_NAME
     assert completions_profile("totara-certification-history").subject.record == "certification"
-    with pytest.raises(ConfigurationError, match="no profile of completion files"):
+    with pytest.raises(ConfigurationError, match="not a profile for completion files"):
         completions_profile("esrbridge-non-staff")
 
 

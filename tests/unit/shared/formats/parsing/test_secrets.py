@@ -69,11 +69,11 @@ def test_a_password_with_a_pound_sign_may_be_in_windows_1252(tmp_path: Path) -> 
     [
         (b"", "is empty"),
         (b"\xef\xbb\xbf \r\n", "is empty"),
-        (b"canary\nmore\n", "must hold one line"),
-        (b"c\0a\0n\0a\0r\0y\0", "is not text"),
-        (b"\xff\xfecanary!", "is not text"),
-        (b"canary\x81\x8d", "is not text"),
-        (b"0\x82\x04\xa4canary\0", "is not text"),
+        (b"canary\nmore\n", "must contain only the secret, on a single line"),
+        (b"c\0a\0n\0a\0r\0y\0", "is not a text file"),
+        (b"\xff\xfecanary!", "is not a text file"),
+        (b"canary\x81\x8d", "is not a text file"),
+        (b"0\x82\x04\xa4canary\0", "is not a text file"),
     ],
 )
 def test_what_is_no_secret_is_told_without_a_word_of_it(tmp_path: Path, saved: bytes, said: str) -> None:
@@ -114,8 +114,8 @@ def test_a_secret_that_cannot_be_used_is_a_fault_of_its_setting(tmp_path: Path) 
     (section,) = read_settings(tmp_path / "bridge.yaml").sections
     found = [(fault.place.rpartition(".")[2], fault.text) for fault in with_secrets(section, tmp_path).faults]
     assert found == [
-        ("password_file", f"{tmp_path / 'word'} is not text; save it as UTF-8"),
-        ("ca_file", f"{tmp_path / 'ca'}: no certificates (PEM) can be read from it"),
+        ("password_file", f"{tmp_path / 'word'} is not a text file. Save it as UTF-8"),
+        ("ca_file", f"{tmp_path / 'ca'}: no readable PEM certificates found"),
     ]
 
 

@@ -121,7 +121,7 @@ def test_a_table_is_found_on_whichever_sheet_people_see(tmp_path: Path) -> None:
     assert read(workbook(tmp_path / "b", table, [*table, *DATA], hidden=2)) == DATA
     assert read(workbook(tmp_path / "c", [HEADER], table)) == DATA
     code, _, sentence = refused(workbook(tmp_path / "d", table, table))
-    assert (code, "more than one sheet" in sentence) == ("L007", True)
+    assert (code, "more than 1 sheet" in sentence) == ("L007", True)
 
 
 def test_a_second_sheet_that_lacks_one_heading_is_refused_and_not_dropped(tmp_path: Path) -> None:
@@ -150,7 +150,7 @@ def test_what_is_not_such_a_table_is_told_by_what_it_lacks(tmp_path: Path) -> No
     assert (code, line, "'Last Name'" in sentence, "'ends'" in sentence) == ("L002", 2, True, False)
     _, _, sentence = refused(put(tmp_path, "Canary,1\r\n"))
     assert ("'staff_id'" in sentence, "Canary" in sentence) == (True, False)
-    assert "stands twice" in refused(put(tmp_path, PLAIN.replace("ends", "staff_id")))[2]
+    assert "appears twice" in refused(put(tmp_path, PLAIN.replace("ends", "staff_id")))[2]
 
 
 def test_a_column_whose_name_is_like_a_missing_ones_is_asked_about(tmp_path: Path) -> None:
@@ -158,7 +158,7 @@ def test_a_column_whose_name_is_like_a_missing_ones_is_asked_about(tmp_path: Pat
     code, line, sentence = refused(path)
     assert (code, line, "column 4 (D)" in sentence, "'post'" in sentence) == ("L002", 1, True, True)
     assert read(path, Headings(HEADINGS.wanted, "ignore")) == DATA
-    assert "column 4 (D) is not known" in refused(path, Headings(HEADINGS.wanted[:3], "refuse"))[2]
+    assert "column 4 (D) is not recognised" in refused(path, Headings(HEADINGS.wanted[:3], "refuse"))[2]
 
 
 def test_a_row_that_lacks_one_of_our_columns_is_not_filled_up(tmp_path: Path) -> None:
@@ -176,7 +176,7 @@ def test_a_line_that_is_no_utf_8_among_others_that_are_is_damaged(tmp_path: Path
     [
         (b"\xd0\xcf\x11\xe0" + bytes(600), "L007", ".xls"),
         (b"PK\x03\x04 and no more", "L007", "cannot be read"),
-        (None, "L007", "no workbook of Excel"),
+        (None, "L007", "not an Excel workbook"),
     ],
 )
 def test_a_workbook_that_cannot_be_read_names_the_cause(
@@ -196,7 +196,10 @@ def test_a_workbook_beyond_the_limits_is_refused_before_it_is_built(
 ) -> None:
     with xlsxwriter.Workbook(tmp_path / "far.xlsx") as book:
         book.add_worksheet().write("XFD1000", "far away")
-    assert refused(tmp_path / "far.xlsx")[::2] == ("L008", "a sheet has data far from its table; take them out")
+    assert refused(tmp_path / "far.xlsx")[::2] == (
+        "L008",
+        "a sheet has data a long way outside its table. Remove that data",
+    )
     with xlsxwriter.Workbook(tmp_path / "long.xlsx") as book:
         book.add_worksheet().write("A250001", "too low")
     assert refused(tmp_path / "long.xlsx") == ("L008", 250_001, "a sheet has more than 250,000 rows")

@@ -160,9 +160,9 @@ def test_a_trust_s_own_words_are_a_matter_of_its_profile(tmp_path: Path) -> None
     ("old", "new", "said"),
     [
         ("certified: [Fait]", "certified: [Fait]\n  expired: [fait]", "more than one status"),
-        ("certified: [Fait]", "done: [Fait]", "done is not a setting"),
-        ("{header: Status}", "{fixed: done}", "status may be fixed as one of"),
-        ("subject: certifications", "subject: completions", "not a setting"),
+        ("certified: [Fait]", "done: [Fait]", "unknown setting done"),
+        ("{header: Status}", "{fixed: done}", "a fixed status must be one of"),
+        ("subject: certifications", "subject: completions", "unknown setting"),
     ],
 )
 def test_a_mistake_in_such_a_profile_is_told(tmp_path: Path, old: str, new: str, said: str) -> None:
@@ -174,5 +174,5 @@ def test_statuses_are_said_of_certifications_only(tmp_path: Path) -> None:
     text = SOUND.replace("subject: certifications", "subject: non_staff")
     columns = text.index("columns:")
     text = f"{text[:columns]}columns:\n  reference: {{header: R, needed: value}}\nstatuses: {{certified: [Fait]}}\n"
-    with pytest.raises(ConfigurationError, match="of certifications only"):
+    with pytest.raises(ConfigurationError, match="can only be used for certifications"):
         load_lms_profile(put(tmp_path, text, "ours.yaml"))

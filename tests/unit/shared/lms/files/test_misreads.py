@@ -50,7 +50,7 @@ def test_our_own_heading_wins_over_another_name_for_it(check):
 
 def test_a_heading_like_a_missing_one_is_reported_as_that_one(check):
     status, faults, _ = check(f"{PEOPLE},Placement end date\n{FERN},01/02/2026\n")
-    assert (status, "may be meant as 'end'" in faults[0].text) == ("refused", True)
+    assert (status, "may be a misspelling of 'end'" in faults[0].text) == ("refused", True)
 
 
 def test_ignored_columns_are_named(check):

@@ -85,33 +85,33 @@ def test_a_profile_tells_by_itself_whether_it_is_of_completions_or_of_esr_files(
 @pytest.mark.parametrize(
     ("old", "new", "told"),
     [
-        ("lms_profile: ours", "colour: red", "colour is not a setting"),
-        ("encoding: windows-1252", "encoding: utf-16", "encoding is 'utf-16'"),
-        ("encoding:", "codepage:", "codepage is not a setting"),
-        ('delimiter: ";"', 'delimiter: ";;"', "must each be one sign"),
-        ('delimiter: ";"', 'delimiter: "\\n"', "must each be one sign"),
-        ('delimiter: ";"', 'delimiter: "a"', "must each be one sign"),
-        ("quote: none", 'quote: ";"', "delimiter and quote must differ"),
-        ("further_columns: ignore", "further_columns: keep", "further_columns is 'keep'"),
-        ("person: person_id", "person: email", "person is 'email'"),
-        ("zone: Europe/Paris", "zone: Europe/Nowhere", "Europe/Nowhere is not the name of a time zone"),
-        ("zone: Europe/Paris", "zone: ../../etc/passwd", "is not the name of a time zone"),
-        ("%d.%m.%Y %H:%M", "%d.%m. %H:%M", "tells a whole date"),
-        ("%d.%m.%Y %H:%M", "%d.%m.%Y %f", "tells a whole date"),
-        ("%d.%m.%Y %H:%M", "day", "tells a whole date"),
+        ("lms_profile: ours", "colour: red", "unknown setting colour"),
+        ("encoding: windows-1252", "encoding: utf-16", "encoding cannot be 'utf-16'"),
+        ("encoding:", "codepage:", "unknown setting codepage"),
+        ('delimiter: ";"', 'delimiter: ";;"', "must each be a single ASCII symbol"),
+        ('delimiter: ";"', 'delimiter: "\\n"', "must each be a single ASCII symbol"),
+        ('delimiter: ";"', 'delimiter: "a"', "must each be a single ASCII symbol"),
+        ("quote: none", 'quote: ";"', "delimiter and quote must be different"),
+        ("further_columns: ignore", "further_columns: keep", "further_columns cannot be 'keep'"),
+        ("person: person_id", "person: email", "person cannot be 'email'"),
+        ("zone: Europe/Paris", "zone: Europe/Nowhere", "Europe/Nowhere is not a valid time zone"),
+        ("zone: Europe/Paris", "zone: ../../etc/passwd", "is not a valid time zone"),
+        ("%d.%m.%Y %H:%M", "%d.%m. %H:%M", "a pattern for a full date"),
+        ("%d.%m.%Y %H:%M", "%d.%m.%Y %f", "a pattern for a full date"),
+        ("%d.%m.%Y %H:%M", "day", "a pattern for a full date"),
         ('["%d.%m.%Y %H:%M"]', "[]", "at least one format"),
         ("{derived: true}", "{derived: false}", "'derived: true'"),
-        ("{derived: true}", "{header: x}", "reference is needed in every row"),
-        ("{fixed: FIRE}", "{derived: true}", "only reference may be derived"),
+        ("{derived: true}", "{header: x}", "reference is required in every row"),
+        ("{fixed: FIRE}", "{derived: true}", "only reference can be derived"),
         ("{fixed: FIRE}", "{fixed: FIRE, header: x}", "one of header, fixed and derived"),
-        ("{fixed: FIRE}", "{fixed: FIRE, needed: value}", "there is none"),
+        ("{fixed: FIRE}", "{fixed: FIRE, needed: value}", "can only be used with header"),
         ("{fixed: FIRE}", "{}", "one of header, fixed and derived"),
-        ("  reference: {derived: true}\n", "", "reference is needed"),
+        ("  reference: {derived: true}\n", "", "reference is required"),
         ("header: Until", "header: Done", "Done is the header of more than one"),
-        ("needed: nothing", "needed: no", "needed is 'no'"),
-        ("  expires_on:", "  until:", "until is not a setting"),
-        ("ignore_rows_without: completed_at", "ignore_rows_without: method", "names no column"),
-        ("ignore_rows_without: completed_at", "ignore_rows_without: reference", "names no column"),
+        ("needed: nothing", "needed: no", "needed cannot be 'no'"),
+        ("  expires_on:", "  until:", "unknown setting until"),
+        ("ignore_rows_without: completed_at", "ignore_rows_without: method", "must name a column"),
+        ("ignore_rows_without: completed_at", "ignore_rows_without: reference", "must name a column"),
     ],
 )
 def test_a_mistake_in_a_profile_is_told_with_its_place(tmp_path: Path, old: str, new: str, told: str) -> None:
@@ -131,7 +131,7 @@ def test_the_profile_shown_in_the_documentation_loads(tmp_path: Path) -> None:
 
 def test_an_unknown_name_is_told_with_the_known_ones() -> None:
     known = "esrbridge-completions, esrbridge-non-staff, totara-certification-history, totara-certification-report"
-    with pytest.raises(ConfigurationError, match=f"known are {known}"):
+    with pytest.raises(ConfigurationError, match=f"Use one of {known}"):
         load_lms_profile("moodle")
 
 

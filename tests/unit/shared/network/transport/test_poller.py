@@ -215,7 +215,7 @@ async def test_a_failure_is_logged_once_an_attempt_with_trust_code_and_reason(wo
             world.now += 1
     assert logs == [
         {
-            "event": "connection waits",
+            "event": "connection failed, retrying",
             "log_level": "warning",
             "job": "test",
             "vpd": "991",
@@ -230,7 +230,7 @@ async def test_a_failure_is_logged_once_an_attempt_with_trust_code_and_reason(wo
     world.answers[ONE] = PollResult(0, 60)
     with capture_logs() as logs:
         await rounds.run()
-    assert [(entry["event"], entry["vpd"]) for entry in logs] == [("connection is back", "991")]
+    assert [(entry["event"], entry["vpd"]) for entry in logs] == [("connection restored", "991")]
 
 
 async def test_metrics_tell_which_connection_waits_and_why(world: World) -> None:

@@ -405,7 +405,9 @@ async def test_what_is_remembered_names_nobody(site: Site) -> None:
 @pytest.mark.parametrize("content", ["", "[]", '{"number": 1}', '{"number": "x", "name": "", "pending": []}'])
 async def test_a_memory_that_is_none_of_ours_is_told(site: Site, content: str) -> None:
     (site.folder / "memory.json").write_text(content)
-    with pytest.raises(ConfigurationError, match="remove it"):
+    with pytest.raises(
+        ConfigurationError, match=r"not a valid state file for the completion upload driver\. Remove it"
+    ):
         await site.start()
 
 
@@ -441,9 +443,9 @@ async def test_a_trust_may_name_it_for_learning_and_for_nothing_else(tmp_path: P
     assert await site.learning.record_completion([fire(AMY, "2026-06-01")]) == [ACCEPTED]
     (file,) = (tmp_path / "999" / "completion-upload" / "ready").iterdir()
     assert "user-999,,FIRE,2026-06-01," in file.read_text()
-    with pytest.raises(ValueError, match="keeps no accounts"):
+    with pytest.raises(ValueError, match="does not manage accounts"):
         LmsSettings(driver="totara-completion-upload")
-    with pytest.raises(ValueError, match="no job assignments"):
+    with pytest.raises(ValueError, match="does not support job assignments"):
         LmsSettings(routes=Routes(jobs="totara-completion-upload"))
 
 

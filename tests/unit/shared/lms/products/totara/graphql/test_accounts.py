@@ -262,7 +262,7 @@ async def test_fields_that_do_not_come_back_are_noticed(site: SandboxTotara, dri
     site.settings.shortened_output = frozenset({"suspended"})
     assert await driver.ensure_account([ZOE]) == [OperationResult("unknown", "fields-missing")]
     assert [one.code for one in await driver.check()] == ["fields-missing"]
-    with pytest.raises(LmsMisconfiguredError, match="leaves out fields"):
+    with pytest.raises(LmsMisconfiguredError, match="left out some user fields"):
         await new_graphql(site).find_account("999-1")
 
 
@@ -325,7 +325,7 @@ async def test_a_client_or_service_account_that_is_not_let_in_is_for_a_person(
         await driver.check()
     site.settings.service_suspended = False
     site.settings.client_disabled = True
-    with pytest.raises(LmsMisconfiguredError, match="token"):
+    with pytest.raises(LmsMisconfiguredError, match=r"Totara rejected the client secret\. Replace it"):
         await driver.check()
     site.settings.client_disabled = False
     site.settings.client_secret = "changed"

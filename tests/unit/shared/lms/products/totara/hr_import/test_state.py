@@ -95,7 +95,7 @@ async def test_the_memory_holds_no_names_and_no_addresses(place: ImportSite, dri
 
 async def test_a_memory_that_is_none_of_ours_is_refused(place: ImportSite, tmp_path: Path) -> None:
     (tmp_path / "other.json").write_text("[]")
-    with pytest.raises(ConfigurationError, match="remove it"):
+    with pytest.raises(ConfigurationError, match=r"not a valid state file for the HR Import driver\. Remove it"):
         await place.start(tmp_path / "other.json")
     assert place.shelf.entries == {}
 
