@@ -12,7 +12,7 @@ from pydantic import TypeAdapter
 from shared.contracts.base import RequestModel
 
 Fields = ParamSpec("Fields")
-Result = TypeVar("Result")
+Result_co = TypeVar("Result_co", covariant=True)
 
 READ_TIMEOUT_SECONDS: Final = 10.0
 SLOW_TIMEOUT_SECONDS: Final = 200.0
@@ -44,14 +44,14 @@ class Audit:
 
 
 @dataclass(frozen=True, slots=True)
-class Operation(Generic[Fields, Result]):
+class Operation(Generic[Fields, Result_co]):
     """A route of a service. ``service`` is empty where several services have the route; see ``on``."""
 
     service: str
     method: Literal["GET", "POST"]
     path: str
     request: Callable[Fields, RequestModel]
-    response: type[Result]
+    response: type[Result_co]
     audit: Audit | None = None
     status: int = 200
     slow: bool = False
@@ -81,12 +81,12 @@ class Operation(Generic[Fields, Result]):
         """Return a common operation addressed to one service."""
         return replace(self, service=service)
 
-    def parse(self, data: object) -> Result:
+    def parse(self, data: object) -> Result_co:
         """Return JSON as the response model. Raises pydantic's ValidationError."""
-        result: Result = _get_adapter(self.response).validate_python(data)  # type: ignore[arg-type]
+        result: Result_co = _get_adapter(self.response).validate_python(data)  # type: ignore[arg-type]
         return result
 
-    def to_json(self, result: Result) -> Any:  # noqa: ANN401 - JSON
+    def to_json(self, result: object) -> Any:  # noqa: ANN401 - JSON
         """Return a response as the service sent it."""
         return _get_adapter(self.response).dump_python(result, mode="json", exclude_unset=True)  # type: ignore[arg-type]
 

@@ -7,7 +7,7 @@ from datetime import date, datetime
 from types import NoneType, UnionType
 from typing import Annotated, Literal, Union, get_args, get_origin
 
-from pydantic import BaseModel
+from pydantic import BaseModel, TypeAdapter
 
 import shared.contracts
 from shared.contracts.operation import Operation
@@ -52,3 +52,8 @@ def fill(annotation, value=_MISSING):
     if origin is dict:
         return {key: fill(arguments[1], item) for key, item in value.items()}
     return value
+
+
+def build_model(annotation, value):
+    """Return ``value`` as the client would parse it, with placeholders for missing fields."""
+    return TypeAdapter(annotation).validate_python(fill(annotation, value))

@@ -2,7 +2,7 @@
 
 from typing import Final
 
-from shared.common.json_types import Json
+from shared.contracts.ingest import FileDetail
 
 RELEASE_LABELS: Final = {
     "F006": "Release it: data in the missing file will be lost until ESR sends it again",
@@ -24,9 +24,9 @@ SUCCESS_MESSAGES: Final = {
 }
 
 
-def available_decisions(file: Json) -> list[tuple[str, str]]:
+def available_decisions(file: FileDetail) -> list[tuple[str, str]]:
     """Return the actions available for a received file, each with its label."""
-    choices = {name: label for name, label in DECISION_LABELS.items() if name in file["offers"]}
+    choices = {name: label for name, label in DECISION_LABELS.items() if name in file.offers}
     if "release" in choices:
-        choices["release"] = RELEASE_LABELS.get(file["code"], choices["release"])
+        choices["release"] = RELEASE_LABELS.get(file.code, choices["release"])
     return list(choices.items())

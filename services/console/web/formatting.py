@@ -10,6 +10,7 @@ from shared.codes import Code, CompletionCode, ConfirmationCode, LmsCode, Messag
 from shared.common.clock import LONDON
 from shared.common.counts import format_count
 from shared.common.credentials import VIA_CONSOLE
+from shared.contracts.base import Attributed
 from shared.contracts.confirmation_codes import descriptions as answer_words
 from shared.esr.faults import FileCode, RecordCode
 
@@ -117,10 +118,11 @@ CODE_FIELDS: Final = frozenset({"code", "withheld_code", "reason"})
 """Names of the fields in which services store codes."""
 
 
-def name_actor(entry: Mapping[str, Any]) -> str:
+def name_actor(entry: Attributed | Mapping[str, Any]) -> str:
     """Return who did something, marked if the name is self-declared and was not passed on by the console."""
-    is_marked = entry.get("self_declared") and entry.get("credential") != VIA_CONSOLE
-    return f"{entry['who']} (self-declared)" if is_marked else str(entry["who"])
+    fields = dict(entry)
+    is_marked = fields.get("self_declared") and fields.get("credential") != VIA_CONSOLE
+    return f"{fields['who']} (self-declared)" if is_marked else str(fields["who"])
 
 
 FILTERS: Final[dict[str, Callable[..., Any]]] = {

@@ -14,7 +14,9 @@ from typing import Final, Literal
 from services.console.issues.acknowledgements import Acknowledgement
 from services.console.web import formatting
 from shared.common.clock import LONDON
-from shared.common.json_types import Json
+from shared.contracts.accounts import GuardDay, LmsStatus, OpenMatch
+from shared.contracts.confirmations import NightTotals, RefusalGroup
+from shared.contracts.ingest import FileSummary
 from shared.contracts.issues import Issue, IssueKind
 
 State = Literal["act", "wait", "good"]
@@ -83,12 +85,12 @@ class NightData:
     acknowledged: Sequence[Acknowledgement] = ()
     unread: Sequence[str] = ()
     """Services whose issues could not be read."""
-    files: list[Json] | None = None
-    nights: list[Json] | None = None
-    refused: list[Json] | None = None
-    guards: list[Json] | None = None
-    matches: list[Json] | None = None
-    site: Json | None = None
+    files: list[FileSummary] | None = None
+    nights: list[NightTotals] | None = None
+    refused: list[RefusalGroup] | None = None
+    guards: list[GuardDay] | None = None
+    matches: list[OpenMatch] | None = None
+    site: LmsStatus | None = None
     letters: Mapping[str, int] = field(default_factory=dict)
     """Open dead letters by code."""
     uncounted: frozenset[str] = frozenset()
@@ -150,67 +152,65 @@ def date_in_file_name(name: str) -> date | None:
         return None
 
 
-def received_date(file: Json) -> date:
+def received_date(file: FileSummary) -> date:
     """Return the date on which a file was received, in UK time."""
-    return datetime.fromisoformat(file["received_at"]).astimezone(LONDON).date()
+    return file.received_at.astimezone(LONDON).date()
 
 
-def file_cursor(file: Json) -> str:
+def file_cursor(file: FileSummary) -> str:
     """Return a file's pagination cursor, in the format ``ingest`` uses."""
-    return f"{file['received_at']}~{file['name']}~{file['sha256']}"
+    return f"{file.received_at.isoformat()}~{file.name}~{file.sha256}"
 
 
-def latest_files(files: Sequence[Json], today: date) -> list[Json]:
+def latest_files(files: Sequence[FileSummary], today: date) -> list[FileSummary]:
     """Return the files of the latest date up to today, plus any that are in progress or held."""
-    days = [day for file in files if (day := date_in_file_name(file["name"])) and day <= today]
+    days = [day for file in files if (day := date_in_file_name(file.name)) and day <= today]
     newest = max(days, default=today)
     return [
-        file
-        for file in files
-        if date_in_file_name(file["name"]) == newest or file["status"] in RUNNING_STATUSES | {"held"}
+        file for file in files if date_in_file_name(file.name) == newest or file.status in RUNNING_STATUSES | {"held"}
     ]
 
 
-def summarise_files(files: Sequence[Json], issues: Sequence[Issue], today: date) -> SummarySection:
+def summarise_files(files: Sequence[FileSummary], issues: Sequence[Issue], today: date) -> SummarySection:
     """Summarise whether the files arrived."""
     title = "Files from ESR and the LMS"
     if not files:
         return SummarySection("files", title, "act", "No files have been received for this trust yet.", page="files")
     tonight = latest_files(files, today)
     running = [
-        FileProgress(file["name"], _count_finished_lines(file), file["records"])
+        FileProgress(file.name, count_finished_lines(file), file.records)
         for file in tonight
-        if file["status"] in RUNNING_STATUSES
+        if file.status in RUNNING_STATUSES
     ]
-    held = [file for file in tonight if file["status"] == "held"]
-    notes = [f"{file['name']} is on hold ({file['code']})." for file in held]
+    held = [file for file in tonight if file.status == "held"]
+    notes = [f"{file.name} is on hold ({file.code})." for file in held]
     facts = [("Files on the latest day", len(tonight)), ("In progress", len(running)), ("On hold", len(held))]
     if issues:
         return SummarySection("files", title, "act", describe_issues(issues), facts, "files", running, notes)
     if running or held:
         return SummarySection("files", title, "wait", "Files are being processed.", facts, "files", running, notes)
-    newest = max((day for file in files if (day := date_in_file_name(file["name"]))), default=None)
+    newest = max((day for file in files if (day := date_in_file_name(file.name))), default=None)
     last = f"The latest is dated {newest.day} {newest:%B %Y}." if newest else "None of the file names include a date."
     return SummarySection("files", title, "good", f"All files received were accepted. {last}", facts, "files")
 
 
-def summarise_lines(files: Sequence[Json], today: date) -> SummarySection:
+def summarise_lines(files: Sequence[FileSummary], today: date) -> SummarySection:
     """Summarise whether every line has a result."""
     title = "Line outcomes"
-    tonight = [file for file in latest_files(files, today) if file["accounted"]]
+    tonight = [file for file in latest_files(files, today) if file.accounted]
     if not tonight:
         return SummarySection(
             "accounted", title, "wait", "None of the latest day's files have been applied yet.", page="files"
         )
     groups: dict[str, int] = {}
     for file in tonight:
-        for group, number in file["accounted"].items():
+        for group, number in file.accounted.items():
             groups[group] = groups.get(group, 0) + number
-    records = sum(file["records"] for file in tonight)
-    settled = sum(_count_finished_lines(file) for file in tonight)
+    records = sum(file.records for file in tonight)
+    settled = sum(count_finished_lines(file) for file in tonight)
     names = [(formatting.result_label(group), number) for group, number in groups.items() if number]
     facts: list[tuple[str, int | str]] = [("Lines", records), *names]
-    if all(file["adds_up"] for file in tonight):
+    if all(file.adds_up for file in tonight):
         return SummarySection("accounted", title, "good", "Every line is accounted for.", facts, "files")
     rest = records - settled
     return SummarySection(
@@ -218,13 +218,15 @@ def summarise_lines(files: Sequence[Json], today: date) -> SummarySection:
     )
 
 
-def summarise_completions(nights: Sequence[Json], refused: Sequence[Json], issues: Sequence[Issue]) -> SummarySection:
+def summarise_completions(
+    nights: Sequence[NightTotals], refused: Sequence[RefusalGroup], issues: Sequence[Issue]
+) -> SummarySection:
     """Summarise the completions sent to ESR and their confirmations."""
     title = "Completions sent to ESR"
     notes = [
-        f"{rejection.get('standing', rejection['number'])} rejected: {_describe_rejection(rejection)}"
+        f"{rejection.standing} rejected: {_describe_rejection(rejection)}"
         for rejection in refused
-        if rejection.get("standing", rejection["number"])
+        if rejection.standing
     ]
     if not nights:
         message = "Nothing has been sent in the last 7 days."
@@ -232,20 +234,20 @@ def summarise_completions(nights: Sequence[Json], refused: Sequence[Json], issue
         return SummarySection("sent", title, state, describe_issues(issues) or message, page="completions", notes=notes)
     newest = nights[0]
     facts: list[tuple[str, int | str]] = [
-        ("Sent", newest["sent"]),
-        ("Confirmed", newest["confirmed"]),
-        ("Rejected", newest["refused"]),
-        ("Awaiting confirmation", newest["open"]),
+        ("Sent", newest.sent),
+        ("Confirmed", newest.confirmed),
+        ("Rejected", newest.refused),
+        ("Awaiting confirmation", newest.open),
         ("Overdue", sum(issue.number for issue in issues if issue.what is IssueKind.ANSWERS_OVERDUE)),
     ]
-    last = date.fromisoformat(newest["day"])
+    last = newest.day
     last_sent = f"The last file was sent on {last.day} {last:%B %Y}."
     if issues:
         return SummarySection(
             "sent", title, "act", f"{describe_issues(issues)} {last_sent}", facts, "completions", notes=notes
         )
-    if newest["open"] or notes:
-        sentence = "Some are awaiting confirmation." if newest["open"] else "ESR rejected some completions."
+    if newest.open or notes:
+        sentence = "Some are awaiting confirmation." if newest.open else "ESR rejected some completions."
         return SummarySection("sent", title, "wait", f"{sentence} {last_sent}", facts, "completions", notes=notes)
     return SummarySection("sent", title, "good", f"ESR confirmed all completions. {last_sent}", facts, "completions")
 
@@ -284,15 +286,15 @@ def summarise_accounts(data: NightData, today: date) -> SummarySection:
     title = "LMS accounts"
     if data.guards is None or data.matches is None:
         return _unavailable_section("accounts", title, "outbound")
-    held = sum(guard["waiting"] for guard in data.guards if guard["day"] == today.isoformat())
-    site = data.site or {}
-    findings = [finding["sentence"] for finding in site.get("findings", [])]
+    held = sum(guard.waiting for guard in data.guards if guard.day == today)
+    site = data.site
+    findings = [finding.sentence for finding in site.findings] if site else []
     facts = [("People to match", len(data.matches)), ("Suspensions on hold", held)]
     if issues := data.of("accounts"):
         page = "guards" if held else "matches" if data.matches else ""
         return SummarySection("accounts", title, "act", describe_issues(issues), facts, page, notes=findings)
-    if site.get("waits"):
-        note = f"Updates to the LMS are paused ({site['code']}). They will be retried automatically."
+    if site and site.waits:
+        note = f"Updates to the LMS are paused ({site.code}). They will be retried automatically."
         return SummarySection("accounts", title, "wait", "The LMS is unavailable.", facts, notes=[note])
     return SummarySection("accounts", title, "good", "No accounts need a decision.", facts)
 
@@ -323,11 +325,12 @@ def _unavailable_section(key: str, title: str, service: str) -> SummarySection:
     )
 
 
-def _count_finished_lines(file: Json) -> int:
-    return sum(number for group, number in file["accounted"].items() if group != "pending")
+def count_finished_lines(file: FileSummary) -> int:
+    """Return the number of lines that have an outcome."""
+    return sum(number for group, number in file.accounted.items() if group != "pending")
 
 
-def _describe_rejection(rejection: Json) -> str:
-    explanation = formatting.explain_completion_code(rejection["code"])
-    meaning = rejection.get("meaning") or explanation["meaning"]
-    return f"{rejection['code']}, {meaning}. What to do: {explanation['advice']}"
+def _describe_rejection(rejection: RefusalGroup) -> str:
+    explanation = formatting.explain_completion_code(rejection.code)
+    meaning = rejection.meaning or explanation["meaning"]
+    return f"{rejection.code}, {meaning}. What to do: {explanation['advice']}"

@@ -2,7 +2,7 @@
 
 from collections.abc import Callable, Mapping
 from dataclasses import replace
-from typing import Any, Final, ParamSpec, TypeVar
+from typing import Final, ParamSpec, TypeVar
 
 from services.console import store
 from services.console.audit_store import AuditStore
@@ -41,21 +41,6 @@ async def fetch_optional(
         return await context.site.client.call(operation, *_, **fields)
     except ServiceError:
         return None
-
-
-async def fetch_json(
-    context: PageRequest, operation: Operation[Fields, Any], /, *_: Fields.args, **fields: Fields.kwargs
-) -> Any:  # noqa: ANN401 - JSON
-    """Like ``fetch``, for a page that adds keys to the response or formats its JSON."""
-    return operation.to_json(await fetch(context, operation, *_, **fields))
-
-
-async def fetch_optional_json(
-    context: PageRequest, operation: Operation[Fields, Any], /, *_: Fields.args, **fields: Fields.kwargs
-) -> Any:  # noqa: ANN401 - JSON
-    """Like ``fetch_optional``, for a page that adds keys to the response or formats its JSON."""
-    result = await fetch_optional(context, operation, *_, **fields)
-    return None if result is None else operation.to_json(result)
 
 
 async def call_action(

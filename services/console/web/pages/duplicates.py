@@ -12,12 +12,11 @@ from services.console.web.context import Page, PageError, PageRequest
 from services.console.web.page_helpers import (
     REASON_REQUIRED_MESSAGE,
     call_action,
-    fetch_json,
+    fetch,
     form_field,
     form_reason,
     load_person_hasher,
 )
-from shared.common.json_types import Json
 from shared.contracts import people
 from shared.network.service_client import RefusedError
 
@@ -55,7 +54,7 @@ async def _render_list(context: PageRequest, state: str, after: str = "") -> Res
     if state not in STATES:
         raise PageError(404, "This status does not exist.")
     filters: dict[str, Any] = {"state": state, "after": after}
-    pairs = await fetch_json(context, people.LIST_DUPLICATES.at(context.vpd), limit=PAGE_SIZE + 1, **filters)
+    pairs = await fetch(context, people.LIST_DUPLICATES.at(context.vpd), limit=PAGE_SIZE + 1, **filters)
     last = pairs[PAGE_SIZE - 1] if len(pairs) > PAGE_SIZE else None
     return context.page(
         "people/duplicates.html",
@@ -64,7 +63,7 @@ async def _render_list(context: PageRequest, state: str, after: str = "") -> Res
         state=state,
         states=STATES,
         paged=bool(after),
-        after=f"{last['person_id']}~{last['other_person_id']}" if last else "",
+        after=f"{last.person_id}~{last.other_person_id}" if last else "",
         done=SUCCESS_MESSAGES.get(context.asked("done"), ""),
     )
 
@@ -85,11 +84,11 @@ async def reveal(context: PageRequest) -> Response:
         problem = ("reveal-why", "Enter why you need to see the values")
         return _render_pair(context, pair, 422, problem=problem, field=field)
     hash_person = await load_person_hasher(context)
-    for person_id in (pair["person_id"], pair["other_person_id"]):
+    for person_id in (pair.person_id, pair.other_person_id):
         subject, who = hash_person(person_id), context.caller.who
         await context.site.sessions.record_audit(context.vpd, who, "revealed", subject=subject, column=field, why=why)
     revealed = await _fetch_pair(context, reveal=True)
-    return _render_pair(context, pair, field=field, shown=[person[field] for person in revealed["people"]])
+    return _render_pair(context, pair, field=field, shown=[getattr(person, field) for person in revealed.people])
 
 
 async def decide(context: PageRequest) -> Response:
@@ -99,7 +98,7 @@ async def decide(context: PageRequest) -> Response:
         return _render_pair(context, pair, 422, problem=("decision", "Select a decision"))
     if not why:
         return _render_pair(context, pair, 422, problem=("decide-why", REASON_REQUIRED_MESSAGE))
-    operation = people.DECIDE_DUPLICATE.at(context.vpd, pair["person_id"], pair["other_person_id"])
+    operation = people.DECIDE_DUPLICATE.at(context.vpd, pair.person_id, pair.other_person_id)
     fields: dict[str, Any] = {"decision": decision}
     try:
         await call_action(context, operation, who=context.caller.who, why=why, **fields)
@@ -108,20 +107,20 @@ async def decide(context: PageRequest) -> Response:
     return RedirectResponse(context.path("duplicates", done=decision), 303)
 
 
-async def _fetch_pair(context: PageRequest, *, reveal: bool = False) -> Json:
+async def _fetch_pair(context: PageRequest, *, reveal: bool = False) -> people.DuplicatePair:
     ids = form_field(context, "one", 60), form_field(context, "other", 60)
     if not all(ids):
         raise PageError(422, "The form does not identify the 2 records.")
-    return dict(await fetch_json(context, people.GET_DUPLICATE.at(context.vpd, *ids), reveal=reveal))
+    return await fetch(context, people.GET_DUPLICATE.at(context.vpd, *ids), reveal=reveal)
 
 
-def _available_decisions(pair: Json) -> list[str]:
+def _available_decisions(pair: people.DuplicatePair) -> list[str]:
     """Return the decisions available in the pair's current state."""
-    decided = pair["state"] in ("same", "different")
-    return [name for name in CHOICES if name != pair["state"] and (decided or name != "undo")]
+    decided = pair.state in ("same", "different")
+    return [name for name in CHOICES if name != pair.state and (decided or name != "undo")]
 
 
-def _render_pair(context: PageRequest, pair: Json, status: int = 200, **extra: Any) -> Response:  # noqa: ANN401 - for the template
+def _render_pair(context: PageRequest, pair: people.DuplicatePair, status: int = 200, **extra: Any) -> Response:  # noqa: ANN401 - for the template
     variables = {"problem": None, "field": "", "shown": None} | extra
     return context.page(
         "people/duplicate.html",

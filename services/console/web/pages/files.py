@@ -1,12 +1,15 @@
 """Pages that list received files and show the outcome of a file or one of its lines."""
 
-from typing import Any, Final
+from collections.abc import Sequence
+from dataclasses import dataclass
+from datetime import date
+from typing import Any, Final, TypeVar
 
 from starlette.responses import RedirectResponse, Response
 
 from services.console.web.context import PageError, PageRequest
 from services.console.web.file_decisions import DECISION_LABELS, SUCCESS_MESSAGES, available_decisions
-from services.console.web.night_summary import RUNNING_STATUSES, date_in_file_name, file_cursor
+from services.console.web.night_summary import RUNNING_STATUSES, count_finished_lines, date_in_file_name, file_cursor
 from services.console.web.page_helpers import (
     REASON_REQUIRED_MESSAGE,
     call_action,
@@ -14,8 +17,10 @@ from services.console.web.page_helpers import (
     form_reason,
 )
 from shared.contracts import ingest
-from shared.contracts.operation import AnyOperation
+from shared.contracts.operation import Operation
 from shared.network.service_client import NotFoundError, RefusedError, ServiceError
+
+Result = TypeVar("Result")
 
 PAGE_SIZE: Final = 50
 MAX_LINE_NUMBER: Final = 2_000_000_000
@@ -32,6 +37,40 @@ STATUSES: Final = (
     "received", "checked", "held", "ready", "splitting", "split", "complete", "quarantined", "refused", "discarded",
 )  # fmt: skip
 """The file statuses that ``ingest`` reports."""
+
+
+@dataclass(frozen=True, slots=True)
+class FileView:
+    """A file with the values that its pages derive from it."""
+
+    file: ingest.FileSummary
+    choices: Sequence[tuple[str, str]] = ()
+    """The available decisions, with their labels."""
+
+    @property
+    def style(self) -> tuple[str, str]:
+        """The colour and label of the status tag."""
+        return STATUS_STYLES.get(self.file.status, ("blue", self.file.status.capitalize()))
+
+    @property
+    def finished_lines(self) -> int:
+        """The number of lines that have an outcome."""
+        return count_finished_lines(self.file)
+
+    @property
+    def percent(self) -> int:
+        """The share of lines that have an outcome, rounded down."""
+        return 100 * self.finished_lines // self.file.records if self.file.records else 100
+
+    @property
+    def in_progress(self) -> bool:
+        """Whether the file is being checked or applied."""
+        return self.file.status in RUNNING_STATUSES
+
+    @property
+    def day(self) -> date | None:
+        """The date in the file's name."""
+        return date_in_file_name(self.file.name)
 
 
 async def list_files(context: PageRequest) -> Response:
@@ -51,7 +90,7 @@ async def list_files(context: PageRequest) -> Response:
     return context.page(
         "files.html",
         trust=context.trust,
-        files=[_display_file(file) for file in shown],
+        files=[FileView(file) for file in shown],
         chosen=status,
         statuses=STATUSES,
         newer=file_cursor(shown[0]) if newer and shown else "",
@@ -60,14 +99,9 @@ async def list_files(context: PageRequest) -> Response:
     )
 
 
-async def _fetch_page(context: PageRequest, filters: dict[str, Any]) -> list[dict[str, Any]]:
+async def _fetch_page(context: PageRequest, filters: dict[str, Any]) -> list[ingest.FileSummary]:
     try:
-        return [
-            file.to_json()
-            for file in await context.site.client.call(
-                ingest.LIST_FILES.at(context.vpd), limit=PAGE_SIZE + 1, **filters
-            )
-        ]
+        return await context.site.client.call(ingest.LIST_FILES.at(context.vpd), limit=PAGE_SIZE + 1, **filters)
     except RefusedError:
         raise PageError(404, "This page of the list does not exist.") from None
     except ServiceError:
@@ -98,55 +132,41 @@ async def show(context: PageRequest, status: int = 200, trouble: tuple[str, str]
     """Show each file received under a name, its line counts, available actions and optionally one line."""
     name = str(context.request.path_params["name"])
     arrivals = await _fetch(context, ingest.GET_FILE.at(context.vpd, name))
+    if arrivals is None:
+        raise PageError(404, "No file with this name has been received for this trust.")
     line, outcome, problem = context.asked("line"), None, ""
     if line:
         if not (line.isascii() and line.isdecimal() and 0 < int(line[:12]) <= MAX_LINE_NUMBER and len(line) < 12):
             problem = "Enter a line number, for example 17"
         else:
-            outcome = await _fetch(context, ingest.GET_LINE.at(context.vpd, name, int(line)), required=False)
+            outcome = await _fetch(context, ingest.GET_LINE.at(context.vpd, name, int(line)))
             problem = (
                 "" if outcome else f"Line {int(line)} has no outcome. It does not exist or is still being processed"
             )
-    shown = [_display_file(file) | {"choices": available_decisions(file)} for file in arrivals]
-    in_progress = any(file["at_work"] for file in shown)
-    needs_decision = any(file["choices"] for file in shown)
+    shown = [FileView(file, available_decisions(file)) for file in arrivals]
+    in_progress = any(view.in_progress for view in shown)
+    needs_decision = any(view.choices for view in shown)
     return context.page(
         "file.html",
         status,
         trust=context.trust,
         name=name,
         arrivals=shown,
-        at_work=in_progress and not needs_decision,  # do not refresh while the user may be filling in a form
+        in_progress=in_progress and not needs_decision,  # do not refresh while the user may be filling in a form
         live=in_progress and not needs_decision and context.asked("updates") != "off",
         line=line,
-        fate=outcome,
+        outcome=outcome,
         problem=problem,
         trouble=trouble or (("line", problem) if problem else None),
         done=SUCCESS_MESSAGES.get(context.asked("done"), ""),
     )
 
 
-def _display_file(file: dict[str, Any]) -> dict[str, Any]:
-    colour, word = STATUS_STYLES.get(file["status"], ("blue", file["status"].capitalize()))
-    settled = sum(number for group, number in file["accounted"].items() if group != "pending")
-    share = 100 * settled // file["records"] if file["records"] else 100
-    at_work = file["status"] in RUNNING_STATUSES
-    return file | {
-        "colour": colour,
-        "word": word,
-        "settled": settled,
-        "share": share,
-        "at_work": at_work,
-        "day": date_in_file_name(file["name"]),
-    }
-
-
-async def _fetch(context: PageRequest, operation: AnyOperation, *, required: bool = True) -> Any:  # noqa: ANN401 - JSON
+async def _fetch(context: PageRequest, operation: Operation[[], Result]) -> Result | None:
+    """Return the response, or None if the file or line does not exist."""
     try:
-        return operation.to_json(await context.site.client.call(operation))
+        return await context.site.client.call(operation)
     except NotFoundError:
-        if required:
-            raise PageError(404, "No file with this name has been received for this trust.") from None
         return None
     except ServiceError:
         raise _unavailable_error() from None

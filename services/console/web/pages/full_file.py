@@ -8,7 +8,7 @@ from services.console.web.context import Page, PageRequest
 from services.console.web.page_helpers import (
     REASON_REQUIRED_MESSAGE,
     call_action,
-    fetch_optional_json,
+    fetch_optional,
     form_reason,
 )
 from shared.contracts import ingest
@@ -38,7 +38,7 @@ async def request_full_file(context: PageRequest) -> Response:
 
 
 async def _render(context: PageRequest, status: int = 200, **extra: object) -> Response:
-    requests = await fetch_optional_json(context, ingest.LIST_FULL_FILE_REQUESTS.at(context.vpd))
+    requests = await fetch_optional(context, ingest.LIST_FULL_FILE_REQUESTS.at(context.vpd))
     variables = {"problem": None, "done": ""} | extra
     return context.page("full_file.html", status, trust=context.trust, asked=requests, **variables)
 

@@ -13,12 +13,10 @@ from services.console.web.page_helpers import (
     audit_as,
     call_action,
     fetch_optional,
-    fetch_optional_json,
     form_field,
     form_reason,
     parse_number,
 )
-from shared.common.json_types import Json
 from shared.contracts import accounts, ingest
 from shared.contracts.operation import AnyOperation
 from shared.network.service_client import RefusedError
@@ -49,9 +47,9 @@ async def show_approvals(context: PageRequest) -> Response:
 
 async def _render(context: PageRequest, status: int = 200, **extra: Any) -> Response:  # noqa: ANN401 - for the template
     waiting, days, decisions, files = await asyncio.gather(
-        fetch_optional_json(context, accounts.GET_SUSPENSIONS.at(context.vpd), limit=MAX_PEOPLE_SHOWN),
-        fetch_optional_json(context, accounts.LIST_GUARD_DAYS.at(context.vpd)),
-        fetch_optional_json(context, accounts.LIST_DECISIONS.at(context.vpd), subject="suspensions"),
+        fetch_optional(context, accounts.GET_SUSPENSIONS.at(context.vpd), limit=MAX_PEOPLE_SHOWN),
+        fetch_optional(context, accounts.LIST_GUARD_DAYS.at(context.vpd)),
+        fetch_optional(context, accounts.LIST_DECISIONS.at(context.vpd), subject="suspensions"),
         _fetch_held_files(context),
     )
     variables = {"problem": None, "done": "", "place": ""} | extra
@@ -70,27 +68,25 @@ async def _render(context: PageRequest, status: int = 200, **extra: Any) -> Resp
     )
 
 
-def _suspension_share(waiting: Json | None) -> str:
+def _suspension_share(waiting: accounts.PendingSuspensions | None) -> str:
     """Return the share of active accounts that would be suspended, to one decimal place."""
-    if not waiting or not waiting["accounts"]:
+    if not waiting or not waiting.accounts:
         return "0%"
-    return f"{100 * waiting['suspensions'] / waiting['accounts']:.1f}%"
+    return f"{100 * waiting.suspensions / waiting.accounts:.1f}%"
 
 
-async def _fetch_held_files(context: PageRequest) -> list[Json] | None:
+async def _fetch_held_files(context: PageRequest) -> list[tuple[ingest.FileDetail, list[tuple[str, str]]]] | None:
     """Return the held files that can be released, with their actions. None if ``ingest`` is unavailable."""
     files = await fetch_optional(context, ingest.LIST_FILES.at(context.vpd), status="held", limit=MAX_HELD_FILES)
     if files is None:
         return None
     names = list(dict.fromkeys(file.name for file in files if file.status == "held"))
-    arrivals = await asyncio.gather(
-        *(fetch_optional_json(context, ingest.GET_FILE.at(context.vpd, name)) for name in names)
-    )
+    arrivals = await asyncio.gather(*(fetch_optional(context, ingest.GET_FILE.at(context.vpd, name)) for name in names))
     return [
-        held_file | {"choices": available_decisions(held_file)}
+        (held_file, available_decisions(held_file))
         for arrival in arrivals
         for held_file in arrival or ()
-        if "release" in held_file["offers"]
+        if "release" in held_file.offers
     ]
 
 

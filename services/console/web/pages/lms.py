@@ -11,7 +11,6 @@ from services.console.web.page_helpers import (
     REASON_REQUIRED_MESSAGE,
     call_action,
     fetch_optional,
-    fetch_optional_json,
     form_reason,
 )
 from shared.config import TrustConfig
@@ -41,12 +40,13 @@ async def retry(context: PageRequest) -> Response:
 
 async def _render(context: PageRequest, status: int = 200, **extra: object) -> Response:
     lms_status, counts = await asyncio.gather(
-        fetch_optional_json(context, accounts.GET_LMS_STATUS.at(context.vpd)),
-        fetch_optional_json(context, outbound.GET_SUMMARY.at(context.vpd)),
+        fetch_optional(context, accounts.GET_LMS_STATUS.at(context.vpd)),
+        fetch_optional(context, outbound.GET_SUMMARY.at(context.vpd)),
     )
     variables: dict[str, object] = {"problem": None, "done": ""} | extra
     variables["secrets"] = secret_file_paths(context.trust) if context.may(Right.SETTINGS) else []
-    refused = sum(totals.get("refused", 0) for name, totals in (counts or {}).items() if name != "completions")
+    totals = (counts.accounts, counts.certification, counts.evidence) if counts else ()
+    refused = sum(by_state.get("refused", 0) for by_state in totals)
     issues = await fetch_optional(context, common.LIST_ISSUES.on("outbound").at(context.vpd)) or ()
     variables["refused"] = refused + sum(issue.number for issue in issues if issue.what == IssueKind.JOBS_REFUSED)
     return context.page("lms.html", status, trust=context.trust, site=lms_status, counts=counts, **variables)

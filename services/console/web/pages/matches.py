@@ -1,5 +1,6 @@
 """Pages for matching people to LMS accounts when the match is uncertain, and for past decisions."""
 
+from dataclasses import dataclass
 from typing import Any, Final
 
 from starlette.responses import RedirectResponse, Response
@@ -8,16 +9,15 @@ from services.console.web.context import Page, PageError, PageRequest
 from services.console.web.page_helpers import (
     REASON_REQUIRED_MESSAGE,
     call_action,
-    fetch_json,
+    fetch,
     fetch_optional,
-    fetch_optional_json,
     form_field,
     form_reason,
     load_person_hasher,
     parse_number,
 )
-from shared.common.json_types import Json
 from shared.contracts import accounts
+from shared.contracts.accounts import OpenMatch, StoredDecision
 from shared.contracts.people import SEARCH_PEOPLE
 from shared.network.service_client import RefusedError
 
@@ -51,6 +51,29 @@ MAX_PEOPLE: Final = 5
 MAX_DECISION_NUMBER: Final = 2**63 - 2
 
 
+@dataclass(frozen=True, slots=True)
+class DecisionView:
+    """A past decision about a person's account."""
+
+    stored: StoredDecision
+    handle: str
+    """The hash that identifies the person in URLs."""
+
+    @property
+    def can_undo(self) -> bool:
+        """Whether the decision is a link that is still active."""
+        return self.stored.stands and self.stored.decision == "link"
+
+
+@dataclass(frozen=True, slots=True)
+class MatchLink:
+    """A link between a person and an account, identified by the number of its decision."""
+
+    person_id: str
+    handle: str
+    number: int
+
+
 async def list_matches(context: PageRequest) -> Response:
     """List the open matches and one page of past decisions."""
     after = context.asked("after")
@@ -58,7 +81,7 @@ async def list_matches(context: PageRequest) -> Response:
     if after and not cursor:
         raise PageError(404, "This page of the list does not exist.")
     decided = await _fetch_decisions(context, after=cursor, limit=PAGE_SIZE + 1)
-    older = str(decided[PAGE_SIZE - 1]["number"]) if decided and len(decided) > PAGE_SIZE else ""
+    older = str(decided[PAGE_SIZE - 1].stored.number) if decided and len(decided) > PAGE_SIZE else ""
     return await _render_list(context, decided=decided and decided[:PAGE_SIZE], older=older, paged=bool(after))
 
 
@@ -83,12 +106,12 @@ async def find(context: PageRequest) -> Response:
 async def _render_list(context: PageRequest, status: int = 200, **extra: Any) -> Response:  # noqa: ANN401 - for the template
     variables = {"older": "", "paged": False, "staff": "", "problem": None, "people_unavailable": False} | extra
     open_matches, hash_person = (
-        await fetch_json(context, accounts.LIST_MATCHES.at(context.vpd)),
+        await fetch(context, accounts.LIST_MATCHES.at(context.vpd)),
         await load_person_hasher(context),
     )
     people = [
-        {"handle": hash_person(match["person_id"]), "person_id": match["person_id"], "why": _reason_text(match)}
-        | {"accounts": len(match["candidates"])}
+        {"handle": hash_person(match.person_id), "person_id": match.person_id, "why": _reason_text(match)}
+        | {"accounts": len(match.candidates)}
         for match in open_matches
     ]
     return context.page(
@@ -116,8 +139,8 @@ async def reveal(context: PageRequest) -> Response:
         return await _render_match(context, match, 422, problem=problem, field=field)
     sessions, subject = context.site.sessions, _person_hash(context)
     await sessions.record_audit(context.vpd, context.caller.who, "revealed", subject=subject, column=field, why=why)
-    revealed = await fetch_json(context, accounts.LIST_MATCHES.at(context.vpd), reveal=True)
-    shown = next((item for item in revealed if item["person_id"] == match["person_id"]), None)
+    revealed = await fetch(context, accounts.LIST_MATCHES.at(context.vpd), reveal=True)
+    shown = next((item for item in revealed if item.person_id == match.person_id), None)
     if shown is None:
         raise PageError(404, "This match has just been decided.")
     return await _render_match(context, _with_field_revealed(match, shown, field), field=field)
@@ -133,7 +156,7 @@ async def decide(context: PageRequest) -> Response:
         )
     if not why:
         return await _render_match(context, match, 422, problem=("decide-why", REASON_REQUIRED_MESSAGE))
-    return await _submit_decision(context, match["person_id"], verdict, why, lms_id, match)
+    return await _submit_decision(context, match.person_id, verdict, why, lms_id, match)
 
 
 async def undo(context: PageRequest) -> Response:
@@ -143,7 +166,7 @@ async def undo(context: PageRequest) -> Response:
         return context.page(
             "people/match_undo.html", 422, trust=context.trust, link=link, problem=("undo-why", REASON_REQUIRED_MESSAGE)
         )
-    return await _submit_decision(context, link["person_id"], "undo", why, "", None)
+    return await _submit_decision(context, link.person_id, "undo", why, "", None)
 
 
 async def confirm_undo(context: PageRequest) -> Response:
@@ -152,7 +175,7 @@ async def confirm_undo(context: PageRequest) -> Response:
 
 
 async def _submit_decision(
-    context: PageRequest, person_id: str, verdict: str, why: str, lms_id: str, match: Json | None
+    context: PageRequest, person_id: str, verdict: str, why: str, lms_id: str, match: OpenMatch | None
 ) -> Response:
     fields: dict[str, Any] = {"decision": verdict, "lms_id": lms_id}
     try:
@@ -161,59 +184,49 @@ async def _submit_decision(
         )
     except RefusedError as error:
         if match is None:
-            linked = {
-                "person_id": person_id,
-                "handle": _person_hash(context),
-                "number": parse_number(form_field(context, "n"), MAX_DECISION_NUMBER),
-            }
+            number = parse_number(form_field(context, "n"), MAX_DECISION_NUMBER)
+            linked = MatchLink(person_id, _person_hash(context), number)
             problem = ("undo-why", error.sentence)
             return context.page("people/match_undo.html", 409, trust=context.trust, link=linked, problem=problem)
         return await _render_match(context, match, 409, problem=("decide-why", error.sentence))
     return RedirectResponse(context.path("matches", done=verdict), 303)
 
 
-async def _fetch_open_match(context: PageRequest) -> Json:
+async def _fetch_open_match(context: PageRequest) -> OpenMatch:
     """Return the open match identified by the URL."""
     person_hash, hash_person = _person_hash(context), await load_person_hasher(context)
-    for match in await fetch_json(context, accounts.LIST_MATCHES.at(context.vpd)):
-        if hash_person(match["person_id"]) == person_hash:
-            return dict(match)
+    for match in await fetch(context, accounts.LIST_MATCHES.at(context.vpd)):
+        if hash_person(match.person_id) == person_hash:
+            return match
     raise PageError(404, "This match was not found. It may already have been decided.")
 
 
-async def _fetch_link(context: PageRequest) -> Json:
+async def _fetch_link(context: PageRequest) -> MatchLink:
     """Return the link identified by the URL. It is fetched by number, so its age does not matter."""
     number = parse_number(form_field(context, "n") or context.asked("n"), MAX_DECISION_NUMBER)
-    for decision in (await _fetch_decisions(context, after=number + 1, limit=1) or ()) if number else ():
-        if (decision["number"], decision["handle"]) == (number, _person_hash(context)) and decision["undo"]:
-            return decision
+    for view in (await _fetch_decisions(context, after=number + 1, limit=1) or ()) if number else ():
+        if (view.stored.number, view.handle) == (number, _person_hash(context)) and view.can_undo:
+            return MatchLink(view.stored.subject, view.handle, number)
     raise PageError(404, "This person has no link that can be undone.")
 
 
 async def _fetch_decisions(
     context: PageRequest, subject: str | None = None, after: int | None = None, *, limit: int
-) -> list[Json] | None:
-    """Return account decisions, newest first, or None if unavailable. ``undo`` marks a link that is active."""
+) -> list[DecisionView] | None:
+    """Return account decisions, newest first, or None if unavailable."""
     filters: dict[str, Any] = {"subject": subject, "after": after}
-    decisions = await fetch_optional_json(
+    decisions = await fetch_optional(
         context, accounts.LIST_DECISIONS.at(context.vpd), accounts=True, limit=limit, **filters
     )
     if decisions is None:
         return None
     hash_person = await load_person_hasher(context)
-    return [
-        decision
-        | {"person_id": decision["subject"], "handle": hash_person(decision["subject"])}
-        | {"undo": decision["stands"] and decision["decision"] == "link"}
-        for decision in decisions
-    ]
+    return [DecisionView(decision, hash_person(decision.subject)) for decision in decisions]
 
 
-async def _render_match(context: PageRequest, match: Json, status: int = 200, **extra: Any) -> Response:  # noqa: ANN401 - for the template
+async def _render_match(context: PageRequest, match: OpenMatch, status: int = 200, **extra: Any) -> Response:  # noqa: ANN401 - for the template
     variables = {"problem": None, "field": ""} | extra
-    choices = [
-        (f"link:{candidate['lms_id']}", f"Link to account {candidate['lms_id']}") for candidate in match["candidates"]
-    ]
+    choices = [(f"link:{candidate.lms_id}", f"Link to account {candidate.lms_id}") for candidate in match.candidates]
     return context.page(
         "people/match.html",
         status,
@@ -232,30 +245,28 @@ def _person_hash(context: PageRequest) -> str:
     return str(context.request.path_params["person"])
 
 
-def _reason_text(match: Json) -> str:
-    return REASONS.get(match["reason"], str(match["reason"]))
+def _reason_text(match: OpenMatch) -> str:
+    return REASONS.get(match.reason, match.reason)
 
 
-def _field_names(match: Json) -> list[str]:
+def _field_names(match: OpenMatch) -> list[str]:
     """Return the names of all fields of the person and of the accounts, the person's first."""
-    names = [*match["person"], *(name for candidate in match["candidates"] for name in candidate["account"])]
+    names = [*match.person, *(name for candidate in match.candidates for name in candidate.account)]
     return list(dict.fromkeys(names))
 
 
-def _with_field_revealed(match: Json, shown: Json, field: str) -> Json:
+def _with_field_revealed(match: OpenMatch, shown: OpenMatch, field: str) -> OpenMatch:
     """Return the match with one field revealed and the others masked."""
-    revealed = {candidate["lms_id"]: candidate["account"].get(field, "") for candidate in shown["candidates"]}
-    person = match["person"] | ({field: shown["person"][field]} if field in shown["person"] else {})
-    accounts = [
-        candidate
-        | {
-            "account": candidate["account"]
-            | ({field: revealed[candidate["lms_id"]]} if field in candidate["account"] else {})
-        }
-        for candidate in match["candidates"]
-        if candidate["lms_id"] in revealed
+    revealed = {candidate.lms_id: candidate.account.get(field, "") for candidate in shown.candidates}
+    person = match.person | ({field: shown.person[field]} if field in shown.person else {})
+    candidates = [
+        candidate.model_copy(update={"account": candidate.account | {field: revealed[candidate.lms_id]}})
+        if field in candidate.account
+        else candidate
+        for candidate in match.candidates
+        if candidate.lms_id in revealed
     ]
-    return match | {"person": person, "candidates": accounts}
+    return match.model_copy(update={"person": person, "candidates": candidates})
 
 
 _BASE_PATH: Final = "/trusts/{vpd}/matches"

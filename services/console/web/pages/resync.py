@@ -10,7 +10,7 @@ from services.console.web.context import Page, PageRequest
 from services.console.web.page_helpers import (
     REASON_REQUIRED_MESSAGE,
     call_action,
-    fetch_optional_json,
+    fetch_optional,
     form_reason,
 )
 from shared.contracts import common
@@ -39,7 +39,7 @@ async def start_resync(context: PageRequest) -> Response:
 
 async def _render(context: PageRequest, status: int = 200, **extra: object) -> Response:
     progress = await asyncio.gather(
-        *(fetch_optional_json(context, common.GET_RESYNC.on(service).at(context.vpd)) for service in SERVICES)
+        *(fetch_optional(context, common.GET_RESYNC.on(service).at(context.vpd)) for service in SERVICES)
     )
     variables = {"problem": None, "done": ""} | extra
     return context.page(

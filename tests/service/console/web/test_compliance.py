@@ -21,9 +21,11 @@ from services.competency.compliance.api import add_compliance_routes
 from services.console.web.app import create_pages_app
 from services.console.web.pages.compliance.plot import HEIGHT, WIDTH, build_plot
 from services.console.web.pages.compliance.query import UNASSIGNED, ComplianceQuery
+from shared.contracts.compliance import ComplianceMonth
 from shared.db.engine import TrustReader, make_engine
 from shared.network.service_client import ServiceClient
 from tests.service.console.web.rig import ADDRESS, Web, web
+from tests.support.responses import build_model
 
 PAGE = "/trusts/991/compliance"
 PEOPLE = f"{PAGE}/people"
@@ -142,7 +144,7 @@ def test_whatever_the_shares_are_the_line_stays_in_the_picture(shares: list[floa
         {"day": f"{2000 + n // 12}-{n % 12 + 1:02}-01", "percent": share, "ahead": n >= len(shares) - ahead}
         for n, share in enumerate(shares)
     ]
-    drawn = build_plot(months, target)
+    drawn = build_plot(build_model(list[ComplianceMonth], months), target)
     if drawn is None:
         assert len(shares) - ahead < 2
         return

@@ -14,6 +14,7 @@ from openpyxl import Workbook, load_workbook
 from services.console.web.pages.mappings.naming import DisplayNames
 from services.console.web.pages.mappings.sheet import HEADINGS, SheetError, read, to_rows
 from shared.config.mappings import Acceptance, MappingRow, MappingSet, mappings_from_json
+from shared.contracts.mappings import CertificationChoice
 from shared.formats.spreadsheets import write_csv
 from tests.service.console.web.rig import Web, web
 from tests.service.console.web.test_mappings import CONTENT, FIRE, HERE, MAPPINGS, SGA, drafted, sealed
@@ -22,9 +23,9 @@ PAGE = f"{HERE}/spreadsheet"
 NAMES = DisplayNames(
     {"100": "Fire", "200": "Safeguarding"},
     {
-        "FIRE": {"idnumber": "FIRE", "name": "Fire safety", "period": "2 year"},
-        "A": {"idnumber": "A", "name": "The same", "period": ""},
-        "B": {"idnumber": "B", "name": "The same", "period": ""},
+        "FIRE": CertificationChoice(idnumber="FIRE", name="Fire safety", period="2 year"),
+        "A": CertificationChoice(idnumber="A", name="The same", period=""),
+        "B": CertificationChoice(idnumber="B", name="The same", period=""),
     },
 )
 

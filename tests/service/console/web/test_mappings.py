@@ -14,9 +14,11 @@ from services.console.web.pages.mappings.effects import describe_effects
 from services.console.web.pages.mappings.lines import FIELDS, content_hash, form_values, read_form, with_row
 from services.console.web.uploads import Upload, parse_form
 from shared.config.mappings import Acceptance, MappingRow, mappings_from_json, mappings_from_yaml, mappings_to_json
+from shared.contracts.mappings import PreviewTotals
 from tests.service.conftest import Serve
 from tests.service.console.web.rig import Web, web
 from tests.service.console.web.test_completions import text_of, with_services
+from tests.support.responses import build_model
 
 WAYS = ("to-lms", "to-esr", "evidence")
 HERE = "/trusts/991/mappings"
@@ -195,7 +197,7 @@ async def test_a_preview_begins_with_what_changes_for_people_and_tells_how_many_
 )
 def test_what_changes_for_people_is_one_sentence(people: dict[str, tuple[int, int]], said: str) -> None:
     named = {way: dict(zip(("gain", "lose"), people.get(way, (0, 0)), strict=True)) for way in WAYS}
-    assert describe_effects(named) == said
+    assert describe_effects(build_model(dict[str, PreviewTotals], named)) == said
 
 
 async def test_a_version_is_downloaded_as_yaml_that_is_read_again(site: Web) -> None:

@@ -4,10 +4,11 @@ from typing import Final
 
 from services.console.web.context import PageRequest
 from services.console.web.page_helpers import (
-    fetch_optional_json,
+    fetch_optional,
 )
-from shared.common.json_types import Json
 from shared.contracts import accounts
+from shared.contracts.accounts import StoredDecision
+from shared.contracts.confirmations import CompletionHistory
 
 MAX_REFERENCES: Final = 5
 
@@ -21,34 +22,32 @@ DECISION_LABELS: Final = {
 _REVERSE_DECISIONS: Final = {"withdraw": "restore", "settle": "reopen"}
 
 
-async def fetch_decisions(context: PageRequest, completion: Json) -> list[Json] | None:
+async def fetch_decisions(context: PageRequest, completion: CompletionHistory) -> list[StoredDecision] | None:
     """Return the operator decisions about a completion, newest first; None if unavailable.
 
     A decision is stored under the reference or, if the completion was identified by key, under the person.
     """
-    references = list(dict.fromkeys(item["sent"]["reference"] for item in completion["items"]))[-MAX_REFERENCES:]
-    decisions: list[Json] = []
-    for subject in (*references, completion["person_id"]):
-        fetched = await fetch_optional_json(context, accounts.LIST_DECISIONS.at(context.vpd), subject=subject)
+    references = list(dict.fromkeys(item.sent.reference for item in completion.items))[-MAX_REFERENCES:]
+    decisions: list[StoredDecision] = []
+    for subject in (*references, completion.person_id):
+        fetched = await fetch_optional(context, accounts.LIST_DECISIONS.at(context.vpd), subject=subject)
         if fetched is None:
             return None
-        relevant = [decision for decision in fetched if decision["decision"] in (*DECISION_LABELS, "resend")]
+        relevant = [decision for decision in fetched if decision.decision in (*DECISION_LABELS, "resend")]
         decisions += [
-            decision
-            for decision in relevant
-            if subject in references or decision["details"].get("key") == completion["key"]
+            decision for decision in relevant if subject in references or decision.details.get("key") == completion.key
         ]
-    return sorted(decisions, key=lambda decision: str(decision["at"]), reverse=True)
+    return sorted(decisions, key=lambda decision: decision.at, reverse=True)
 
 
-def available_decisions(completion: Json, decisions: list[Json] | None) -> list[tuple[str, str]]:
+def available_decisions(completion: CompletionHistory, decisions: list[StoredDecision] | None) -> list[tuple[str, str]]:
     """Return the decisions available for a completion, with their labels.
 
     If earlier decisions are unknown, each action and its reverse are offered; the service rejects an invalid one.
     """
-    state = completion["now"]["state"]
+    state = completion.now.state
     newest = {pair: _latest_decision(decisions, pair) for pair in _REVERSE_DECISIONS.items()}
-    possible = ["resend"] if completion["items"] and state in ("open", "overdue", "refused") else []
+    possible = ["resend"] if completion.items and state in ("open", "overdue", "refused") else []
     for (verdict, reverse), last in newest.items():
         if last != verdict and not (verdict == "settle" and state in ("confirmed", "withdrawn")):
             possible.append(verdict)
@@ -57,5 +56,5 @@ def available_decisions(completion: Json, decisions: list[Json] | None) -> list[
     return [(name, DECISION_LABELS[name]) for name in possible]
 
 
-def _latest_decision(decisions: list[Json] | None, among: tuple[str, str]) -> str:
-    return next((str(decision["decision"]) for decision in decisions or () if decision["decision"] in among), "")
+def _latest_decision(decisions: list[StoredDecision] | None, among: tuple[str, str]) -> str:
+    return next((decision.decision for decision in decisions or () if decision.decision in among), "")

@@ -1,17 +1,17 @@
 """Completion lists: items, rejections by code, unmatched confirmations, cases and sent files."""
 
-from typing import Any, Final
+from typing import Any, Final, TypeVar
 
 from starlette.responses import Response
 
 from services.console.web.context import PageError, PageRequest
 from services.console.web.page_helpers import (
-    fetch_json,
-    fetch_optional_json,
+    fetch,
+    fetch_optional,
     form_field,
 )
 from shared.contracts import confirmations, outbound
-from shared.contracts.operation import AnyOperation
+from shared.contracts.operation import Operation
 from shared.network.service_client import RefusedError
 
 PAGE_SIZE: Final = 50
@@ -20,6 +20,7 @@ NO_PAGE_MESSAGE: Final = "This page of the list does not exist."
 SUCCESS_MESSAGE: Final = "The completions will be sent again in the next file, marked as resends."
 
 Problem = tuple[str, str]
+Result = TypeVar("Result")
 
 
 async def list_items(context: PageRequest) -> Response:
@@ -31,28 +32,28 @@ async def list_items(context: PageRequest) -> Response:
 
 
 async def show_items(
-    context: PageRequest, asked: dict[str, str], status: int = 200, problem: Problem | None = None
+    context: PageRequest, filters: dict[str, str], status: int = 200, problem: Problem | None = None
 ) -> Response:
     """Show a page of items."""
-    params: dict[str, Any] = {name: value for name, value in asked.items() if name != "state"}
-    if asked.get("state") == "overdue":
+    params: dict[str, Any] = {name: value for name, value in filters.items() if name != "state"}
+    if filters.get("state") == "overdue":
         params["overdue"] = True
-    elif "state" in asked:
-        params["state"] = asked["state"]
+    elif "state" in filters:
+        params["state"] = filters["state"]
     after = context.asked("after")
     result = await _fetch_page(context, confirmations.LIST_ITEMS, limit=PAGE_SIZE + 1, after=after, **params)
     shown = result[:PAGE_SIZE]
-    last = shown[-1]["sent"] if len(result) > PAGE_SIZE else None
+    last = shown[-1].sent if len(result) > PAGE_SIZE else None
     return context.page(
         "completions/items.html",
         status,
         trust=context.trust,
         records=shown,
-        asked=asked,
+        asked=filters,
         states=STATES,
         paged=bool(after),
-        after=f"{last['sent_file']}~{last['position']}" if last else "",
-        of_code=set(asked) == {"state", "code"} and asked["state"] == "rejected",
+        after=f"{last.sent_file}~{last.position}" if last else "",
+        of_code=set(filters) == {"state", "code"} and filters["state"] == "rejected",
         problem=problem,
         done=SUCCESS_MESSAGE if context.asked("done") == "resend" else "",
     )
@@ -60,7 +61,7 @@ async def show_items(
 
 async def list_rejections(context: PageRequest) -> Response:
     """Show rejections by ESR code, with the meaning, the advice and any automatic follow-up."""
-    result = await fetch_json(context, confirmations.LIST_REFUSALS.at(context.vpd))
+    result = await fetch(context, confirmations.LIST_REFUSALS.at(context.vpd))
     return context.page("completions/refused.html", trust=context.trust, refused=result)
 
 
@@ -71,8 +72,8 @@ async def list_unmatched(context: PageRequest) -> Response:
     return context.page(
         "completions/unmatched.html",
         trust=context.trust,
-        anomalies=result["unmatched"],
-        after=result["next"],
+        anomalies=result.unmatched,
+        after=result.next,
         paged=bool(after),
     )
 
@@ -88,7 +89,7 @@ async def more_cases(context: PageRequest) -> Response:
 
 
 async def _render_cases(context: PageRequest, person_id: str, key: str) -> Response:
-    result = await fetch_json(
+    result = await fetch(
         context, outbound.LIST_CASES.at(context.vpd), person_id=person_id, key=key, limit=PAGE_SIZE + 1
     )
     return context.page(
@@ -105,7 +106,7 @@ async def list_files(context: PageRequest) -> Response:
     after = context.asked("after")
     result = await _fetch_page(context, confirmations.LIST_SENT_FILES, after=after, limit=PAGE_SIZE)
     return context.page(
-        "completions/files.html", trust=context.trust, files=result["files"], after=result["next"], paged=bool(after)
+        "completions/files.html", trust=context.trust, files=result.files, after=result.next, paged=bool(after)
     )
 
 
@@ -119,23 +120,23 @@ async def show_file(
     context: PageRequest, name: str, status: int = 200, problem: Problem | None = None, done: str = ""
 ) -> Response:
     """Show one completion file."""
-    result = await fetch_json(context, confirmations.LIST_SENT_FILES.at(context.vpd), file=name, limit=1)
-    if not result["files"]:
+    result = await fetch(context, confirmations.LIST_SENT_FILES.at(context.vpd), file=name, limit=1)
+    if not result.files:
         raise PageError(404, "No completion file with this name has been sent.")
-    first = await fetch_optional_json(context, confirmations.LIST_ITEMS.at(context.vpd), file=name, limit=PAGE_SIZE)
+    first = await fetch_optional(context, confirmations.LIST_ITEMS.at(context.vpd), file=name, limit=PAGE_SIZE)
     return context.page(
         "completions/file.html",
         status,
         trust=context.trust,
-        file=result["files"][0],
+        file=result.files[0],
         records=first,
         problem=problem,
         done=done,
     )
 
 
-async def _fetch_page(context: PageRequest, operation: AnyOperation, **params: object) -> Any:  # noqa: ANN401 - JSON
+async def _fetch_page(context: PageRequest, operation: Operation[..., Result], **params: object) -> Result:
     try:
-        return await fetch_json(context, operation.at(context.vpd), **params)
+        return await fetch(context, operation.at(context.vpd), **params)
     except RefusedError:
         raise PageError(404, NO_PAGE_MESSAGE) from None

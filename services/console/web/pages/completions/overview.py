@@ -11,16 +11,14 @@ from services.console.web.form_dates import DATE_FORMAT_MESSAGE, parse_form_date
 from services.console.web.page_helpers import (
     REASON_REQUIRED_MESSAGE,
     call_action,
-    fetch_json,
+    fetch,
     fetch_optional,
-    fetch_optional_json,
     form_field,
     form_reason,
     load_person_hasher,
 )
 from services.console.web.pages.completions import lists
 from services.console.web.pages.completions.decisions import available_decisions, fetch_decisions
-from shared.common.json_types import Json
 from shared.contracts import confirmations, outbound
 from shared.contracts.people import SEARCH_PEOPLE
 from shared.network.service_client import RefusedError
@@ -51,18 +49,16 @@ async def overview(context: PageRequest) -> Response:
 
 async def _render_overview(context: PageRequest, status: int = 200, **extra: Any) -> Response:  # noqa: ANN401 - for the template
     since = context.site.clock.today() - HISTORY_PERIOD
-    nights = await fetch_json(context, confirmations.LIST_NIGHTS.at(context.vpd), since=since)
+    nights = await fetch(context, confirmations.LIST_NIGHTS.at(context.vpd), since=since)
     refused, unmatched, late, cases = await asyncio.gather(
-        fetch_optional_json(context, confirmations.LIST_REFUSALS.at(context.vpd)),
-        fetch_optional_json(context, confirmations.LIST_ANOMALIES.at(context.vpd), limit=MAX_COUNTED),
-        fetch_optional_json(context, confirmations.LIST_ITEMS.at(context.vpd), overdue=True, limit=MAX_COUNTED),
-        fetch_optional_json(context, outbound.LIST_CASES.at(context.vpd), limit=MAX_COUNTED),
+        fetch_optional(context, confirmations.LIST_REFUSALS.at(context.vpd)),
+        fetch_optional(context, confirmations.LIST_ANOMALIES.at(context.vpd), limit=MAX_COUNTED),
+        fetch_optional(context, confirmations.LIST_ITEMS.at(context.vpd), overdue=True, limit=MAX_COUNTED),
+        fetch_optional(context, outbound.LIST_CASES.at(context.vpd), limit=MAX_COUNTED),
     )
     needs = {
-        "refused": None
-        if refused is None
-        else sum(rejection.get("standing", rejection["number"]) for rejection in refused),
-        "unmatched": None if unmatched is None else len(unmatched["unmatched"]),
+        "refused": None if refused is None else sum(rejection.standing for rejection in refused),
+        "unmatched": None if unmatched is None else len(unmatched.unmatched),
         "overdue": None if late is None else len(late),
         "cases": None if cases is None else len(cases),
     }
@@ -90,17 +86,17 @@ async def find_person(context: PageRequest) -> Response:
 async def _render_person(context: PageRequest, number: str, status: int = 200, **extra: Any) -> Response:  # noqa: ANN401 - for the template
     people = await fetch_optional(context, SEARCH_PEOPLE.at(context.vpd), q=number)
     ids = sorted({number, *(person.person_id for person in people or ())})[:MAX_PEOPLE]
-    completions: list[Json] = []
+    completions: list[confirmations.CompletionHistory] = []
     more = False
     for person_id in ids:
-        page = await fetch_json(
+        page = await fetch(
             context, confirmations.GET_LEDGER.at(context.vpd), person_id=person_id, limit=MAX_COMPLETIONS
         )
-        completions += page["completions"]
-        more = more or bool(page["next"])
+        completions += page.completions
+        more = more or bool(page.next)
     hash_person, seen = (
         await load_person_hasher(context),
-        {completion["person_id"] for completion in completions} or {number},
+        {completion.person_id for completion in completions} or {number},
     )
     for person_id in sorted(seen):
         who, action = context.caller.who, "looked up completions"
@@ -124,15 +120,15 @@ async def show_history(context: PageRequest) -> Response:
 
 async def _render_history(context: PageRequest, status: int = 200, **extra: Any) -> Response:  # noqa: ANN401 - for the template
     reference = str(context.request.path_params.get("reference") or form_field(context, "reference"))
-    page = await fetch_json(
-        context, confirmations.GET_LEDGER.at(context.vpd), reference=reference, limit=MAX_COMPLETIONS
-    )
-    if not page["completions"]:
+    page = await fetch(context, confirmations.GET_LEDGER.at(context.vpd), reference=reference, limit=MAX_COMPLETIONS)
+    if not page.completions:
         raise PageError(404, "Nothing has been sent with this reference.")
-    return await _render_completions(context, page["completions"], status, reference=reference, **extra)
+    return await _render_completions(context, page.completions, status, reference=reference, **extra)
 
 
-async def _render_completions(context: PageRequest, completions: list[Json], status: int, **extra: Any) -> Response:  # noqa: ANN401 - for the template
+async def _render_completions(
+    context: PageRequest, completions: list[confirmations.CompletionHistory], status: int, **extra: Any
+) -> Response:  # noqa: ANN401 - for the template
     decisions = await asyncio.gather(*(fetch_decisions(context, completion) for completion in completions))
     columns = await _find_fault_columns(context, completions)
     variables = {
@@ -153,7 +149,7 @@ async def _render_completions(context: PageRequest, completions: list[Json], sta
                 "completion": completion,
                 "decisions": past_decisions,
                 "offers": available_decisions(completion, past_decisions),
-                "fault_column": columns.get((completion["person_id"], completion["key"])),
+                "fault_column": columns.get((completion.person_id, completion.key)),
             }
             for completion, past_decisions in zip(completions, decisions, strict=True)
         ],
@@ -161,14 +157,16 @@ async def _render_completions(context: PageRequest, completions: list[Json], sta
     )
 
 
-async def _find_fault_columns(context: PageRequest, completions: list[Json]) -> dict[tuple[str, str], str]:
+async def _find_fault_columns(
+    context: PageRequest, completions: list[confirmations.CompletionHistory]
+) -> dict[tuple[str, str], str]:
     """Return the column that makes a completion unsendable, by person and key. Only ``outbound`` knows it."""
     columns: dict[tuple[str, str], str] = {}
-    for person_id in {completion["person_id"] for completion in completions if completion["withheld"]}:
-        cases = await fetch_optional_json(
+    for person_id in {completion.person_id for completion in completions if completion.withheld}:
+        cases = await fetch_optional(
             context, outbound.LIST_CASES.at(context.vpd), person_id=person_id, key="", limit=MAX_COMPLETIONS
         )
-        columns |= {(case["person_id"], case["key"]): case.get("column", "") for case in cases or ()}
+        columns |= {(case.person_id, case.key): case.column for case in cases or ()}
     return columns
 
 

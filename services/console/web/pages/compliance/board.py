@@ -1,7 +1,8 @@
 """The board report: compliance against a target and by month, lowest first."""
 
 import asyncio
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
 from typing import Any, Final
 
 from starlette.responses import Response
@@ -9,7 +10,7 @@ from starlette.responses import Response
 from services.console.web.context import Page, PageRequest
 from services.console.web.downloads import DownloadFormat, table_response
 from services.console.web.page_helpers import (
-    fetch_optional_json,
+    fetch_optional,
 )
 from services.console.web.pages.compliance import people
 from services.console.web.pages.compliance.plot import build_plot, quarterly_change
@@ -22,7 +23,6 @@ from services.console.web.pages.compliance.query import (
     fetch_compliance,
     parse_query,
 )
-from shared.common.json_types import Json
 from shared.contracts import compliance
 from shared.formats.spreadsheets import Sheet
 
@@ -37,6 +37,17 @@ COLUMNS: Final = {
 """Column headings for tables and downloads."""
 
 
+@dataclass(frozen=True, slots=True)
+class Bar:
+    """A row of the statistics, drawn as a bar."""
+
+    row: compliance.ComplianceRow
+    shares: Sequence[float]
+    """The percentages that are valid, due to expire, and lacking."""
+    filters: Mapping[str, str]
+    """The filters that list the row's people."""
+
+
 async def show(context: PageRequest) -> Response:
     """Show compliance by subject, organisation or staff group."""
     query, problem = parse_query(context.asked)
@@ -46,21 +57,20 @@ async def show(context: PageRequest) -> Response:
         _fetch_filter_names(context, query),
     )
     target = context.trust.compliance.target_percent
-    rows = [_bar_row(row, query) for row in statistics["rows"]]
-    rows.sort(key=lambda row: (row["percent"], row["name"].casefold()))
+    rows = _sort_lowest_first(statistics.rows)
     return context.page(
         "compliance/board.html",
         422 if problem else 200,
         trust=context.trust,
-        rows=rows,
+        bars=[_build_bar(row, query) for row in rows],
         shown=VISIBLE_BARS,
-        total=_bar_row(statistics["total"], query) if statistics["total"] else None,
+        total=statistics.total,
         target=target,
-        below=sum(row["percent"] < target for row in rows),
+        below=sum(row.percent < target for row in rows),
         plot=build_plot(months, target),
         months=months,
         change=quarterly_change(months),
-        day=statistics["day"],
+        day=statistics.day,
         asked=query,
         by=GROUPINGS,
         columns=COLUMNS,
@@ -75,29 +85,28 @@ async def download(context: PageRequest) -> Response:
     if problem:
         return await show(context)
     statistics = await fetch_compliance(context, compliance.GET_STATISTICS, by=query.by, **query.params)
-    rows = sorted(statistics["rows"], key=lambda row: (row["percent"], row["name"].casefold()))
-    total = [statistics["total"] | {"key": "", "name": "Total"}] if statistics["total"] else []
-    cells = [[row["name"] or "None", *(row[name] for name in COLUMNS)] for row in (*rows, *total)]
+    rows = [*_sort_lowest_first(statistics.rows), statistics.total.model_copy(update={"name": "Total"})]
+    cells = [[row.name or "None", *(getattr(row, name) for name in COLUMNS)] for row in rows]
     file_format: DownloadFormat = "xlsx" if context.asked("format") == "xlsx" else "csv"
-    table = Sheet(f"Compliance {statistics['day']}", [GROUPINGS[query.by], *COLUMNS.values()], cells)
-    return table_response(f"compliance-{context.vpd}-{query.by}-{statistics['day']}", file_format, table)
+    table = Sheet(f"Compliance {statistics.day}", [GROUPINGS[query.by], *COLUMNS.values()], cells)
+    return table_response(f"compliance-{context.vpd}-{query.by}-{statistics.day}", file_format, table)
 
 
-def _bar_row(row: Mapping[str, Any], query: ComplianceQuery) -> Json:
-    """Return a row with its bar's percentages and its drill-down filters."""
-    required = row["required"]
-    due = row["due_30"] + row["due_60"] + row["due_90"]
-    lacking = row["expired"] + row["never"]
-    shares = [round(100 * number / required, 2) if required else 0.0 for number in (row["compliant"], due, lacking)]
-    within = query.kept | {FILTER_PARAMS[query.by]: row["key"] or UNASSIGNED}
-    return dict(row) | {"due": due, "lacking": lacking, "shares": shares, "narrowed": within}
+def _sort_lowest_first(rows: Sequence[compliance.ComplianceRow]) -> list[compliance.ComplianceRow]:
+    return sorted(rows, key=lambda row: (row.percent, row.name.casefold()))
 
 
-async def _fetch_trend(context: PageRequest, query: ComplianceQuery) -> list[Json]:
+def _build_bar(row: compliance.ComplianceRow, query: ComplianceQuery) -> Bar:
+    counts = (row.compliant, row.due_30 + row.due_60 + row.due_90, row.expired + row.never)
+    shares = [round(100 * count / row.required, 2) if row.required else 0.0 for count in counts]
+    return Bar(row, shares, query.kept | {FILTER_PARAMS[query.by]: row.key or UNASSIGNED})
+
+
+async def _fetch_trend(context: PageRequest, query: ComplianceQuery) -> list[compliance.ComplianceMonth]:
     """Return the monthly trend, or an empty list if unavailable so that the page still renders."""
     filters: dict[str, Any] = query.params
-    response = await fetch_optional_json(context, compliance.GET_TREND.at(context.vpd), **filters)
-    return list(response["months"]) if response else []
+    response = await fetch_optional(context, compliance.GET_TREND.at(context.vpd), **filters)
+    return response.months if response else []
 
 
 async def _fetch_filter_names(context: PageRequest, query: ComplianceQuery) -> dict[str, str]:
@@ -105,7 +114,7 @@ async def _fetch_filter_names(context: PageRequest, query: ComplianceQuery) -> d
     if not query.params.get("organisation"):
         return {}
     response = await fetch_compliance(context, compliance.GET_STATISTICS, by="organisation", **query.params)
-    return {"organisation": next((row["name"] for row in response["rows"]), "")}
+    return {"organisation": next((row.name for row in response.rows), "")}
 
 
 _BASE_PATH: Final = "/trusts/{vpd}/compliance"

@@ -1,7 +1,7 @@
 """Lists the people behind the statistics: anonymously, or by name for authorised users who give a reason."""
 
 from datetime import date
-from typing import Any, Final
+from typing import Final
 
 from starlette.responses import Response
 
@@ -55,15 +55,13 @@ async def reveal_names(context: PageRequest) -> Response:
     response = await fetch_compliance(
         context, compliance.LIST_PEOPLE, status=query.status, reveal=True, limit=MAX_DOWNLOAD_ROWS, **query.params
     )
-    rows = [[_cell(name, row[name]) for name in COLUMNS] for row in response["rows"]]
-    table = Sheet(f"{CHOICES[query.status][:18]} {response['day']}", list(COLUMNS.values()), rows)
-    return table_response(f"compliance-{context.vpd}-{query.status}-{response['day']}", file_format, table)
+    rows = [[_cell(name, getattr(row, name)) for name in COLUMNS] for row in response.rows]
+    table = Sheet(f"{CHOICES[query.status][:18]} {response.day}", list(COLUMNS.values()), rows)
+    return table_response(f"compliance-{context.vpd}-{query.status}-{response.day}", file_format, table)
 
 
-def _cell(name: str, value: Any) -> Any:  # noqa: ANN401 - a cell
-    if name == "status":
-        return STATUSES.get(value, value)
-    return date.fromisoformat(value) if name == "expires_on" and value else value
+def _cell(name: str, value: str | date | None) -> str | date | None:
+    return STATUSES.get(str(value), value) if name == "status" else value
 
 
 async def _render(
@@ -74,15 +72,15 @@ async def _render(
         context, compliance.LIST_PEOPLE, status=query.status, reveal=named, limit=limit, **query.params
     )
     first = (query.page - 1) * PAGE_SIZE
-    filter_names = {"organisation": next((row["organisation"] for row in response["rows"]), "")}
+    filter_names = {"organisation": next((row.organisation for row in response.rows), "")}
     return context.page(
         "compliance/people.html",
         422 if problem else 200,
         trust=context.trust,
-        rows=response["rows"][first : first + PAGE_SIZE],
-        total=response["total"],
-        pages=max(1, -(-min(response["total"], MAX_LISTED_ROWS) // PAGE_SIZE)),
-        day=response["day"],
+        rows=response.rows[first : first + PAGE_SIZE],
+        total=response.total,
+        pages=max(1, -(-min(response.total, MAX_LISTED_ROWS) // PAGE_SIZE)),
+        day=response.day,
         asked=query,
         choices=CHOICES,
         narrowed=describe_filters(query, filter_names),

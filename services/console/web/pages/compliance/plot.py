@@ -1,9 +1,10 @@
 """Computes the compliance trend chart: its points, scale and target line. No I/O."""
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Sequence
 from dataclasses import dataclass
-from datetime import date
-from typing import Any, Final
+from typing import Final
+
+from shared.contracts.compliance import ComplianceMonth
 
 WIDTH: Final = 720
 HEIGHT: Final = 272
@@ -42,12 +43,12 @@ class Plot:
     """The text alternative for screen readers."""
 
 
-def build_plot(months: Sequence[Mapping[str, Any]], target: float) -> Plot | None:
+def build_plot(months: Sequence[ComplianceMonth], target: float) -> Plot | None:
     """Return the chart for the monthly trend, or None if there are fewer than 2 past months."""
-    past = [month for month in months if not month["ahead"]]
+    past = [month for month in months if not month.ahead]
     if len(past) < 2:
         return None
-    shares = [float(month["percent"]) for month in months]
+    shares = [month.percent for month in months]
     low = max(0, int(min(*shares, target) // GRID_STEP_PERCENT * GRID_STEP_PERCENT - GRID_STEP_PERCENT))
 
     def height(percent: float) -> float:
@@ -57,9 +58,9 @@ def build_plot(months: Sequence[Mapping[str, Any]], target: float) -> Plot | Non
     points = [(round(LEFT + spacing * index, 1), height(share)) for index, share in enumerate(shares)]
     today_index = len(past) - 1
     first, last = past[0], past[-1]
-    description = f"Valid training by month: {first['percent']}% in {_month_name(first)}, {last['percent']}% now"
+    description = f"Valid training by month: {first.percent}% in {_month_name(first)}, {last.percent}% now"
     if len(months) > len(past):
-        description += f", forecast {months[-1]['percent']}% in {_month_name(months[-1])} with no further training"
+        description += f", forecast {months[-1].percent}% in {_month_name(months[-1])} with no further training"
     return Plot(
         past=_polyline(points[: today_index + 1]),
         ahead=_polyline(points[today_index:]) if len(points) > today_index + 1 else "",
@@ -74,9 +75,9 @@ def build_plot(months: Sequence[Mapping[str, Any]], target: float) -> Plot | Non
     )
 
 
-def quarterly_change(months: Sequence[Mapping[str, Any]]) -> float:
+def quarterly_change(months: Sequence[ComplianceMonth]) -> float:
     """Return the change in percentage points over the last 3 months; 0 if unknown."""
-    past = [float(month["percent"]) for month in months if not month["ahead"]]
+    past = [month.percent for month in months if not month.ahead]
     return round(past[-1] - past[-4], 1) if len(past) > 3 else 0.0
 
 
@@ -84,9 +85,9 @@ def _polyline(points: Sequence[Point]) -> str:
     return " ".join(f"{x:g},{y:g}" for x, y in points)
 
 
-def _month_name(month: Mapping[str, Any]) -> str:
-    return f"{date.fromisoformat(month['day']):%B %Y}"
+def _month_name(month: ComplianceMonth) -> str:
+    return f"{month.day:%B %Y}"
 
 
-def _short_month_name(month: Mapping[str, Any]) -> str:
-    return f"{date.fromisoformat(month['day']):%b}"
+def _short_month_name(month: ComplianceMonth) -> str:
+    return f"{month.day:%b}"

@@ -1,17 +1,19 @@
 """Parses the compliance pages' filters and queries the competency service."""
 
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from dataclasses import dataclass
-from typing import Any, Final
+from typing import Final, TypeVar
 
 from services.console.web.context import PageError, PageRequest
 from services.console.web.form_dates import DATE_FORMAT_MESSAGE, parse_form_date
 from services.console.web.page_helpers import (
-    fetch_optional_json,
+    fetch_optional,
     parse_number,
 )
-from shared.contracts.operation import AnyOperation
+from shared.contracts.operation import Operation
 from shared.formats.cstf import SUBJECTS
+
+Result = TypeVar("Result")
 
 GROUPINGS: Final = {"subject": "Subject", "organisation": "Organisation", "staff-group": "Staff group"}
 """The dimensions that statistics can be grouped by."""
@@ -69,7 +71,7 @@ class ComplianceQuery:
         return {"day": self.day, **{name: getattr(self, name) for name in FILTER_PARAMS.values()}}
 
 
-def parse_query(get_value: Any) -> tuple[ComplianceQuery, tuple[str, str] | None]:  # noqa: ANN401 - a function from name to text
+def parse_query(get_value: Callable[[str], str]) -> tuple[ComplianceQuery, tuple[str, str] | None]:
     """Parse the filters; return them with any validation error. ``get_value`` looks up a field by name."""
     day_text = get_value("day")
     day = parse_form_date(day_text)
@@ -97,9 +99,9 @@ def describe_filters(query: ComplianceQuery, names: Mapping[str, str]) -> list[t
     ]
 
 
-async def fetch_compliance(context: PageRequest, operation: AnyOperation, **params: object) -> dict[str, Any]:
+async def fetch_compliance(context: PageRequest, operation: Operation[..., Result], **params: object) -> Result:
     """Return the service's response. Raises PageError."""
-    response = await fetch_optional_json(context, operation.at(context.vpd), **params)
+    response = await fetch_optional(context, operation.at(context.vpd), **params)
     if response is None:
         raise PageError(503, "The competency service did not respond. Try again in a moment.")
-    return dict(response)
+    return response

@@ -8,7 +8,7 @@ from services.console.web.context import PageError, PageRequest
 from services.console.web.page_helpers import (
     REASON_REQUIRED_MESSAGE,
     call_action,
-    fetch_json,
+    fetch,
     form_field,
     form_reason,
     parse_number,
@@ -42,10 +42,10 @@ NEW: Final = "new"
 
 async def fetch_current(context: PageRequest) -> tuple[Json, int]:
     """Return the draft's content and version, or the active mappings and 0 if there is no draft."""
-    response = await fetch_json(context, mappings.GET_MAPPINGS.at(context.vpd))
-    if response["draft"]:
-        return response["draft"]["content"], int(response["draft"]["version"])
-    return response["in_force"], 0
+    response = await fetch(context, mappings.GET_MAPPINGS.at(context.vpd))
+    if response.draft:
+        return response.draft.content, response.draft.version
+    return response.in_force, 0
 
 
 async def show_line(context: PageRequest) -> Response:

@@ -49,16 +49,16 @@ def form_values(row: MappingRow) -> dict[str, str]:
     }
 
 
-def read_form(said: dict[str, str], before: MappingRow | None) -> tuple[MappingRow | None, Problem | None]:
+def read_form(values: dict[str, str], before: MappingRow | None) -> tuple[MappingRow | None, Problem | None]:
     """Return the mapping in a form, or the first validation error and its field.
 
     ``before`` is the previous mapping; its acceptance rules, which the form does not show, are preserved.
     """
-    problem = _validate(said)
+    problem = _validate(values)
     if problem:
         return None, problem
     try:
-        row = MappingRow.model_validate({name: value or None for name, value in said.items() if value})
+        row = MappingRow.model_validate({name: value or None for name, value in values.items() if value})
     except ValidationError as error:
         name = str(error.errors()[0]["loc"][0]) if error.errors()[0]["loc"] else "competence_id"
         return None, (name if name in FIELDS else "competence_id", "This value is not valid")

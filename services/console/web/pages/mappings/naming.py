@@ -3,13 +3,11 @@
 import asyncio
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
-from typing import Any
 
 from services.console.web.context import PageRequest
 from services.console.web.page_helpers import (
-    fetch_optional_json,
+    fetch_optional,
 )
-from shared.common.json_types import Json
 from shared.contracts import mappings
 
 Choice = tuple[str, str]
@@ -21,7 +19,7 @@ class DisplayNames:
     """ESR competences by id and LMS certifications by ID number, as far as they are available."""
 
     competences: Mapping[str, str] = field(default_factory=dict)
-    certifications: Mapping[str, Json] = field(default_factory=dict)
+    certifications: Mapping[str, mappings.CertificationChoice] = field(default_factory=dict)
     fits: Mapping[str, str] = field(default_factory=dict)
     """The suggested certification for each unmapped competence id."""
 
@@ -35,7 +33,8 @@ class DisplayNames:
 
     def certification(self, idnumber: str) -> str:
         """Return a certification's name, or its ID number where no name is known."""
-        return str(self.certifications.get(idnumber, {}).get("name") or idnumber)
+        known = self.certifications.get(idnumber)
+        return known.name if known and known.name else idnumber
 
     @property
     def certification_choices(self) -> list[Choice]:
@@ -48,18 +47,18 @@ class DisplayNames:
         return sorted(self.competences.items(), key=lambda item: (item[1].casefold(), item[0]))
 
 
-def choices(certifications: Iterable[Json]) -> list[Choice]:
+def choices(certifications: Iterable[mappings.CertificationChoice]) -> list[Choice]:
     """Return certifications as choices, by name."""
     return sorted(
-        ((item["idnumber"], certification_label(item)) for item in certifications), key=lambda item: item[1].casefold()
+        ((item.idnumber, certification_label(item)) for item in certifications), key=lambda item: item[1].casefold()
     )
 
 
-def certification_label(certification: Mapping[str, Any]) -> str:
+def certification_label(certification: mappings.CertificationChoice) -> str:
     """Format a certification as ``Fire safety (FIRE-2Y), 2 years``."""
-    name, idnumber = certification["name"], certification["idnumber"]
-    label = f"{name} ({idnumber})" if name and name != idnumber else str(idnumber)
-    return f"{label}, {format_period(certification['period'])}" if certification["period"] else label
+    name, idnumber = certification.name, certification.idnumber
+    label = f"{name} ({idnumber})" if name and name != idnumber else idnumber
+    return f"{label}, {format_period(certification.period)}" if certification.period else label
 
 
 def format_period(text: str) -> str:
@@ -71,11 +70,11 @@ def format_period(text: str) -> str:
 async def fetch_names(context: PageRequest) -> DisplayNames:
     """Fetch the display names. Any that are unavailable are omitted."""
     definitions, proposal = await asyncio.gather(
-        fetch_optional_json(context, mappings.LIST_DEFINITIONS.at(context.vpd)),
-        fetch_optional_json(context, mappings.GET_PROPOSAL.at(context.vpd)),
+        fetch_optional(context, mappings.LIST_DEFINITIONS.at(context.vpd)),
+        fetch_optional(context, mappings.GET_PROPOSAL.at(context.vpd)),
     )
     return DisplayNames(
-        {item["competence_id"]: item["competence"] for item in definitions or ()},
-        {item["idnumber"]: item for item in (proposal or {}).get("certifications", ())},
-        {item["competence_id"]: item["certification"] for item in (proposal or {}).get("competences", ())},
+        {item.competence_id: item.competence for item in definitions or ()},
+        {item.idnumber: item for item in proposal.certifications} if proposal else {},
+        {item.competence_id: item.certification for item in proposal.competences} if proposal else {},
     )

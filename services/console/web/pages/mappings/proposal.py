@@ -1,6 +1,7 @@
 """The page that proposes a certification for each unmapped competence, to accept in bulk."""
 
 from collections.abc import Mapping
+from dataclasses import dataclass
 from typing import Final
 
 from starlette.responses import RedirectResponse, Response
@@ -8,20 +9,31 @@ from starlette.responses import RedirectResponse, Response
 from services.console.web.context import PageRequest
 from services.console.web.page_helpers import (
     REASON_REQUIRED_MESSAGE,
-    fetch_json,
+    fetch,
     form_field,
     form_reason,
 )
 from services.console.web.pages.mappings.draft import CONFLICT_MESSAGE, fetch_current, save_draft
 from services.console.web.pages.mappings.lines import content_hash
 from services.console.web.pages.mappings.naming import Choice, choices
-from shared.common.json_types import Json
 from shared.config.mappings import MappingRow, mappings_from_json, mappings_to_json
 from shared.contracts import mappings
 from shared.network.service_client import RefusedError
 
 Problem = tuple[str, str]
 DEFAULT_REASON: Final = "Selected from the proposal, based on subject, level and period"
+
+
+@dataclass(frozen=True, slots=True)
+class ProposalRow:
+    """A proposed mapping with the user's selection."""
+
+    proposed: mappings.ProposedMapping
+    chosen: str
+    """The ID number of the selected certification."""
+    ticked: bool
+    best: list[Choice]
+    """The likeliest certifications, which are listed first."""
 
 
 async def show(context: PageRequest) -> Response:
@@ -31,18 +43,24 @@ async def show(context: PageRequest) -> Response:
 
 async def accept(context: PageRequest) -> Response:
     """Add the ticked mappings to the draft and redirect to the preview."""
-    proposal = await fetch_json(context, mappings.GET_PROPOSAL.at(context.vpd))
+    proposal = await fetch(context, mappings.GET_PROPOSAL.at(context.vpd))
     content, _ = await fetch_current(context)
     rows = _build_rows(proposal, context.form)
-    chosen = [row for row in rows if row["ticked"]]
-    problem = _validate(chosen, form_reason(context))
+    chosen = [row for row in rows if row.ticked]
+    problem = _validate(rows, form_reason(context))
     if problem is None and content_hash(content) != form_field(context, "seen"):
         problem = ("why", CONFLICT_MESSAGE)
     if problem is not None:
         return await _render(context, 422, problem)
     existing = mappings_from_json(content)
     new = tuple(
-        MappingRow(competence_id=row["competence_id"], certification=row["chosen"], direction=row["direction"])
+        MappingRow.model_validate(
+            {
+                "competence_id": row.proposed.competence_id,
+                "certification": row.chosen,
+                "direction": row.proposed.direction,
+            }
+        )
         for row in chosen
     )
     try:
@@ -57,7 +75,7 @@ async def accept(context: PageRequest) -> Response:
 
 
 async def _render(context: PageRequest, status: int = 200, problem: Problem | None = None) -> Response:
-    proposal = await fetch_json(context, mappings.GET_PROPOSAL.at(context.vpd))
+    proposal = await fetch(context, mappings.GET_PROPOSAL.at(context.vpd))
     content, number = await fetch_current(context)
     rows = _build_rows(proposal, context.form)
     return context.page(
@@ -65,9 +83,9 @@ async def _render(context: PageRequest, status: int = 200, problem: Problem | No
         status,
         trust=context.trust,
         rows=rows,
-        fitting=sum(row["sure"] for row in rows),
-        certifications=choices(proposal["certifications"]),
-        listed=proposal["listed"],
+        fitting=sum(row.proposed.sure for row in rows),
+        certifications=choices(proposal.certifications),
+        listed=proposal.listed,
         number=number,
         seen=content_hash(content),
         why=form_reason(context) if context.form else DEFAULT_REASON,
@@ -75,32 +93,30 @@ async def _render(context: PageRequest, status: int = 200, problem: Problem | No
     )
 
 
-def _build_rows(proposal: Json, form: Mapping[str, str]) -> list[Json]:
+def _build_rows(proposal: mappings.Proposal, form: Mapping[str, str]) -> list[ProposalRow]:
     """Return the competences with their selections, listing first those that need a choice.
 
     Without JavaScript, changing a row's certification does not tick it, so a change counts as a tick.
     """
-    labels = dict(choices(proposal["certifications"]))
-    rows: list[Json] = []
-    for row in proposal["competences"]:
-        key = row["competence_id"]
-        chosen, ticked = row["certification"], row["sure"]
+    labels = dict(choices(proposal.certifications))
+    rows = []
+    for proposed in proposal.competences:
+        key = proposed.competence_id
+        chosen, ticked = proposed.certification, proposed.sure
         if form:
             chosen = form.get(f"as-{key}", "")
             ticked = f"take-{key}" in form or bool(chosen and chosen != form.get(f"offered-{key}", ""))
-        best: list[Choice] = [
-            (name, labels[name]) for name in dict.fromkeys((row["certification"], *row["others"])) if name in labels
-        ]
-        rows.append(row | {"chosen": chosen, "ticked": ticked, "best": best})
-    rows.sort(key=lambda row: (row["sure"], not row["best"]))
-    return [row | {"place": index} for index, row in enumerate(rows, 1)]
+        candidates = dict.fromkeys((proposed.certification, *proposed.others))
+        best = [(name, labels[name]) for name in candidates if name in labels]
+        rows.append(ProposalRow(proposed, chosen, ticked, best))
+    return sorted(rows, key=lambda row: (row.proposed.sure, not row.best))
 
 
-def _validate(chosen: list[Json], why: str) -> Problem | None:
-    if not chosen:
+def _validate(rows: list[ProposalRow], why: str) -> Problem | None:
+    if not any(row.ticked for row in rows):
         return "take-1", "Select at least 1 competence"
-    for row in chosen:
-        if not row["chosen"]:
-            name = row["subject"] or row["competence"]
-            return f"as-{row['place']}", f"Select a certification for {name}, or untick it"
+    for number, row in enumerate(rows, 1):
+        if row.ticked and not row.chosen:
+            name = row.proposed.subject or row.proposed.competence
+            return f"as-{number}", f"Select a certification for {name}, or untick it"
     return None if why else ("why", REASON_REQUIRED_MESSAGE)

@@ -1,8 +1,8 @@
 """Converts mappings to and from spreadsheet rows. No I/O."""
 
 import io
-from collections.abc import Iterator, Mapping, Sequence
-from typing import Any, Final
+from collections.abc import Iterator, Sequence
+from typing import Final
 
 from pydantic import ValidationError
 
@@ -10,6 +10,7 @@ from services.console.web.form_dates import DATE_FORMAT_MESSAGE, parse_form_date
 from services.console.web.pages.mappings.naming import DisplayNames, certification_label, choices
 from shared.codes import LmsCode
 from shared.config.mappings import MappingRow, MappingSet
+from shared.contracts.mappings import ProposedMapping
 from shared.formats.parsing.cell_errors import CELL_ERROR, restore_whole_number
 from shared.formats.parsing.dates import MonthFirstDetector
 from shared.formats.parsing.headings import Heading, Headings
@@ -39,9 +40,7 @@ class SheetError(ValueError):
     """The spreadsheet is not valid as mappings. The message names the rows and columns."""
 
 
-def to_rows(
-    mapping_set: MappingSet, names: DisplayNames, proposed: Sequence[Mapping[str, Any]] = ()
-) -> list[list[str]]:
+def to_rows(mapping_set: MappingSet, names: DisplayNames, proposed: Sequence[ProposedMapping] = ()) -> list[list[str]]:
     """Return mappings as rows, then what is proposed for the competences that have none."""
     rows = [
         [
@@ -58,10 +57,10 @@ def to_rows(
         for row in mapping_set.mappings
     ]
     for proposal in proposed:
-        chosen = certification_cell(proposal["certification"], names) if proposal["sure"] else ""
-        note = f"{'Proposed' if chosen else 'Choose a certification'}: {proposal['reason']}"
-        fixed = [DIRECTIONS[proposal["direction"]], "", "", EXPIRIES["lms"], "", note]
-        rows.append([proposal["competence_id"], proposal["competence"], chosen, *fixed])
+        chosen = certification_cell(proposal.certification, names) if proposal.sure else ""
+        note = f"{'Proposed' if chosen else 'Choose a certification'}: {proposal.reason}"
+        fixed = [DIRECTIONS[proposal.direction], "", "", EXPIRIES["lms"], "", note]
+        rows.append([proposal.competence_id, proposal.competence, chosen, *fixed])
     return rows
 
 
@@ -162,11 +161,11 @@ def _restore_hidden_fields(row: MappingRow, existing: MappingSet) -> MappingRow:
 def _certification_aliases(names: DisplayNames) -> list[tuple[str, str]]:
     """Return every way a cell can name a certification, excluding ambiguous names."""
     known = names.certifications.values()
-    all_names = [certification["name"] for certification in known]
+    all_names = [certification.name for certification in known]
     unique = [
-        (certification["idnumber"], certification["name"])
+        (certification.idnumber, certification.name)
         for certification in known
-        if certification["name"] and all_names.count(certification["name"]) == 1
+        if certification.name and all_names.count(certification.name) == 1
     ]
     return [*unique, *choices(known), *((key, key) for key in names.certifications)]
 

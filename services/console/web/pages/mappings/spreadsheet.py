@@ -11,7 +11,7 @@ from services.console.web.downloads import DownloadFormat, table_response
 from services.console.web.page_helpers import (
     MAX_REASON_LENGTH,
     REASON_REQUIRED_MESSAGE,
-    fetch_json,
+    fetch,
     form_field,
     form_reason,
 )
@@ -41,15 +41,15 @@ async def _render(context: PageRequest, status: int = 200, problem: tuple[str, s
 async def download(context: PageRequest) -> Response:
     """Download the draft or active mappings, with proposals for unmapped competences."""
     content, _ = await fetch_current(context)
-    proposal, display_names = await fetch_json(context, GET_PROPOSAL.at(context.vpd)), await fetch_names(context)
-    certification_rows = [[label] for _, label in choices(proposal["certifications"])]
+    proposal, display_names = await fetch(context, GET_PROPOSAL.at(context.vpd)), await fetch_names(context)
+    certification_rows = [[label] for _, label in choices(proposal.certifications)]
     lists: dict[str, Any] = {
         sheet.DIRECTION: list(sheet.DIRECTIONS.values()),
         sheet.EXPIRY: list(sheet.EXPIRIES.values()),
     }
     if certification_rows:
         lists[sheet.CERTIFICATION] = f"=Certifications!$A$2:$A${len(certification_rows) + 1}"
-    rows = sheet.to_rows(mappings_from_json(content), display_names, proposal["competences"])
+    rows = sheet.to_rows(mappings_from_json(content), display_names, proposal.competences)
     file_format: DownloadFormat = "csv" if context.asked("format") == "csv" else "xlsx"
     mappings = Sheet("Mappings", sheet.HEADINGS, rows, lists)
     return table_response(

@@ -11,8 +11,8 @@ from services.console.web.page_helpers import (
     REASON_REQUIRED_MESSAGE,
     audit_as,
     call_action,
-    fetch_json,
-    fetch_optional_json,
+    fetch,
+    fetch_optional,
     form_field,
     form_reason,
 )
@@ -47,10 +47,10 @@ async def overview(context: PageRequest) -> Response:
 
 
 async def _render_overview(context: PageRequest, status: int = 200, **extra: Any) -> Response:  # noqa: ANN401 - for the template
-    state = await fetch_json(context, mappings.GET_MAPPINGS.at(context.vpd))
+    state = await fetch(context, mappings.GET_MAPPINGS.at(context.vpd))
     missing, history, display_names = await asyncio.gather(
-        fetch_optional_json(context, mappings.LIST_UNMAPPED.at(context.vpd)),
-        fetch_optional_json(context, mappings.LIST_HISTORY.at(context.vpd)),
+        fetch_optional(context, mappings.LIST_UNMAPPED.at(context.vpd)),
+        fetch_optional(context, mappings.LIST_HISTORY.at(context.vpd)),
         fetch_names(context),
     )
     variables = {"problem": None, "done": ""} | extra
@@ -59,8 +59,8 @@ async def _render_overview(context: PageRequest, status: int = 200, **extra: Any
         status,
         trust=context.trust,
         shown=state,
-        lines=table_rows(state["in_force"]),
-        rest=mappings_to_yaml(without_mappings(state["in_force"])),
+        lines=table_rows(state.in_force),
+        rest=mappings_to_yaml(without_mappings(state.in_force)),
         names=display_names,
         fitting=sum(bool(item) for item in display_names.fits.values()),
         missing=_unmapped_items(missing, state),
@@ -70,29 +70,31 @@ async def _render_overview(context: PageRequest, status: int = 200, **extra: Any
     )
 
 
-def _unmapped_items(missing: list[Json] | None, state: Json) -> list[Json] | None:
-    """Return the unmapped items, marking those that the draft covers.
+def _unmapped_items(
+    missing: list[mappings.UnmappedTraining] | None, state: mappings.Mappings
+) -> list[tuple[mappings.UnmappedTraining, bool]] | None:
+    """Return the unmapped items, each with whether the draft covers it.
 
     The service still reports items for some minutes after a version is applied, so covered ones are filtered out.
     """
     if missing is None:
         return None
-    draft = mappings_from_json(state["draft"]["content"] if state["draft"] else {}).mappings
-    in_force = mappings_from_json(state["in_force"]).mappings
+    draft = mappings_from_json(state.draft.content if state.draft else {}).mappings
+    in_force = mappings_from_json(state.in_force).mappings
     return [
-        item | {"drafted": any(_covers(row, item) for row in draft)}
+        (item, any(_covers(row, item) for row in draft))
         for item in missing
         if not any(_covers(row, item) for row in in_force)
     ]
 
 
-def _covers(row: MappingRow, missing: Json) -> bool:
+def _covers(row: MappingRow, missing: mappings.UnmappedTraining) -> bool:
     """Whether a mapping covers all training of a kind, whenever it was."""
     if row.starts or row.until:
         return False
-    if missing["kind"] == "certification":
-        return bool(row.certification == missing["name"])
-    same = row.competence_id == missing["competence_id"] if row.competence_id else row.competence == missing["name"]
+    if missing.kind == "certification":
+        return row.certification == missing.name
+    same = row.competence_id == missing.competence_id if row.competence_id else row.competence == missing.name
     return same and row.to_lms
 
 
@@ -116,19 +118,19 @@ async def draft(context: PageRequest) -> Response:
 
 
 async def _render_draft(context: PageRequest, status: int = 200, **extra: Any) -> Response:  # noqa: ANN401 - for the template
-    state = await fetch_json(context, mappings.GET_MAPPINGS.at(context.vpd))
-    if state["draft"] is None:
+    state = await fetch(context, mappings.GET_MAPPINGS.at(context.vpd))
+    if state.draft is None:
         raise PageError(404, "There are no draft mappings. The draft may have been applied or discarded.")
-    content = state["draft"]["content"]
+    content = state.draft.content
     check, display_names = await asyncio.gather(
-        fetch_optional_json(context, mappings.CHECK_DRAFT.at(context.vpd)), fetch_names(context)
+        fetch_optional(context, mappings.CHECK_DRAFT.at(context.vpd)), fetch_names(context)
     )
     variables = {"problem": None, "done": ""} | extra
     return context.page(
         "mappings/draft.html",
         status,
         trust=context.trust,
-        draft=state["draft"],
+        draft=state.draft,
         lines=table_rows(content),
         rest=mappings_to_yaml(without_mappings(content)),
         names=display_names,
@@ -142,17 +144,17 @@ async def _render_draft(context: PageRequest, status: int = 200, **extra: Any) -
 async def preview(context: PageRequest) -> Response:
     """Show whom applying the draft would change, and how."""
     try:
-        result = await fetch_json(context, mappings.PREVIEW_DRAFT.at(context.vpd), limit=PREVIEW_SAMPLE_SIZE)
+        result = await fetch(context, mappings.PREVIEW_DRAFT.at(context.vpd), limit=PREVIEW_SAMPLE_SIZE)
     except RefusedError as error:
         raise PageError(404, error.sentence) from None
     (content, _), check, display_names = await asyncio.gather(
-        fetch_current(context), fetch_optional_json(context, mappings.CHECK_DRAFT.at(context.vpd)), fetch_names(context)
+        fetch_current(context), fetch_optional(context, mappings.CHECK_DRAFT.at(context.vpd)), fetch_names(context)
     )
     return context.page(
         "mappings/preview.html",
         trust=context.trust,
         preview=result,
-        effect=describe_effects(result["people"]),
+        effect=describe_effects(result.people),
         names=display_names,
         check=check,
         seen=content_hash(content),
@@ -164,7 +166,7 @@ async def show_version(context: PageRequest) -> Response:
     """Show one version."""
     number = str(context.request.path_params["version"])
     try:
-        content = await fetch_json(context, mappings.GET_VERSION.at(context.vpd, number))
+        content = await fetch(context, mappings.GET_VERSION.at(context.vpd, number))
     except RefusedError as error:
         raise PageError(404, error.sentence) from None
     rest = mappings_to_yaml(without_mappings(content))
@@ -182,7 +184,7 @@ async def download(context: PageRequest) -> Response:
     number = context.asked("version")
     try:
         if number:
-            content = await fetch_json(context, mappings.GET_VERSION.at(context.vpd, number))
+            content = await fetch(context, mappings.GET_VERSION.at(context.vpd, number))
         else:
             content = (await fetch_current(context))[0]
     except RefusedError as error:
@@ -226,8 +228,8 @@ async def undo(context: PageRequest) -> Response:
     why, seen = form_reason(context), form_field(context, "seen", 20)
     if not why:
         return await _render_overview(context, 422, problem=("undo-why", REASON_REQUIRED_MESSAGE))
-    state = await fetch_json(context, mappings.GET_MAPPINGS.at(context.vpd))
-    latest_version = str((state["later"] or state)["version"])
+    state = await fetch(context, mappings.GET_MAPPINGS.at(context.vpd))
+    latest_version = str((state.later or state).version)
     if latest_version != seen:
         return await _render_overview(
             context, 409, problem=("undo-why", "A different version is now active. Check it, then try again")

@@ -4,7 +4,7 @@ import asyncio
 from collections.abc import Sequence
 from dataclasses import dataclass
 from datetime import timedelta
-from typing import Any, Final
+from typing import Final
 
 from starlette.responses import RedirectResponse, Response
 
@@ -17,7 +17,7 @@ from services.console.web.access.rights import Right
 from services.console.web.context import PageError, PageRequest
 from services.console.web.night_summary import NightData, file_cursor, received_date, summarise_night, worst_state
 from services.console.web.page_helpers import (
-    fetch_optional_json,
+    fetch_optional,
 )
 from shared.config import TrustConfig
 from shared.contracts import accounts, confirmations, ingest
@@ -103,14 +103,16 @@ async def _read_nights(context: PageRequest, trusts: Sequence[TrustConfig]) -> d
 
 async def _fetch_night_data(context: PageRequest) -> NightData:
     since = context.site.clock.today() - timedelta(days=7)
-    needs, files, nights, refused, guards, matches, site = await asyncio.gather(
-        context.site.fetch_issues([context.trust]),
-        _fetch_files(context),
-        fetch_optional_json(context, confirmations.LIST_NIGHTS.at(context.vpd), since=since),
-        fetch_optional_json(context, confirmations.LIST_REFUSALS.at(context.vpd)),
-        fetch_optional_json(context, accounts.LIST_GUARD_DAYS.at(context.vpd)),
-        fetch_optional_json(context, accounts.LIST_MATCHES.at(context.vpd)),
-        fetch_optional_json(context, accounts.GET_LMS_STATUS.at(context.vpd)),
+    # Nested because gather's result is typed for up to 6 awaitables.
+    (needs, files), (nights, refused, guards, matches, site) = await asyncio.gather(
+        asyncio.gather(context.site.fetch_issues([context.trust]), _fetch_files(context)),
+        asyncio.gather(
+            fetch_optional(context, confirmations.LIST_NIGHTS.at(context.vpd), since=since),
+            fetch_optional(context, confirmations.LIST_REFUSALS.at(context.vpd)),
+            fetch_optional(context, accounts.LIST_GUARD_DAYS.at(context.vpd)),
+            fetch_optional(context, accounts.LIST_MATCHES.at(context.vpd)),
+            fetch_optional(context, accounts.GET_LMS_STATUS.at(context.vpd)),
+        ),
     )
     async with context.site.reader.trust(context.vpd) as connection:
         letters, uncounted = await grouping.count_open_by_code(connection, context.vpd)
@@ -131,26 +133,25 @@ async def _fetch_night_data(context: PageRequest) -> NightData:
     )
 
 
-async def _fetch_files(context: PageRequest) -> list[dict[str, Any]] | None:
+async def _fetch_files(context: PageRequest) -> list[ingest.FileSummary] | None:
     """Return the most recent files and any unfinished ones; None if ``ingest`` is unavailable."""
     try:
         files = await _fetch_recent_files(context)
         unfinished = await context.site.client.call(ingest.LIST_FILES.at(context.vpd), unsettled=True, limit=MAX_FILES)
     except ServiceError:
         return None
-    unique = {(entry["name"], entry["sha256"]): entry for entry in (*(file.to_json() for file in unfinished), *files)}
+    unique = {(file.name, file.sha256): file for file in (*unfinished, *files)}
     return list(unique.values())
 
 
-async def _fetch_recent_files(context: PageRequest) -> list[dict[str, Any]]:
-    files: list[dict[str, Any]] = []
+async def _fetch_recent_files(context: PageRequest) -> list[ingest.FileSummary]:
+    files: list[ingest.FileSummary] = []
     while len(files) < MAX_FILES:
         after = file_cursor(files[-1]) if files else ""
         page = await context.site.client.call(
             ingest.LIST_FILES.at(context.vpd), limit=PAGE_SIZE, after=after, requests=False
         )
-        more = [file.to_json() for file in page]
-        files += more
-        if len(more) < PAGE_SIZE or received_date(more[-1]) < received_date(files[0]) - RECENT_PERIOD:
+        files += page
+        if len(page) < PAGE_SIZE or received_date(page[-1]) < received_date(files[0]) - RECENT_PERIOD:
             break
     return files

@@ -1,7 +1,7 @@
 """Whether last night worked, said from what the services say."""
 
 from datetime import date, datetime, timedelta
-from typing import Any
+from typing import Any, get_type_hints
 
 import pytest
 
@@ -15,6 +15,7 @@ from services.console.web.night_summary import (
 )
 from shared.common.clock import LONDON
 from shared.contracts.issues import Issue, IssueKind
+from tests.support.responses import build_model
 
 TODAY = date(2026, 3, 4)
 
@@ -37,7 +38,9 @@ def said(**more: Any) -> NightData:
         "matches": [],
         "site": {"waits": False, "code": "", "findings": []},
     }
-    return NightData(NOW, **fine | more)
+    types = get_type_hints(NightData)
+    responses = {name: build_model(types[name], more.get(name, default)) for name, default in fine.items()}
+    return NightData(NOW, **more | responses)
 
 
 def parts(**more: Any) -> dict[str, SummarySection]:
@@ -117,7 +120,7 @@ def test_refusals_that_were_sent_again_since_are_not_told() -> None:
     stands = parts(nights=nights, refused=[refused | {"standing": 1}])["sent"]
     assert stands.state == "wait"
     assert stands.notes[0].startswith("1 rejected: E100, a reason. What to do: Ask ESR")
-    [note] = parts(nights=nights, refused=[{"code": "B204", "number": 1}])["sent"].notes
+    [note] = parts(nights=nights, refused=[{"code": "B204", "number": 1, "standing": 1}])["sent"].notes
     assert note.startswith("1 rejected: B204, Competence ID not known in this VPD. What to do: Check the mapping")
 
 
