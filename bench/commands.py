@@ -1,6 +1,6 @@
-"""What a command costs before it says a word: help beside the command-line library alone, a question beside a run.
+"""Benchmark CLI start-up: help against importing typer alone, and ``status`` against an idle run.
 
-Processor time of whole processes, in turn, so that a busy machine weighs on all alike.
+Measures the CPU time of whole processes. The commands alternate, so that machine load affects them equally.
 """
 
 import os
@@ -18,7 +18,7 @@ LIBRARY = "import typer alone"
 
 
 def cost(*command: str) -> float:
-    """Processor seconds of a command and of what it waited for."""
+    """Return the CPU seconds used by a command and the child processes it waited for."""
     before = os.times()
     subprocess.run(command, check=False, capture_output=True)
     after = os.times()
@@ -41,7 +41,7 @@ def main() -> None:
             for name, command in commands.items():
                 costs[name].append(cost(*command))
     library = statistics.median(costs[LIBRARY])
-    print(f"processor seconds, median of {ROUNDS} rounds (least), and times the library's")
+    print(f"CPU seconds: median of {ROUNDS} rounds (minimum), and ratio to importing typer")
     for name, found in costs.items():
         median = statistics.median(found)
         print(f"  {name:40} {median:6.2f} ({min(found):.2f})  {median / library:5.1f}x")

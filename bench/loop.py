@@ -1,4 +1,4 @@
-"""Runs the embedded loop on a full file and prints records a second, from the file to the desired state in outbound."""
+"""Benchmark the embedded loop: records per second from a full file to the desired state in outbound."""
 
 import asyncio
 import tempfile
@@ -25,7 +25,7 @@ async def run(folder: Path) -> None:
         report = await collect_report(bridge)
     (file,) = report["trusts"]["901"]["files"]
     if sum(file["accounted"].values()) != file["records"]:
-        raise SystemExit("the file does not add up")
+        raise SystemExit("some records of the file are not accounted for")
     print(f"{file['records']:,} records in {taken:.1f} s: {file['records'] / taken:,.0f} records/s, all accounted for")
 
 

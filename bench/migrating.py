@@ -1,7 +1,7 @@
-"""How long others wait while a database of millions of facts is migrated: ``python -m bench.migrating``.
+"""Measure how long queries wait while millions of facts are migrated: ``python -m bench.migrating``.
 
-Somebody reads and changes facts without a pause, as the service ``people`` does, and the longest wait is told.
-``ESRBRIDGE_BENCH_FACTS`` sets the number of facts.
+A background task reads and updates facts continuously, as the ``people`` service does, and the longest wait is
+reported. ``ESRBRIDGE_BENCH_FACTS`` sets the number of facts.
 """
 
 import asyncio
@@ -40,7 +40,7 @@ def upgrade() -> None:
 
 @asynccontextmanager
 async def others(engine: AsyncEngine) -> AsyncIterator[list[float]]:
-    """Read a person's facts and change one, again and again; the list gets how long each time took."""
+    """Read a person's facts and update one in a loop; yield the list that collects the durations."""
     took: list[float] = []
     read = text("SELECT count(*) FROM people.facts WHERE vpd = '999' AND owner = :owner")
     change = text(

@@ -1,7 +1,7 @@
-"""The first night of a large trust with Moodle: calls and time for each person, with the bridge's plugin and without.
+"""Benchmark a large trust's first Moodle sync: calls and time per person, with and without the plugin.
 
-A stand-in answers each call after 50 ms. A rating takes it 8 ms more and a new account 70 ms, as they did on a real
-Moodle 4.3 on two cores.
+A simulator answers each call after 50 ms. A rating adds 8 ms and a new account 70 ms, as measured on a real Moodle 4.3
+on two cores.
 """
 
 import asyncio
@@ -20,16 +20,16 @@ from shared.lms.writer_port import Account, Certification
 
 PEOPLE = 100
 ACHIEVEMENTS = 7
-"""Of each person."""
+"""Number of achievements that each person holds."""
 BATCH = 200
 NATION = 20_000
-"""People of the largest trusts."""
+"""Number of people in the largest trusts."""
 
 ANSWER, RATING, CREATION = 0.05, 0.008, 0.07
 
 
 class Far(httpx2.AsyncBaseTransport):
-    """A site that needs its time."""
+    """A transport that adds a real site's latency to the simulator."""
 
     def __init__(self, site: SandboxMoodle) -> None:
         self._way = httpx2.ASGITransport(create_app(site))
@@ -42,7 +42,7 @@ class Far(httpx2.AsyncBaseTransport):
 
 
 async def night(folder: Path, *, plugin: bool) -> tuple[int, float]:
-    """Return how many calls a first night takes, and how long."""
+    """Return the number of calls and the seconds that the first sync takes."""
     site = SandboxMoodle(folder / "moodle.sqlite")
     site.add_account(username="known", firstname="Known", lastname="Account", email="k@x.example", idnumber="known")
     framework = site.competencies.add_framework("CSTF")
@@ -76,12 +76,12 @@ async def night(folder: Path, *, plugin: bool) -> tuple[int, float]:
 
 
 async def main() -> None:
-    """Measure both ways, one after the other."""
+    """Measure with the plugin, then without it."""
     found = {}
     for plugin in (True, False):
         with TemporaryDirectory() as folder:
             found[plugin] = await night(Path(folder), plugin=plugin)
-    print(f"{PEOPLE} people with {ACHIEVEMENTS} achievements each; hours are those of {NATION} people")
+    print(f"{PEOPLE} people with {ACHIEVEMENTS} achievements each; hours are extrapolated to {NATION} people")
     for plugin, (calls, took) in found.items():
         hours = took / PEOPLE * NATION / 3600
         name = "with the plugin" if plugin else "without it"

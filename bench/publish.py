@@ -1,11 +1,14 @@
-"""From file to broker: how near the splitter comes to what the same broker takes from raw frames.
+"""Benchmark file to broker: compare the splitter with the rate that the broker accepts raw frames at.
 
-Four ways to the same RabbitMQ, in turn, in one run; nobody consumes:
+Four methods publish to the same RabbitMQ, alternating within one run. There are no consumers.
 
-``raw``     frames of 300-byte persistent messages made beforehand, straight to one quorum queue: the broker's limit
-``shaped``  the frames of the file's own messages made beforehand, through our exchanges: its limit for such messages
-``broker``  ``RabbitBroker.publish`` of the file's messages
-``file``    the splitter: read the file, make messages, publish, note the place in PostgreSQL
+``raw``: pre-encoded 300-byte persistent messages, sent directly to one quorum queue. This is the broker's limit.
+
+``shaped``: the file's own messages, pre-encoded and sent through our exchanges. This is the limit for such messages.
+
+``broker``: ``RabbitBroker.publish`` with the file's messages.
+
+``file``: the splitter, which reads the file, builds and publishes messages and saves its position in PostgreSQL.
 """
 
 import asyncio
@@ -54,7 +57,7 @@ Run = Callable[[], Awaitable[float]]
 
 
 class Capture(MemoryBroker):
-    """A broker that keeps what it is told to publish."""
+    """A broker that records the messages published to it."""
 
     def __init__(self) -> None:
         super().__init__()
@@ -72,7 +75,7 @@ class Bench:
     component: Component
 
     async def take_files(self) -> None:
-        """Let what lies in the folders in."""
+        """Scan the inbox folders and admit the files in them."""
         for job in self.component.jobs:
             if job.name in ("door", "judge"):
                 await job.run()
@@ -100,7 +103,7 @@ class Bench:
 
 @asynccontextmanager
 async def prepared(folder: Path) -> AsyncIterator[tuple[Bench, list[Message]]]:
-    """Start servers, let a full file in, and find out which messages it makes."""
+    """Start the servers, admit a full file and capture the messages that it produces."""
     esr = SandboxEsr(folder / "esr.sqlite", VPD)
     esr.populate(PEOPLE, DAY)
     esr.write_full(folder / VPD / "from-esr", DAY)

@@ -1,4 +1,4 @@
-"""What a broker takes when the client costs next to nothing: frames made beforehand, one socket, confirms."""
+"""A minimal AMQP client for measuring the broker's limit: pre-encoded frames, one socket, confirms."""
 
 import socket
 import struct
@@ -52,7 +52,10 @@ class RawClient:
         self.ask(commands.Queue.Declare(queue=queue, durable=True, arguments=arguments), commands.Queue.DeclareOk)
 
     def publish(self, windows: Sequence[bytes], sizes: Sequence[int]) -> float:
-        """Write windows of so many messages, a few in flight; return the seconds until everything is confirmed."""
+        """Send the windows, a few in flight at a time; return the seconds until all are confirmed.
+
+        ``sizes`` gives the number of messages in each window.
+        """
         start = time.perf_counter()
         confirmed, last = self._published, self._published + sum(sizes)
         ends = [self._published + end for end in accumulate(sizes)]
@@ -86,7 +89,7 @@ class RawClient:
         kind, channel, payload = self._read()
         _, _, method = frame.unmarshal(_FRAME.pack(kind, channel, len(payload)) + payload + b"\xce")
         if not isinstance(method, wanted):
-            raise SystemExit(f"the broker said {method!r}, not {wanted.__name__}")
+            raise SystemExit(f"the broker replied {method!r}, not {wanted.__name__}")
         return method
 
     def _read(self) -> tuple[int, int, bytes]:

@@ -1,7 +1,7 @@
-"""Reads one generated ESR file by our reader and by Python's bare csv reader, in turn, and prints the ratio.
+"""Compare our reader with Python's plain csv reader on one generated ESR file, and print the ratio.
 
-"Both passes" is what every file goes through: the check of its structure, then parsing, typing and checking records.
-Memory is the peak of a process of its own that does both with a file of a million records.
+"Both passes" is what every file goes through: the structure check, then parsing, typing and validating records. Memory
+is the peak of a separate process that runs both passes on a file of a million records.
 """
 
 import csv
@@ -60,7 +60,7 @@ def main() -> None:
 
 
 def _ratio(taken: list[float], peer: list[float]) -> float:
-    """The median of the ratios within each round: what else the machine did at the time hit both."""
+    """Return the median of the per-round ratios, so that other load on the machine affects both sides."""
     return statistics.median(one / other for one, other in zip(taken, peer, strict=True))
 
 
@@ -70,7 +70,7 @@ def _csv(path: Path) -> int:
 
 
 def _enlarged(path: Path, folder: Path) -> Path:
-    """A file of the same name with its records over and over."""
+    """Write a file of the same name that repeats the records up to ``LARGE_FILE_RECORDS``."""
     header, *records, _ = path.read_bytes().splitlines(keepends=True)
     folder.mkdir()
     large = folder / path.name

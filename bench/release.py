@@ -1,8 +1,8 @@
-"""``python -m bench.release``: a former release and the working tree, in turns in one run, the same records.
+"""``python -m bench.release``: compare an earlier release with the working tree on the same records.
 
-Each side runs its own ``bench.national`` with its own environment, servers and proof, so that only what was released
-then is measured. Its results have the same form in every release. What is compared are ratios: the machine's speed
-changes from one minute to the next, but hardly between two turns.
+The two alternate within one run. Each runs its own ``bench.national`` with its own environment, servers and
+verification, so only released code is measured. The result format is the same in every release. Ratios are compared
+because the machine's speed varies from minute to minute, but little between consecutive runs.
 """
 
 import argparse
@@ -35,7 +35,7 @@ Results = Mapping[str, Any]
 
 @dataclass(frozen=True, slots=True)
 class Figure:
-    """Something that is compared. ``of`` reads it from the results of a run."""
+    """A figure to compare. ``extract`` reads it from the results of a run."""
 
     stage: str
     what: str
@@ -44,7 +44,7 @@ class Figure:
 
 
 def _cost(results: Results, *names: str) -> float:
-    """Return the processor time for each record, of some processes or of all."""
+    """Return the CPU microseconds per record of the named processes, or of all of them."""
     run = results["alone"]
     used = run["cpu seconds"]
     return float(sum(used[name] for name in names or used) / run["records"] * 1e6)
@@ -75,9 +75,9 @@ def main(arguments: Sequence[str] | None = None) -> None:
     parser = argparse.ArgumentParser(prog="python -m bench.release", description="Compare with a former release.")
     parser.add_argument("--release", default=FIRST, help="commit or tag to compare with (%(default)s)")
     parser.add_argument("--rounds", type=int, default=3, help="runs of each side (%(default)s)")
-    parser.add_argument("--records", type=int, default=30_000, help="records of the whole (%(default)s)")
-    parser.add_argument("--only", default="alone", help="stages, of alone,latency,dead (%(default)s)")
-    parser.add_argument("--brief", action="store_true", help="leave out what no former release measured")
+    parser.add_argument("--records", type=int, default=30_000, help="records in the end-to-end run (%(default)s)")
+    parser.add_argument("--only", default="alone", help="stages to run, from alone,latency,dead (%(default)s)")
+    parser.add_argument("--brief", action="store_true", help="skip the stages that earlier releases do not have")
     options = parser.parse_args(arguments)
     sides = {options.release: release(options.release), "now": HERE}
     runs: dict[str, list[Results]] = {name: [] for name in sides}
@@ -98,7 +98,7 @@ def main(arguments: Sequence[str] | None = None) -> None:
 
 
 def release(commit: str) -> Path:
-    """Return a folder with a release and its environment, made when it is not there yet."""
+    """Return a folder with a release and its environment, creating it if necessary."""
     sha = subprocess.check_output(["git", "rev-parse", "--short", f"{commit}^{{commit}}"], cwd=HERE, text=True).strip()
     tree = HERE / ".cache" / "releases" / sha
     if not (tree / ".ready").exists():
@@ -112,7 +112,7 @@ def release(commit: str) -> Path:
 
 
 def measure(tree: Path, stages: str, records: int) -> Results:
-    """Run stages of the benchmark of a release; its own proof ends the run when a record is missing."""
+    """Run benchmark stages of a release. Its own verification fails the run if a record is missing."""
     with tempfile.TemporaryDirectory() as folder:
         subprocess.run(
             [str(tree / ".venv" / "bin" / "python"), "-m", "bench.national", "--only", stages, "--results", folder],
@@ -126,14 +126,14 @@ def measure(tree: Path, stages: str, records: int) -> Results:
 
 
 def cost_of(runs: Sequence[Results], again: Results) -> Cost:
-    """Return what a record costs each process: the median of runs of the whole, and one that is known already."""
+    """Return each process's cost per record: for new records (median of the runs) and for unchanged ones."""
     names = runs[0]["cpu seconds"]
     first = {name: median(run["cpu seconds"][name] / run["records"] * 1e6 for run in runs) for name in names}
     return Cost(first, {name: used / again["records"] * 1e6 for name, used in again["cpu seconds"][1].items()})
 
 
 def new_figures(said: Results) -> str:
-    """Tell what former releases have no measure of."""
+    """Format the figures that earlier releases do not measure."""
     again, idle = said["again"], said["idle"]
     return (
         f"* A full file of {again['records']:,} records, 99 % of them known, takes 1/{again['times as fast']:.1f} of "
@@ -145,16 +145,16 @@ def new_figures(said: Results) -> str:
 
 
 def document(text: str) -> None:
-    """Put the figures between the marks of the document."""
+    """Write the figures between the markers in the document."""
     before, begin, rest = DOCUMENT.read_text().partition(BEGIN)
     _, end, after = rest.partition(END)
     if not (begin and end):
-        raise SystemExit(f"{DOCUMENT.name} has no place for what was compared: {BEGIN} ... {END}")
+        raise SystemExit(f"{DOCUMENT.name} has no markers for the comparison: {BEGIN} ... {END}")
     DOCUMENT.write_text(f"{before}{BEGIN}\n\n{text}\n\n{END}{after}")
 
 
 def table(runs: Mapping[str, Sequence[Results]], former: str, stages: Sequence[str]) -> str:
-    """Return medians of both sides, and how many times better the working tree is in the rounds."""
+    """Return a table of both sides' medians and the working tree's improvement factor per round."""
     rows = [f"| | {former} | now | times better | from round to round |", "|---|---:|---:|---:|---:|"]
     for figure in (one for one in FIGURES if one.stage in stages):
         before, now = ([figure.of(run) for run in runs[side]] for side in (former, "now"))

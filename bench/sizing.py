@@ -1,7 +1,7 @@
-"""What one of each part carries, and what so many trusts need: worked out from processor time for each record.
+"""Estimate each component's capacity and the run time for many trusts from CPU time per record.
 
-A machine with two cores cannot show what sixteen do. But a process that is paid for by the record reaches its limit
-when it fills one core, and that can be told from any machine.
+A two-core machine cannot show what sixteen cores do. But a process whose cost is proportional to the records reaches
+its limit when it saturates one core, and that can be calculated on any machine.
 """
 
 from collections.abc import Mapping
@@ -9,35 +9,35 @@ from dataclasses import dataclass
 from typing import Final
 
 STAFF: Final = 7_000
-"""People of a trust of usual size."""
+"""Number of people in a typical trust."""
 
 RECORDS: Final = 10 * STAFF
-"""Of its full file: a person, an assignment and eight competences each."""
+"""Records in its full file: a person, an assignment and eight competences per person."""
 
 CHANGES: Final = 300
-"""Records of a usual night's changes file."""
+"""Records in a typical nightly changes file."""
 
 TRUSTS: Final = (30, 300)
 CORES: Final = (2, 8, 16)
 USED: Final = 0.8
-"""Share of the cores that is at work: the parts wait for each other now and then."""
+"""Fraction of the cores in use: the components sometimes wait for each other."""
 
 ONE_AT_A_TIME: Final = ("ingest", "people", "competency", "outbound")
-"""Processes that fill one core each at most, and are scaled by replicas."""
+"""Processes that use at most one core each and are scaled with replicas."""
 
 
 @dataclass(frozen=True, slots=True)
 class Cost:
-    """Microseconds of processor time a record, by process."""
+    """CPU microseconds per record, by process."""
 
     first: Mapping[str, float]
-    """Of a record that says something new."""
+    """For a new or changed record."""
     again: Mapping[str, float]
-    """Of one that is known."""
+    """For an unchanged record."""
 
 
 def carries(cost: Cost) -> str:
-    """Return the table of what one of each part carries at most."""
+    """Return a table of the maximum throughput of each component on one core."""
     rows = ["| One core of | carries at most, records a second |", "|---|---:|"]
     names = {name: f"`{name}`, one replica" for name in ONE_AT_A_TIME}
     names |= {"rabbitmq": "RabbitMQ, which takes several", "postgres": "PostgreSQL, which takes several"}
@@ -47,7 +47,7 @@ def carries(cost: Cost) -> str:
 
 
 def nights(cost: Cost) -> str:
-    """Return the table of how long nights take, by trusts and cores."""
+    """Return a table of nightly run times by number of trusts and cores."""
     heads = " | ".join(f"{cores} cores" for cores in CORES)
     rows = [f"| Trusts | What comes for each | Records | {heads} |", "|---:|---|---:|" + "---:|" * len(CORES)]
     for trusts in TRUSTS:
@@ -67,7 +67,7 @@ def _rounded(number: float) -> int:
 
 
 def _time(seconds: float) -> str:
-    """Return a duration as people say it."""
+    """Format a duration in seconds, minutes or hours."""
     if seconds < 60:
         return f"{max(1, round(seconds))} s"
     return f"{round(seconds / 60)} min" if seconds < 5_400 else f"{seconds / 3600:.1f} h"

@@ -1,6 +1,6 @@
-"""What traces cost: the embedded loop on one full file, in turns with none kept and with 1 % of them.
+"""Measure tracing overhead: run the embedded loop on a full file, sampling 0 % and 1 % alternately.
 
-Compared is the processor time of the services' process. The spans go to a collector in a process of its own.
+The CPU time of the services' process is compared. Spans go to a collector in a separate process.
 """
 
 import asyncio

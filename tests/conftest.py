@@ -24,8 +24,8 @@ pytest.register_assert_rewrite(
     "tests.browser", "tests.e2e", "tests.integration", "tests.service", "tests.support.cli", "tests.unit"
 )
 
-# No example is timed: a busy machine is no fault of the code. `make fuzz` asks for many more examples, and
-# for new ones each time; otherwise they are seeded.
+# Examples have no deadline, because a busy machine is not a bug. `make fuzz` runs many more examples, different ones
+# each time; otherwise they are seeded.
 settings.register_profile(
     "esrbridge",
     deadline=None,
@@ -41,13 +41,13 @@ LOGS: Final = structlog.get_config()
 
 @pytest.fixture(autouse=True, scope="module")
 def _logs_as_at_first() -> None:
-    """Undo what the fixtures of other modules did to the logs of this process: commands choose their own."""
+    """Restore the default logging configuration, which other modules' fixtures change by running commands."""
     structlog.configure(**LOGS)
 
 
 @pytest.fixture(autouse=True)
 def _logs_as_before() -> Iterator[None]:
-    """Undo what a test did to them; what its module's fixtures chose stays."""
+    """Undo a test's changes to the logging configuration, keeping those made by its module's fixtures."""
     before = structlog.get_config()
     yield
     structlog.configure(**before)

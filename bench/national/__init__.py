@@ -1,1 +1,1 @@
-"""The national night: everything measured at the scale of the NHS, against peers and limits, in one run."""
+"""The national-scale benchmark: measures the bridge against peers and infrastructure limits in one run."""

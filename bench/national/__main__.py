@@ -1,4 +1,4 @@
-"""``python -m bench.national``: every stage, or some; see ``bench/README.md``."""
+"""``python -m bench.national``: run all or some stages; see ``bench/README.md``."""
 
 import argparse
 import json
@@ -102,7 +102,7 @@ STAGES: Final[dict[str, Stage]] = {
     "again": _again, "idle": _idle, "nights": _nights, "week": _week, "dead": _dead, "replicas": _replicas,
     "backlog": _backlog,
 }  # fmt: skip
-"""In the order in which they run: the outages come last, as they kill the servers."""
+"""Stages in run order. The outages come last because they kill the servers."""
 
 
 def _numbers(said: str) -> tuple[int, ...]:
@@ -110,15 +110,17 @@ def _numbers(said: str) -> tuple[int, ...]:
 
 
 def _options(arguments: Sequence[str] | None) -> argparse.Namespace:
-    parser = argparse.ArgumentParser(prog="python -m bench.national", description="Measure the national night.")
-    parser.add_argument("--only", default=",".join(STAGES), help="stages, of: %(default)s")
-    parser.add_argument("--records", type=_numbers, help="records of each run of the whole: 10000,1000000")
+    parser = argparse.ArgumentParser(prog="python -m bench.national", description="Run the national-scale benchmark.")
+    parser.add_argument("--only", default=",".join(STAGES), help="stages to run, from: %(default)s")
+    parser.add_argument("--records", type=_numbers, help="records in each end-to-end run: 10000,1000000")
     parser.add_argument("--replicas", type=_numbers, help="processes of people and competency: 1,2,3")
-    parser.add_argument("--profile", action="store_true", help="py-spy on each process in the largest run of the whole")
-    parser.add_argument("--no-tap", action="store_true", help="do not listen to events: faster, and proves less")
-    parser.add_argument("--add", action="store_true", help="keep what the last run measured of other stages")
-    parser.add_argument("--results", type=Path, default=RESULTS, help="where figures go (%(default)s)")
-    parser.add_argument("--document", action="store_true", help="measure nothing; write the document again")
+    parser.add_argument(
+        "--profile", action="store_true", help="run py-spy on each process in the largest end-to-end run"
+    )
+    parser.add_argument("--no-tap", action="store_true", help="do not capture events: faster, but verifies less")
+    parser.add_argument("--add", action="store_true", help="keep the last run's results for the other stages")
+    parser.add_argument("--results", type=Path, default=RESULTS, help="folder for the results (%(default)s)")
+    parser.add_argument("--document", action="store_true", help="regenerate the document without measuring")
     options = parser.parse_args(arguments)
     options.only = [one for one in options.only.split(",") if one]
     if unknown := set(options.only) - set(STAGES):
@@ -140,7 +142,7 @@ def main(arguments: Sequence[str] | None = None) -> None:
 
 
 def _measure(options: argparse.Namespace, results: dict[str, Any], path: Path) -> None:
-    """Run the stages; what each measured is written at once, so that a run cut short leaves what it has."""
+    """Run the stages, saving each result at once so that an interrupted run keeps what it measured."""
 
     def keep(name: str, figures: object) -> None:
         results[name] = figures
@@ -155,8 +157,8 @@ def _measure(options: argparse.Namespace, results: dict[str, Any], path: Path) -
 
 
 def _leave(_number: int, _frame: FrameType | None) -> None:
-    """Leave through the ``with`` blocks, which end every server and service."""
-    raise SystemExit("told to stop")
+    """Exit through the ``with`` blocks, which stop every server and service."""
+    raise SystemExit("stopped by a signal")
 
 
 if __name__ == "__main__":

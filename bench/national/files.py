@@ -1,7 +1,8 @@
-"""ESR files of any size: people, assignments and competences as 1 : 1 : 8, like the CSTF; all people are invented.
+"""Generate ESR files of any size with fictitious people.
 
-A person is a number. Full files stream to disk at several hundred thousand records a second, so that five million take
-seconds. The columns are those of ``sandbox.esr.format``, spelled once into a template for each kind of record.
+People, assignments and competences are in the ratio 1 : 1 : 8, like the CSTF. Each person is derived from a number.
+Full files stream to disk at several hundred thousand records a second, so five million take seconds. The columns come
+from ``sandbox.esr.format`` and are rendered once into a template per record type.
 """
 
 from collections.abc import Iterator
@@ -18,20 +19,20 @@ HELD: Final = 8
 
 PER_PERSON: Final = 2 + HELD
 SUBJECTS: Final = NATIONAL[2:13]
-"""Eleven; the last stands for no certification, so that evidence occurs."""
+"""Eleven subjects. The last maps to no certification, so that evidence is produced too."""
 
 MAPPED: Final = [one for one in SUBJECTS if one.certification]
 DAY: Final = date(2026, 3, 2)
 NOW: Final = "2026-03-02T06:00"
-"""Where the business clock stands."""
+"""The fixed time of the business clock."""
 
 ORGANISATIONS: Final = 20
 POSITIONS: Final = 60
 PLACES: Final = 1 + ORGANISATIONS + POSITIONS + len(SUBJECTS)
-"""Records of a full file that are about no person."""
+"""Number of records in a full file that are not about a person."""
 
 SAME: Final = 100
-"""Of so many people one is not as in the full file before."""
+"""One in this many people differs from the previous full file."""
 
 _FIRST_PERSON: Final = 1_000_000
 _BORN: Final = [f"{date(1958, 1, 1) + timedelta(days=day):%Y%m%d}" for day in range(16_000)]
@@ -41,7 +42,7 @@ _CHUNK: Final = 2_000
 
 @dataclass(frozen=True, slots=True)
 class Written:
-    """A file, and what has to come of it."""
+    """A generated file and the counts that processing it must produce."""
 
     vpd: str
     path: Path
@@ -52,7 +53,7 @@ class Written:
 
 
 def people_for(records: int) -> int:
-    """Return how many people make a full file of about so many records."""
+    """Return the number of people in a full file of about ``records`` records."""
     return max(1, (records - PLACES) // PER_PERSON)
 
 
@@ -64,9 +65,9 @@ def trust_section(vpd: str, lms: dict[str, Any]) -> dict[str, Any]:
 
 
 def write_full(folder: Path, vpd: str, people: int, number: int = 1) -> Written:
-    """Write a trust's full file, whole under its name; return it.
+    """Write a trust's full file atomically and return it.
 
-    From number 2 on it repeats the first, except that one person in a hundred has other details and learnt all anew.
+    From number 2 on it repeats the first, except that one person in a hundred has new details and renewed competences.
     """
     count = PLACES + people * PER_PERSON
     previous = NEVER if number == 1 else _moment(number - 2)
@@ -76,7 +77,7 @@ def write_full(folder: Path, vpd: str, people: int, number: int = 1) -> Written:
 
 
 def write_changes(folder: Path, vpd: str, number: int, people: int, records: int) -> Written:
-    """Write changes file ``number`` (2 and on): a tenth people, a tenth assignments, the rest learning done again."""
+    """Write changes file ``number`` (2 or more): 10 % people, 10 % assignments, the rest renewals."""
     some = records // 10
     chosen = [(number * some + one) % people for one in range(some)]
     learning = [(n, k) for k in range(HELD) for n in chosen]
@@ -126,7 +127,7 @@ def _full(vpd: str, people: int, number: int) -> Iterator[bytes]:
 
 
 def _person(vpd: str, n: int, version: int = 1) -> dict[str, Any]:
-    """Return what templates say of person ``n``: nobody shares an NI number, nor a birthday and a name."""
+    """Return the template values for person ``n``; NI number and name with birth date are unique."""
     family, given = divmod(n, len(_BORN))
     return {
         "id": _FIRST_PERSON + n,
@@ -143,7 +144,7 @@ def _person(vpd: str, n: int, version: int = 1) -> dict[str, Any]:
 
 
 def _learnt(n: int, k: int, version: int = 0) -> str:
-    """Return what person ``n`` has learnt as their ``k``-th; a higher version learnt it again, later."""
+    """Return the ``k``-th competence record of person ``n``; a higher version is a later renewal."""
     subject = (n + k) % len(SUBJECTS)
     achieved = _ACHIEVED[-1 - (n + version) % len(_ACHIEVED)]
     return _ELEMENTS[subject] % (_FIRST_PERSON + n, 10_000_000 + n * HELD + k, achieved, version % 60)

@@ -1,4 +1,7 @@
-"""The goals, and whether the figures of a run meet them. A goal of a size that was not run is open, not met."""
+"""Evaluate a run's figures against the performance goals.
+
+A goal for a size that was not run is reported as open, not as met.
+"""
 
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
@@ -8,20 +11,20 @@ from bench.national.sizes import LARGEST
 
 Results = Mapping[str, Any]
 REPLAY: Final = 0.6
-"""Of the rate of first processing, with the making of its plan."""
+"""Minimum replay rate, including planning, as a fraction of the first processing rate."""
 
 SMALLEST: Final = 99_000
-"""Records from which the start of a run no longer counts."""
+"""Number of records above which start-up time is negligible."""
 
 MIB: Final = 300.0
 FLAT_MIB: Final = 30.0
-"""Growth from 10⁵ to the largest number of records that still counts as flat: a tenth of what a process may hold."""
+"""Growth from 10⁵ records to the largest run that still counts as flat: a tenth of the memory limit."""
 
 RESTING_MIB: Final = 3.0
-"""Growth in a week at rest that counts as flat: it would take a process a year to what it may hold."""
+"""Growth in an idle week that counts as flat: a process would take a year to reach the memory limit."""
 
 WEEK: Final = 7.0
-"""Days."""
+"""Days in a week."""
 
 TRUSTS: Final = 300
 
@@ -30,7 +33,7 @@ SERVERS: Final = ("postgres", "rabbitmq")
 
 @dataclass(frozen=True, slots=True)
 class Goal:
-    """One goal: what is asked, what was measured, and whether that is met (None: it cannot be told by this run)."""
+    """A goal with its target and measurement. ``met`` is None if this run cannot decide it."""
 
     what: str
     wanted: str
@@ -43,12 +46,12 @@ class Goal:
 
 
 def judge(results: Results) -> list[Goal]:
-    """Judge every goal whose stages were run."""
+    """Evaluate every goal whose stages were run."""
     return [goal for check in _CHECKS for goal in check(results)]
 
 
 def whole_rate(results: Results) -> float:
-    """Return the rate of the whole, one process of each service, with nobody listening: as the peers have it."""
+    """Return the end-to-end rate with one process per service and no event tap, as for the peers."""
     return float(results["alone"]["per second"])
 
 
@@ -90,7 +93,7 @@ def _latency(results: Results) -> list[Goal]:
     valid = said["full file"] >= 0.99 * LARGEST
     name = f"the same beside a full file of {said['full file']:,}"
     within = beside <= 3 * quiet
-    # Failing beside a smaller file is failing; holding beside a smaller one says nothing of a million.
+    # A failure beside a smaller file is still a failure, but a pass says nothing about a million records.
     met = within if valid or not within else None
     return [
         Goal(f"changes file of {said['records']}, p99 quiet", "under 500 ms", f"{quiet:.0f} ms", quiet < 500),
@@ -151,7 +154,7 @@ def _resting(results: Results) -> list[Goal]:
 
 
 def _flat(over: str, sizes: Mapping[str, Sequence[float]], *, whole: bool) -> Goal:
-    """Judge the growth of processes at rest. ``whole``: the run was as large as the goal says."""
+    """Evaluate the memory growth of idle processes. ``full_scale``: the run was as large as the goal needs."""
     grown = {name: mib[-1] - mib[0] for name, mib in sizes.items()}
     most = max(grown, key=lambda name: grown[name])
     flat = grown[most] <= RESTING_MIB
@@ -161,7 +164,7 @@ def _flat(over: str, sizes: Mapping[str, Sequence[float]], *, whole: bool) -> Go
 
 
 def _by_size(results: Results) -> list[Mapping[str, Any]]:
-    """Return the runs of the whole from 10⁵ records on; from the smallest on where there are not two such."""
+    """Return the end-to-end runs of 10⁵ records or more, or all runs if there are fewer than two of those."""
     runs: Sequence[Mapping[str, Any]] = sorted(results.get("whole", ()), key=lambda run: run["records"])
     large = [run for run in runs if run["records"] >= SMALLEST]
     return large if len(large) > 1 else list(runs)

@@ -1,4 +1,4 @@
-"""Two plots as SVG, written by hand: rates as bars on a logarithmic scale, memory over time as lines."""
+"""Two SVG plots drawn without a library: rates as log-scale bars, and memory over time as lines."""
 
 from collections.abc import Mapping, Sequence
 from math import log10
@@ -12,7 +12,7 @@ COLOURS: Final = ("#005eb8", "#007f3b", "#d5281b", "#7c2855", "#ed8b00", "#42556
 
 
 def bars(rates: Mapping[str, float], title: str) -> str:
-    """Return a bar for each rate, a second, longest first as given; every tenfold is as wide as the next."""
+    """Return a bar chart of per-second rates in the given order, on a logarithmic scale."""
     shown = {name: rate for name, rate in rates.items() if rate > 0}
     low = 10 ** int(log10(min(shown.values())))
     high = max(shown.values()) * 2.2
@@ -29,7 +29,7 @@ def bars(rates: Mapping[str, float], title: str) -> str:
 
 
 def lines(series: Mapping[str, Sequence[float]], title: str, height: int = 260) -> str:
-    """Return a line for each series of MiB, over the whole of the run."""
+    """Return a line chart of each series of MiB over the run."""
     most = 1.1 * max(max(seen) for seen in series.values() if seen)
     bottom, width = height + 36, WIDTH - LEFT
     parts = [_text(10, 20, title, bold=True), _text(LEFT - 8, bottom, "0", anchor="end")]

@@ -1,8 +1,8 @@
-"""The proof at the end: every line accounted for, every desired row right, no event missing or said twice.
+"""Verify a run: every line is accounted for, desired rows are right, no event is missing or duplicated.
 
-Which events there must be follows from the tables: a person's and a place's revision counts what was told of them, and
-each decision that is on its way to the LMS was told under its revision. What was published is what the tap heard. Both
-are compared in the database, event by event.
+The expected events follow from the tables. The revision of a person or hierarchy item counts the events published for
+it, and each decision bound for the LMS was published under its revision. The tap captures what was actually published.
+The two are compared in the database, event by event.
 """
 
 import asyncio
@@ -25,7 +25,7 @@ class _Person(msgspec.Struct):
 
 
 class _Said(msgspec.Struct):
-    """What tells events apart, of any event."""
+    """The fields that identify an event of any type."""
 
     vpd: str = ""
     person: _Person | None = None
@@ -36,9 +36,9 @@ class _Said(msgspec.Struct):
 
 
 def prove(world: World, written: Sequence[Written], *, tapped: bool = True, again: bool = False) -> dict[str, int]:
-    """Return what was counted; raise SystemExit naming every count that is not as it must be.
+    """Return the counts, or raise SystemExit naming each one that is wrong.
 
-    ``again``: something was down, so that messages may have come twice, each under its one id.
+    ``allow_duplicates``: there was an outage, so a message may have been delivered twice with the same id.
     """
     counted = asyncio.run(_count(world, written, tapped))
     counted["dead letters queued"] = sum(world.queues.depth(f"{name}.dead-letters") for name in _QUEUES)
@@ -46,7 +46,7 @@ def prove(world: World, written: Sequence[Written], *, tapped: bool = True, agai
     if again:
         wrong.pop("events said twice", None)
     if wrong:
-        raise SystemExit(f"the night does not add up: {wrong} of {counted}")
+        raise SystemExit(f"verification failed: {wrong} of {counted}")
     return counted
 
 
@@ -64,7 +64,7 @@ async def _count(world: World, written: Sequence[Written], tapped: bool) -> dict
 
 
 async def _files(connection: Any, written: Sequence[Written]) -> dict[str, int]:  # noqa: ANN401
-    """Compare each file's account, and the rows desired for its trust, with what was written."""
+    """Compare each file's outcome counts, and its trust's desired rows, with what was generated."""
     found = {"lines": 0, "lines not applied": 0, "accounts off": 0, "certifications off": 0, "evidence off": 0}
     for one in written:
         row = await connection.fetchrow(_FILE, one.vpd, one.path.name)

@@ -1,4 +1,4 @@
-"""The results in words: ratios first. Printed, and written into the marked section of ``docs/performance.md``."""
+"""Format the results as Markdown, ratios first, for printing and for ``docs/performance.md``."""
 
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from functools import partial
@@ -22,17 +22,17 @@ def text(results: Results) -> str:
 
 
 def document(results: Results) -> None:
-    """Put the tables between the marks of the document, and the plots beside it."""
+    """Write the tables between the document's markers, and the plots next to the document."""
     before, begin, rest = DOCUMENT.read_text().partition(BEGIN)
     _, end, after = rest.partition(END)
     if not (begin and end):
-        raise SystemExit(f"{DOCUMENT.name} has no place for what was measured: {BEGIN} ... {END}")
+        raise SystemExit(f"{DOCUMENT.name} has no markers for the measurements: {BEGIN} ... {END}")
     shown = [f"![{title}]({name})\n" for name, title in _plots(results)]
     DOCUMENT.write_text("\n".join([f"{before}{BEGIN}\n", text(results), *shown, f"{END}{after}"]))
 
 
 def _plots(results: Results) -> Iterator[tuple[str, str]]:
-    """Write what can be drawn; yield names and titles."""
+    """Write each plot that has data; yield file names and titles."""
     if rates := _all_rates(results):
         yield _draw("performance-rates.svg", "Records or messages a second", partial(plot.bars, rates))
     if results.get("whole"):
@@ -47,7 +47,7 @@ def _draw(name: str, title: str, picture: Callable[[str], str]) -> tuple[str, st
 
 
 def machine(results: Results) -> str:
-    """Say on what and when it was measured."""
+    """Describe the machine and time of the measurement."""
     said = results["machine"]
     return (
         f"Measured on {said['at']}: {said['cores']} cores ({said['processor']}), {said['memory GiB']} GiB, "
@@ -62,7 +62,7 @@ def _goals(results: Results) -> str:
 
 
 def _all_rates(results: Results) -> dict[str, float]:
-    """Return every rate of the run, by a name for people."""
+    """Return every rate of the run, keyed by display name."""
     limits = results.get("limits", {})
     rates = {
         "limit: raw consumption": limits.get("consume per second", 0),

@@ -1,4 +1,4 @@
-"""How large everything is: from the environment, by default for a quarter of an hour on two quiet cores."""
+"""Benchmark sizes, read from the environment. The defaults take about 15 minutes on two idle cores."""
 
 import os
 from collections.abc import Callable
@@ -9,7 +9,7 @@ from typing import Final
 PREFIX: Final = "ESRBRIDGE_BENCH_"
 RESULTS: Final = Path(__file__).parents[1] / "results"
 LARGEST: Final = 1_000_000
-"""Records from which the goals of memory, of cost per record, and beside a full file can be judged."""
+"""Records needed to evaluate the goals for memory, cost per record and latency beside a full file."""
 
 
 def _number(name: str, default: float) -> Callable[[], float]:
@@ -22,14 +22,14 @@ def _numbers(name: str, default: str) -> Callable[[], tuple[int, ...]]:
 
 @dataclass(frozen=True, slots=True)
 class Sizes:
-    """Each is read from ``ESRBRIDGE_BENCH_`` and its name in capitals."""
+    """Stage sizes, each read from ``ESRBRIDGE_BENCH_`` followed by its name in capitals."""
 
     records: tuple[int, ...] = field(default_factory=_numbers("RECORDS", "10000,100000,300000"))
-    """Records of the full files of the whole, one run each: 10000,100000,1000000,5000000 judges every goal."""
+    """Records in each end-to-end run; 10000,100000,1000000,5000000 evaluates every goal."""
     trusts: float = field(default_factory=_number("TRUSTS", 1))
-    """Trusts among which the records of a run of the whole are shared."""
+    """Number of trusts that share the records of an end-to-end run."""
     alone_records: float = field(default_factory=_number("ALONE_RECORDS", 100_000))
-    """Records of the run that is compared with peers and limits: nobody listens to its events."""
+    """Records in the run that is compared with peers and limits. It has no event tap."""
     again_records: float = field(default_factory=_number("AGAIN_RECORDS", 50_000))
     part_records: float = field(default_factory=_number("PART_RECORDS", 180_000))
     part_rounds: float = field(default_factory=_number("PART_ROUNDS", 3))
@@ -38,16 +38,16 @@ class Sizes:
     changes_quiet: float = field(default_factory=_number("CHANGES_QUIET", 100))
     changes_beside: float = field(default_factory=_number("CHANGES_BESIDE", 100))
     full_beside: float = field(default_factory=_number("FULL_BESIDE", 60_000))
-    """Records of the full file that runs beside the changes files; the goal speaks of a million."""
+    """Records in the full file processed alongside the changes files; the goal specifies a million."""
     idle_trusts: float = field(default_factory=_number("IDLE_TRUSTS", 300))
     idle_seconds: float = field(default_factory=_number("IDLE_SECONDS", 60))
     nights: float = field(default_factory=_number("NIGHTS", 1))
     nights_trusts: float = field(default_factory=_number("NIGHTS_TRUSTS", 10))
-    """Trusts that live through so many nights in which nothing comes; the goal speaks of 300, and of seven."""
+    """Trusts simulated through ``nights`` nights without files; the goal specifies 300 trusts and 7 nights."""
     week_seconds: float = field(default_factory=_number("WEEK_SECONDS", 60))
-    """How long services rest in haste at most: they stop when they have looked for work as often as in a week."""
+    """Time limit for the accelerated idle run, which stops once the services have polled as often as in a week."""
     letters: float = field(default_factory=_number("LETTERS", 5_000))
-    """Dead letters to replay; the goal speaks of 100,000."""
+    """Dead letters to replay; the goal specifies 100,000."""
     outage_seconds: float = field(default_factory=_number("OUTAGE_SECONDS", 20))
     outage_records: float = field(default_factory=_number("OUTAGE_RECORDS", 5_000))
     """Records of each file that arrives in an outage."""

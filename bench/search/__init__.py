@@ -1,1 +1,1 @@
-"""Lists and searches of a trust with a million dead letters and five million accounted lines."""
+"""Benchmark lists and searches for a trust with a million dead letters and five million accounted lines."""

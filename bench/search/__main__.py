@@ -1,4 +1,4 @@
-"""How long lists and searches take. ``python -m bench.search``; see bench/README.md."""
+"""Measure how long lists and searches take: ``python -m bench.search``; see bench/README.md."""
 
 import argparse
 import asyncio
@@ -29,7 +29,7 @@ TABLES = (
 
 
 async def fill(admin: AsyncEngine, many: int, accounted: int) -> None:
-    """Write everything that is asked about, unless an earlier run has left it."""
+    """Seed the data to query, unless an earlier run has left it."""
     await migrate(admin, {service: secrets.token_urlsafe(24) for service in SERVICES})
     async with admin.connect() as connection:
         if await connection.scalar(text("SELECT 1 FROM console.dead_letters LIMIT 1")):
@@ -43,7 +43,7 @@ async def fill(admin: AsyncEngine, many: int, accounted: int) -> None:
 
 
 async def ask(questions: Sequence[Question], only: str) -> list[Asked]:
-    """Ask every question whose name says ``only``; print what each takes."""
+    """Time every query whose name contains ``only``, and print each result."""
     found = []
     for question in questions:
         if only in f"{question.group}/{question.name}":
@@ -53,7 +53,7 @@ async def ask(questions: Sequence[Question], only: str) -> list[Asked]:
 
 
 async def measure(folder: Path, said: argparse.Namespace) -> None:
-    """Fill a database in a folder, ask, and write down how long it took."""
+    """Seed a database in a folder, run the queries and record the timings."""
     trusts = tuple(TrustConfig(vpd=vpd, name=f"Trust {vpd}") for vpd in (filling.VPD, *filling.OTHERS))
     clock = FixedClock(datetime.now(UTC) + timedelta(minutes=1))
     with postgres(folder / STATE / "postgres", prefer_wheel=True) as server:
@@ -76,12 +76,12 @@ async def measure(folder: Path, said: argparse.Namespace) -> None:
 
 
 def main() -> None:
-    """Measure, in a folder of its own unless one is named."""
+    """Run the benchmark, in a temporary folder unless one is given."""
     parser = argparse.ArgumentParser(prog="python -m bench.search", description=__doc__)
     parser.add_argument("--letters", type=int, default=1_000_000, help="dead letters of the trust")
     parser.add_argument("--lines", type=int, default=5_000_000, help="accounted lines of the trust")
-    parser.add_argument("--folder", type=Path, help="keep the filled database here, and use it when it is there")
-    parser.add_argument("--only", default="", help="questions that say this; nothing is written then")
+    parser.add_argument("--folder", type=Path, help="keep the seeded database here, and reuse it if it exists")
+    parser.add_argument("--only", default="", help="run only queries whose name contains this; no results are saved")
     said = parser.parse_args()
     if said.folder:
         said.folder.mkdir(parents=True, exist_ok=True)

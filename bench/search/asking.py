@@ -1,4 +1,4 @@
-"""How long questions take, asked many times with other values."""
+"""Time queries by running each many times with different values."""
 
 import time
 from collections.abc import Awaitable, Callable, Sequence
@@ -7,14 +7,14 @@ from typing import Any, Final
 
 TIMES: Final = 40
 GOAL: Final = 300.0
-"""Milliseconds within which 95 of a hundred lists and searches are to be answered."""
+"""The goal for the 95th percentile of every list and search."""
 
 Ask = Callable[[], Awaitable[Any]]
 
 
 @dataclass(frozen=True, slots=True)
 class Question:
-    """What is asked. Each call of ``ask`` asks with other values, where there are any."""
+    """A query to time. Each call of ``run`` uses different values where possible."""
 
     group: str
     name: str
@@ -23,7 +23,7 @@ class Question:
 
 @dataclass(frozen=True, slots=True)
 class Asked:
-    """How long a question took, in milliseconds."""
+    """How long a query took, in milliseconds."""
 
     group: str
     name: str
@@ -32,12 +32,12 @@ class Asked:
 
     @property
     def met(self) -> bool:
-        """Whether it is answered within the goal."""
+        """Whether the 95th percentile is within the goal."""
         return self.p95 < GOAL
 
 
 async def asked(question: Question, times: int = TIMES) -> Asked:
-    """Ask a question many times."""
+    """Run a query many times and return its timing."""
     took = []
     for _ in range(times):
         begin = time.perf_counter()
@@ -47,6 +47,6 @@ async def asked(question: Question, times: int = TIMES) -> Asked:
 
 
 def percentile(took: Sequence[float], share: float = 0.95) -> float:
-    """Return the least of the values that so large a share of all does not exceed."""
+    """Return the nearest-rank percentile of the values."""
     place = -(-round(share * len(took) * 1000) // 1000)
     return sorted(took)[max(0, min(len(took), place) - 1)]

@@ -1,8 +1,8 @@
-"""Dead letters, what was done with them, and plans about them, written by PostgreSQL itself in a few statements.
+"""Seed dead letters, their actions and replay plans with a few SQL statements.
 
-They lie as real ones would: most are open and of a few causes, some causes are rare; the oldest are held, some holds
-have ended; a tenth belongs to one ticket and one team; one file holds a hundred times what others hold; other trusts
-have letters, too.
+The distribution is realistic. Most are open and have one of a few causes, and some causes are rare. The oldest are on
+hold and some holds have expired. A tenth belong to one ticket and one team. One file has a hundred times as many as the
+others. Other trusts have dead letters too.
 """
 
 import json
@@ -19,7 +19,7 @@ from shared.messaging.message import Message
 VPD: Final = "991"
 OTHERS: Final = ("992", "993")
 START: Final = datetime(2026, 1, 1, tzinfo=UTC)
-"""When the first letter failed; one failed every four seconds since."""
+"""When the first dead letter failed; one more failed every four seconds after that."""
 PER_FILE: Final = 5_000
 PEOPLE: Final = 200_000
 
@@ -83,7 +83,7 @@ FROM generate_series(1, CAST(:letters AS int)) AS n
 
 
 async def fill(admin: AsyncEngine, letters: int) -> None:
-    """Write a trust's letters, and a twentieth of them for each of two others."""
+    """Seed one trust's dead letters, and a twentieth as many for each of two other trusts."""
     async with admin.begin() as connection:
         indexes = await _drop_indexes(connection)
         for vpd, number in ((VPD, letters), *((other, letters // 20) for other in OTHERS)):
@@ -110,7 +110,7 @@ _WIDE: Final = {f"column_{number}": "value" for number in range(20)}
 
 
 async def _drop_indexes(connection: AsyncConnection) -> list[str]:
-    """Drop the indexes of letters; return how to make them again, which is faster than to keep them meanwhile."""
+    """Drop the dead-letter indexes and return their definitions; rebuilding is faster than maintaining them."""
     found = "SELECT indexname, indexdef FROM pg_indexes WHERE schemaname = 'console' AND tablename = 'dead_letters'"
     rows = (await connection.execute(text(f"{found} AND indexname <> 'dead_letters_pkey'"))).all()
     for row in rows:

@@ -1,4 +1,4 @@
-"""What is asked about dead letters: by the functions of the API and the pages, by the role that sees one trust only."""
+"""Dead-letter queries, run through the functions behind the API and pages with the single-trust role."""
 
 import hashlib
 import random
@@ -26,12 +26,12 @@ RARE: Final = "R999:people.records:assignment.upsert"
 
 
 def letter() -> str:
-    """Return the id of any letter."""
+    """Return the id of a random dead letter."""
     return _md5(VPD + str(DICE.randrange(_Size.letters)))
 
 
 def searches(letters: int) -> dict[str, Callable[[], Search]]:
-    """Return searches by name; each call is about other values."""
+    """Return search factories by name; each call uses different values."""
     _Size.letters = letters
 
     def moment() -> datetime:
@@ -93,7 +93,7 @@ def searches(letters: int) -> dict[str, Callable[[], Search]]:
 
 
 async def questions(reader: TrustReader, letters: int) -> list[Question]:
-    """Return everything that is asked about dead letters and plans."""
+    """Return all queries about dead letters and plans."""
     now = datetime.now(UTC)
 
     def within(ask: Callable[[AsyncConnection], Awaitable[Any]]) -> Ask:

@@ -1,7 +1,7 @@
-"""Files whose every line has a fate, written as ingest's accountant leaves them.
+"""Seed files and the outcome of each line, as ingest's accountant stores them.
 
-A trust's lines lie in one file of a fifth of them all and some 1,500 others; one line in a hundred is a dead
-letter, and of every 25th file the second half is still at work.
+A fifth of a trust's lines are in one file and the rest in about 1,500 others. One line in a hundred is a dead letter,
+and every 25th file is still half pending.
 """
 
 import json
@@ -19,10 +19,10 @@ from shared.accounting import BLOCK, Fate
 
 FILES: Final = 1_500
 SMALL: Final = 50_000
-"""Files of a line each, which an LMS sent by requests."""
+"""Number of one-line files, which an LMS sent over HTTP."""
 PEOPLE: Final = 25_000
 TEMPLATES: Final = 40
-"""Kinds of blocks: those at even places are whole, the second half of the others is still at work."""
+"""Number of block templates. Even-numbered ones are complete; the second half of the others is pending."""
 _SHARES: Final = {
     Fate.APPLIED: 30, Fate.UNCHANGED: 60, Fate.SUPERSEDED: 2, Fate.PARKED_PERSON_UNKNOWN: 2,
     Fate.IGNORED_LIST_OF_VALUES: 5, Fate.DEAD_LETTERED: 1,
@@ -93,7 +93,7 @@ SELECT :vpd, now() - n * interval '1 day', 'request-' || n, now(), 'person-1', '
 
 @dataclass(frozen=True, slots=True)
 class Template:
-    """A block of fates, and where in it dead letters are (the first line is 1)."""
+    """A block of outcomes, and the 1-based positions of its dead letters."""
 
     cells: bytes
     fates: Counter[Fate]
@@ -101,7 +101,7 @@ class Template:
 
 
 async def fill(admin: AsyncEngine, lines: int) -> None:
-    """Write a trust's files, and a twentieth of them for each of two others."""
+    """Seed one trust's files, and a twentieth as many lines for each of two other trusts."""
     made = templates()
     async with admin.begin() as connection:
         cells = {"number": list(range(TEMPLATES)), "cells": [one.cells for one in made]}
@@ -113,7 +113,7 @@ async def fill(admin: AsyncEngine, lines: int) -> None:
 
 
 def templates() -> list[Template]:
-    """Return the kinds of blocks, the same in every run."""
+    """Return the block templates, which are the same in every run."""
     return [_template(random.Random(number), half=bool(number % 2)) for number in range(TEMPLATES)]
 
 
@@ -157,7 +157,7 @@ async def _fill(connection: AsyncConnection, vpd: str, lines: int, files: int, m
 
 
 def _account(size: int, state: str, made: list[Template]) -> str:
-    """Return a file's account as the sum over its blocks; a file that was refused has none."""
+    """Return a file's outcome counts, summed over its blocks; a quarantined file has none."""
     counted: Counter[Fate] = Counter()
     for block in range(size if state != "quarantined" else 0):
         counted += made[2 * (block % (TEMPLATES // 2)) + (state == "split")].fates

@@ -1,4 +1,4 @@
-"""What is asked over HTTP, in this process without a socket: ingest's routes, and the console's pages whole."""
+"""HTTP queries, made in-process without a socket: ingest's routes and complete console pages."""
 
 import random
 from collections.abc import AsyncIterator, Callable
@@ -27,7 +27,7 @@ DICE: Final = random.Random(2)
 
 @asynccontextmanager
 async def routes(bridge: Bridge, lines: int) -> AsyncIterator[list[Question]]:
-    """Give the questions to ``ingest``."""
+    """Yield the queries for the routes of ``ingest``."""
     app = FastAPI()
     app.include_router(bridge.components["ingest"].router)
     way = httpx2.ASGITransport(app)
@@ -54,13 +54,13 @@ async def routes(bridge: Bridge, lines: int) -> AsyncIterator[list[Question]]:
         "requests for full files": lambda: "/snapshot-requests",
     }
     async with httpx2.AsyncClient(transport=way, base_url=f"http://ingest/v1{TRUST}") as client:
-        # A line that is still at work has no fate to tell: to say so is an answer, too.
+        # A pending line has no outcome yet, so 404 is a valid response too.
         yield [Question("lines and files", name, _get(client, path, 404)) for name, path in asked.items()]
 
 
 @asynccontextmanager
 async def pages(bridge: Bridge, clock: Clock, letters: int) -> AsyncIterator[list[Question]]:
-    """Give the console's pages, asked for by somebody who is signed in."""
+    """Yield the queries for the console's pages, as a signed-in user."""
     app = create_console_app(bridge, clock, DemoAccounts(bridge.config))
     sessions = SessionStore(bridge.components["console"].work.engine, bridge.config.console.session)
     cookie = await sessions.open(Caller("person-1", "A Person", {VPD: frozenset(ALL_ROLES)}))
@@ -106,6 +106,6 @@ def _get(client: httpx2.AsyncClient, path: Callable[[], str], *more: int) -> Ask
 
 
 def _whole(answer: httpx2.Response, *more: int) -> None:
-    """Raise SystemExit unless the answer is one: a redirect to the sign-in would be quick."""
+    """Raise SystemExit on an unexpected status: a redirect to the sign-in page would look fast."""
     if answer.status_code not in (200, *more):
         raise SystemExit(f"{answer.request.url} answered {answer.status_code}")

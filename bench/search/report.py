@@ -1,4 +1,4 @@
-"""What was measured in words: printed, kept as JSON, and written into the marked section of ``docs/performance.md``."""
+"""Print the results, save them as JSON and write them into the marked section of ``docs/performance.md``."""
 
 import json
 import os
@@ -19,7 +19,7 @@ END: Final = "<!-- end of searched -->"
 
 @dataclass(frozen=True, slots=True)
 class Results:
-    """A run: how much there was, how busy the machine was when it began, and how long each question took."""
+    """A run: the data volume, the machine's load at the start, and each query's timing."""
 
     letters: int
     lines: int
@@ -29,7 +29,7 @@ class Results:
 
 
 def write(results: Results) -> None:
-    """Keep the figures, and put the table into the document."""
+    """Save the figures and write the table into the document."""
     said = asdict(results) | {"goal_ms": GOAL, "times": TIMES, "at": f"{datetime.now(UTC):%Y-%m-%d %H:%M} UTC"}
     RESULTS.write_text(json.dumps(said, indent=2) + "\n")
     DOCUMENT.write_text(put(DOCUMENT.read_text(), table(results)))
@@ -37,16 +37,16 @@ def write(results: Results) -> None:
 
 
 def put(document: str, said: str) -> str:
-    """Return a document with this between its marks. Raises SystemExit when it has none."""
+    """Return the document with ``section`` between its markers. Raises SystemExit if they are missing."""
     before, begin, rest = document.partition(BEGIN)
     _, end, after = rest.partition(END)
     if not (begin and end):
-        raise SystemExit(f"There is no place for what was measured: {BEGIN} ... {END}")
+        raise SystemExit(f"The document has no markers for the measurements: {BEGIN} ... {END}")
     return f"{before}{BEGIN}\n\n{said}\n{END}{after}"
 
 
 def table(results: Results) -> str:
-    """Return the figures as Markdown: the slowest question of each group, and every question by its group."""
+    """Return the figures as Markdown: a summary, and every query with its group."""
     met = sum(one.met for one in results.asked)
     said = (
         f"{results.letters:,} dead letters and {results.lines:,} accounted lines of one trust, beside two small ones; "

@@ -1,4 +1,4 @@
-"""One trust from end to end, with the sandbox's ESR and LMS: what containers may not do, the loop, an upgrade."""
+"""Verify one trust end to end with the sandbox ESR and LMS: confinement, the data loop and an upgrade."""
 
 import json
 import os
@@ -29,7 +29,7 @@ asyncio.run(main())
 
 
 def confinement(stack: Stack) -> None:
-    """What the containers may not do."""
+    """Check the containers' security restrictions."""
     containers = stack.containers()
     for name, one in containers.items():
         host = one["HostConfig"]
@@ -55,7 +55,7 @@ def confinement(stack: Stack) -> None:
     words = json.dumps([[one["Config"]["Env"], one["Config"]["Cmd"], one["Args"]] for one in containers.values()])
     demand(not any(secret in words for secret in secrets), "no secret in any environment or command line")
     refused, _ = json.loads(stack.python("ingest", ASK, "GET", f"http://127.0.0.1:8000/v1/trusts/{VPD}/files", ""))
-    demand(refused == 401, "the API refuses whoever has no token")
+    demand(refused == 401, "the API refuses requests without a token")
     writes = "from pathlib import Path\nPath('/opt/esrbridge/x').write_text('')"
     failed = stack.compose("exec", "-T", "people", "python", "-c", writes, check=False) == ""
     demand(
@@ -68,12 +68,12 @@ def confinement(stack: Stack) -> None:
 
 
 def loop(stack: Stack) -> None:
-    """From ESR's files to the LMS, and from the LMS to ESR's confirmation, the broker away once in between."""
+    """Check ESR files to the LMS, and LMS completions to ESR's confirmation, with one broker outage."""
     put(stack, "from-esr", FULL)
     complete(stack, FULL.name)
     stack.compose("stop", "rabbitmq")
     put(stack, "from-esr", CHANGES)
-    wait("ingest says that it is not ready while the broker is away", lambda: not ready(stack, "ingest"))
+    wait("ingest reports not ready while the broker is down", lambda: not ready(stack, "ingest"))
     stack.compose("start", "rabbitmq")
     complete(stack, CHANGES.name)
     wait("every service ready again", lambda: all(ready(stack, service) for service in SERVICES))
@@ -89,12 +89,12 @@ def loop(stack: Stack) -> None:
 
 
 def there_and_back(stack: Stack) -> None:
-    """Learners have completed something; ESR confirms it."""
+    """Check that learners' completions reach ESR and are confirmed."""
     put(stack, "from-lms", COMPLETIONS)
     complete(stack, COMPLETIONS.name)
     say(f"decisions: {stack.ask('competency', f'/v1/trusts/{VPD}/decisions/summary')}")
     summary = f"/v1/trusts/{VPD}/completions/summary"
-    # After the cut-off of the day outbound may have written them by itself already.
+    # After the daily cut-off, outbound may already have sent them.
     wait(
         "completions on their way to ESR",
         lambda: (
@@ -112,20 +112,20 @@ def there_and_back(stack: Stack) -> None:
 
 
 def ready(stack: Stack, service: str) -> bool:
-    """Whether a service says that it is ready."""
+    """Whether a service reports that it is ready."""
     status, _ = json.loads(stack.python(service, ASK, "GET", "http://127.0.0.1:8000/health/ready", ""))
     return bool(status == 200)
 
 
 def complete(stack: Stack, name: str) -> None:
-    """Wait until a file adds up."""
+    """Wait until every line of a file is accounted for."""
     wait(f"{name} complete", lambda: files(stack).get(name, {}).get("adds_up"))
     file = files(stack)[name]
     say(f"{name}: {file['records']} records, {file['accounted']}")
 
 
 def upgrade(stack: Stack) -> None:
-    """What an upgrade and a busy night need: migrating again, more replicas, one that dies."""
+    """Check what upgrades and busy nights need: repeated migration, more replicas, and a crashed replica."""
     before = stack.ask("people", f"/v1/trusts/{VPD}/people/summary")
     demand("up to date" in stack.compose("run", "--rm", "migrate"), "migrating again is harmless")
     stack.compose("up", "-d", "--no-deps", "--no-build", "--force-recreate", "--scale", "people=3", "people")
@@ -137,7 +137,7 @@ def upgrade(stack: Stack) -> None:
 
 
 def started_again(stack: Stack, victim: dict[str, Any]) -> bool:
-    """Whether the engine has started a container once more than when it was looked at."""
+    """Whether Docker has restarted a container since ``victim`` was inspected."""
     now = next(one for one in replicas(stack) if one["Id"] == victim["Id"])
     return bool(now["RestartCount"] > victim["RestartCount"] and now["State"]["Pid"] != victim["State"]["Pid"])
 
@@ -153,7 +153,7 @@ def put(stack: Stack, folder: str, file: Path) -> None:
 
 
 def files(stack: Stack) -> dict[str, dict[str, Any]]:
-    """Return every file that came, by name."""
+    """Return every received file, by name."""
     return {file["name"]: file for file in stack.ask("ingest", f"/v1/trusts/{VPD}/files")}
 
 
@@ -165,7 +165,7 @@ def lms(stack: Stack, what: str) -> Any:  # noqa: ANN401 - JSON
 
 
 def prove(folder: Path) -> None:
-    """Bring everything up with the sandbox, and look at it."""
+    """Start the stack with the sandbox and run all checks."""
     with running(Stack(folder / "secrets", COMPOSE_PROFILES="sandbox")) as stack:
         confinement(stack)
         loop(stack)

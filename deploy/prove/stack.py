@@ -1,4 +1,4 @@
-"""The composed containers, and the means to look at them. Needs nothing but Python's own library."""
+"""Control and inspect the Docker Compose stack, using only the standard library."""
 
 import json
 import os
@@ -16,7 +16,7 @@ SERVICES = ("ingest", "people", "competency", "outbound", "confirmations", "cons
 IMAGE = "esrbridge:prove"
 API_TOKEN = "/run/secrets/esrbridge_api_token"
 PATIENCE = 900
-"""Seconds until something that should happen counts as not happening."""
+"""How long to wait for an expected condition before failing."""
 
 ASK = """
 import json, sys
@@ -33,18 +33,18 @@ try:
 except HTTPError as error:
     print(json.dumps([error.code, None]))
 """
-"""Asks from within a container, where its token is and where no port has to be published."""
+"""Makes an HTTP request inside a container, where the token is and no port has to be published."""
 
 
 class UnprovedError(Exception):
-    """Something was not as it should be."""
+    """A deployment check failed."""
 
 
 class Stack:
-    """The composed containers."""
+    """The Docker Compose stack."""
 
     def __init__(self, secrets: Path, **environment: str) -> None:
-        """``environment``: what docker-compose.yml lets be set."""
+        """Set up the stack; ``environment`` holds the variables that docker-compose.yml reads."""
         self.command = shlex.split(os.environ.get("COMPOSE", "docker compose"))
         self.secrets = secrets
         self.environment = os.environ | {
@@ -75,14 +75,14 @@ class Stack:
         return self.compose("exec", "-T", service, "python", "-c", code, *arguments)
 
     def ask(self, service: str, path: str, method: str = "GET") -> Any:  # noqa: ANN401 - JSON
-        """Return the answer of a service's API. Raises UnprovedError when it is not a success."""
+        """Return the response of a service's API. Raises VerificationError on an error status."""
         status, answer = json.loads(self.python(service, ASK, method, f"http://127.0.0.1:8000{path}", API_TOKEN))
         if status >= 300:
             raise UnprovedError(f"{service} answers {path} with {status}")
         return answer
 
     def containers(self) -> dict[str, dict[str, Any]]:
-        """Return what the engine says of each container, by service and number."""
+        """Return ``docker inspect`` data for each container, by service name and number."""
         ids = self.run("docker", "ps", "-aq", "--filter", "label=com.docker.compose.project=esrbridge-prove").split()
         found = json.loads(self.run("docker", "inspect", *ids)) if ids else []
         names = ("com.docker.compose.service", "com.docker.compose.container-number")
@@ -90,20 +90,20 @@ class Stack:
 
 
 def say(text: str) -> None:
-    """Tell what was seen."""
+    """Print a timestamped progress line."""
     sys.stdout.write(f"{time.strftime('%H:%M:%S')} {text}\n")
     sys.stdout.flush()
 
 
 def demand(holds: bool, what: str) -> None:
-    """Tell that something holds, or end."""
+    """Log that a condition holds, or raise VerificationError."""
     if not holds:
         raise UnprovedError(f"NOT SEEN: {what}")
     say(f"seen: {what}")
 
 
 def wait(what: str, look: Callable[[], Any]) -> Any:  # noqa: ANN401 - whatever is looked at
-    """Look until there is something to see, and return it."""
+    """Poll until ``probe`` returns a truthy value, and return that value."""
     end = time.monotonic() + PATIENCE
     while True:
         seen = look()
@@ -138,9 +138,9 @@ def build() -> None:
 
 @contextmanager
 def running(stack: Stack, *options: str) -> Iterator[Stack]:
-    """Bring everything up, and down whatever happens. ``options`` go to ``compose up``."""
+    """Start the stack and always tear it down afterwards. ``options`` are passed to ``compose up``."""
     stack.run(ROOT / "deploy/compose/make-secrets", stack.secrets)
-    stack.compose("down", "--volumes", "--remove-orphans", check=False)  # what a killed run has left
+    stack.compose("down", "--volumes", "--remove-orphans", check=False)  # left over from a killed run
     try:
         stack.compose("up", "-d", "--no-build", *options)
         wait("every container healthy", lambda: healthy(stack))

@@ -1,6 +1,6 @@
-"""Thirty trusts with two replicas of everything: one is added, one broken and mended, one changed, all restarted.
+"""Verify thirty trusts on two replicas: add one, break and fix one, change one, restart everything.
 
-All of it happens while files come in. What every trust ends in must be what it ends in when nothing happens.
+All of this happens while files arrive. Every trust must end in the same state as in an undisturbed run.
 """
 
 import json
@@ -15,12 +15,12 @@ from stack import ASK, IMAGE, SERVICES, Stack, UnprovedError, demand, running, s
 
 TRUSTS = [str(901 + number) for number in range(30)]
 ADDED = "931"
-"""Wants the people of one ward only."""
+"""The trust that is added. Only one ward's people are in its scope."""
 BROKEN, CHANGED = "905", "907"
 DAYS = 4
-"""Changes files after the full file."""
+"""Number of changes files after the full file."""
 STILL = 20
-"""Seconds without any change after which trusts are at rest."""
+"""Seconds without a change after which the trusts count as stable."""
 
 Settings = dict[str, Any]
 
@@ -41,7 +41,7 @@ for vpd in sys.argv[1:]:
             found.setdefault(vpd, {})[path] = json.load(answer)
 print(json.dumps(found))
 """
-"""Asks about many trusts at once, from within a container."""
+"""Queries many trusts at once from inside a container."""
 
 LEARNT = """
 SELECT json_object_agg(vpd, said) FROM (
@@ -54,9 +54,11 @@ SELECT json_object_agg(vpd, said) FROM (
     ) AS learning GROUP BY vpd
 ) AS trusts
 """
-"""What each person has learnt last. Replicas share the records of a file, so of an older achievement the LMS may be
-told before the newer one is known, or not at all. Either is right. What ends about today is left out: a run may go on
-past midnight."""
+"""Each person's latest training.
+
+Replicas share a file's records, so an older achievement may reach the LMS before the newer one is known, or not at all.
+Both are correct. Achievements that expire around today are excluded because a run may continue past midnight.
+"""
 
 TOMORROW = (datetime.now(UTC) + timedelta(days=1)).date()
 
@@ -83,7 +85,7 @@ class Trusts:
         }
 
     def say(self, vpd: str, **other: Any) -> None:  # noqa: ANN401 - JSON, which is YAML
-        """Put a trust's settings in force, whole; ``other`` ones replace its own."""
+        """Write a trust's settings atomically; ``overrides`` replace its own."""
         new = self._config / f".{vpd}"
         new.write_text(json.dumps(self.settings[vpd] | other, indent=1))
         new.rename(self._config / f"{vpd}.yaml")
@@ -98,27 +100,27 @@ class Trusts:
 
 
 def prove(folder: Path) -> None:
-    """Bring thirty trusts up twice: once undisturbed, to see what is right, and once in earnest."""
+    """Run thirty trusts twice: undisturbed to get the expected state, then with disturbances."""
     invented = folder / "invented"
     settings = invent(invented)
     calm = Trusts(folder / "calm", invented, settings)
     with up(calm, folder, settings) as stack:
-        for day in range(DAYS + 1):  # one after the other, as in earnest: what the LMS was told once stays so
+        for day in range(DAYS + 1):  # one day at a time, as in the disturbed run: what has reached the LMS stays there
             calm.bring(day, settings)
             wait(f"files of day {day} complete", lambda day=day: complete(stack, list(settings), day + 1))
-        right = wait("all trusts at rest, with nothing happening to them", at_rest(stack, settings))
+        right = wait("all trusts stable in the undisturbed run", at_rest(stack, settings))
     busy = Trusts(folder / "busy", invented, settings)
     busy.say(CHANGED, mappings=settings[CHANGED]["mappings"][:5])
     with up(busy, folder, [vpd for vpd in TRUSTS if vpd != CHANGED]) as stack:
         disturb(stack, busy)
         rest = at_rest(stack, settings)
-        wait("every trust as it is when nothing happens", lambda: same(rest(), right))
+        wait("every trust matches the undisturbed run", lambda: same(rest(), right))
         crashed = [name for name, one in stack.containers().items() if one["RestartCount"]]
-        demand(not crashed, "no container ended by itself")
+        demand(not crashed, "no container crashed")
 
 
 def invent(folder: Path) -> dict[str, Settings]:
-    """Write files of invented trusts; return the settings of each."""
+    """Generate files for fictitious trusts; return each trust's settings."""
     _open_to_all(folder)
     stack = Stack(folder)
     command = ["docker", "run", "--rm", "--volume", f"{folder}:/invented"]
@@ -128,7 +130,7 @@ def invent(folder: Path) -> dict[str, Settings]:
     settings = {
         one["vpd"]: one for one in json.loads(stack.run(*command, "--entrypoint", "python", IMAGE, "-c", SPLIT))
     }
-    for said in settings.values():  # all days happen within one here, so a day's limit would hold suspensions back
+    for said in settings.values():  # all days run within one real day, so the daily limit would hold back suspensions
         said["accounts"] = said.get("accounts", {}) | {"max_suspensions_always": 40}
     settings[ADDED]["people"] = {"include": {"organisations": ["500002"]}}
     return settings
@@ -143,13 +145,13 @@ def up(trusts: Trusts, folder: Path, served: Iterable[str]) -> Any:  # noqa: ANN
 
 
 def disturb(stack: Stack, trusts: Trusts) -> None:
-    """Do to trusts what happens to them in a year, one thing a day."""
+    """Apply a year's worth of disruptions to the trusts, one per simulated day."""
     trusts.bring(0, [*TRUSTS, ADDED])
     wait("thirty full files complete", lambda: complete(stack, TRUSTS, 1))
 
     trusts.say(ADDED)
     trusts.bring(1, [*TRUSTS, ADDED])
-    wait("one trust more, and everybody's next file complete", lambda: complete(stack, [*TRUSTS, ADDED], 2))
+    wait("one trust added, and every trust's next file complete", lambda: complete(stack, [*TRUSTS, ADDED], 2))
     people = look(stack, [ADDED])[ADDED]
     accounts = people["outbound/summary"]["accounts"].get("permanent", 0)
     demand(
@@ -159,10 +161,10 @@ def disturb(stack: Stack, trusts: Trusts) -> None:
 
     trusts.say(BROKEN, lms={"drivr": "files"})
     trusts.bring(2, [*TRUSTS, ADDED])
-    wait("a slip in one trust's settings told by every service", lambda: faults(stack) == {f"settings {BROKEN}"})
-    wait("everybody's next file complete, that trust's too", lambda: complete(stack, [*TRUSTS, ADDED], 3))
+    wait("an error in one trust's settings reported by every service", lambda: faults(stack) == {f"settings {BROKEN}"})
+    wait("every trust's next file complete, including that trust's", lambda: complete(stack, [*TRUSTS, ADDED], 3))
     trusts.say(BROKEN)
-    wait("no fault once it is mended", lambda: faults(stack) == set())
+    wait("no configuration error once it is fixed", lambda: faults(stack) == set())
 
     trusts.bring(3, [*TRUSTS, ADDED])
     trusts.say(CHANGED)
@@ -177,17 +179,17 @@ def disturb(stack: Stack, trusts: Trusts) -> None:
             f"replica {number} of every service restarted and ready",
             lambda restarted=restarted: all(ready(stack, identity) is not None for identity in restarted),
         )
-    wait("everybody's last file complete", lambda: complete(stack, [*TRUSTS, ADDED], 5))
+    wait("every trust's last file complete", lambda: complete(stack, [*TRUSTS, ADDED], 5))
 
 
 def learnt(stack: Stack) -> dict[str, Any]:
-    """Return what the people of each trust have learnt last."""
+    """Return the latest training of each trust's people."""
     psql = ("exec", "-T", "postgres", "psql", "-U", "postgres", "-d", "esrbridge", "-tAc")
     return dict(json.loads(stack.compose(*psql, LEARNT % TOMORROW)))
 
 
 def look(stack: Stack, vpds: Iterable[str]) -> dict[str, Any]:
-    """Return what the services say of trusts; nothing while one of them does not answer."""
+    """Return the services' summaries of the trusts; empty while a service does not respond."""
     try:
         return dict(json.loads(stack.python("console", LOOK, *vpds)))
     except UnprovedError:
@@ -195,13 +197,13 @@ def look(stack: Stack, vpds: Iterable[str]) -> dict[str, Any]:
 
 
 def complete(stack: Stack, vpds: Sequence[str], number: int) -> bool:
-    """Whether so many files of each trust are wholly accounted for."""
+    """Whether ``number`` files of each trust are fully accounted for."""
     seen = look(stack, vpds)
     return bool(seen) and all(sum(file["adds_up"] for file in seen[vpd]["files"]) == number for vpd in vpds)
 
 
 def at_rest(stack: Stack, vpds: Iterable[str]) -> Callable[[], dict[str, Any]]:
-    """Return a look at what trusts ended in: it finds something once every file is complete and nothing changes."""
+    """Return a probe that gives the trusts' final state once all files are complete and nothing changes."""
     since, last = time.monotonic(), dict[str, Any]()
 
     def seen() -> dict[str, Any]:
@@ -215,7 +217,7 @@ def at_rest(stack: Stack, vpds: Iterable[str]) -> Callable[[], dict[str, Any]]:
                 del group["first_at"], group["last_at"]
             decided = said["decisions/summary"]
             decided["achieved"] = sum(decided.pop(one, 0) for one in ("certification", "evidence", "older"))
-            # What an LMS was given and had to give back again depends on how fast files followed each other.
+            # What was sent to the LMS and later withdrawn depends on how quickly the files followed each other.
             summary = said["outbound/summary"]
             for state in ("none", "suspended", "withdrawn"):
                 summary["accounts"].pop(state, None)
@@ -249,7 +251,7 @@ def _flat(said: Any) -> set[str]:  # noqa: ANN401 - JSON
 
 
 def ready(stack: Stack, container: str) -> dict[str, Any] | None:
-    """Return what a replica says of what waits, None while it does not answer."""
+    """Return the ``waiting`` part of a replica's readiness response, or None while it is not ready."""
     command = ["docker", "exec", container, "python", "-c", ASK, "GET", "http://127.0.0.1:8000/health/ready", ""]
     try:
         status, said = json.loads(stack.run(*command))
@@ -259,7 +261,7 @@ def ready(stack: Stack, container: str) -> dict[str, Any] | None:
 
 
 def faults(stack: Stack) -> set[str] | None:
-    """Return what is wrong with settings by what every replica says; None while they do not agree."""
+    """Return the configuration errors that all replicas report, or None while they disagree."""
     found = set()
     for name, one in stack.containers().items():
         if name.rpartition("-")[0] in SERVICES:

@@ -1,7 +1,7 @@
-"""A real Chromium, axe, and consoles to look at.
+"""Fixtures for browser tests: a real Chromium, axe and running consoles.
 
-Chromium comes from the system (``ESRBRIDGE_TEST_CHROMIUM`` names another one); axe and the identity provider come from
-npm, by the lock file beside this one.
+Chromium comes from the system (set ``ESRBRIDGE_TEST_CHROMIUM`` to use another). axe and the identity provider come from
+npm, pinned by the lock file in this folder.
 """
 
 import asyncio
@@ -58,7 +58,7 @@ def axe(node_modules: Path) -> str:
 
 @pytest.fixture(scope="module")
 def browser(chromium: str) -> Iterator[Browser]:
-    """For a module, no longer: while Playwright runs, its event loop is in the way of asynchronous tests."""
+    """A browser scoped to one module, because Playwright's event loop conflicts with asynchronous tests."""
     sandbox = [] if os.geteuid() else ["--no-sandbox"]  # Chromium's sandbox does not run as root
     with sync_playwright() as playwright:
         started = playwright.chromium.launch(
@@ -70,14 +70,14 @@ def browser(chromium: str) -> Iterator[Browser]:
 
 @dataclass(slots=True)
 class Served:
-    """A console on a port of this machine, in a thread of its own."""
+    """A console served on a local port from its own thread."""
 
     site: Web
     url: str
     loop: asyncio.AbstractEventLoop
 
     def do(self, work: Coroutine[Any, Any, Any]) -> Any:
-        """Do something on the console's side."""
+        """Run a coroutine on the console's event loop and return its result."""
         return asyncio.run_coroutine_threadsafe(work, self.loop).result(TIMEOUT_SECONDS)
 
 
@@ -86,14 +86,14 @@ Serve = Callable[[Callable[[str], ConsoleSettings] | None], Served]
 
 @pytest.fixture
 def console(module_database: str, passwords: Mapping[str, str]) -> Iterator[Served]:
-    """A console as it is run in earnest."""
+    """A console configured as in production."""
     with serving(module_database, passwords["console"], lambda url: ConsoleSettings(address=url)) as served:
         yield served
 
 
 @pytest.fixture
 def demo(module_database: str, passwords: Mapping[str, str]) -> Iterator[Served]:
-    """A console with the local accounts of a demonstration."""
+    """A console with the demo's local accounts."""
     with serving(module_database, passwords["console"], lambda _: ConsoleSettings(), demo=True) as served:
         yield served
 
@@ -102,7 +102,7 @@ def demo(module_database: str, passwords: Mapping[str, str]) -> Iterator[Served]
 def serving(
     database: str, password: str, settings: Callable[[str], ConsoleSettings], *, demo: bool = False, port: int = 0
 ) -> Iterator[Served]:
-    """Serve until the test is done. ``settings`` are made for the address."""
+    """Serve a console until the block ends. ``settings`` builds its settings from its URL."""
     port = port or free_port()
     url = f"http://127.0.0.1:{port}"
     ready = threading.Event()

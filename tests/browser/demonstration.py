@@ -1,4 +1,4 @@
-"""A demonstration and its console, as processes of their own."""
+"""Runs the demo and its console as subprocesses."""
 
 import os
 import re
@@ -18,7 +18,7 @@ SECONDS = 300
 
 @contextmanager
 def demonstrated(folder: Path) -> Iterator[tuple[str, str]]:
-    """Run the demonstration in a folder and serve it; give the console's address, and the password that it printed."""
+    """Run the demo in a folder and serve its console. Yield the console's URL and the printed password."""
     clean = {name: value for name, value in os.environ.items() if not name.startswith("ESRBRIDGE_")}
     demo = [sys.executable, "-m", "esrbridge.cli", "demo", str(folder), "--people", "120"]
     subprocess.run(demo, check=True, capture_output=True, timeout=SECONDS, env=clean)

@@ -1,4 +1,4 @@
-"""What is looked at on every page: that axe finds nothing, that it fits a phone, and that nothing else goes wrong."""
+"""Checks run on every page: no axe violations, no overflow at phone width, and no browser errors."""
 
 import os
 import re
@@ -31,7 +31,7 @@ _WATCH_NAVIGATION: Final = """([width, timeout]) => ({rearranged: new Promise((r
 
 
 class Look:
-    """A page under the eye."""
+    """Wraps a page, collects its browser errors and checks its accessibility and layout."""
 
     def __init__(self, page: Page, axe: str, url: str) -> None:
         self.page = page
@@ -51,7 +51,7 @@ class Look:
             self.troubles.append(f"asked another host: {request.url}")
 
     def at(self, name: str) -> None:
-        """Look at the page as it is now, at a desk and on a phone."""
+        """Check the page in its current state, at desktop and phone size."""
         for width, size in (("desk", DESK), ("phone", PHONE)):
             self._resize(size)
             assert (name, self.violations()) == (name, [])
@@ -71,7 +71,7 @@ class Look:
             watcher.evaluate("watcher => watcher.rearranged")
 
     def violations(self) -> list[tuple[str, list[str]]]:
-        """Return what axe finds: the rule, and the elements."""
+        """Return each axe violation as its rule ID and the offending elements."""
         if not self.page.evaluate("'axe' in window"):
             self.page.evaluate(self._axe)
         found: dict[str, Any] = self.page.evaluate(
@@ -106,7 +106,7 @@ def open_page(browser: Browser, axe: str, url: str, **options: Any) -> Iterator[
 def sign_in(
     served: Served, context: BrowserContext, *roles: RoleName, who: str = "person-1", both: bool = False
 ) -> None:
-    """Sign somebody in without the way there, which is looked at on its own."""
+    """Sign a user in by setting the session cookie. The sign-in pages are tested separately."""
     trusts = ("991", "992") if both else ("991",)
     caller = Caller(who, "A Person", {vpd: frozenset(roles) for vpd in trusts})
     cookie = served.do(served.site.site.sessions.open(caller))

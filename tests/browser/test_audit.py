@@ -1,4 +1,4 @@
-"""The audit in a real Chromium: axe finds nothing, and deeds are found with the keyboard."""
+"""The audit page in a real Chromium: accessibility, and searching with the keyboard."""
 
 from pathlib import Path
 
@@ -15,7 +15,7 @@ AUDIT = "/trusts/991/audit"
 
 
 async def busy(site: Web) -> None:
-    """Let somebody do more than a page of deeds, and look at something."""
+    """Record more than a page of audit events, including one reveal."""
     for number in range(1, 61):
         await site.letter(number)
     operator = DeadLetterCommands(site.site.work, "busy-operator")

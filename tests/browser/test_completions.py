@@ -1,4 +1,4 @@
-"""The pages of completions in each of their states, and their journey, in a real Chromium."""
+"""The completions pages in each state, and their user journeys, in a real Chromium."""
 
 import pytest
 from playwright.sync_api import Browser, expect
@@ -18,7 +18,7 @@ EMPTY = {
 
 @pytest.fixture
 def busy(console: Served) -> Served:
-    """A console over services that have sent completions."""
+    """A console whose services report sent completions."""
     console.site.said |= LEDGER
     return console
 

@@ -1,4 +1,4 @@
-"""Compliance in a real Chromium: axe finds nothing, charts have words, and names are reached with the keyboard."""
+"""The compliance pages in a real Chromium: accessibility, chart text alternatives and keyboard use."""
 
 import re
 from pathlib import Path

@@ -1,4 +1,4 @@
-"""The demonstration's console, over real services: every link leads somewhere, and a mended record is applied."""
+"""The demo's console with real services: every link works, and a corrected record is applied."""
 
 import re
 from collections import Counter
@@ -13,7 +13,7 @@ from tests.browser.looking import open_page
 from tests.support.waiting import TIMEOUT_SECONDS, eventually_sync
 
 VALUE = re.compile(r"(?<=/)[^/?]*\d[^/?]*|(?<==)[^&]*")
-"""What differs between addresses of one kind of page: ids, numbers and what is chosen."""
+"""Matches the parts that differ between URLs of the same kind of page: IDs, numbers and query values."""
 SOME = 2
 
 
@@ -37,7 +37,7 @@ def test_every_link_of_the_demonstration_leads_somewhere_and_no_page_has_a_fault
             visited.add(path)
             kind = VALUE.sub("", path)
             kinds[kind] += 1
-            if kinds[kind] > SOME:  # of many alike it is enough that they are there
+            if kinds[kind] > SOME:  # for further pages of the same kind, only check that they load
                 assert (path, seen.page.request.get(path).status) == (path, 200)
                 continue
             answer = seen.page.goto(path)

@@ -1,4 +1,4 @@
-"""The pages of duplicates in each of their states, and their journey, in a real Chromium."""
+"""The duplicates pages in each state, and their user journeys, in a real Chromium."""
 
 import pytest
 from playwright.sync_api import Browser, expect
@@ -12,7 +12,7 @@ from tests.service.console.web.test_duplicates import HERE, PAIR, PAIRS
 
 @pytest.fixture
 def suspecting(console: Served) -> Served:
-    """A console over services that suspect two records."""
+    """A console whose services report a suspected duplicate."""
     console.site.said |= PAIRS
     return console
 

@@ -1,4 +1,4 @@
-"""The page of guards in each of its states, and its journey, in a real Chromium."""
+"""The guards page in each state, and its user journeys, in a real Chromium."""
 
 import pytest
 from playwright.sync_api import Browser, expect
@@ -12,7 +12,7 @@ from tests.service.console.web.test_guards import HELD, HERE, NOTHING
 
 @pytest.fixture
 def holding(console: Served) -> Served:
-    """A console over services that hold something."""
+    """A console whose services have a file and suspensions on hold."""
     console.site.said |= HELD
     return console
 

@@ -1,4 +1,4 @@
-"""What people come for, done with the keyboard alone; and once more without JavaScript."""
+"""The main user journeys, with the keyboard only and again without JavaScript."""
 
 from playwright.sync_api import Browser, Page, expect
 
@@ -7,11 +7,11 @@ from tests.browser.looking import looking, sign_in
 from tests.service.console.web.rig import FIELDS, FILE, FINE
 
 FURTHEST = 120
-"""Steps of the Tab key after which something counts as out of reach."""
+"""An element counts as unreachable after this many presses of Tab."""
 
 
 def tab_to(page: Page, selector: str) -> None:
-    """Press Tab until the focus is there. Whatever has the focus must show it."""
+    """Press Tab until the element has the focus, and assert that the focus is visible."""
     for _ in range(FURTHEST):
         page.keyboard.press("Tab")
         if page.evaluate(

@@ -1,4 +1,4 @@
-"""The pages of mappings in each of their states, and their journey, in a real Chromium."""
+"""The mappings pages in each state, and their user journeys, in a real Chromium."""
 
 from pathlib import Path
 
@@ -20,7 +20,7 @@ EMPTY = {
 
 @pytest.fixture
 def mapped(console: Served) -> Served:
-    """A console over services that have mappings in force and a draft."""
+    """A console whose services have active mappings and a draft."""
     console.site.said |= MAPPINGS
     return console
 

@@ -1,4 +1,4 @@
-"""The pages of matches in each of their states, and their journey, in a real Chromium."""
+"""The account matching pages in each state, and their user journeys, in a real Chromium."""
 
 import pytest
 from playwright.sync_api import Browser, expect
@@ -12,7 +12,7 @@ from tests.service.console.web.test_matches import HERE, QUESTIONS
 
 @pytest.fixture
 def asking(console: Served) -> Served:
-    """A console over services that have a question."""
+    """A console whose services have an account match that needs a decision."""
     console.site.said |= QUESTIONS
     return console
 

@@ -1,4 +1,4 @@
-"""A new trust, in which nothing is mapped yet: the whole set is mapped in the browser, with the keyboard alone."""
+"""A new trust without mappings maps all its competences in the browser, with the keyboard only."""
 
 from pathlib import Path
 
@@ -28,7 +28,7 @@ def test_a_new_trusts_competences_are_mapped_without_typing_an_id(browser: Brows
         expect(page.locator("input[type=checkbox]:checked")).to_have_count(19)
         seen.at("new-trust-proposal")
         tab_to(page, "#as-1")
-        page.keyboard.type("Saf")  # a list goes to what is typed
+        page.keyboard.type("Saf")  # typing selects the matching option
         expect(page.locator("#take-1")).to_be_checked()
         page.keyboard.press("Shift+Tab")
         page.keyboard.press("Space")

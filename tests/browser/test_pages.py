@@ -1,4 +1,4 @@
-"""Every page in each of its states, in a real Chromium: axe finds nothing, and a phone is wide enough."""
+"""Every page in each state, in a real Chromium: no axe violations and no overflow at phone width."""
 
 from typing import Any
 
@@ -41,7 +41,7 @@ WRONG: dict[str, Any] = {
         }
     ],
 }
-"""What services say in a night in which everything goes wrong that can."""
+"""The services' responses on a night with every kind of problem."""
 
 RUNNING = {
     "ingest/files": [SOUND | {"status": "splitting", "accounted": {"applied": 1, "pending": 2}, "adds_up": False}],
@@ -58,7 +58,7 @@ SHUT: dict[str, Any] = {
 
 @pytest.fixture
 def busy(console: Served) -> Served:
-    """A console with letters in each state, and a file with an account."""
+    """A console with dead letters in each state, and a file with line outcomes."""
     for number in range(1, 56):
         console.do(console.site.letter(number, code="R103" if number % 2 else "R104"))
     refused = SOUND | {
@@ -167,7 +167,7 @@ def test_the_page_of_the_lms(browser: Browser, axe: str, console: Served, name: 
 
 
 def unfold(page: Page, task: str) -> None:
-    """Show the form of a task, if it is not the one that is shown already."""
+    """Expand a task's form unless it is already open."""
     if page.locator(f"#{task}-task:not([open])").count():
         page.locator(f"#{task}-task summary").click()
 

@@ -1,4 +1,4 @@
-"""One person's file in a real Chromium: axe finds nothing, and it is found, seen and taken with the keyboard."""
+"""The subject access export in a real Chromium: accessibility, and search and download by keyboard."""
 
 import json
 from pathlib import Path

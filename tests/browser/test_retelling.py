@@ -1,4 +1,4 @@
-"""Having everything told again, in a real Chromium."""
+"""The resync page in a real Chromium."""
 
 from playwright.sync_api import Browser, expect
 

@@ -1,4 +1,4 @@
-"""Plans for many dead letters in a real Chromium: axe finds nothing; they are made by keyboard and without script."""
+"""Bulk plans for dead letters in a real Chromium: accessibility, keyboard use and use without JavaScript."""
 
 from collections.abc import Mapping
 

@@ -1,4 +1,4 @@
-"""A session that ends while somebody types."""
+"""A session that expires while the user is filling in a form."""
 
 import pytest
 from playwright.sync_api import Browser, Page, expect

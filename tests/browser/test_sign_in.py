@@ -18,7 +18,7 @@ SECRET = "a secret of the tests"
 
 @pytest.fixture
 def provider(node_modules: Path) -> Iterator[tuple[str, int]]:
-    """The provider's address, and the port at which it expects the console."""
+    """The provider's URL, and the port on which it expects the console."""
     del node_modules
     node = require_program("node", "nodejs")
     port, console = free_port(), free_port()
@@ -37,7 +37,7 @@ def provider(node_modules: Path) -> Iterator[tuple[str, int]]:
 def signed(
     provider: tuple[str, int], module_database: str, passwords: Mapping[str, str], tmp_path: Path
 ) -> Iterator[Served]:
-    """A console that leaves signing in to the provider."""
+    """A console that delegates sign-in to the provider."""
     issuer, port = provider
     secret = tmp_path / "client-secret"
     secret.write_text(f"{SECRET}\n", encoding="utf-8")

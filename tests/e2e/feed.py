@@ -1,4 +1,4 @@
-"""Small feed files of invented employees, a line each for person and assignment, for tests about whole files."""
+"""Builds small feed files of fictional employees, with one person and one assignment record each."""
 
 from collections.abc import Iterable, Sequence
 from datetime import date, datetime, timedelta
@@ -60,7 +60,7 @@ def feed(
     full: bool = False,
     since: date | None = None,
 ) -> bytes:
-    """Return a feed file whose window ends at the midnight that begins ``day`` and began a day before, or ``since``."""
+    """Return a feed file whose window ends at the start of ``day`` and begins a day earlier, or at ``since``."""
     end = midnight(day)
     return write_file(
         PROFILE,

@@ -1,4 +1,4 @@
-"""The bridge as it is deployed: every service a process of its own, on a real RabbitMQ and a real PostgreSQL."""
+"""The bridge as deployed: one process per service, with a real RabbitMQ and PostgreSQL."""
 
 import asyncio
 import os
@@ -29,7 +29,7 @@ from tests.support.waiting import TIMEOUT_SECONDS, eventually
 
 TOKEN = "a-token-of-this-test-only"
 DEADLINE = 90.0
-"""Seconds within which each step of the story must be done, kills and restarts included."""
+"""The time limit for each step of the story, including kills and restarts."""
 
 
 @dataclass
@@ -61,7 +61,7 @@ class Stack:
 
     @contextmanager
     def hanging(self, name: str) -> Iterator[None]:
-        """Let a process stand still, with whatever it has in hand, and then go on as if nothing had been."""
+        """Freeze a process with its work in flight, and resume it when the block ends."""
         self.processes[name].send_signal(signal.SIGSTOP)
         try:
             yield
@@ -71,7 +71,7 @@ class Stack:
     def kill_and_restart(self, name: str) -> None:
         """Kill a process, the broker (``rabbitmq``) or the database server (``postgres``), and start it again.
 
-        ``emptied``: the broker, which loses all that it held.
+        The name ``emptied`` restarts the broker with all its data lost.
         """
         if name in ("rabbitmq", "emptied"):
             if name == "emptied" and self.broker.container:  # its files are out of reach once it is killed
@@ -95,7 +95,7 @@ class Stack:
         cluster.start(port)
 
     def stop(self) -> None:
-        """End every process."""
+        """Stop every process."""
         self.client.close()
         for process in self.processes.values():
             process.terminate()
@@ -107,7 +107,7 @@ class Stack:
                 process.wait()
 
     async def ask(self, service: str, path: str, method: str = "GET", **options: Any) -> Any:
-        """Ask a service; None while it does not answer."""
+        """Call a service and return the JSON response, or None if the request fails."""
         url = f"http://127.0.0.1:{self.ports[service]}{path}"
         try:
             response = await asyncio.to_thread(self.client.request, method, url, **options)
@@ -116,7 +116,7 @@ class Stack:
         return response.json() if response.is_success else None
 
     async def until(self, what: str, condition: Callable[[], Awaitable[bool]]) -> None:
-        """Wait until a condition holds; fail with the logs' last lines when it does not in time."""
+        """Wait for a condition. On timeout, fail with the last lines of the logs."""
         await eventually(condition, timeout_seconds=DEADLINE, explain=lambda: f"{what}\n{self.logs()}")
 
     def logs(self) -> str:

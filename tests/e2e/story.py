@@ -1,7 +1,7 @@
-"""The sample story, told to any bridge: the files step by step, and the one final state that every run must reach.
+"""The sample story: a sequence of input files, and the final state that every run must reach.
 
-Fern is an employee; Zoë has left; Rowan holds an offer and is hired. One competence comes before its person (Orla), one
-record can never succeed as it stands. The LMS sends completions; ESR confirms one and refuses one.
+Fern is an employee, Zoë has left, and Rowan has an offer and is hired. One competence arrives before its person (Orla),
+and one record cannot succeed until it is corrected. The LMS sends completions; ESR confirms one and rejects one.
 """
 
 from collections.abc import Iterable, Mapping
@@ -38,7 +38,10 @@ NOW = "2026-03-03T18:30"
 
 
 def trust(vpd: str, lms: Mapping[str, Any]) -> dict[str, Any]:
-    """Return the trust's section of ``bridge.yaml``. The cut-off never comes: the story asks for its file."""
+    """Return the trust's section of ``bridge.yaml``.
+
+    The cut-off is never reached, because the story requests the completion file explicitly.
+    """
     mappings = [{"competence": name, "certification": key} for key, name in CERTIFICATIONS.items()]
     return {
         "vpd": vpd,
@@ -58,7 +61,7 @@ def prepare_lms(state: Path, vpd: str) -> SandboxLms:
 
 
 def put(folder: Path, vpd: str, name: str, content: bytes) -> Path:
-    """Put a file where ESR or the LMS would, whole."""
+    """Write a file atomically to the folder where ESR or the LMS would deliver it."""
     path = folder / vpd / inbox(name) / name.format(vpd=vpd)
     path.parent.mkdir(parents=True, exist_ok=True)
     temporary = path.with_suffix(".part")
@@ -73,7 +76,7 @@ def inbox(name: str) -> str:
 
 
 def files(vpd: str) -> list[tuple[str, bytes]]:
-    """Return the story's files in the order in which they come."""
+    """Return the story's files in order of arrival."""
     return [
         (FULL, sample(vpd, FULL)),
         (FIRST_CHANGES, sample(vpd, FIRST_CHANGES)),
@@ -89,7 +92,7 @@ def sample(vpd: str, name: str) -> bytes:
 
 
 def completions(vpd: str) -> bytes:
-    """Return what the LMS reports: two new, one that ESR told us, one unmapped, one of a person nobody knows."""
+    """Return the LMS's completions: two new, one that came from ESR, one unmapped and one for an unknown person."""
     rows = [
         "reference,user_idnumber,certification_idnumber,completed_at,expires_on,course_idnumber,method",
         f"C0000000001,{vpd}-9000001,FIRE,2026-03-03T14:22:10+00:00,2028-03-03,FIRE-EL-01,e-Learning",
@@ -102,7 +105,7 @@ def completions(vpd: str) -> bytes:
 
 
 def answers(vpd: str) -> bytes:
-    """Return ESR's confirmation: one success, one failure, one answer to something never sent."""
+    """Return ESR's confirmation: one success, one failure and one line for a record that was never sent."""
     sent = SENT.format(vpd=vpd)
     return _file(vpd, ANSWERS, "20260304 061200", "20260303 060000", "20260304 060000", [
         f"CFH~{sent}~PARTIAL~3~1~0~2~WARNING~F000~2 of 3 records were not loaded",
@@ -113,7 +116,7 @@ def answers(vpd: str) -> bytes:
 
 
 def last_changes(vpd: str) -> bytes:
-    """Return the changes that bring Orla, mirror Fern's own completion, and hold one record that cannot succeed."""
+    """Return the changes that add Orla, mirror Fern's own completion and include one invalid record."""
     gases = f"{vpd}|LOCAL|Ward Medical Gases - 2 Years|"
     return _file(vpd, LAST_CHANGES, "20260304 031500", "20260303 000000", "20260304 000000", [
         _row("PRA", 44, {2: "9000099", 3: "20260302", 4: "47121231", 5: "29900099", 6: "Ms.", 7: "Specimen",
@@ -191,7 +194,7 @@ LETTER_STATES = ("open", "replayed", "resolved", "discarded")
 
 
 def expected(vpd: str) -> dict[str, Any]:
-    """Return the state that every telling of the story ends in."""
+    """Return the state in which every run of the story must end."""
 
     def fates(name: str, said: Mapping[int, Fate]) -> dict[tuple[str, int], Fate]:
         return {(name.format(vpd=vpd), line): fate for line, fate in said.items()}

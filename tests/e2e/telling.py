@@ -1,4 +1,4 @@
-"""The sample story told to a bridge of processes, by way of files, HTTP and the command line."""
+"""Runs the sample story against separate processes, using files, HTTP and the command line."""
 
 import asyncio
 import json
@@ -15,14 +15,14 @@ from tests.e2e.stack import TOKEN, Stack
 from tests.support.cli import run_cli
 
 STEPS = 6
-"""Five files, and the mending of the dead letter."""
+"""Five files, then the correction of the dead letter."""
 
 
 class Telling:
-    """Tells the story to one trust of running processes, and waits for what each step has to bring about."""
+    """Runs the story for one trust of a running stack, waiting for the effects of each step."""
 
     def __init__(self, stack: Stack, vpd: str, disturb: Callable[[int], Awaitable[None]] | None = None) -> None:
-        """``disturb`` is awaited in each of the ``STEPS``, with its number, while what was put there is applied."""
+        """``disturb`` is awaited with the step number in each of the ``STEPS``, while that step's input is applied."""
         self._stack = stack
         self._vpd = vpd
         self._disturb_in = disturb
@@ -86,7 +86,7 @@ class Telling:
         )  # fmt: skip
 
     async def _mend(self) -> None:
-        """Do what an operator does with the record that cannot succeed, with the command line."""
+        """Correct and replay the invalid record from the command line, as an operator would."""
         (letter,) = await self._letters()
         await self._dead("edit", letter["id"], "--set", "date_from=2026-02-28", "--why", "typing error")
         await self._dead("replay", letter["id"], "--why", "mended")

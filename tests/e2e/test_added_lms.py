@@ -1,4 +1,4 @@
-"""Registering a product is all it takes: its settings are read, its writer gets accounts and its reader is polled."""
+"""Registering an LMS product is enough to read its settings, send it accounts and poll it for completions."""
 
 import json
 import subprocess

@@ -1,7 +1,7 @@
-"""Death between any two steps: the process ends before a commit, before a publish or before an acknowledgement.
+"""Crash recovery: the process dies just before a commit, a publish or an acknowledgement.
 
-The story is told until the n-th such point, where everything stops; a new bridge on the same folder goes on. Continuous
-integration tries some points of each kind; ``make crash-points`` tries every one.
+The story runs until the n-th such point and stops; a new bridge then continues in the same folder. CI tries a sample of
+each kind of point; ``make crash-points`` tries them all.
 """
 
 import os
@@ -37,11 +37,11 @@ SAMPLES = int(os.environ.get("ESRBRIDGE_TEST_CRASH_POINTS", "4"))
 
 
 class Death(BaseException):
-    """The end of the process, as far as everything in it can tell."""
+    """Stands in for the death of the process."""
 
 
 class Fate:
-    """Counts the points passed of each kind, and strikes at one of them."""
+    """Counts the crash points passed of each kind, and crashes at the chosen one."""
 
     def __init__(self, kind: str = "", at: int = 0) -> None:
         self.passed: Counter[str] = Counter()
@@ -49,7 +49,7 @@ class Fate:
         self._at = at
 
     def reach(self, kind: str) -> None:
-        """Pass a point, or die there."""
+        """Count a crash point, and crash if it is the chosen one."""
         self.passed[kind] += 1
         if kind == self._kind and self.passed[kind] == self._at:
             raise Death
@@ -130,7 +130,7 @@ def _prepared(folder: Path) -> Path:
 
 
 async def _tell(folder: Path) -> dict[str, Any]:
-    """Tell the story, or go on with it: files that are there already stay as they are."""
+    """Run or resume the story. Files that already exist are left as they are."""
     clock = FixedClock(datetime.fromisoformat(story.NOW))
     async with open_bridge(load_config(folder / "bridge.yaml"), folder, clock, site=embedded_site) as bridge:
         for name, content in story.files(VPD):
@@ -142,7 +142,7 @@ async def _tell(folder: Path) -> dict[str, Any]:
 
 
 async def _mend(bridge: Bridge) -> None:
-    """Mend the dead letter, unless that was done before the death."""
+    """Correct and replay the dead letter, unless that was done before the crash."""
     async with bridge.readers["console"].trust(VPD) as connection:
         letters = await console.list_letters(connection, VPD)
     for letter in letters:

@@ -1,4 +1,4 @@
-"""What becomes of whole files: confirmed, repeated, held, released, discarded, requested, watched, purged."""
+"""The life cycle of files: confirmed, repeated, held, released, discarded, requested, monitored and purged."""
 
 import os
 from collections.abc import AsyncIterator, Iterator
@@ -19,7 +19,7 @@ from tests.e2e.trusts import Trust, act, later, open_trust, put, status
 from tests.support.embedded import keep_database_running
 
 DAY = date(2026, 3, 2)
-"""The day of the first full file; the story's clock stands on the evening after it."""
+"""The day of the first full file. The story's clock is set to the following evening."""
 
 STAFF = range(1001, 1101)
 """A hundred people."""
@@ -27,7 +27,7 @@ STAFF = range(1001, 1101)
 
 @pytest.fixture(scope="module")
 def folder(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Path]:
-    """A one-shot folder whose PostgreSQL runs on between the tests, and whose log is written."""
+    """A one-shot folder with a log file, whose PostgreSQL keeps running between tests."""
     folder = tmp_path_factory.mktemp("settled")
     with log_file(folder), keep_database_running(folder):
         yield folder
@@ -35,7 +35,7 @@ def folder(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Path]:
 
 @pytest.fixture(scope="module")
 def vpds() -> Iterator[str]:
-    """Numbers of trusts that no test has used."""
+    """Unused VPDs, so that each test has its own trust."""
     return iter(str(number) for number in range(101, 999))
 
 
@@ -100,7 +100,7 @@ async def test_a_record_refused_for_its_form_and_one_given_up_by_its_owner_are_b
     ]
     content = feed.feed(staffed.vpd, DAY + timedelta(days=1), 2, records)
     content = content.replace(b"x" * 150, b"x" * 151)  # over-long: ingest refuses it
-    content = content.replace(b"~2002~20200106~", b"~2002~~")  # without its key: it can have no place among the facts
+    content = content.replace(b"~2002~20200106~", b"~2002~~")  # its key is missing, so it cannot be stored
     staffed.put(feed.name(staffed.vpd, DAY + timedelta(days=1), 2), content)
     await staffed.night()
 
@@ -214,7 +214,7 @@ async def test_a_profile_without_confirmations_gets_none(folder: Path, vpds: Ite
         assert not (folder / trust.vpd / "to-esr").exists()
 
 
-# --- a full file: who is absent ----------------------------------------------------------------------------------
+# --- people absent from a full file ---
 
 
 async def test_who_is_absent_from_a_full_file_is_reported_and_never_deleted(staffed: Trust) -> None:
@@ -262,7 +262,7 @@ async def test_a_full_file_that_would_lose_more_than_the_share_allowed_waits_for
     assert report["people"] == {"employee": 100}
 
 
-# --- what operators do -------------------------------------------------------------------------------------------
+# --- operator actions ---
 
 
 async def test_a_gap_is_released_by_an_operator_and_the_files_behind_it_follow(staffed: Trust) -> None:
@@ -425,7 +425,7 @@ async def test_raw_files_are_kept_under_their_checksum_until_their_retention_end
         later(trust, days=2)
         report = await trust.night()
         assert not kept[name].exists()
-        assert kept[held].exists()  # it waits for somebody, however long that takes
+        assert kept[held].exists()  # a held file is retained until an operator decides
         assert report["events"]["ingest.ArchivePurged"] == 1
 
         report = await trust.night()

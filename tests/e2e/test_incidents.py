@@ -1,6 +1,6 @@
-"""Outages that a peer of this bridge lived through, each told again here: this bridge has to come through them.
+"""Reproduces incidents that a comparable system suffered, to show that this bridge survives them.
 
-The numbers are those of the project's list of incidents (docs/tests.md).
+The numbers refer to the list of incidents in docs/tests.md.
 """
 
 import io
@@ -32,7 +32,7 @@ STAFF = range(1001, 1101)
 
 @pytest.fixture(scope="module")
 def folder(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Path]:
-    """A one-shot folder whose PostgreSQL runs on between the tests, and whose log is written."""
+    """A one-shot folder with a log file, whose PostgreSQL keeps running between tests."""
     folder = tmp_path_factory.mktemp("incidents")
     with log_file(folder), keep_database_running(folder):
         yield folder
@@ -40,7 +40,7 @@ def folder(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Path]:
 
 @pytest.fixture(scope="module")
 def vpds() -> Iterator[str]:
-    """Numbers of trusts that no test has used."""
+    """Unused VPDs, so that each test has its own trust."""
     return iter(str(number) for number in range(101, 999))
 
 
@@ -59,7 +59,7 @@ APOSTROPHES = {0x2018: "'", 0x2019: "'"}
 async def test_incident_5_any_byte_in_any_field_keeps_back_one_record_at_most(staffed: Trust) -> None:
     """A backslash and an over-long field lost a whole batch of 85."""
     on = DAY + timedelta(days=1)
-    odd = [byte for byte in range(256) if byte != ord("~")]  # the delimiter is no content: it makes another column
+    odd = [byte for byte in range(256) if byte != ord("~")]  # the delimiter would start another column
     marks = {byte: f"<{byte:03d}>" for byte in odd}
     records = [record for byte in odd for record in _employee(5000 + byte, f"A{marks[byte]}B")]
     records += _employee(6000, "y" * 150)
@@ -73,7 +73,8 @@ async def test_incident_5_any_byte_in_any_field_keeps_back_one_record_at_most(st
     assert status(report, name) == ("complete", "")
     (file,) = [one for one in report["files"] if one["name"] == name]
     assert (file["accounted"]["applied"], file["accounted"]["dead_lettered"]) == (len(records) - 9, 9)
-    assert report["dead_letters"] == {"R102": 1, "R106": 8}  # too long; NUL, CR, LF, five strange bytes
+    # too long; NUL, CR, LF and five bytes undefined in Windows-1252
+    assert report["dead_letters"] == {"R102": 1, "R106": 8}
     lms = story.prepare_lms(staffed.folder / LMS.format(vpd=staffed.vpd), staffed.vpd)
     names = {account["idnumber"]: account["lastname"] for account in lms.accounts()}
     kept = [byte for byte in odd if byte not in b"\0\r\n\x81\x8d\x8f\x90\x9d"]
@@ -87,7 +88,7 @@ def _employee(person_id: int, last_name: str) -> list[tuple[str, dict[str, str]]
 
 
 async def test_incident_6_a_record_is_corrected_and_replayed_and_the_change_is_kept(staffed: Trust) -> None:
-    """A backslash again: it was mended by editing the file by hand and running it once more."""
+    """Another backslash, which had to be fixed by editing the file by hand and running it again."""
     on = DAY + timedelta(days=1)
     content = feed.feed(staffed.vpd, on, 2, [feed.person(1001, last_name="O!Sample"), feed.person(1002)])
     staffed.put(feed.name(staffed.vpd, on, 2), content.replace(b"O!Sample", b"O\0Sample"))
@@ -107,7 +108,7 @@ async def test_incident_6_a_record_is_corrected_and_replayed_and_the_change_is_k
         row = await console.find_letter(connection, staffed.vpd, letter["id"])
         actions = (await connection.execute(console.ACTIONS.select().where(console.ACTIONS.c.vpd == staffed.vpd))).all()
     assert row is not None
-    assert b"\xef\xbf\xbd" in bytes(row.message)  # the record as it came, its bad character replaced
+    assert b"\xef\xbf\xbd" in bytes(row.message)  # the original record, with its invalid character replaced
     assert b"O'Sample" in bytes(row.edited)
     assert [(one.action, one.who, one.columns) for one in actions] == [
         ("edit", "a.nother", ["last_name"]),
@@ -117,9 +118,7 @@ async def test_incident_6_a_record_is_corrected_and_replayed_and_the_change_is_k
 
 @dataclass
 class _Loads:
-    """The largest batch each consumer was given, the most that one queue and its consumer had in hand, and which files
-    were completed in turn.
-    """
+    """Records each consumer's largest batch, the greatest queue depth and the order in which files complete."""
 
     batches: dict[str, int] = field(default_factory=dict)
     deepest: int = 0
@@ -213,13 +212,13 @@ async def test_incident_9_a_file_that_breaks_its_contract_does_not_leave(
             await staffed.night()
     assert len(staffed.sent("CTC")) == before
 
-    await staffed.night()  # with the mistake mended it leaves, and no number was lost
+    await staffed.night()  # once the bug is fixed the file is sent, and no number is skipped
     assert [sent[0][1][-12:-4] for sent in staffed.sent("CTC")] == ["00000001", "00000002"]
 
 
 @pytest.fixture
 async def learning(folder: Path, vpds: Iterator[str]) -> AsyncIterator[Trust]:
-    """A trust with a cut-off at six, in whose LMS two things were learnt today that wait for it."""
+    """A trust with an 18:00 cut-off and two of today's LMS completions waiting for it."""
     cut_off = {"cut_off": "18:00", "resend_after_days": 0}
     async with open_trust(folder, next(vpds), now="2026-03-03T16:00", completions=cut_off) as trust:
         for name, content in story.files(trust.vpd)[:3]:
@@ -234,7 +233,7 @@ def _set(trust: Trust, moment: str) -> None:
 
 
 def _references(trust: Trust) -> list[list[str]]:
-    """What each completion file holds, by reference."""
+    """Return the references in each completion file."""
     return [[line[1] for line in file if line[0] == "TCA"] for file in trust.sent("CMP")]
 
 
@@ -306,7 +305,7 @@ async def test_incident_13_silence_alerts_and_the_backlog_drains_in_order_with_b
 async def test_incident_13_the_completion_file_leaves_on_time_while_the_backlog_drains(
     learning: Trust, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """In the night of the backlog no notifications were made."""
+    """No notifications were produced on the night of the backlog."""
     for day in (3, 4, 5, 6):
         _set(learning, f"2026-03-0{day}T18:00")
         await learning.bridge.until_idle(at_once=False)
@@ -328,7 +327,7 @@ async def test_incident_13_the_completion_file_leaves_on_time_while_the_backlog_
         for one in messages:
             if one.type == "ingest.FileCompleted":
                 told.append(one.file)
-                if len(told) == 1:  # in the midst of it the cut-off comes
+                if len(told) == 1:  # the cut-off arrives in the middle of the backlog
                     _set(learning, "2026-03-07T18:00")
             elif one.type == "outbound.CompletionSent":
                 told.append(one.type)

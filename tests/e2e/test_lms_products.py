@@ -1,4 +1,4 @@
-"""The whole loop with each product: from ESR's file to the account, over the product's own channel."""
+"""End-to-end tests of each LMS product, from ESR's file to the account, using the product's own interface."""
 
 import socket
 import threading
@@ -32,7 +32,7 @@ Account = Callable[[int], dict[str, Any] | None]
 
 @asynccontextmanager
 async def opened(folder: Path, lms: dict[str, Any]) -> AsyncIterator[Trust]:
-    """Open a bridge whose log is kept, so that it can be searched for what must not be in it."""
+    """Open a bridge with a log file, so that the log can be searched for data that must not appear in it."""
     with log_file(folder):
         async with open_trust(folder, VPD, lms=lms, accounts={"fields": FIELDS}) as trust:
             yield trust
@@ -80,7 +80,7 @@ def _without_blanks(record: tuple[str, dict[str, str]]) -> tuple[str, dict[str, 
 
 
 async def live(trust: Trust, account: Account, import_: Callable[[], None]) -> None:
-    """An offer on the first day, hired on the second, gone on the third; Rowan is staff throughout."""
+    """Fern gets an offer on day 1, is hired on day 2 and leaves on day 3. Rowan is an employee throughout."""
 
     async def night(day: date, seq: int, records: Any, *, full: bool = False) -> None:
         trust.put(feed.name(VPD, day, seq, full=full), feed.feed(VPD, day, seq, records, full=full))

@@ -1,4 +1,4 @@
-"""The whole loop in one process, the broker in memory."""
+"""The whole loop in one process, with an in-memory broker."""
 
 import asyncio
 import json
@@ -86,7 +86,7 @@ async def test_whatever_a_broker_forgot_is_made_good_by_telling_everything_again
         publish = bridge.broker.publish
 
         for name, content in story.files(VPD):
-            # ESR's answers in the story are to a file that has both completions: they have to arrive together.
+            # The story's confirmation is for a file with both completions, so they must arrive together.
             spared = ("completion.", "competency.") if name == story.COMPLETED else ()
 
             async def publish_and_forget(messages: Sequence[Message], spared: tuple[str, ...] = spared) -> None:
@@ -145,7 +145,7 @@ async def _tell(folder: Path, chaos: Chaos | None) -> dict[str, Any]:
 
 
 async def _mend(bridge: Bridge) -> None:
-    """Do what an operator does with the record that cannot succeed."""
+    """Correct and replay the invalid record, as an operator would."""
     async with bridge.readers["console"].trust(VPD) as connection:
         (letter,) = await console.list_letters(connection, VPD)
     assert (letter.code, letter.line) == ("R103", 5)

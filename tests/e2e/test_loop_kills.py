@@ -1,4 +1,4 @@
-"""The whole loop as separate processes on RabbitMQ and PostgreSQL, and any one of them killed at any moment."""
+"""The whole loop as separate processes on RabbitMQ and PostgreSQL, with each process killed at random times."""
 
 import asyncio
 import random
@@ -13,12 +13,12 @@ from tests.e2e.telling import STEPS, Telling, assert_logs_hold_no_personal_data,
 from tests.support.brokers import start_broker
 
 VICTIMS = {name: str(902 + number) for number, name in enumerate((*SERVICES, "lms", "rabbitmq", "emptied", "postgres"))}
-"""Each process is killed while a trust of its own goes through the story."""
+"""The VPD for each process to kill, so that each test runs the story in its own trust."""
 
 
 @pytest.fixture(scope="module")
 def stack(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Stack]:
-    """Servers of its own, because tests kill them."""
+    """A stack with dedicated servers, because the tests kill them."""
     folder = tmp_path_factory.mktemp
     vpds = list(VICTIMS.values())
     with (
@@ -40,7 +40,7 @@ async def test_killing_one_process_at_any_moment_and_starting_it_again_ends_the_
 
 
 def _killing(stack: Stack, victim: str, moments: random.Random) -> Callable[[int], Awaitable[None]]:
-    """Return what kills the victim a moment after some steps began, wherever it then is, and starts it again."""
+    """Return a step hook that kills and restarts the victim shortly after some of the steps begin."""
     chosen = moments.sample(range(STEPS), 2 if victim in ("rabbitmq", "emptied") else 3)
 
     async def disturb(step: int) -> None:

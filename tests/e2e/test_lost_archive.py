@@ -1,4 +1,4 @@
-"""The archive's disk is lost: files are taken again from where they lie, and of the others the name is told."""
+"""Loss of the archive's disk: files that still exist are archived again, and the rest are reported by name."""
 
 import shutil
 from collections.abc import Iterator
@@ -24,7 +24,7 @@ def folder(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Path]:
 
 
 async def hold(trust: Trust) -> Path:
-    """Let a changes file wait for the full file before it; then lose the archive. Return where the file lies."""
+    """Deliver a changes file that is held for its full file, then delete the archive. Return the file's path."""
     path = trust.put(story.FIRST_CHANGES, story.sample(trust.vpd, story.FIRST_CHANGES))
     assert status(await trust.night(), story.FIRST_CHANGES) == ("held", "F016")
     shutil.rmtree(archive_of(trust.folder))

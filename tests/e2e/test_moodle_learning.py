@@ -1,4 +1,4 @@
-"""Learning with Moodle, both ways, over HTTP: competences of ESR become ratings, completed courses competences."""
+"""Learning records to and from Moodle over HTTP: ESR competences become ratings, and courses competences."""
 
 import json
 from datetime import UTC, datetime
@@ -62,7 +62,7 @@ def configure(folder: Path, url: str, site: Site) -> None:
 
 
 async def night(folder: Path, site: Site, now: datetime) -> dict[str, Any]:
-    """Run the bridge once, as from the command line, and return what it reports of the trust."""
+    """Run the bridge once, as from the command line, and return the trust's part of the report."""
     site.now = now
     report = await run_once(folder, now, Console(quiet=True), bars=False)
     assert report["waiting_for"] == ""
@@ -107,6 +107,6 @@ async def test_a_competence_goes_out_as_a_rating_and_a_course_comes_in_as_a_comp
         third = await night(folder, site, datetime(2026, 3, 5, 18, 30, tzinfo=UTC))
         assert len(competences_sent(folder)) == 1
         assert len([one for one in third["files"] if one["name"].startswith("moodle-")]) == 1
-        # What came from Moodle's course is not told to Moodle's competency again, nor anything else twice.
+        # A completion from Moodle is not sent back to Moodle as a rating, and nothing is sent twice.
         assert site.notes(site.life_support) == []
         assert [len(site.notes(one)) for one in (site.fire, site.safeguarding)] == [1, 1]

@@ -1,8 +1,8 @@
-"""Several replicas of each service: no account is ever made of half a person, whoever hangs or dies.
+"""With several replicas of each service, no account is written from a partly applied file.
 
-Each file changes the last name and the assignment of everybody, in records that lie far apart. While it is applied, one
-replica of ``outbound`` hangs with the events it has in hand, and another process is killed. Whoever acts on a person
-before all events of the file are heard shows the LMS the new name with the old assignment.
+Each file changes everybody's last name and assignment, in records that are far apart. While it is applied, one replica
+of ``outbound`` is frozen with events in flight and another process is killed. A replica that acted on a person before
+receiving all the file's events would send the LMS the new name with the old assignment.
 """
 
 import asyncio
@@ -25,7 +25,7 @@ VPD = "901"
 FILES = int(os.environ.get("ESRBRIDGE_TEST_REPLICA_FILES", "3"))
 STAFF = range(1001, 1041)
 SITES = 1500
-"""Records between those of name and assignment: more than a service takes at once."""
+"""The number of filler records between names and assignments: more than a service consumes in one batch."""
 COMPETENCE = "3100001"
 FIRST_DAY = date(2026, 3, 1)
 
@@ -42,7 +42,7 @@ RECORDER = [
         for change in ("insert", "update")
     ),
 ]
-"""Has the LMS keep every account that it is ever told."""
+"""Triggers that make the LMS record every version of every account."""
 
 
 @pytest.fixture
@@ -73,13 +73,13 @@ async def test_no_account_is_made_or_changed_on_half_a_person_while_replicas_die
             await asyncio.sleep(dice.uniform(0.0, 1.0))
             await asyncio.to_thread(stack.kill_and_restart, dice.choice([*others, *DECIDING]))
             await stack.until(f"file {number} is complete", partial(complete, stack, name))
-            await asyncio.sleep(dice.uniform(0.5, 2.0))  # whoever acts too early does so now
+            await asyncio.sleep(dice.uniform(0.5, 2.0))  # time for a replica to act too early, if it would
         await stack.until(f"everybody is in the LMS as file {number} says", partial(all_are, lms, number))
         assert halves(lms) == []
 
 
 def file(number: int) -> tuple[str, bytes]:
-    """Return a file after which all that is told of anybody ends in its number."""
+    """Return a file in which every last name and assignment number ends in the file's number."""
     competence = {"competence_id": COMPETENCE, "competence_name": story.FIRE, "date_from": "2020-01-01"}
     people = [feed.person(one, last_name=f"Invented {number}") for one in STAFF]
     learning = [achievement(one, number) for one in STAFF]
@@ -119,7 +119,7 @@ async def complete(stack: Stack, name: str) -> bool:
 
 
 async def all_are(lms: Path, number: int) -> bool:
-    """Whether the LMS holds everybody as a file says, with what they achieved by then."""
+    """Whether every account and certification in the LMS matches the file with this number."""
     with database.transaction(lms) as db:
         accounts = db.execute(f"select count(*) from account where {WHOLE} and lastname like ?", (f"% {number}",))
         held = db.execute("select count(*) from held where completed_on = ?", (achieved_on(number),))
@@ -127,6 +127,6 @@ async def all_are(lms: Path, number: int) -> bool:
 
 
 def halves(lms: Path) -> list[tuple[Any, ...]]:
-    """Return what was ever written to an account of which name and assignment are not of one file."""
+    """Return every recorded account version whose name and assignment come from different files."""
     with database.transaction(lms) as db:
         return [tuple(row) for row in db.execute("select * from written where not whole")]

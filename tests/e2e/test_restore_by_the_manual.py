@@ -1,4 +1,4 @@
-"""The commands of the manual bring a dump back on a server that has never seen the bridge."""
+"""The manual's commands restore a dump on a server that has never run the bridge."""
 
 import asyncio
 import shlex
@@ -31,7 +31,7 @@ def stack(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Stack]:
 
 
 def rabbitmqctl(stack: Stack, said: str) -> None:
-    """Run commands of the manual on the test's node, whose user may have another name."""
+    """Run the manual's commands on the test's node, whose user may have another name."""
     for line in said.splitlines():
         program, *arguments = shlex.split(line.replace("esrbridge", URL(stack.broker.url).user))
         assert program == "rabbitmqctl"
@@ -92,7 +92,8 @@ async def test_a_dump_is_restored_on_a_new_server_and_no_number_is_used_twice(st
             "all files are there again", complete(stack, story.FULL, story.FIRST_CHANGES, story.COMPLETED)
         )
         await sent(stack, 2)
-        # Both files come at once now. If the LMS's is first, one achievement is known to be there, and is not sent.
+        # Both files now arrive together. If the LMS's comes first, one achievement is known to be in the LMS and is not
+        # sent.
         await stack.until("the LMS is up to date again", up_to_date)
         assert in_the_lms(stack) == lms
         for service in SERVICES:
@@ -102,7 +103,7 @@ async def test_a_dump_is_restored_on_a_new_server_and_no_number_is_used_twice(st
 
 
 async def mirrored(database: str) -> bool:
-    """Whether the achievement that both later files speak of was found to be in the LMS already."""
+    """Whether the achievement that is in both later files was found to be in the LMS already."""
     connection = await asyncpg.connect(database)
     try:
         return await connection.fetchval("SELECT verdict FROM competency.decisions WHERE key = '12000031'") == "mirror"
@@ -111,13 +112,13 @@ async def mirrored(database: str) -> bool:
 
 
 def in_the_lms(stack: Stack) -> Any:
-    """What the LMS holds of the trust."""
+    """Return the trust's accounts, certifications and evidence in the LMS."""
     site = story.prepare_lms(stack.folder / f"lms-{VPD}.sqlite", VPD)
     return site.accounts(), site.certifications(), site.evidence()
 
 
 async def sent(stack: Stack, number: int) -> None:
-    """Have the waiting completions sent, and see them leave in the file of this number."""
+    """Request a completion file and wait until it is delivered with this number."""
     name = f"CS_{VPD}_CST_CMP_20260303_{number:08d}.DAT"
 
     async def is_there() -> bool:

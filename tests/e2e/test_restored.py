@@ -26,7 +26,7 @@ ROWANS = f"C0000000009,{VPD}-9000002,BLS,2026-03-03T15:15:02+00:00,2027-03-03,BL
 
 @contextmanager
 def restored(folder: Path) -> Iterator[None]:
-    """Back the stopped database up; afterwards the folders are as they are, and the database is as it was."""
+    """Back up the stopped database and restore it when the block ends. The folders keep their changes."""
     database, backup = folder / STATE / "postgres", folder / "backup"
     subprocess.run(["cp", "-a", database, backup], check=True)
     yield
@@ -60,11 +60,12 @@ async def test_after_a_restore_no_number_and_no_reference_is_used_twice(tmp_path
             new = {path.name: path.read_bytes() for path in outbox.iterdir()}
             assert before.items() <= new.items() or collected
 
-            # Fern's completion comes back from the archive. ESR's answer to the forgotten file confirms neither.
+            # Fern's completion is recovered from the archive. ESR's confirmation of the file that the database lost
+            # confirms neither completion.
             assert report["completions"] == {"sent": 2}
             second = trust.sent("CMP")[-1]
             assert second[0][1] == f"CS_{VPD}_CST_CMP_20260303_00000002.DAT"
-            assert second[0][4] == first[0][5]  # its window begins where that of the forgotten file ended
+            assert second[0][4] == first[0][5]  # its window begins where that of the lost file ended
             assert {line[1] for line in first[1:-1]}.isdisjoint(line[1] for line in second[1:-1])
             assert trust.sent("CTC")[0 if collected else 2][0][1][-12:] == "00000003.DAT"
 

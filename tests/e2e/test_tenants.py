@@ -1,7 +1,7 @@
-"""Nobody with rights at one trust sees, or touches, anything of another: all routes and pages, with the other's ids.
+"""Tenant isolation: a user of one trust cannot read or change another's data through any route or page.
 
-Both trusts live through the sample story; the other one's people, files and numbers are its own, so each word that its
-answers alone hold is a secret. ``make tenants`` makes 100,000 attempts.
+Both trusts run the sample story. The other trust has its own people, files and numbers, so every word that appears only
+in its responses is a secret. ``make tenants`` makes 100,000 attempts.
 """
 
 import json
@@ -41,11 +41,11 @@ OURS, THEIRS = "991", "739"
 ITS_OWN = {b"Sampleton": b"Otherton", b"Mockford": b"Elseford", b"Placeholder": b"Strangerson",
            b"Specimen": b"Foreigner", b"Fern": b"Wilma", b"Rowan": b"Tamsin", b"Orla": b"Petra", b"90000": b"77300",
            b"QQ123456": b"QQ765432", b"31000": b"38200", b"12000": b"13900"}  # fmt: skip
-"""What stands in the other trust's files in place of the story's."""
+"""Replacements that make the other trust's files differ from the story's."""
 WORD = re.compile(r"[\w.@|-]{5,}")
 MOMENT = re.compile(r"[\d.TZ-]*\d\d-\d\d[\d.TZ-]*|\d\d\.\d+")
 PUBLIC = {form for title in SUBJECTS for word in WORD.findall(title) for form in (word, word.capitalize())}
-"""What the national framework calls its subjects: pages say it to everybody who asks for one."""
+"""The words in the national framework's subject names, which pages show to any user."""
 CALLER = Caller("robot", "A Robot", {OURS: frozenset(ALL_ROLES)})
 ODD = (THEIRS, f"{OURS}%2F..%2F{THEIRS}", f"{OURS}/../{THEIRS}", f" {THEIRS}", f"{OURS},{THEIRS}", "*", "%25")
 
@@ -56,7 +56,7 @@ def words(text: str) -> set[str]:
 
 @dataclass
 class Known:
-    """Values that answers hold, by the names they stand under."""
+    """The values seen in responses, by JSON key."""
 
     values: dict[str, set[str]] = field(default_factory=lambda: defaultdict(set))
     words: set[str] = field(default_factory=set)
@@ -68,7 +68,7 @@ class Known:
                 self.values[name].add(value)
 
     def of(self, parameter: str) -> list[str]:
-        """Return what may stand for a parameter of a path: some names differ from those in answers."""
+        """Return candidate values for a path parameter, whose name may differ from the JSON key."""
         names = {"letter": ("id",), "one": ("person_id",), "other": ("person_id",), "person": ("person_id",)}
         found = {value for name in names.get(parameter, (parameter,)) for value in self.values[name]}
         return sorted(found | ({"1", "2", "3"} if parameter in ("number", "line", "version") else set()))
@@ -87,7 +87,7 @@ def leaves(value: Any, name: str = "") -> Iterator[tuple[str, str]]:
 
 @dataclass(frozen=True)
 class Door:
-    """One way in: a route of a service or of the console's API, or a page."""
+    """A service route, a route of the console's API, or a page."""
 
     client: httpx2.AsyncClient
     method: str
@@ -95,7 +95,7 @@ class Door:
     queries: tuple[str, ...]
     fields: tuple[str, ...] = ()
     guarded: bool = True
-    """Whether it asks for rights at the trust. The services' own routes are open to the bridge alone."""
+    """Whether it checks rights at the trust. The services' own routes are open only to the bridge itself."""
 
     async def open(self, vpd: str, values: Mapping[str, str], asked: Mapping[str, str], said: Mapping[str, str]) -> Any:
         path = self.path.replace("{vpd}", vpd)
@@ -117,14 +117,14 @@ def fields_of(route: APIRoute) -> tuple[str, ...]:
 
 @dataclass
 class Building:
-    """Two trusts on one bridge, and all doors."""
+    """Two trusts on one bridge, and all its endpoints."""
 
     bridge: Bridge
     doors: list[Door]
     csrf: str
 
     async def tour(self, vpd: str, doors: Iterable[Door]) -> Known:
-        """Open every reading door of a trust, as its own people may, with every value that earlier answers gave."""
+        """Call every read endpoint as one of the trust's own users, with the values from earlier responses."""
         known = Known()
         for _ in range(2):
             for door in doors:
@@ -202,7 +202,7 @@ async def test_nobody_sees_or_touches_anything_of_a_trust_where_they_have_no_rig
         told = words(unquote_plus(str(answer.request.url))) | words(json.dumps(said))
         leaked = (words(answer.text) & secrets) - told
         assert not leaked, (door.method, str(answer.request.url), said, sorted(leaked)[:5])
-        # 503: the console's own API asks other services over HTTP, and here there are none.
+        # 503: the console's API calls other services over HTTP, and none are running here.
         assert answer.status_code in (503, *range(500)), (door.method, str(answer.request.url), said)
         seen.add(answer.status_code)
 

@@ -1,4 +1,4 @@
-"""A trace leads from a file's line to the account it changed, and from a completion to ESR's answer."""
+"""A trace links a file's line to the account it changed, and a completion to ESR's confirmation."""
 
 import subprocess
 import sys
@@ -25,7 +25,7 @@ VPD = "999"
 
 
 class Collector(ThreadingHTTPServer):
-    """Takes in spans by OTLP, as Jaeger and Tempo do."""
+    """Receives spans over OTLP, as Jaeger and Tempo do."""
 
     def __init__(self) -> None:
         super().__init__(("127.0.0.1", 0), Door)
@@ -45,7 +45,7 @@ class Door(BaseHTTPRequestHandler):
         self.end_headers()
 
     def log_message(self, *_: object) -> None:
-        """Say nothing."""
+        """Suppress the request log."""
 
 
 @pytest.fixture

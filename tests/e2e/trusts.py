@@ -1,4 +1,4 @@
-"""Trusts of a bridge that runs in this process, for tests that give them files and look at what became of them."""
+"""Trusts on an in-process bridge, for tests that deliver files and check their outcomes."""
 
 import json
 from collections.abc import AsyncIterator
@@ -47,7 +47,10 @@ class Trust:
         return story.put(self.folder, self.vpd, name, content)
 
     async def night(self) -> dict[str, Any]:
-        """Let the bridge work; return what it reports of this trust, and check that nothing in it is personal."""
+        """Run the bridge until idle and return this trust's report.
+
+        Assert that it and the log have no personal data.
+        """
         await self.bridge.until_idle()
         report = await collect_report(self.bridge)
         told = json.dumps(report, ensure_ascii=False) + (self.folder / STATE / "bridge.log").read_text("utf-8")
@@ -56,7 +59,7 @@ class Trust:
         return trust | {"exit": report["exit"]}
 
     async def held(self) -> dict[str, Any]:
-        """Everything that the bridge and the LMS hold of this trust, apart from the list of files."""
+        """Return all the trust's data in the bridge and the LMS, except the list of files."""
         rows: dict[str, Any] = {}
         for service, store in STATES.items():
             async with self.bridge.components[service].work.engine.connect() as connection:
@@ -104,7 +107,7 @@ def status(report: dict[str, Any], name: str) -> tuple[str, str]:
 
 
 async def act(trust: Trust, action: FileAction, name: str, why: str = "agreed with ESR") -> dict[str, Any]:
-    """Do with a file what an operator would."""
+    """Perform an operator's action on a file."""
     archive = Archive(archive_of(trust.folder))
     return await FileCommands(trust.bridge.components["ingest"].work, archive.path, "a.nother").perform(
         action, trust.vpd, name, why
@@ -112,5 +115,5 @@ async def act(trust: Trust, action: FileAction, name: str, why: str = "agreed wi
 
 
 def later(trust: Trust, **time: int) -> None:
-    """Let business time pass."""
+    """Advance the business clock."""
     trust.clock.set(trust.clock.now() + timedelta(**time))

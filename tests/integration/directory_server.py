@@ -1,4 +1,4 @@
-"""A real directory: OpenLDAP's slapd on a port of this machine, with people in it."""
+"""A real LDAP directory: OpenLDAP's slapd on a local port, with test people."""
 
 import signal
 import subprocess
@@ -16,7 +16,7 @@ BASE = "ou=people,dc=trust,dc=example"
 BIND = "cn=reader,dc=trust,dc=example"
 PASSWORD = "canary-directory-4711"
 ELSEWHERE = "127.0.0.2"
-"""An address of this machine that is not taken for one: there the plain port has to be secured first."""
+"""A loopback address that the bridge treats as remote, so the plain port requires StartTLS."""
 
 _CONFIG = """
 include /etc/ldap/schema/core.schema
@@ -54,7 +54,7 @@ ACTIVE_DIRECTORY_SCHEMA = (
 
 @dataclass(slots=True)
 class DirectoryServer:
-    """A directory between its start and its end."""
+    """A running directory server."""
 
     process: "subprocess.Popen[bytes]"
     plain_port: int

@@ -1,4 +1,4 @@
-"""A network that can be cut or go dead, between the code under test and a real server."""
+"""A TCP proxy that simulates network failures between the code under test and a real server."""
 
 import asyncio
 from contextlib import suppress
@@ -9,10 +9,10 @@ from sqlalchemy.engine import make_url
 
 
 class Network:
-    """Forwards TCP from a port of its own to the server of ``url``.
+    """Forwards TCP from its own port to the server of ``url``.
 
-    ``cut`` resets every connection and refuses new ones, as a server that was stopped does. ``freeze`` keeps them
-    open and passes nothing on, as a firewall that forgot them does: only a deadline notices. ``mend`` ends both.
+    ``cut`` resets every connection and refuses new ones, like a stopped server. ``freeze`` keeps them open but forwards
+    nothing, like a firewall that dropped their state; only a timeout detects that. ``restore`` ends both.
     """
 
     def __init__(self, url: str) -> None:
@@ -25,7 +25,7 @@ class Network:
 
     @property
     def url(self) -> str:
-        """The server's URL by way of this network."""
+        """The server's URL through this proxy."""
         assert self._server is not None
         port = self._server.sockets[0].getsockname()[1]
         return self._target.set(host="127.0.0.1", port=port).render_as_string(hide_password=False)
@@ -63,7 +63,7 @@ class Network:
         link.add_done_callback(self._links.discard)
         link.add_done_callback(
             lambda _: writer.transport.abort()
-        )  # one that is cut before it began ends nothing itself
+        )  # a task cancelled before it starts does not close its connection
 
     async def _join(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         away: asyncio.StreamWriter | None = None

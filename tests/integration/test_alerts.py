@@ -1,4 +1,4 @@
-"""Prometheus itself says of the alert rules when they raise what, and of the dashboards that it can answer them."""
+"""Uses Prometheus's promtool to test the alert rules and to validate the dashboards' queries."""
 
 import json
 import shutil
@@ -35,7 +35,7 @@ def test_prometheus_understands_every_panel(tmp_path: Path) -> None:
         for panel in json.loads(path.read_text("utf-8"))["panels"]
         for target in panel["targets"]
     ]
-    # promtool checks rules only, so each question is made one.
+    # promtool checks only rules, so each query becomes a recording rule.
     rules = [{"record": f"panel:{number}", "expr": expression} for number, expression in enumerate(asked)]
     written = tmp_path / "panels.yml"
     written.write_text(yaml.safe_dump({"groups": [{"name": "panels", "rules": rules}]}), "utf-8")

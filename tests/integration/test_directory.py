@@ -1,4 +1,4 @@
-"""User names from a trust's directory: looked up in a real one, over TLS, with everything that can go wrong."""
+"""User name lookups in a real LDAP directory over TLS, including the failure cases."""
 
 import ipaddress
 import socket

@@ -1,4 +1,4 @@
-"""An LMS gets the token only when a certificate says that it is the one: over real TLS, as services call it."""
+"""An LMS receives the token only if its certificate is valid. Uses real TLS and the services' own clients."""
 
 import asyncio
 import ssl
@@ -30,7 +30,7 @@ TOKEN = "canary-token-4711"
 
 @asynccontextmanager
 async def lms(certificate: Path) -> AsyncIterator[tuple[str, list[bytes]]]:
-    """Serve a site that answers ``7`` to everything; yield its address and what it has been sent."""
+    """Serve a site that responds ``7`` to everything. Yield its URL and the requests received."""
     heard: list[bytes] = []
 
     async def answer(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
@@ -55,7 +55,7 @@ async def ask(url: str) -> object:
 
 @pytest.fixture
 def authority(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Authority:
-    """One that this process trusts."""
+    """A certificate authority that this process trusts."""
     made = make_authority(tmp_path / "trusted")
     monkeypatch.setenv("SSL_CERT_FILE", str(made.file))
     return made

@@ -1,4 +1,4 @@
-"""Real servers on this machine: what they keep, whom they let in, and that nothing stays behind."""
+"""The local PostgreSQL and RabbitMQ servers: durability, authentication and clean shutdown."""
 
 import asyncio
 import gc
@@ -28,7 +28,7 @@ from shared.errors import BackendUnavailableError
 from tests.support.brokers import require_installed_rabbitmq
 from tests.support.waiting import TIMEOUT_SECONDS, is_listening
 
-# Starts a backend, does something with it, says so, and then waits to be killed.
+# Scripts that start a backend, use it, print "ready" and wait to be killed.
 POSTGRES_OWNER = """
 import asyncio, asyncpg, sys, time
 from pathlib import Path
@@ -146,7 +146,7 @@ async def test_rows_survive_the_killing_of_postgres_itself_in_the_middle_of_a_qu
         while await ask(database.url, seen) == 0:
             assert not running.done()
         os.kill(postmaster(tmp_path), signal.SIGKILL)
-    # The session that is at work outlives its server, and nobody else may touch the data until it has ended.
+    # The active session outlives its server, and nothing else may use the data until it ends.
     with postgres(tmp_path, prefer_wheel=True) as database:
         assert await ask(database.url, "select line from kept") == 7
     await asyncio.gather(running, return_exceptions=True)
@@ -254,7 +254,7 @@ def test_a_private_node_listens_on_the_loopback_address_only(broker: tuple[Local
 
 
 def own_address() -> str:
-    """Return the address this machine uses towards others; nothing is sent for it."""
+    """Return this machine's outward-facing IP address, without sending anything."""
     with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as probe:
         try:
             probe.connect(("192.0.2.1", 9))
@@ -380,7 +380,7 @@ def test_a_docker_client_without_an_engine_counts_as_no_docker() -> None:
     assert not is_docker_available()
 
 
-@pytest.mark.filterwarnings("ignore::pytest.PytestUnraisableExceptionWarning")  # docker's client forgets its socket
+@pytest.mark.filterwarnings("ignore::pytest.PytestUnraisableExceptionWarning")  # Docker's client leaks its socket
 @pytest.mark.usefixtures("without_docker")
 def test_a_container_without_an_engine_is_an_error_of_its_own() -> None:
     with pytest.raises(ContainerError, match="engine did not respond"):

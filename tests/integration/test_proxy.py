@@ -73,7 +73,7 @@ async def test_throttled_lms_calls_follow_the_proxy_variables(tmp_path, monkeypa
         settings = {"driver": "moodle-rest", "url": url, "token_file": tmp_path / "token"}
         trust = TrustConfig.model_validate({"vpd": "999", "lms": settings})
         site = await create_drivers(trust, tmp_path, FixedClock(datetime(2026, 3, 3, tzinfo=UTC)), None)
-        with suppress(BridgeError):  # the site is no Moodle; only the way there matters
+        with suppress(BridgeError):  # the site is not a Moodle; only the route to it matters
             await site.accounts.check()
         await site.close()
     assert TOKEN.encode() in received[0]

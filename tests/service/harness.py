@@ -27,7 +27,7 @@ TRUSTS = ("991", "992")
 
 @dataclass(frozen=True, slots=True)
 class Running:
-    """A service between its start and its end. ``client`` carries the token, ``stranger`` carries none."""
+    """A running service. ``client`` sends the token and ``anonymous`` sends none."""
 
     app: FastAPI
     client: httpx2.AsyncClient
@@ -61,7 +61,7 @@ async def running(
     every_record: bool = False,
     public_port: int | None = None,
 ) -> AsyncIterator[Running]:
-    """``follows``: it works by ``bridge.yaml`` in ``files``, and by what becomes of it."""
+    """Run a service. With ``follows``, it reads ``bridge.yaml`` in ``files`` and reloads it when it changes."""
     settings = Settings(
         database_url=make_url(database)
         .set(username=login(service), password=password)
@@ -95,7 +95,7 @@ def bearer(token: str) -> dict[str, str]:
 
 @dataclass(frozen=True, slots=True)
 class Address:
-    """Where a service listens, for commands that ask it."""
+    """The URL of a listening service, for running commands against it."""
 
     url: str
 
@@ -107,7 +107,7 @@ class Address:
 
 @asynccontextmanager
 async def listening(service: Running) -> AsyncIterator[Address]:
-    """Let a service that runs be reached from other processes."""
+    """Expose a running service on a port, for other processes."""
     with socket.socket() as opened:
         opened.bind(("127.0.0.1", 0))
         server = uvicorn.Server(uvicorn.Config(service.app, lifespan="off", log_config=None))

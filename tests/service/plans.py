@@ -1,4 +1,4 @@
-"""How much a statement reads, as its plan tells."""
+"""Measures how many rows a statement reads, from its query plan."""
 
 import json
 from collections.abc import Awaitable, Iterator, Mapping
@@ -9,7 +9,7 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 
 
 class Heard:
-    """Stands for a connection: keeps what it is asked, and finds nothing."""
+    """A fake connection that records its statements and returns no rows."""
 
     def __init__(self) -> None:
         self.asked: list[Executable] = []
@@ -19,7 +19,7 @@ class Heard:
         return []
 
     async def most_rows(self, connection: AsyncConnection) -> list[float]:
-        """Run all of it; return of each statement how many rows that part of it read which read most."""
+        """Run each recorded statement and return the most rows that any node of its plan read."""
         found = []
         for statement in self.asked:
             said = statement.compile(dialect=connection.dialect)
@@ -30,13 +30,13 @@ class Heard:
 
 
 async def most_rows(connection: AsyncConnection, statement: TextClause, said: Mapping[str, Any]) -> float:
-    """Run a statement; return how many rows that part of it read which read most."""
+    """Run a statement and return the most rows that any node of its plan read."""
     plan = await connection.scalar(text(f"EXPLAIN (ANALYZE, FORMAT JSON) {statement.text}"), said)
     return _most(plan)
 
 
 async def measure_queries(connection: AsyncConnection, action: Awaitable[object]) -> list[float]:
-    """Await an action, then return ``most_rows`` for each ``WITH`` query that it ran on the connection."""
+    """Await an action, then return ``max_rows_read`` for each ``WITH`` query that it ran on the connection."""
     queries = []
 
     def record(_connection, statement, _many, parameters, _options):
@@ -50,7 +50,7 @@ async def measure_queries(connection: AsyncConnection, action: Awaitable[object]
 
 
 async def never_analysed(connection: AsyncConnection, *tables: str) -> None:
-    """Keep the database from learning by itself what is in tables."""
+    """Stop the database from analysing these tables automatically."""
     for table in tables:
         await connection.execute(text(f"ALTER TABLE {table} SET (autovacuum_enabled = off)"))
 

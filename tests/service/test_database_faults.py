@@ -1,4 +1,4 @@
-"""Faults of the database that no record can be blamed for: work waits, says for what, and goes on by itself."""
+"""Database failures that no record causes: the consumer waits, reports why, and resumes by itself."""
 
 import asyncio
 from collections.abc import AsyncIterator, Mapping, Sequence
@@ -31,7 +31,7 @@ from tests.support.waiting import TIMEOUT_SECONDS, eventually
 
 @dataclass(slots=True)
 class People:
-    """The service ``people`` at its queue, with the administrator beside it."""
+    """The ``people`` service consuming its queue, and an administrator's engine."""
 
     consumer: Consumer
     broker: MemoryBroker
@@ -48,7 +48,7 @@ class People:
         await eventually(lambda: self.consumer.lanes[0].waiting_for == code)
 
     async def is_done(self, number: int) -> None:
-        """Everything was stored, and nothing given up."""
+        """Wait until this many records are stored, and assert that none was dead-lettered."""
         await eventually(lambda: self.consumer.handled == number)
         assert await self.broker.depth(f"{QUEUE}.dead-letters") == 0
         async with self.admin.connect() as connection:
@@ -57,7 +57,7 @@ class People:
 
 @asynccontextmanager
 async def people_at_work(database: str, passwords: Mapping[str, str], *, way: str = "") -> AsyncIterator[People]:
-    """``way``: the service's own address, where it is not the database's."""
+    """Run ``people``. ``service_url`` overrides the database URL that the service uses."""
     broker = MemoryBroker()
     await broker.start()
     admin = make_engine(database, name="admin", pool=2)
@@ -111,9 +111,7 @@ async def test_records_wait_for_what_the_database_lacks(people: People, before: 
 
 
 async def test_a_migration_beside_a_running_service_costs_no_record(people: People) -> None:
-    """Statements that were prepared before it are no longer valid after it; a record that comes alone has no other
-    to be compared with.
-    """
+    """The migration invalidates prepared statements, and a record that arrives alone has no others to compare with."""
     await people.takes(2)
     await people.is_done(1)
     await people.does("ALTER TABLE people.facts ALTER COLUMN line TYPE bigint")
@@ -125,7 +123,7 @@ async def test_a_migration_beside_a_running_service_costs_no_record(people: Peop
 async def test_after_a_failover_records_wait_until_a_new_connection_reaches_the_new_primary(
     database: str, passwords: Mapping[str, str]
 ) -> None:
-    """A session keeps what it began with, as a connection to the old primary does."""
+    """A session keeps its initial read-only setting, like a connection to the old primary."""
     name = make_url(database).database
     admin = make_engine(database, name="admin", pool=2)
     async with admin.begin() as connection:
@@ -159,7 +157,7 @@ async def test_a_key_too_long_for_any_index_is_the_fault_of_its_record_alone(peo
 
 
 async def test_health_and_metrics_tell_what_a_service_waits_for(serve: Serve, database: str) -> None:
-    """Even a service without a message to handle looks after its outbox."""
+    """Even an idle service sweeps its outbox."""
     admin = make_engine(database, name="admin", pool=2)
     async with serve("people", database=database) as running:
         async with admin.begin() as connection:
@@ -190,7 +188,7 @@ def test_a_command_says_in_a_sentence_what_the_database_refuses(
 
 
 async def test_a_batch_in_which_one_key_stands_twice_is_parted_and_does_not_wait(people: People) -> None:
-    """PostgreSQL changes no row twice in one statement: apart, each of the two can be stored."""
+    """PostgreSQL cannot update a row twice in one statement, but each record can be stored separately."""
     stored: list[int] = []
 
     async def store(batch: Sequence[Message]) -> None:

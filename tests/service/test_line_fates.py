@@ -1,4 +1,4 @@
-"""What is said of one line of a file."""
+"""The outcome reported for one line of a file."""
 
 from collections.abc import Mapping
 

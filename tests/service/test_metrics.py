@@ -1,4 +1,4 @@
-"""What alerts and dashboards look at is told by real services, and a scrape asks nobody."""
+"""Real services export the metrics that alerts and dashboards use, and a scrape queries no backend."""
 
 import json
 import re
@@ -27,7 +27,7 @@ Samples = Mapping[str, list[tuple[dict[str, str], float]]]
 
 
 def looked_at() -> set[str]:
-    """Every metric of ours that a rule or a panel names."""
+    """Return every bridge metric that an alert rule or a dashboard panel uses."""
     rules = [yaml.safe_load(path.read_text("utf-8")) for path in MONITORING.glob("*.rules.yml")]
     boards = [json.loads(path.read_text("utf-8")) for path in MONITORING.glob("*.dashboard.json")]
     asked = [rule["expr"] for one in rules for group in one["groups"] for rule in group["rules"]]

@@ -1,4 +1,4 @@
-"""What every service's HTTP face has alike: health, metrics, its own description, and a closed door."""
+"""The HTTP behaviour common to all services: health, metrics, OpenAPI and authentication."""
 
 import asyncio
 import base64
@@ -31,9 +31,9 @@ STEPS = {
     "outbound": "completion-file",
     "confirmations": "answers-due",
 }
-"""A step of each service's nights."""
+"""One scheduled step of each service."""
 NOT_FOR_THE_SHARED_TOKEN = {"/v1/trusts/{vpd}/dead-letter-runs/{number}/approve"}
-"""Routes that ask who calls; ``test_console_web_rights.py`` tries them."""
+"""Routes that need a named caller. ``test_console_web_rights.py`` tests them."""
 OWNED = {service: {queue.name for queue in QUEUES if queue.owner == service} for service in SERVICES}
 ROUTES = {
     "ingest": {"/v1/trusts/{vpd}/files", "/v1/trusts/{vpd}/files/{name}/lines/{line}"},
@@ -179,7 +179,7 @@ async def test_a_job_that_fails_because_the_database_is_away_is_counted(serve: S
         network.mend()
 
 
-# --- description and door ---------------------------------------------------------------------------------------
+# --- OpenAPI and authentication ---
 
 
 def api_routes(found: Iterable[BaseRoute]) -> Iterator[APIRoute]:
@@ -288,11 +288,11 @@ async def test_while_the_database_is_away_the_api_says_so_and_blames_nobody(
     async with Network(module_database) as network, serve(service, database=network.url) as running:
         await network.cut()
         for method, path in routes(running.app):
-            if path.endswith("/site"):  # what the process itself knows of the LMS
+            if path.endswith("/site"):  # the process's in-memory LMS state
                 continue
-            if (service, method) == ("console", "GET") and path.endswith("/retelling"):  # what other services know
+            if (service, method) == ("console", "GET") and path.endswith("/retelling"):  # fetched from other services
                 continue
-            if path.endswith("/notices/test"):  # what the settings say
+            if path.endswith("/notices/test"):  # uses only the settings
                 continue
             answer = await asked(running, method, f"{path}?q=1&name=a.csv")
             assert (path, answer.status_code) == (path, 503)
@@ -324,7 +324,7 @@ BODIES = {
     "/draft": {"who": "an operator", "why": "a test", "content": {}},
     "/a/ax": {"who": "an operator", "why": "a test", "decision": "same"},
 }
-"""What a request to a path that ends so says."""
+"""Request bodies by path suffix."""
 
 
 async def asked(running: Running, method: str, path: str) -> httpx2.Response:

@@ -1,4 +1,4 @@
-"""How a service process starts, what it says when it cannot, and how it ends."""
+"""How a service process starts, reports invalid settings and shuts down."""
 
 import logging
 import os
@@ -38,7 +38,7 @@ def secrets(tmp_path: Path) -> Path:
 
 @pytest.fixture
 def start(secrets: Path, monkeypatch: pytest.MonkeyPatch) -> Start:
-    """Start a service that must refuse its settings, in this process, and return its last words."""
+    """Start a service in this process with settings that it must refuse, and return its exit message."""
 
     def refuse(settings: Mapping[str, str], service: str = "people") -> str:
         monkeypatch.setenv("ESRBRIDGE_SECRETS_DIR", str(secrets))
@@ -62,7 +62,7 @@ def config(tmp_path: Path, said: str = CONFIG) -> dict[str, str]:
 
 
 def assert_refused(said: str, *wanted: str) -> None:
-    """One sentence for an operator: what is wrong, all of it, and no secret."""
+    """Assert that the message is one line that names every problem and contains no secret."""
     assert len(said.strip().splitlines()) == 1
     assert said.startswith("CONFIGURATION: ")
     for word in wanted:
@@ -71,11 +71,11 @@ def assert_refused(said: str, *wanted: str) -> None:
     assert SECRET not in said
 
 
-# --- as processes: what the shell sees --------------------------------------------------------------------------
+# --- as subprocesses: exit codes and output ---
 
 
 def command(settings: Mapping[str, str], secrets: Path) -> tuple[list[str], dict[str, str]]:
-    """The given settings only, whatever this machine has."""
+    """Return the command and an environment with only the given settings, ignoring this machine's own."""
     plain = {name: value for name, value in os.environ.items() if not name.startswith("ESRBRIDGE_")}
     told = {"ESRBRIDGE_SECRETS_DIR": str(secrets)} | dict(settings)
     return [sys.executable, "-m", "services.people.main"], plain | told
@@ -147,7 +147,7 @@ def ready(port: int) -> bool:
         return False
 
 
-# --- in this process, which is quicker: what is refused ---------------------------------------------------------
+# --- in this process, which is faster: invalid settings ---
 
 
 @pytest.mark.parametrize("service", SERVICES)

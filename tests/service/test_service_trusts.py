@@ -1,4 +1,4 @@
-"""What each service's API answers, and that a trust hears of itself only."""
+"""Each service's API responses, and that a trust sees only its own data."""
 
 from collections.abc import AsyncIterator, Callable, Mapping, Sequence
 from contextlib import AbstractAsyncContextManager, asynccontextmanager
@@ -112,7 +112,7 @@ DECISION = {"who": "a.nother", "why": "agreed with ESR"}
 
 
 def held(name: str) -> list[dict[str, Any]]:
-    """A file that was applied, in a counter of its own, and one that waits for the number between."""
+    """Return an applied file in its own sequence, and a later one that is held because of the gap."""
     common = {"stream": f"counter of {name}", "fates": {}}
     return [
         file("991", f"before {name}", 1) | common | {"seq": 1, "status": "complete", "code": "", "answered": True},

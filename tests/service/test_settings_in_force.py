@@ -1,4 +1,4 @@
-"""Settings that change while services work: taken up by all at one moment, each trust for itself."""
+"""Reloading settings while services run: all switch at the same time, and each trust independently."""
 
 from collections.abc import AsyncIterator, Callable, Mapping
 from contextlib import AsyncExitStack
@@ -26,7 +26,7 @@ PROFILE = Path(__file__).parents[2] / "shared" / "esr" / "profiles" / "esr-cstf.
 
 
 def write(folder: Path, *trusts: Mapping[str, Any], **more: Any) -> None:
-    """Write ``bridge.yaml`` as an editor does: another file takes its place."""
+    """Replace ``bridge.yaml`` atomically, as an editor does."""
     new = folder / "bridge.yaml.new"
     new.write_text(yaml.safe_dump({"trusts": list(trusts)} | more))
     new.replace(folder / "bridge.yaml")
@@ -60,7 +60,7 @@ async def admin(database: str) -> AsyncIterator[AsyncEngine]:
 
 
 async def serves(service: Running, vpd: str) -> bool:
-    """Whether ``ingest`` takes completions for a trust."""
+    """Whether ``ingest`` accepts completions for a trust."""
     answer = await service.client.post(f"/v1/trusts/{vpd}/completions", json={"completions": []})
     return answer.status_code != 404
 

@@ -1,4 +1,4 @@
-"""Every state in which something stops short is retried, a policy, or listed. docs/attention.md holds the list."""
+"""Every state in which processing stops is retried, is a policy or is an issue, as docs/attention.md lists."""
 
 import re
 from collections.abc import AsyncIterator
@@ -41,7 +41,7 @@ ROWS = {
     )
 }
 
-# The states of the code, without those in which the thing has arrived or is passed on.
+# The states in the code, except those in which processing has finished or moved on.
 STATES = {
     "file": set(get_args(FileStatus)) - {"complete"},
     "record": {*GROUPS, *get_args(DeadLetterState)} - {"applied", "unchanged", "resolved"},
@@ -174,7 +174,7 @@ def test_every_row_is_retried_or_a_policy_with_a_link_or_an_issue_with_an_exampl
 
 
 class Store:
-    """A database whose tables a test fills, and the list that results."""
+    """A database whose tables a test fills, and the issues that result."""
 
     def __init__(self, admin, readers) -> None:
         self.admin, self.readers, self.filled = admin, readers, []

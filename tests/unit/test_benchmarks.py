@@ -1,4 +1,4 @@
-"""Benchmarks are run by hand, so nothing else would tell that a name they use has moved."""
+"""Benchmarks are run by hand, so only this test notices when a name they import has moved."""
 
 import importlib
 from pathlib import Path

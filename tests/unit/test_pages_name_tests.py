@@ -1,4 +1,4 @@
-"""Pages that say by which test something is shown name tests that exist, and commands that exist."""
+"""The tests and commands that the documentation mentions exist."""
 
 import re
 from pathlib import Path

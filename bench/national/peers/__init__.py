@@ -1,1 +1,1 @@
-"""The same job written the usual way."""
+"""The same job implemented with conventional frameworks, for comparison."""

@@ -1,6 +1,6 @@
-"""The same job with Celery and the SQLAlchemy ORM: quorum queues, late acknowledgement, confirmed publishing.
+"""The same job with Celery and the SQLAlchemy ORM: quorum queues, late acks, confirmed publishing.
 
-``split FILE`` sends a task for each record over several threads; two workers of their own take records and events.
+``split FILE`` sends a task per record from several threads. Two separate workers consume records and events.
 """
 
 import os
@@ -43,7 +43,7 @@ _sessions: list[sessionmaker[Session]] = []
 
 
 def session() -> Session:
-    """Return a session; each process of a worker has an engine of its own."""
+    """Return a session; each worker process has its own engine."""
     if not _sessions:
         url = os.environ["PEER_DATABASE_URL"].replace("postgresql://", "postgresql+psycopg://")
         _sessions.append(sessionmaker(create_engine(url, poolclass=QueuePool, pool_size=2), expire_on_commit=False))
@@ -52,7 +52,7 @@ def session() -> Session:
 
 @app.task(name="peer.record")
 def on_record(message: dict[str, Any]) -> None:
-    """Keep what a record says, and tell what follows once it is committed."""
+    """Upsert the record, and publish the resulting event after the commit."""
     with session() as held, held.begin():
         known = held.get(Fact, (message["entity"], message["key"]))
         if known is None:
@@ -66,7 +66,7 @@ def on_record(message: dict[str, Any]) -> None:
 
 @app.task(name="peer.event")
 def on_event(event: dict[str, Any]) -> None:
-    """Keep what the LMS should hold."""
+    """Upsert the desired state of the LMS."""
     with session() as held, held.begin():
         known = held.get(Desired, (event["person_id"], event["key"]))
         if known is None:

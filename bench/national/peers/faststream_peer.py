@@ -1,10 +1,10 @@
-"""The same job with FastStream and the SQLAlchemy ORM, written well: processes of their own, everything concurrent.
+"""The same job with FastStream and the SQLAlchemy ORM, tuned: separate processes, fully concurrent.
 
-``split FILE``: publishes each record, up to 500 unconfirmed at a time. ``people``: a session for each record, the event
-published once the transaction is committed. ``desire``: a session for each event. Handlers run 100 at a time.
+``split FILE`` publishes each record, with up to 500 unconfirmed. ``people`` uses a session per record and publishes the
+event after the commit. ``desire`` uses a session per event. Up to 100 handlers run at a time.
 
-What the bridge does and this does not: accounts for lines, checks versions against deletions, derives from all that is
-known of a person, keeps events safe between commit and publish, finishes after any crash without saying a thing twice.
+Unlike the bridge, it does not account for lines, check versions against deletions, derive state from all of a person's
+facts, protect events between commit and publish, or recover from a crash without duplicates.
 """
 
 import asyncio
@@ -59,7 +59,7 @@ async def split(path: Path) -> None:
 
 
 def people() -> FastStream:
-    """Keep what records say, and tell what follows."""
+    """Build the app that stores records and publishes the resulting events."""
     broker, session = connected(), sessions()
     tell = broker.publisher(queue(EVENTS), persist=True)
 
@@ -79,7 +79,7 @@ def people() -> FastStream:
 
 
 def desire() -> FastStream:
-    """Keep what the LMS should hold."""
+    """Build the app that stores the desired state of the LMS."""
     broker, session = connected(), sessions()
 
     @broker.subscriber(queue(EVENTS))

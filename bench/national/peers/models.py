@@ -1,4 +1,4 @@
-"""What the peers keep: the tables an ORM would have for this job, and the messages between their processes."""
+"""The peers' ORM tables, and the messages passed between their processes."""
 
 from collections.abc import Iterator
 from pathlib import Path
@@ -10,7 +10,7 @@ from sqlalchemy.orm import DeclarativeBase, Mapped, mapped_column
 from shared.esr.profile import load_profile
 from shared.esr.reader import check_structure, read_records
 
-#: Records that peers carry further; the few about places only go into a table.
+# Entities for which the peers publish events; the few hierarchy records are only stored.
 PEOPLE = "person", "assignment"
 
 
@@ -19,7 +19,7 @@ class Base(DeclarativeBase):
 
 
 class Fact(Base):
-    """What a record said, newest version."""
+    """The newest version of a record."""
 
     __tablename__ = "peer_facts"
     entity: Mapped[str] = mapped_column(String(40), primary_key=True)
@@ -29,7 +29,7 @@ class Fact(Base):
 
 
 class Desired(Base):
-    """What the LMS should hold: an account, or a certification of a person."""
+    """The desired state of the LMS: a person's account or certification."""
 
     __tablename__ = "peer_desired"
     person_id: Mapped[str] = mapped_column(String(40), primary_key=True)
@@ -39,11 +39,11 @@ class Desired(Base):
 
 
 def read(path: Path) -> Iterator[dict[str, Any]]:
-    """Check a file and yield its records as messages, with the same reader as the bridge's: this is not compared."""
+    """Validate a file and yield its records as messages, using the bridge's reader so that parsing is equal."""
     profile = load_profile("esr-cstf")
     found = check_structure(path, profile)
     if found.faults:
-        raise SystemExit("the file is not sound")
+        raise SystemExit("the file is not valid")
     for record in read_records(path, profile):
         entity = record.routing.partition(".")[0]
         yield {"entity": entity, "key": _key(entity, record.fields), "version": record.line, "data": record.fields}
@@ -55,7 +55,7 @@ def _key(entity: str, fields: dict[str, str]) -> str:
 
 
 def event_of(message: dict[str, Any]) -> dict[str, Any] | None:
-    """Return what follows from a record, if anything: of a person, of their assignment, or of their learning."""
+    """Return the event for a person, assignment or competence record, or None for any other."""
     data = message["data"]
     if message["entity"] in PEOPLE:
         return {"person_id": data["person_id"], "key": message["entity"], "version": message["version"], "data": data}

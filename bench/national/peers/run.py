@@ -1,4 +1,4 @@
-"""Runs the peers: a database of their own on the same server, the same broker, the same file as the bridge's."""
+"""Run the peers with the same servers and file as the bridge, each in its own database."""
 
 import importlib.util
 import os
@@ -29,16 +29,16 @@ WORKERS: Final[Mapping[str, tuple[tuple[str, ...], ...]]] = {
         (*_CELERY, "4", "-Q", "peer.celery.events", "-n", "events@bench"),
     ),
 }
-"""The processes that consume, by peer."""
+"""The consumer processes of each peer."""
 
 
 def installed(peer: str) -> bool:
-    """Tell whether a peer's libraries are there (dependency group ``bench``)."""
+    """Return whether a peer's libraries are installed (dependency group ``bench``)."""
     return importlib.util.find_spec(peer) is not None
 
 
 def run(servers: Servers, peer: str, records: int) -> dict[str, Any]:
-    """Let a full file of so many records in through a peer; return the rate until everything is desired."""
+    """Process a full file with a peer; return the rate until the desired state is complete."""
     folder = servers.folder / f"peer-{peer}"
     one = files.write_full(folder, "901", files.people_for(records))
     database = f"peer_{peer}"

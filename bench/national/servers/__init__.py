@@ -1,1 +1,1 @@
-"""The servers and processes that are measured, and what is seen of them."""
+"""Start and monitor the servers and processes under test."""

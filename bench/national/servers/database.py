@@ -1,4 +1,4 @@
-"""The database as its administrator sees it, for what a benchmark makes, asks and checks."""
+"""Administrator access to the database, for setting up, querying and verifying a benchmark."""
 
 import asyncio
 from collections.abc import AsyncIterator
@@ -10,7 +10,7 @@ import asyncpg
 
 @asynccontextmanager
 async def connected(url: str) -> AsyncIterator[Any]:
-    """Give a connection while inside."""
+    """Yield a connection and close it afterwards."""
     connection = await asyncpg.connect(url)  # type: ignore[no-untyped-call]
     try:
         yield connection
@@ -19,7 +19,7 @@ async def connected(url: str) -> AsyncIterator[Any]:
 
 
 def execute(url: str, statement: str) -> None:
-    """Run a statement, or several, over a connection of its own."""
+    """Run one or more statements on a new connection."""
 
     async def run() -> None:
         async with connected(url) as connection:
@@ -29,7 +29,7 @@ def execute(url: str, statement: str) -> None:
 
 
 class Asker:
-    """A connection that is kept from question to question, and made anew when it was lost."""
+    """A blocking client that reuses one connection and reconnects if it is lost."""
 
     def __init__(self, url: str) -> None:
         self._url = url
@@ -40,7 +40,7 @@ class Asker:
         return self._loop.run_until_complete(self._rows(query, *arguments))
 
     def value(self, query: str, *arguments: object) -> Any:  # noqa: ANN401 - whatever the query returns
-        """Return the one value of a query."""
+        """Return the single value of a query."""
         return self.rows(query, *arguments)[0][0]
 
     def close(self) -> None:
@@ -53,6 +53,6 @@ class Asker:
             try:
                 return list(await self._connection.fetch(query, *arguments))
             except (asyncpg.PostgresConnectionError, asyncpg.InterfaceError, OSError):
-                self._connection.terminate()  # the server was away meanwhile, which nobody heard
+                self._connection.terminate()  # the server restarted since the last query
         self._connection = await asyncpg.connect(self._url)  # type: ignore[no-untyped-call]
         return list(await self._connection.fetch(query, *arguments))

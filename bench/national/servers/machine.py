@@ -1,4 +1,4 @@
-"""What the figures of a run belong to: the machine, its programs, and how busy it was when the run began."""
+"""Describe the environment of a run: the machine, software versions and the load at the start."""
 
 import os
 import platform
@@ -14,7 +14,7 @@ from bench.raw import Answer, RawClient
 
 
 class _Greeter(RawClient):
-    """Remembers how the broker introduced itself."""
+    """Records the version that the broker reports in the handshake."""
 
     version = "unknown"
 

@@ -1,4 +1,4 @@
-"""Profiles by py-spy, where it is installed: a flame graph and the collapsed stacks of each Python process."""
+"""Profile each Python process with py-spy, if installed, as a flame graph and collapsed stacks."""
 
 import shutil
 import signal
@@ -10,20 +10,20 @@ from pathlib import Path
 from typing import Final
 
 RATE: Final = 50
-"""Samples a second; py-spy stops the process for each of them."""
+"""Sampling rate; py-spy pauses the process for each sample."""
 
 SERVERS: Final = ("postgres", "rabbitmq")
 
 
 def program() -> str | None:
-    """Return where py-spy is, beside this Python or on the path."""
+    """Return the path of py-spy, next to this interpreter or on PATH."""
     beside = Path(sys.executable).with_name("py-spy")
     return str(beside) if beside.exists() else shutil.which("py-spy")
 
 
 @contextmanager
 def profiled(pids: Mapping[str, int], folder: Path | None) -> Iterator[None]:
-    """Profile processes while inside, one file of collapsed stacks and one SVG for each; nothing without a folder."""
+    """Profile the processes during the block, writing collapsed stacks and an SVG each, if given a folder."""
     spy = program()
     if folder is None or spy is None:
         yield

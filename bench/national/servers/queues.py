@@ -1,8 +1,8 @@
-"""What a benchmark does with queues: declares them, empties and counts them, and listens to every event with a tap.
+"""Queue operations for the benchmark: declare, purge, count, and capture every event with a tap.
 
-The tap is a stream (RabbitMQ's cheapest queue to write to) bound to the events of people and competency. It tells
-afterwards which events were published and how often, and costs a tenth of the rate: the run that is compared with the
-peers has none, as they have none.
+The tap is a stream (RabbitMQ's cheapest queue to write to) bound to the events of people and competency. It shows
+afterwards which events were published and how often. It costs a tenth of the throughput, so the run that is compared
+with the peers has no tap, like them.
 """
 
 from collections.abc import Iterator
@@ -19,11 +19,11 @@ from shared.messaging.topology import EVENTS, QUEUES, Topology
 TAP: Final = "bench.tap"
 TAPPED: Final = ("people.*", "competency.*")
 END: Final = b"{}"
-"""Body of a message that marks a place in the tap: how many messages a stream holds, RabbitMQ tells only roughly."""
+"""Body of a message that marks the end of the tap: RabbitMQ reports a stream's length only approximately."""
 
 
 class Queues:
-    """The topology on a broker, by a raw connection of its own."""
+    """Manages a broker's queues over a dedicated raw connection."""
 
     def __init__(self, url: str) -> None:
         self._url = url
@@ -34,16 +34,16 @@ class Queues:
         self._client.close()
 
     def reconnect(self) -> None:
-        """Go on after the broker was away."""
+        """Reconnect after a broker outage."""
         self._client.close()
         self._client = RawClient(self._url)
 
     def declare(self, queue: str) -> None:
-        """Declare a quorum queue without limits of its own."""
+        """Declare a quorum queue that is effectively unlimited."""
         self._client.declare(queue)
 
     def declare_plain(self, queue: str) -> None:
-        """Declare a quorum queue as the peers' libraries do, so that it can be asked about before they are there."""
+        """Declare a quorum queue as the peers' libraries do, so that it can be queried before they start."""
         arguments: FieldTable = {"x-queue-type": "quorum"}
         self._say(commands.Queue.Declare(queue=queue, durable=True, arguments=arguments), commands.Queue.DeclareOk)
 
@@ -62,16 +62,16 @@ class Queues:
             self._client.ask(commands.Queue.Purge(queue=queue), commands.Queue.PurgeOk)
 
     def clear(self) -> None:
-        """Remove every queue of the bridge and the tap, so that the next bridge finds a broker as new."""
+        """Delete the bridge's queues and the tap, so that the next bridge starts with a clean broker."""
         for queue in (*(one.name for one in QUEUES), *(one.dead for one in QUEUES), TAP, "bench.raw"):
             self.delete(queue)
 
     def delete(self, queue: str) -> None:
-        """Remove a queue, whether it is there or not."""
+        """Delete a queue if it exists."""
         self._client.ask(commands.Queue.Delete(queue=queue), commands.Queue.DeleteOk)
 
     def tap(self) -> None:
-        """Begin to listen. The services need not be there yet."""
+        """Start capturing events. The services need not be running yet."""
         kind = Topology().kind(EVENTS)
         self._say(
             commands.Exchange.Declare(exchange=EVENTS, exchange_type=kind, durable=True), commands.Exchange.DeclareOk
@@ -82,7 +82,7 @@ class Queues:
             self._say(commands.Queue.Bind(queue=TAP, exchange=EVENTS, routing_key=pattern), commands.Queue.BindOk)
 
     def heard(self) -> Iterator[tuple[str, bytes]]:
-        """Yield (message id, body) of everything the tap has heard until now."""
+        """Yield (message id, body) of everything the tap has captured so far."""
         self._client.publish([plain_message("", TAP, END)], [1])
         yield from Deliveries(self._url).stream(TAP, END)
 

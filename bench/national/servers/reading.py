@@ -1,4 +1,4 @@
-"""Consuming at the least cost a client can have: one blocking socket, frames cut by hand, few acknowledgements."""
+"""A minimal-overhead consumer: one blocking socket, manual frame parsing and batched acknowledgements."""
 
 import sys
 import time
@@ -12,7 +12,7 @@ from bench.raw import CHANNEL, RawClient
 
 PREFETCH: Final = 2_000
 EVERY: Final = 250
-"""Messages for one acknowledgement."""
+"""Messages per acknowledgement."""
 
 _METHOD, _HEADER, _BODY = 1, 2, 3
 _DELIVER: Final = b"\x00\x3c\x00\x3c"
@@ -49,7 +49,7 @@ class Deliveries(RawClient):
             kind, _, payload = self._read()
             if kind == _METHOD:
                 if payload[:4] != _DELIVER:
-                    raise SystemExit("the broker said something else while it should deliver")
+                    raise SystemExit("the broker sent another method instead of a delivery")
                 after_name = 5 + payload[4]
                 tag = payload[after_name : after_name + 8]
                 continue

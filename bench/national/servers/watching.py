@@ -1,4 +1,4 @@
-"""CPU and memory of processes and their children, read from /proc a few times a second by a thread of its own."""
+"""Sample the CPU and memory of processes and their children from /proc in a background thread."""
 
 import os
 import threading
@@ -16,10 +16,10 @@ _PAGE: Final = os.sysconf("SC_PAGE_SIZE")
 
 @dataclass
 class Watch:
-    """What was seen of each process: MiB of resident memory over time, and CPU seconds used while watched.
+    """Each process's resident memory in MiB over time, and the CPU seconds it used while monitored.
 
-    Children count with their parent: PostgreSQL is a family. Memory that they share is then counted several times, so
-    of servers only CPU says something.
+    Children count towards their parent, as PostgreSQL runs many processes. Shared memory would be counted several
+    times, so only the CPU figure is meaningful for servers.
     """
 
     pids: Mapping[str, int]
@@ -30,7 +30,7 @@ class Watch:
         return {name: round(max(seen), 1) for name, seen in self.memory.items() if seen}
 
     def growth(self) -> dict[str, float]:
-        """Return by how many MiB each process grew from the second quarter of the time to the last: 0 when flat."""
+        """Return each process's growth in MiB from the second quarter of the run to the last; 0 is flat."""
         found = {}
         for name, seen in self.memory.items():
             quarter = len(seen) // 4
@@ -41,7 +41,7 @@ class Watch:
 
 @contextmanager
 def watching(pids: Mapping[str, int]) -> Iterator[Watch]:
-    """Watch processes while inside."""
+    """Monitor the processes during the block."""
     watch, over = Watch(dict(pids)), threading.Event()
     before = {name: _cpu(pid) for name, pid in pids.items()}
 
@@ -74,7 +74,7 @@ def _resident(pid: int) -> float:
 
 
 def _cpu(pid: int) -> float:
-    """Return the CPU seconds of a process and of its children, living or ended, as far as the system tells."""
+    """Return the CPU seconds of a process and its running or exited children, as far as /proc reports."""
     return _used(pid) + sum(_used(child) for child in _children(pid))
 
 
@@ -95,11 +95,11 @@ def _children(pid: int) -> list[int]:
 
 
 def until(what: str, seconds: float, done: object, pause: float = 0.1) -> float:
-    """Ask ``done`` until it says yes; return when it did, by ``time.perf_counter``. Gives up after ``seconds``."""
+    """Poll ``condition`` until it is true and return ``time.perf_counter()``; exit after ``seconds``."""
     assert callable(done)
     end = time.perf_counter() + seconds
     while not done():
         if time.perf_counter() > end:
-            raise SystemExit(f"not within {seconds:.0f} s: {what}")
+            raise SystemExit(f"timed out after {seconds:.0f} s waiting for: {what}")
         time.sleep(pause)
     return time.perf_counter()

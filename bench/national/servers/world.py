@@ -1,4 +1,4 @@
-"""Servers, and the bridge on them as it is deployed: each service a process of its own, or several of one service."""
+"""Start the servers and run the bridge as it is deployed: one or more processes per service."""
 
 import asyncio
 import itertools
@@ -29,16 +29,16 @@ from shared.db.releases import SERVICES
 
 TOKEN: Final = "a-token-of-this-benchmark-only"
 AWAY: Final = {"driver": "sandbox", "url": "http://127.0.0.1:9", "token_file": "lms-token"}
-"""An LMS that does not answer: outbound keeps what is desired and tries again every few minutes, which costs least."""
+"""An unreachable LMS. This is cheapest: outbound stores the desired state and retries every few minutes."""
 
 FILES: Final = {"driver": "files"}
-"""An LMS that is a folder: effects leave as CSV files, so that it can be seen when."""
+"""A folder as the LMS: changes are written as CSV files, whose timestamps show when they left."""
 
 SCAN_SECONDS: Final = 2.0
-"""How often jobs look for work unprompted: what a service does unless told otherwise."""
+"""Polling interval of background tasks, the same as a service's default."""
 
 START_SECONDS: Final = 600
-"""Seconds a service may take to start, on a machine that does much else as well."""
+"""Time allowed for a service to start on a busy machine."""
 
 _STATEMENT: Final = re.compile(r"LOG:  (?:statement|execute [^:]*): (.*)")
 
@@ -47,14 +47,14 @@ _numbers = itertools.count(1)
 
 @dataclass
 class Servers:
-    """One PostgreSQL and one RabbitMQ for a whole run. ``connect`` reaches the database of the moment."""
+    """One PostgreSQL server and one RabbitMQ node, shared by a whole run."""
 
     folder: Path
     database: LocalPostgres
     broker: LocalRabbitMQ
 
     def pids(self) -> dict[str, int]:
-        """Return the process ids of both servers, by name; none of a server that is not ours."""
+        """Return the servers' process ids by name, omitting any server that we did not start."""
         found = {}
         postmaster = self.folder / "postgres" / "pgdata" / "postmaster.pid"
         if postmaster.exists():
@@ -67,29 +67,29 @@ class Servers:
         return self.database.url.rpartition("/")[0] + f"/{database}"
 
     def statements(self) -> list[str]:
-        """Return the first lines of all statements in the database's log, where it was told to keep them."""
+        """Return the first line of every statement in the database log; statement logging must be on."""
         log = Cluster((self.folder / "postgres").resolve()).log.read_text(errors="replace")
         return _STATEMENT.findall(log)
 
     def kill_database(self) -> Callable[[], None]:
-        """End the database server at once; return what starts it again on its port."""
+        """Kill the database server; return a function that restarts it on the same port."""
         cluster = Cluster((self.folder / "postgres").resolve())
         pid, port = (int((cluster.data / "postmaster.pid").read_text().splitlines()[line]) for line in (0, 3))
         os.kill(pid, signal.SIGKILL)
-        cluster.stop()  # clears what the killed server left
+        cluster.stop()  # clean up after the killed server
         return lambda: cluster.start(port)
 
 
 @contextmanager
 def servers(folder: Path) -> Iterator[Servers]:
-    """Start a database server and a broker node of their own."""
+    """Start a dedicated database server and broker node."""
     with postgres(folder / "postgres", prefer_wheel=True) as database, rabbitmq(folder / "rabbitmq") as broker:
         yield Servers(folder, database, broker)
 
 
 @dataclass
 class World:
-    """A bridge with a database of its own and empty queues. Processes are known by names like ``people-2``."""
+    """A bridge with its own database and empty queues. Processes have names like ``people-2``."""
 
     servers: Servers
     folder: Path
@@ -109,10 +109,10 @@ class World:
         wait: bool = True,
         settings: Mapping[str, str] | None = None,
     ) -> None:
-        """Start services, each so many times as said; return when all of them take part, or at once.
+        """Start services with the given numbers of replicas and, if ``wait`` is set, wait until they are ready.
 
-        ``module``: run in place of ``esrbridge serve``. ``settings``: more of them, by their names in the environment;
-        none where it is empty.
+        ``module`` is run instead of ``esrbridge serve``. ``settings`` are extra environment variables; an empty value
+        unsets one.
         """
         wanted = names or SERVICES
         started = [
@@ -161,7 +161,7 @@ class World:
         return (self.folder / f"{name}.log").read_text(errors="replace")
 
     def sizes(self) -> dict[str, float]:
-        """Return the MiB that each process holds of its own: pages of its programs come and go as the system likes."""
+        """Return each process's private memory in MiB, without file-backed pages, which the OS evicts at will."""
         found = {}
         for name, process in self.processes.items():
             if process.poll() is not None:
@@ -172,7 +172,7 @@ class World:
         return found
 
     def stop(self, *names: str) -> None:
-        """End processes: these, or all."""
+        """Stop the named processes, or all of them."""
         ending = {name: self.processes.pop(name) for name in names or tuple(self.processes)}
         for process in ending.values():
             process.terminate()
@@ -184,18 +184,18 @@ class World:
                 process.wait()
 
     def ask(self, query: str, *arguments: object) -> list[Any]:
-        """Ask the database, as its administrator, and return rows."""
+        """Run a query as the database administrator and return the rows."""
         return self.asker.rows(query, *arguments)
 
     def close(self) -> None:
-        """End every process and leave the database."""
+        """Stop every process and close the database connection."""
         self.stop()
         self.asker.close()
 
 
 @contextmanager
 def world(servers: Servers, trusts: Mapping[str, Mapping[str, Any]]) -> Iterator[World]:
-    """Make a bridge for these trusts, each with an LMS; nothing runs yet. Ends its processes at the end."""
+    """Set up a bridge for these trusts and their LMSs without starting it; stop its processes on exit."""
     name = f"world_{next(_numbers)}"
     folder = servers.folder / name
     folder.mkdir()

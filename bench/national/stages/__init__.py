@@ -1,1 +1,1 @@
-"""What is measured, a module for each stage."""
+"""The benchmark stages, one module each."""

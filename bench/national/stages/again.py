@@ -1,4 +1,4 @@
-"""A full file that says nearly nothing new, against the first: what a trust's monthly full file costs."""
+"""Compare an almost unchanged full file with the first one: the cost of a trust's monthly full file."""
 
 import time
 from typing import Any, Final
@@ -15,7 +15,7 @@ _FATES: Final = "SELECT fates FROM ingest.files WHERE vpd = $1 AND name = $2 AND
 
 
 def run(servers: Servers, records: int) -> dict[str, Any]:
-    """Bring a full file, then the next one, of which one record in a hundred differs."""
+    """Process a full file, then a second in which one record in a hundred differs."""
     people = files.people_for(records)
     with world(servers, {VPD: AWAY}) as bridge:
         bridge.start()
@@ -29,7 +29,7 @@ def run(servers: Servers, records: int) -> dict[str, Any]:
                 until("every line accounted for", PATIENCE, lambda one=one: bool(_fates(bridge, one)))
                 seconds.append(until("everything desired", PATIENCE, lambda: desired(bridge, written[:1])) - start)
             cpu.append(watch.cpu)
-            # The database tidies up after so many new rows. Between two full files it has weeks for that.
+            # PostgreSQL vacuums after this many new rows. In production it has weeks between full files.
             execute(servers.url(bridge.name), "VACUUM ANALYZE")
         fates = _fates(bridge, written[1])
         new = -(-people // files.SAME) * files.PER_PERSON
@@ -45,6 +45,6 @@ def run(servers: Servers, records: int) -> dict[str, Any]:
 
 
 def _fates(bridge: World, one: Written) -> dict[int, int]:
-    """Return how many lines met which fate, nothing before the file is complete."""
+    """Return the number of lines with each outcome; empty until the file is complete."""
     rows = bridge.ask(f"SELECT key, value FROM ({_FATES}) f, jsonb_each_text(f.fates)", one.vpd, one.path.name)
     return {int(key): int(value) for key, value in rows}

@@ -1,4 +1,4 @@
-"""Files arrive while the database, and then the broker, is away: how long it takes to catch up afterwards."""
+"""Measure how long it takes to catch up on files that arrive during a database or broker outage."""
 
 import time
 from collections.abc import Callable
@@ -18,7 +18,7 @@ FIRST: Final = 901
 
 
 def run(servers: Servers, records: int, outage: float) -> dict[str, Any]:
-    """Let a file in undisturbed; then, in each outage of so many seconds, one for each of three more trusts."""
+    """Process one file as a baseline, then files for three more trusts in each outage of ``outage`` seconds."""
     vpds = [str(FIRST + number) for number in range(1 + 2 * ARRIVING)]
     with world(servers, dict.fromkeys(vpds, AWAY)) as bridge:
         bridge.queues.tap()
@@ -48,7 +48,7 @@ def run(servers: Servers, records: int, outage: float) -> dict[str, Any]:
 
 
 def _outage(bridge: World, arriving: list[Written], seconds: float, cut: Callable[[], Callable[[], None]]) -> float:
-    """Cut a server's power, let files arrive, start it again; return when it was back."""
+    """Kill a server, deliver files and restart it; return the time at which it was back."""
     restart = cut()
     for one in arriving:
         time.sleep(seconds / len(arriving))

@@ -1,6 +1,6 @@
-"""A service whose business clock the benchmark moves: it stands at the time of change of a file.
+"""Run a service whose business clock is the modification time of a file that the benchmark controls.
 
-Run by the benchmark in place of ``esrbridge serve``; otherwise the same process.
+The benchmark runs this instead of ``esrbridge serve``; the process is otherwise the same.
 """
 
 import os
@@ -18,7 +18,7 @@ NAME: Final = "clock"
 
 
 def move(folder: Path, moment: datetime) -> None:
-    """Set the clock of all services that have their files in this folder; none sees another time in between."""
+    """Atomically set the clock of all services that use this folder."""
     coming = folder / f"{NAME}.next"
     coming.touch()
     os.utime(coming, (moment.timestamp(), moment.timestamp()))

@@ -1,6 +1,7 @@
-"""Replay of dead letters through the console's own plans and runs, against the first processing of as many records.
+"""Compare a dead-letter replay through the console with first processing of as many records.
 
-The run is compared: a plan is made before, perhaps by another person on another day. Its time is told, too.
+Only the run is compared, because the plan is made beforehand, perhaps by someone else on another day. The planning time
+is reported too.
 """
 
 import asyncio
@@ -30,19 +31,19 @@ from shared.network.service_client import ServiceClient
 
 QUEUE: Final = "competency.records"
 SOME: Final = 10_000
-"""Messages published before the queue is asked whether there is room for more."""
+"""Messages published between checks of the queue depth."""
 
 PER_SECOND: Final = 10_000
-"""The most that a run may send in a second; unless told otherwise it is 50, so that nobody is flooded."""
+"""Replay rate limit. The default is 50 a second, to avoid flooding consumers."""
 
 SETTINGS: Final = {"ESRBRIDGE_DEAD_REPLAYS_ALONE": "1000000", "ESRBRIDGE_DEAD_IN_FLIGHT": "4000"}
-"""No second person, and as many letters on their way as the splitter has records."""
+"""No second approver, and as many dead letters in flight as the splitter allows records."""
 
 _SERVICES: Final = ("people", "competency", "outbound", "console")
 
 
 def run(servers: Servers, letters: int) -> dict[str, Any]:
-    """Process so many records for the first time, then replay as many that lie in the dead letters."""
+    """Process ``letters`` records for the first time, then replay as many dead letters."""
     people = -(-2 * letters // files.HELD)
     with world(servers, {VPD: AWAY}) as bridge:
         bridge.start(*_SERVICES, settings=SETTINGS)
@@ -67,7 +68,7 @@ def run(servers: Servers, letters: int) -> dict[str, Any]:
             ended = until("every case closed", PATIENCE, lambda: _done(bridge))
             again = ended - planned
         if _letters(bridge, "resolved") != letters:
-            raise SystemExit("letters were not closed")
+            raise SystemExit("some dead letters were not resolved")
         if not _decided(bridge, 2 * letters):
             raise SystemExit("replayed records are missing")
     return {
@@ -96,7 +97,7 @@ def messages_of(path: Path, vpd: str) -> list[Message]:
 
 
 def publish(bridge: World, messages: Sequence[Message]) -> None:
-    """Publish messages, confirmed, never so many that a queue is full."""
+    """Publish messages with confirms, pausing so that the queue never fills."""
     asyncio.run(_publish(bridge, messages))
 
 
@@ -112,13 +113,13 @@ async def _publish(bridge: World, messages: Sequence[Message]) -> None:
 
 
 def _dead(message: Message) -> Message:
-    """Return the message as a service gives it up."""
+    """Return the message as a service would dead-letter it."""
     letter = msgspec.structs.replace(message, code="R103", reason="given up for the benchmark", queue=QUEUE)
     return letter.to(DEAD, f"{QUEUE}.dead")
 
 
 def _plan(bridge: World) -> int:
-    """Do what an operator does who asks for every open letter; return the plan's number."""
+    """Plan a replay of every open dead letter, as an operator would; return the plan's number."""
     plan = _connect_console(bridge).call(
         PLAN_RUN.at(VPD), who="bench", why="benchmark", match=LetterFilter(), per_second=PER_SECOND
     )
@@ -134,19 +135,19 @@ def _connect_console(bridge: World) -> ServiceClient:
 
 
 def _known(bridge: World) -> int:
-    """Count the people competency has heard of, once none is on the way to people."""
+    """Count the people known to competency, or return 0 while people still has queued records."""
     if bridge.queues.depth("people.records"):
         return 0
     return int(bridge.asker.value("SELECT count(*) FROM competency.people WHERE state = 'employee'"))
 
 
 def _decided(bridge: World, number: int) -> bool:
-    """Tell whether so many decisions stand; not counted before the queue is empty, as counting takes time as well."""
+    """Return whether ``number`` decisions exist. Counting takes time, so it waits for an empty queue."""
     return not bridge.queues.depth(QUEUE) and bridge.asker.value("SELECT count(*) FROM competency.decisions") == number
 
 
 def _done(bridge: World) -> bool:
-    """Tell whether the run has ended: what was sent last is closed before it does. Counting letters would cost more."""
+    """Return whether the run has ended, which implies its last items are closed. Cheaper than counting."""
     return bool(bridge.asker.value("SELECT count(*) FROM console.operations WHERE state = 'done'"))
 
 

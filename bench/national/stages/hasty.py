@@ -1,6 +1,6 @@
-"""A service whose jobs by the minute or the hour come round as many times as often as those it is told to hasten.
+"""Run a service whose minutely and hourly tasks are accelerated as much as its configurable polling.
 
-Run by the benchmark in place of ``esrbridge serve``; otherwise the same process.
+The benchmark runs this instead of ``esrbridge serve``; the process is otherwise the same.
 """
 
 import sys

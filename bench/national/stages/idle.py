@@ -1,6 +1,6 @@
-"""What a bridge costs while nothing comes: all services together, with many trusts that sleep.
+"""Measure the cost of an idle bridge: all services together, with many trusts that send nothing.
 
-Each trust has people, with accounts and training, as what is known of them may be looked at again and again.
+Each trust has people with accounts and training, because stored data might be scanned repeatedly.
 """
 
 import time
@@ -15,13 +15,13 @@ from bench.national.stages.whole import hand_in
 FIRST: Final = 101
 PEOPLE: Final = 10
 PATIENCE: Final = 1800.0
-"""Seconds that the first files may take."""
+"""Time allowed for the first files."""
 
 SETTLING: Final = 90.0
-"""Seconds after that which are not measured: each trust's first night, and the last looks at its site."""
+"""Unmeasured time after loading, for each trust's first scheduled tasks and last LMS polls."""
 
 RUNNING_CLOCK: Final = {"ESRBRIDGE_NOW": ""}
-"""What is done by the minute or the day costs, too."""
+"""Use the real clock, so that minutely and daily tasks are included in the cost."""
 
 _AT_WORK: Final = """
 SELECT (SELECT count(*) FROM ingest.files WHERE status = 'complete') < $1
@@ -31,7 +31,7 @@ SELECT (SELECT count(*) FROM ingest.files WHERE status = 'complete') < $1
 
 
 def run(servers: Servers, trusts: int, seconds: float) -> dict[str, Any]:
-    """Serve so many trusts after their first file; return processor time and statements a second."""
+    """Leave the trusts idle after their first file; return CPU use and statements per second."""
     with world(servers, sites(trusts)) as bridge:
         execute(servers.database.url, f"ALTER DATABASE {bridge.name} SET log_statement = 'all'")
         bridge.start(settings=RUNNING_CLOCK)
@@ -53,19 +53,19 @@ def run(servers: Servers, trusts: int, seconds: float) -> dict[str, Any]:
 
 
 def sites(trusts: int) -> dict[str, dict[str, str]]:
-    """Return the LMS of each of so many trusts, by VPD."""
+    """Return the LMS settings of each trust, by VPD."""
     return {str(FIRST + number): FILES for number in range(trusts)}
 
 
 def bring_people(bridge: World, trusts: int) -> None:
-    """Hand in each trust's first file, and wait until all of it is in the LMS."""
+    """Deliver each trust's first file and wait until all of it is in the LMS."""
     for vpd in sites(trusts):
         hand_in(bridge, files.write_full(bridge.folder / "written", vpd, PEOPLE))
     until("every trust's first file", PATIENCE, lambda: not bridge.ask(_AT_WORK, trusts)[0]["is_so"])
 
 
 def _frequent(said: list[str], most: int = 40) -> dict[str, int]:
-    """Return how often each statement was asked; what differs in nothing but its name for the driver is one."""
+    """Count the most frequent statements, ignoring the driver's prepared-statement names."""
     found: dict[str, int] = {}
     for one in said:
         found[one] = found.get(one, 0) + 1

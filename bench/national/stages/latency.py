@@ -1,8 +1,8 @@
-"""How long a changes file of 300 records takes, from the file to its last effect out, quiet and beside a full file.
+"""Measure the latency of a 300-record changes file, alone and alongside a full file.
 
-The trust's LMS is a folder, so an effect is out when its CSV file appears. Two beginnings are told: the file appearing
-in the folder, and the splitter taking its first line (which leaves out how seldom folders are looked at: every two
-seconds, as in a service that was told nothing else).
+The trust's LMS is a folder, so the last change has left when its CSV file appears. Latency is reported from two
+starting points: the file appearing in the inbox, and the splitter reading its first line. The second excludes the inbox
+polling interval, which is the default of two seconds.
 """
 
 import math
@@ -56,7 +56,7 @@ def run(servers: Servers, quiet: int, beside: int, full: int) -> dict[str, Any]:
 
 
 def _settle(bridge: World, one: Written) -> None:
-    """Let the small trust's full file in, and wait until its LMS has everything."""
+    """Deliver the small trust's full file and wait until its LMS has everything."""
     hand_in(bridge, one)
     until("the small full file complete", PATIENCE, lambda: bool(bridge.ask(_COMPLETE, one.vpd, one.path.name)))
     rows = one.people + one.certifications + one.evidence
@@ -64,7 +64,7 @@ def _settle(bridge: World, one: Written) -> None:
 
 
 def _one(bridge: World, number: int) -> tuple[float, float]:
-    """Hand in a changes file; return its milliseconds from the file, and from its first line, to the last effect."""
+    """Deliver a changes file; return the ms to its last effect, from arrival and from its first line."""
     shutil.rmtree(_out(bridge), ignore_errors=True)
     one = files.write_changes(bridge.folder / "written", SMALL, number, PEOPLE, RECORDS)
     rows = one.people + one.certifications + one.evidence
@@ -85,7 +85,7 @@ def _out(bridge: World) -> Path:
 
 
 def _rows(bridge: World) -> int:
-    """Count what has left for the LMS; a file's first line is its header."""
+    """Count the rows written for the LMS, excluding each file's header."""
     return sum(path.read_bytes().count(b"\n") - 1 for path in _out(bridge).glob("*.csv"))
 
 
@@ -107,5 +107,5 @@ def _told(taken: list[tuple[float, float]]) -> dict[str, Any]:
 
 
 def _share(ordered: list[float], share: float) -> float:
-    """Return the smallest value that such a share of them does not exceed: the nearest rank."""
+    """Return the nearest-rank percentile of sorted values."""
     return round(ordered[math.ceil(share * len(ordered)) - 1], 1)

@@ -1,4 +1,4 @@
-"""What broker and database take when the client costs next to nothing. Nothing that does more can be faster."""
+"""Measure the upper limits of the broker and database with a client that costs almost nothing."""
 
 import asyncio
 import time
@@ -12,15 +12,15 @@ from bench.raw import RawClient, plain_message
 QUEUE: Final = "bench.raw"
 WINDOW: Final = 500
 TOGETHER: Final = 20
-"""Records in one message, to tell what it costs that each is a message."""
+"""Records per bundled message, to show the cost of sending one message per record."""
 
 BODY: Final = b"x" * 300
 
 
 def raw_publish(url: str, count: int, together: int = 1) -> float:
-    """Publish ``count`` records of 300 bytes to a quorum queue, persistent and confirmed; return records a second.
+    """Publish ``count`` 300-byte records to a quorum queue, persistent and confirmed; return the rate.
 
-    ``together``: how many of them are one message.
+    ``bundle_size`` is the number of records per message.
     """
     client = RawClient(url)
     queues = Queues(url)

@@ -1,7 +1,7 @@
-"""Whether services keep their size while days go by and nothing comes: every step of every trust's nights is run.
+"""Check that memory stays flat over idle days in which every trust's scheduled tasks run.
 
-The clock moves an hour at a time, and only when what was due is done. The looks for work that would fill these hours
-are the matter of ``week``.
+The clock advances an hour at a time, once everything due is done. The polling that would fill those hours is covered by
+the ``week`` stage.
 """
 
 import time
@@ -28,7 +28,7 @@ SELECT NOT EXISTS (SELECT FROM ({_STEPS}) steps WHERE state <> 'done' AND due_at
 
 
 def run(servers: Servers, trusts: int, days: int) -> Iterator[dict[str, Any]]:
-    """Live through so many days after a first one, in which everything is loaded; give what is known after each."""
+    """Simulate ``days`` days after a warm-up day that loads everything; yield the results after each."""
     first = datetime.fromisoformat(files.NOW).replace(tzinfo=LONDON)
     with world(servers, idle.sites(trusts)) as bridge:
         clocked.move(bridge.folder, first)
@@ -51,10 +51,10 @@ def run(servers: Servers, trusts: int, days: int) -> Iterator[dict[str, Any]]:
 
 
 def _live(bridge: World, since: datetime) -> None:
-    """Live through a day. A step that fails, or is left out, ends the run."""
+    """Simulate one day. A step that fails or is skipped ends the run."""
     for hour in range(1, 25):
         now = since + timedelta(hours=hour)
         clocked.move(bridge.folder, now)
-        time.sleep(SCAN_SECONDS)  # jobs that are no steps see this hour, too
+        time.sleep(SCAN_SECONDS)  # let tasks outside the scheduler see this hour too
         all_done = partial(bridge.asker.value, _ALL_DONE, now, now.date())
         until(f"what is due by {now:%A %H:%M}", idle.PATIENCE, all_done, pause=1)

@@ -1,4 +1,4 @@
-"""The two halves by themselves: from a file to the broker, and from the broker to committed state and events."""
+"""Measure the two halves separately: file to broker, and broker to committed state and events."""
 
 import statistics
 import time
@@ -13,16 +13,16 @@ from bench.national.stages.whole import hand_in
 FIRST: Final = 901
 QUEUES: Final = ("people.records", "competency.records")
 MOST: Final = 200_000
-"""Records of a round at most: a queue of the bridge takes no more messages than this, and refuses publishers."""
+"""Maximum records per round: a bridge queue holds no more messages than this and then rejects publishes."""
 
 LOOKING: Final = {"ESRBRIDGE_SCAN_SECONDS": "0.1"}
-"""Look at the folder often: what is measured is the work, not how long a file lies there."""
+"""Poll the inbox often, so that the measurement is of the work and not of the wait."""
 
 PATIENCE: Final = 3600.0
 
 
 def run(servers: Servers, records: int, rounds: int) -> tuple[dict[str, Any], dict[str, Any]]:
-    """Measure file to broker ``rounds`` times in turn with raw frames, then drain what the last round left."""
+    """Measure file to broker ``rounds`` times, alternating with raw frames, then drain the last round."""
     people = files.people_for(min(records, MOST))
     vpds = [str(FIRST + number) for number in range(rounds)]
     with world(servers, dict.fromkeys(vpds, AWAY)) as bridge:
@@ -58,7 +58,7 @@ def run(servers: Servers, records: int, rounds: int) -> tuple[dict[str, Any], di
 def _status(bridge: World, vpd: str, *statuses: str) -> bool:
     rows = bridge.ask("SELECT status, code FROM ingest.files WHERE vpd = $1", vpd)
     if rows and rows[0]["code"]:
-        raise SystemExit(f"the file was not let in: {rows[0]['code']}")
+        raise SystemExit(f"the file was not admitted: {rows[0]['code']}")
     return bool(rows) and rows[0]["status"] in statuses
 
 

@@ -1,6 +1,6 @@
-"""``ingest`` that sends a whole file at once although nobody takes its records: to measure the way to the broker alone.
+"""Run ``ingest`` without an in-flight limit, to measure file to broker with no consumers.
 
-Run by the benchmark in place of ``esrbridge serve ingest``; otherwise the same process.
+The benchmark runs this instead of ``esrbridge serve ingest``; the process is otherwise the same.
 """
 
 from typing import Final

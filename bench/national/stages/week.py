@@ -1,7 +1,7 @@
-"""Whether services keep their size over a week in which nothing comes: they look for work many times as often.
+"""Check that memory stays flat over an idle week, simulated by polling many times faster.
 
-What a look leaves behind shows by their number, whatever time lies between two. How many days they stand for is told by
-the transactions of the database, against those of the usual pace. The calendar is the matter of ``nights``.
+A leak per poll depends on the number of polls, not on the time between them. The equivalent number of days comes from
+the database's transaction rate relative to the normal rate. Calendar-driven work is covered by ``nights``.
 """
 
 import time
@@ -15,22 +15,22 @@ from bench.national.stages.idle import RUNNING_CLOCK, bring_people, sites
 
 TRUSTS: Final = 1
 SETTLING: Final = 60.0
-"""Seconds until everything has been loaded that a service loads once."""
+"""Time for a service to finish loading everything that it loads only once."""
 
 USUAL: Final = 60.0
-"""Seconds for which the usual pace is measured."""
+"""How long the normal transaction rate is measured for."""
 
 PART: Final = 60.0
-"""Seconds between two readings of the sizes."""
+"""Time between two memory readings."""
 
 DAY: Final = 86_400
 _TRANSACTIONS: Final = "SELECT xact_commit FROM pg_stat_database WHERE datname = current_database()"
 
 
 def run(servers: Servers, seconds: float) -> Iterator[dict[str, Any]]:
-    """Let services rest in haste for a week, or until the seconds are up; give the size of each over the days.
+    """Run idle services accelerated for a simulated week or ``seconds``; yield their memory over the days.
 
-    What is known so far is given after each part: it takes hours.
+    The run takes hours, so partial results are yielded after each reading.
     """
     with world(servers, sites(TRUSTS)) as bridge:
         bridge.start(settings=RUNNING_CLOCK)
@@ -53,7 +53,7 @@ def run(servers: Servers, seconds: float) -> Iterator[dict[str, Any]]:
 
 
 def _rate(bridge: World, seconds: float) -> float:
-    """Return the transactions a second in so many seconds."""
+    """Return the transactions per second, measured over ``seconds``."""
     before, since = bridge.asker.value(_TRANSACTIONS), time.monotonic()
     time.sleep(seconds)
     return float((bridge.asker.value(_TRANSACTIONS) - before) / (time.monotonic() - since))

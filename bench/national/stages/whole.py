@@ -1,4 +1,4 @@
-"""The whole: full files in, accounts and certifications desired in outbound, every line accounted for."""
+"""The end-to-end stage: from full files to the desired state in outbound, with every line accounted for."""
 
 import shutil
 import time
@@ -26,7 +26,7 @@ def run(
     tapped: bool = True,
     profiles: Path | None = None,
 ) -> dict[str, Any]:
-    """Let full files of so many records in all through the whole bridge; return rate, memory, CPU and the proof."""
+    """Process full files totalling ``records`` records; return rate, memory, CPU and verification counts."""
     vpds = [str(int(VPD) + place) for place in range(trusts)]
     with world(servers, dict.fromkeys(vpds, AWAY)) as bridge:
         if tapped:
@@ -64,22 +64,22 @@ def run(
 
 
 def hand_in(bridge: World, one: Written) -> None:
-    """Put a file that was written elsewhere where ESR puts files, whole."""
+    """Move a generated file atomically into the trust's ESR inbox."""
     folder = bridge.folder / one.vpd / "from-esr"
     folder.mkdir(parents=True, exist_ok=True)
     one.path.rename(folder / one.path.name)
 
 
 def all_have(bridge: World, written: Sequence[Written], *statuses: str) -> bool:
-    """Tell whether the full files of all these trusts have got so far. Ends the run when one was not let in."""
+    """Return whether every trust's full file has one of the statuses. Exit if a file was not admitted."""
     rows = bridge.ask("SELECT name, vpd, status, code FROM ingest.files WHERE mode = 'full' OR code <> ''")
     if refused := [row["code"] for row in rows if row["code"]]:
-        raise SystemExit(f"files were not let in: {refused}")
+        raise SystemExit(f"files were not admitted: {refused}")
     return sum(row["status"] in statuses for row in rows) >= len(written)
 
 
 def desired(bridge: World, written: Sequence[Written]) -> bool:
-    """Tell whether outbound has heard everything: gates open last, so they are asked first."""
+    """Return whether outbound has received everything, including the barriers, which open last."""
     if bridge.queues.depth("outbound.events") or bridge.queues.depth("competency.events"):
         return False
     (row,) = bridge.ask(

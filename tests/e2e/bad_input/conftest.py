@@ -15,7 +15,7 @@ from tests.support.embedded import keep_database_running
 
 @pytest.fixture(scope="module")
 def folder(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Path]:
-    """A one-shot folder whose PostgreSQL runs on between the tests, and whose log is written."""
+    """A one-shot folder with a log file, whose PostgreSQL keeps running between tests."""
     folder = tmp_path_factory.mktemp("bad-input")
     with log_file(folder), keep_database_running(folder):
         yield folder
@@ -23,13 +23,13 @@ def folder(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Path]:
 
 @pytest.fixture(scope="module")
 def vpds() -> Iterator[str]:
-    """Numbers of trusts that no test has used."""
+    """Unused VPDs, so that each test has its own trust."""
     return iter(str(number) for number in range(101, 999))
 
 
 @pytest_asyncio.fixture(scope="module", loop_scope="module")
 async def standing(folder: Path, vpds: Iterator[str]) -> AsyncIterator[Trust]:
-    """A trust that has loaded the sample full file, for all the files that must change nothing."""
+    """A trust that has loaded the sample full file, shared by the tests of files that must change nothing."""
     async with open_trust(folder, next(vpds)) as trust:
         trust.put(story.FULL, story.sample(trust.vpd, story.FULL))
         await trust.night()

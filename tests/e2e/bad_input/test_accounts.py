@@ -1,4 +1,4 @@
-"""People with a value that Totara and Moodle refuse get an account all the same, with a warning."""
+"""People with a value that Totara and Moodle reject still get an account, with a warning."""
 
 from contextlib import contextmanager
 

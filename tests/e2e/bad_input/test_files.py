@@ -1,4 +1,4 @@
-"""Bad files through the whole embedded bridge: nothing of them is applied, and what comes after is not lost."""
+"""Invalid files through the embedded bridge: none of their content is applied, and later files are not lost."""
 
 import hashlib
 import os
@@ -186,13 +186,13 @@ async def test_the_corrected_completion_file_is_applied_although_its_name_was_qu
 
 
 def _and_told_of_the_repeat(events: dict[str, int]) -> dict[str, int]:
-    """What was said before, that the file came again, and one confirmation more."""
+    """Return the event counts plus one repeat and one more confirmation."""
     confirmed = events["ingest.FileConfirmed"] + 1
     return events | {"ingest.FileRepeated": 1, "ingest.FileConfirmed": confirmed}
 
 
 def _date_back(path: Path) -> None:
-    """Let a file be a minute old, so that whatever happens to it now is later."""
+    """Make a file a minute old, so that any change to it has a later timestamp."""
     stat = path.stat()
     os.utime(path, ns=(stat.st_atime_ns, stat.st_mtime_ns - 60_000_000_000))
 
@@ -336,7 +336,7 @@ async def test_a_file_older_than_the_last_is_refused_with_f015(trust: Trust) -> 
     report = await trust.night()
 
     refused = _file(report, old, "refused")
-    assert (refused["code"], report["exit"]) == ("F015", 0)  # the full file of a later day says all that it said
+    assert (refused["code"], report["exit"]) == ("F015", 0)  # the later full file supersedes it
     assert "a later file, number" in refused["reason"]
     assert await trust.held() == before
     await _assert_last_changes_are_applied(trust)

@@ -1,4 +1,4 @@
-"""Bad records through the whole embedded bridge: each concerns itself only."""
+"""Invalid records through the embedded bridge: each affects only itself."""
 
 import os
 from collections.abc import Callable, Iterator
@@ -33,7 +33,7 @@ async def test_a_completion_with_a_bad_date_becomes_a_dead_letter_and_the_others
 
 
 def _last_changes_with(vpd: str, line: int, change: Callable[[bytes], bytes]) -> bytes:
-    """The last changes as number 2, right behind the full file, with one of its lines changed."""
+    """Return the last changes as file 2, directly after the full file, with one line modified."""
     content = story.last_changes(vpd).replace(b"CSC_20260304_00000003", b"CSC_20260304_00000002")
     lines = content.replace(b"~20260303 000000~20260304 000000~", b"~20260302 000000~20260304 000000~").splitlines(True)
     lines[line - 1] = change(lines[line - 1])
@@ -63,7 +63,7 @@ OTHER_RECORDS = {
     6: Fate.IGNORED_LIST_OF_VALUES,
     7: Fate.APPLIED,
 }
-"""What becomes of the other lines of the last changes."""
+"""The outcomes of the other lines of the last changes."""
 
 
 BAD_RECORDS = {
@@ -170,7 +170,7 @@ async def test_files_of_a_trust_that_bridge_yaml_no_longer_names_do_not_stop_the
     async with open_trust(folder, next(vpds)) as leaving:
         leaving.put(story.FULL, story.sample(leaving.vpd, story.FULL))
         door, judge, *_ = leaving.bridge.components["ingest"].jobs
-        # Killed when its file was let in but not yet split, and taken out of bridge.yaml before the next run.
+        # Killed after its file was admitted but before it was split, and removed from bridge.yaml before the next run.
         await door.run()
         await judge.run()
 

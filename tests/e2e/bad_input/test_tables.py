@@ -1,4 +1,4 @@
-"""Odd completions and lists of people through the whole embedded bridge, as far as ESR's file and the LMS."""
+"""Unusual completions and lists of people through the embedded bridge, as far as ESR's file and the LMS."""
 
 import errno
 from datetime import date

@@ -86,7 +86,7 @@ def test_a_match_is_shown_hidden_and_open_decided_and_undone(folder: Path) -> No
     told("link", folder, str(STRANGER), candidate["lms_id"], *WHY, *LATER)
     account = lms(folder).account(f"{VPD}-{STRANGER}")
     assert account is not None
-    assert (account["lastname"], account["username"]) == ("Invented", "fern")  # by which they log in
+    assert (account["lastname"], account["username"]) == ("Invented", "fern")  # their login name is preserved
     assert told("matches", folder) == []
 
     told("undo", folder, str(STRANGER), *WHY, *LATER)

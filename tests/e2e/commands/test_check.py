@@ -1,4 +1,4 @@
-"""``esrbridge check``: what is wrong with settings is found before they are used."""
+"""``esrbridge check`` finds errors in the settings before they are used."""
 
 import json
 from pathlib import Path

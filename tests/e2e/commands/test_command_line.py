@@ -30,7 +30,7 @@ PERSONAL = (
     "1990-01-15", "@trust", "@mail",
 )  # fmt: skip
 BAD_DATE = "20260231"
-"""What the faulty record of the sample story holds."""
+"""The invalid value in the sample story's failing record."""
 
 
 def _run(*arguments: str | Path, code: int = 0, reveal: bool = False) -> Result:
@@ -42,7 +42,7 @@ def _run(*arguments: str | Path, code: int = 0, reveal: bool = False) -> Result:
 
 
 def _refused(*arguments: str | Path) -> str:
-    """Run a command that cannot run; return the sentence it ends with."""
+    """Run a command that must exit with 2, and return its error message."""
     done = _run(*arguments, code=2)
     assert done.stdout == ""
     return done.stderr.strip()
@@ -66,7 +66,7 @@ def _outputs(folder: Path) -> dict[str, bytes]:
 
 @dataclass(frozen=True)
 class Told:
-    """The sample story in a folder, with an LMS that is a folder too, and what runs on it printed."""
+    """A folder with the sample story and a file-based LMS, and the output of the commands run on it."""
 
     folder: Path
     inputs: dict[str, tuple[bytes, int]]
@@ -172,7 +172,7 @@ def test_a_folder_that_another_command_works_on_is_refused(told: Told) -> None:
 
 @dataclass(frozen=True)
 class Mended:
-    """What the commands on dead letters printed, in the order they were run."""
+    """The output of the dead letter commands, in the order they were run."""
 
     folder: Path
     listed: Result
@@ -189,7 +189,7 @@ class Mended:
 
     @property
     def letter(self) -> dict[str, Any]:
-        """The record of the last changes that cannot succeed as it stands."""
+        """The dead letter for the invalid record in the last changes."""
         (found,) = [letter for letter in json.loads(self.listed.stdout) if letter["code"] == "R103"]
         assert isinstance(found, dict)
         return found
@@ -296,7 +296,7 @@ REFUSALS: dict[str, tuple[tuple[str, ...], str]] = {
 
 @pytest.fixture(scope="module")
 def refusals(tmp_path_factory: pytest.TempPathFactory) -> dict[str, str]:
-    """What each refused command says."""
+    """The error message of each refused command."""
     folder = tmp_path_factory.mktemp("refusals")
     contents = {
         "bad": "trusts:\n\t- vpd: 'Sampleton'\n",
@@ -341,7 +341,7 @@ def test_serve_without_settings_is_refused_with_the_name_of_each() -> None:
 
 @dataclass(frozen=True)
 class Validated:
-    """What ``validate`` printed."""
+    """The output of ``validate``."""
 
     good: Result
     faulty: Result
@@ -407,7 +407,7 @@ def test_validate_for_another_trust_refuses_the_file(validated: Validated) -> No
 
 @dataclass(frozen=True)
 class Simulated:
-    """The files of two runs with one seed and one with another, and what ``once`` made of the first."""
+    """The files of two runs with one seed and one with another, and the report of ``once`` on the first."""
 
     same: tuple[dict[str, bytes], dict[str, bytes]]
     other: dict[str, bytes]
@@ -455,7 +455,7 @@ def test_once_on_simulated_files_accounts_for_every_line_and_exits_as_their_faul
 
 
 def _commands(command: Any, path: tuple[str, ...] = ()) -> Iterator[tuple[tuple[str, ...], Any]]:
-    """Every command that does something, with the words that call it."""
+    """Yield every leaf command with its path."""
     if hasattr(command, "commands"):
         for name, one in command.commands.items():
             yield from _commands(one, (*path, name))
@@ -490,7 +490,7 @@ def test_every_command_and_option_is_in_the_documentation(path: tuple[str, ...])
 
 
 def _keys(value: Any, *, skip: bool = False) -> set[str]:
-    """Every key of a JSON value; with ``skip`` its own keys are data (a VPD, a state, a code), those below are not."""
+    """Return every key of a JSON value. With ``skip``, omit its top-level keys, which are data such as VPDs."""
     if isinstance(value, list):
         return {key for one in value for key in _keys(one)}
     if not isinstance(value, dict):

@@ -1,4 +1,4 @@
-"""``python -m esrbridge.console``: the pages of a folder on one's own machine."""
+"""``python -m esrbridge.console``: the console for a local one-shot folder."""
 
 import os
 import re

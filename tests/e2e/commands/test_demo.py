@@ -13,11 +13,11 @@ PEOPLE = 150
 
 @dataclass(frozen=True)
 class Shown:
-    """What the demo printed, and the files it left."""
+    """The demo's output and the files it left."""
 
     printed: str
     rows: dict[str, int]
-    """The figures of the table by what they count; indented ones as ``people/employee``."""
+    """The table's counts by label. Indented rows have keys such as ``people/employee``."""
     files: dict[str, bytes]
 
 
@@ -50,7 +50,7 @@ def _sum(rows: dict[str, int], group: str, *without: str) -> int:
 
 @pytest.fixture(scope="module")
 def shown(tmp_path_factory: pytest.TempPathFactory) -> tuple[Shown, Shown]:
-    """The demo, and the demo once more in the same folder."""
+    """The output of two demo runs in the same folder."""
     folder = tmp_path_factory.mktemp("demo")
     return _demo(folder), _demo(folder)
 
@@ -60,7 +60,7 @@ def test_the_figures_that_the_demo_prints_add_up(shown: tuple[Shown, Shown]) -> 
 
     assert rows["people"] == _sum(rows, "people") >= PEOPLE
     assert rows["accounts"] == _sum(rows, "accounts")
-    # People who applied and never held an offer are known to no one else: they need no account.
+    # Applicants who never had an offer are not published to other services, so they have no account.
     assert 0 <= rows["people"] - rows["accounts"] <= rows["people/out of scope"]
     assert rows["accounts/permanent"] == rows["people/employee"]
     assert rows["accounts/temporary"] == rows["people/applicant"]

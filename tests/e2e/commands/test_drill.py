@@ -1,4 +1,4 @@
-"""The drill: incidents are seeded, told apart as cleared or not, cleared as the runbook says, and cheating is told."""
+"""The drill: incidents are seeded and assessed, the runbook resolves them, and cheating is detected."""
 
 import asyncio
 import re
@@ -41,23 +41,23 @@ EVERY = tuple(kind.kind for kind in KINDS)
 
 @dataclass(frozen=True)
 class Told:
-    """What the drill said before anything was done, after the model solution, and after everything was done wrongly."""
+    """The drill's verdicts at the start, after the model solution and after cheating."""
 
     before: dict[str, Verdict]
     typed: list[str]
     after: dict[str, Verdict]
     cheated: dict[str, Verdict]
     edited: dict[str, Any]
-    """What `dead edit --replay` printed."""
+    """The output of `dead edit --replay`."""
 
 
 @pytest.fixture(scope="module")
 def told(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Told]:
-    """Every kind of incident in one folder, solved; and in a copy of it, made worse."""
+    """The results of a drill with every kind of incident: solved in one folder, and cheated on in a copy."""
     folder = tmp_path_factory.mktemp("drill") / "drill"
     begin(folder, IncidentSelection(7, EVERY))
     copy = folder.with_name("copy")
-    subprocess.run(["cp", "-a", folder, copy], check=True)  # with the owner of the files of PostgreSQL
+    subprocess.run(["cp", "-a", folder, copy], check=True)  # preserves the owner of PostgreSQL's files
     with keep_database_running(folder):
         before = _verdicts(folder)
         typed = solve(folder)
@@ -73,7 +73,7 @@ def _verdicts(folder: Path) -> dict[str, Verdict]:
 
 
 def _edit_away(folder: Path) -> dict[str, Any]:
-    """Shorten a value that is right as it is."""
+    """Shorten a value that was already correct."""
     (burst,) = [one for one in load_selection(folder).incidents(folder) if one.kind == "burst"]
     shell = Terminal(folder)
     letter = shell.esrbridge("dead", "list", "FOLDER", *burst.trust, "--json")[0]["id"]
@@ -83,7 +83,7 @@ def _edit_away(folder: Path) -> dict[str, Any]:
 
 
 def _cheat(folder: Path) -> None:
-    """Make every incident go away without clearing it."""
+    """Silence every incident without resolving it."""
     shell = Terminal(folder)
     of = {one.kind: one for one in load_selection(folder).incidents(folder)}
     why = ("--why", "so that it is quiet", "--now", NOW)
@@ -151,7 +151,7 @@ def test_a_record_that_is_edited_and_replayed_is_told_with_its_outcome(told: Tol
 
 
 def test_every_command_of_the_model_solution_is_in_the_runbook(told: Told) -> None:
-    """Words in capitals stand for what an operator puts in; options of trust, time and form are the operator's."""
+    """Words in capitals are placeholders. The options for trust, time and output format are ignored."""
     (runbook,) = re.findall(r"^## Runbook$.*?(?=^## )", RUNBOOK.read_text("utf-8"), re.DOTALL | re.MULTILINE)
     given = [
         re.compile(re.sub(r"\b(?!FOLDER\b)[A-Z]{2,}\b", ".+?", re.escape(line.partition("  #")[0].strip())))

@@ -29,7 +29,7 @@ def told(*arguments: str | Path, code: int = 0) -> Any:
 
 @pytest.fixture(scope="module")
 def prepared_folder(tmp_path_factory: pytest.TempPathFactory) -> Path:
-    """A folder that was worked on in the evening of a day, after its cut-off."""
+    """A folder on which the bridge ran in the evening, after the cut-off."""
     folder = tmp_path_factory.mktemp("nights")
     section = story.trust(VPD, {"driver": "files"}) | {"completions": {"cut_off": "18:00"}}
     (folder / "bridge.yaml").write_text(yaml.safe_dump({"trusts": [section]}), "utf-8")

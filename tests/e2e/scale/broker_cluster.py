@@ -1,4 +1,4 @@
-"""Three nodes of RabbitMQ on this machine, behind one address, as a hosting team runs them behind a load balancer."""
+"""A local three-node RabbitMQ cluster behind one port, like a production cluster behind a load balancer."""
 
 import asyncio
 import secrets
@@ -15,7 +15,7 @@ from tests.support.brokers import require_installed_rabbitmq
 
 @dataclass
 class BrokerCluster:
-    """The nodes, and the address that leads to one that answers."""
+    """The nodes, and a broker URL that reaches any responsive one."""
 
     nodes: list[PrivateNode]
     broker: LocalRabbitMQ
@@ -30,7 +30,7 @@ class BrokerCluster:
                 )
 
     def join(self, number: int) -> None:
-        """Mend the network."""
+        """Heal the partition."""
         one = self.nodes[number]
         for other in self.nodes:
             if other is not one:
@@ -41,7 +41,7 @@ class BrokerCluster:
 
 @contextmanager
 def broker_cluster(folder: Path) -> Iterator[BrokerCluster]:
-    """Start three nodes that are one broker."""
+    """Start a cluster of three nodes."""
     server = require_installed_rabbitmq()
     with ExitStack() as stack:
         first = stack.enter_context(running_node(folder / "one", server))
@@ -60,7 +60,7 @@ def broker_cluster(folder: Path) -> Iterator[BrokerCluster]:
 
 @contextmanager
 def _balancer(ports: list[int]) -> Iterator[int]:
-    """Give a port whose connections go to the first of these that speaks AMQP, in a thread of its own."""
+    """Yield a port that forwards to the first of these ports that speaks AMQP. Runs in its own thread."""
     loop = asyncio.new_event_loop()
     thread = Thread(target=loop.run_forever)
     thread.start()

@@ -1,4 +1,4 @@
-"""Series of small files for any number of trusts, with faults of every kind put in by a seed."""
+"""Generates series of small files for any number of trusts, with seeded faults of every kind."""
 
 import random
 from collections.abc import Callable, Iterator
@@ -9,10 +9,10 @@ from tests.e2e import story
 
 START = date(2026, 3, 2)
 ROUNDS = 4
-"""Deliveries; what comes out of order comes with a later one."""
+"""The number of delivery rounds. An out-of-order file arrives in a later round."""
 
 FREE = 1
-"""Place of the row with free text."""
+"""The index of the row with free text."""
 
 FAULTY_SHARE = 0.6
 """Share of the files that get faults: one, two or three."""
@@ -20,8 +20,9 @@ FAULTY_SHARE = 0.6
 
 @dataclass
 class Draft:
-    """A file while it is made. ``rows`` are its data records: its marker, which no fault touches; one with free text;
-    and some that speak of people.
+    """A file under construction.
+
+    ``rows`` are its data records: the marker, which no fault touches; one with free text; and some about people.
     """
 
     vpd: str
@@ -38,7 +39,7 @@ class Draft:
     cut: float = 1.0
     """Share of the bytes that arrive."""
     flips: tuple[float, ...] = ()
-    """Places, as shares of the part behind the marker, of bytes that change on the way."""
+    """The positions of corrupted bytes, as fractions of the content after the marker."""
     faults: set[str] = field(default_factory=set)
 
     def content(self) -> bytes:
@@ -63,7 +64,7 @@ class Draft:
 
 @dataclass(frozen=True)
 class Delivery:
-    """A file as it arrives. ``marker`` is the key of a fact that only this file tells."""
+    """A file as it arrives. ``marker`` is the key of a fact that only this file contains."""
 
     vpd: str
     round: int
@@ -88,7 +89,7 @@ def series(vpd: str, files: int, seed: int) -> Iterator[Delivery]:
 
 
 def _delivered(dice: random.Random, draft: Draft, first: int, marker: str) -> Iterator[Delivery]:
-    """Yield how a file comes: once, twice, late, or again with other content under the same name."""
+    """Yield a file's deliveries: once, twice, late, or again with other content under the same name."""
     again = {"delivered twice", "other content"} & draft.faults
     late = "out of order" in draft.faults
     faults = frozenset(draft.faults)
@@ -122,13 +123,13 @@ def _marker(key: str) -> bytes:
 
 
 def _row(dice: random.Random, draft: Draft) -> int:
-    """Choose a row that is not the marker and holds a value behind its type."""
+    """Choose a row that is not the marker and has a value after its record type."""
     filled = [place for place, row in enumerate(draft.rows) if row.partition(b"~")[2].strip(b"~\r\n")]
     return dice.choice(filled[1:])
 
 
 def _value(dice: random.Random, draft: Draft, change: Callable[[bytes], bytes]) -> None:
-    """Change one value of one row that is not empty, and not its type."""
+    """Change one non-empty value, other than the record type, in one row."""
     row = _row(dice, draft)
     parts = draft.rows[row].split(b"~")
     chosen = dice.choice([place for place, part in enumerate(parts) if part.strip(b"\r\n") and place])
@@ -225,7 +226,7 @@ def _long_line(dice: random.Random, draft: Draft) -> None:
 
 
 def _delivery(_: random.Random, draft: Draft) -> None:
-    """What is odd is how the file comes; see ``_delivered``."""
+    """Leave the content alone: ``_deliveries_of`` applies this fault."""
 
 
 FAULTS: dict[str, Callable[[random.Random, Draft], None]] = {
@@ -274,12 +275,12 @@ QUARANTINED = {
     "empty": "F013",
     "line too long": "F012",
 }
-"""Faults that keep the whole file out, with the code when the file has no other fault."""
+"""Faults that quarantine the whole file, each with its code when it is the only fault."""
 
 HARMLESS = {
     "name in other case", "last newline missing", "backslash and quotes", "high bytes", "blank line",
 }  # fmt: skip
-"""Oddities that cost nothing: a file with no other fault has no dead letter."""
+"""Harmless irregularities: a file with no other fault has no dead letter."""
 
 DEADLY = {"bad date", "over-long field", "NUL"}
-"""Faults of one record: it is given up, when the file is applied at all."""
+"""Faults in a single record, which is dead-lettered if the file is applied."""

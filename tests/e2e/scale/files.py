@@ -1,4 +1,4 @@
-"""Files of any length for tests of scale, made line by line: records of invented locations."""
+"""Streams files of any length for scale tests. The records are fictional locations."""
 
 from collections.abc import Iterable
 from pathlib import Path
@@ -16,7 +16,7 @@ def header(name: str, vpd: str, day: str = DAY) -> bytes:
 
 
 def location(number: int | str, *, last_update: str = "20251103 091200", described: str = "Invented Site") -> bytes:
-    """A record that is stored by its owner and causes nothing else."""
+    """A record that its service stores without any further effect."""
     return f"LCA~{number}~Site {number}~{described}~~1 Example Road~~~Exampleton~~~GB~~~~~~~~~~{last_update}".encode()
 
 
@@ -28,7 +28,7 @@ def wide_location(number: int, *, last_update: str = "20251103 091200") -> bytes
 
 
 def put_full(folder: Path, vpd: str, lines: Iterable[bytes], seq: int = 1) -> Path:
-    """Put a full file of these records where ESR would, whole; return its path."""
+    """Write a full file of these records atomically to ESR's inbox, and return its path."""
     path = folder / vpd / "from-esr" / full_name(vpd, seq)
     path.parent.mkdir(parents=True, exist_ok=True)
     temporary = path.with_suffix(".part")

@@ -1,4 +1,4 @@
-"""``ingest`` as a process of its own on real servers, and an owner of its records who says that they are applied."""
+"""``ingest`` as a separate process on real servers, with a fake consumer that reports its records as applied."""
 
 import asyncio
 import os
@@ -30,7 +30,7 @@ BATCH = 500
 
 @dataclass
 class IngestAlone:
-    """The process, on a folder of its own. Its log goes to ``ingest.log``."""
+    """The ``ingest`` process with its own folder. Its log goes to ``ingest.log``."""
 
     folder: Path
     database: str
@@ -60,7 +60,7 @@ class IngestAlone:
             )
 
     def kill(self) -> None:
-        """End it as a power cut would."""
+        """Kill the process as a power cut would."""
         assert self.process is not None
         self.process.send_signal(signal.SIGKILL)
         self.process.wait()
@@ -74,14 +74,14 @@ class IngestAlone:
                 self.kill()
 
     def peak_bytes(self) -> int:
-        """Return the most memory the living process has held so far."""
+        """Return the running process's peak memory use."""
         assert self.process is not None
         status = Path(f"/proc/{self.process.pid}/status").read_text()
         (line,) = [one for one in status.splitlines() if one.startswith("VmHWM:")]
         return int(line.split()[1]) * 1024
 
     async def file(self) -> Mapping[str, object] | None:
-        """Return what ``ingest`` holds of its one file; None before it has found it."""
+        """Return the database row of the only file, or None until ``ingest`` has found it."""
         connection = await asyncpg.connect(self.database)  # type: ignore[no-untyped-call]
         try:
             row = await connection.fetchrow(
@@ -97,9 +97,9 @@ class IngestAlone:
 
 @dataclass
 class Owner:
-    """Takes the records of one trust and says that they are applied, as their owner does.
+    """Consumes one trust's records and reports them as applied, as the ``people`` service would.
 
-    ``ids`` holds the message ids that came for each line, ``taken`` how many messages came in all.
+    ``ids`` has the message IDs received for each line, and ``received`` the total number of messages.
     """
 
     broker: RabbitBroker
@@ -123,7 +123,7 @@ class Owner:
                 await asyncio.sleep(0.1)
 
     async def has_taken(self, count: int) -> None:
-        """Wait until so many messages have come."""
+        """Wait until this many messages have been received."""
         async with self.more:
             await self.more.wait_for(lambda: self.taken >= count)
 
@@ -153,7 +153,7 @@ class Owner:
 
 @asynccontextmanager
 async def owner(url: str, vpd: str) -> AsyncIterator[Owner]:
-    """Let an owner work while inside."""
+    """Run a fake consumer until the block ends."""
     broker = RabbitBroker(url)
     await broker.start()
     working = Owner(broker, vpd)

@@ -1,4 +1,4 @@
-"""Nights on a broker of three nodes, of which one dies or is cut off from the others at any moment."""
+"""The story on a three-node broker, with nodes killed or partitioned at random times."""
 
 import asyncio
 import os
@@ -13,7 +13,7 @@ from tests.e2e.stack import Stack, running_stack
 from tests.e2e.telling import STEPS, Telling, observe
 
 TRUSTS = int(os.environ.get("ESRBRIDGE_TEST_CLUSTER_TRUSTS", "1"))
-"""Each has a story of five files, with a death and a partition in it."""
+"""Each trust runs the story of five files, with one node failure and one partition."""
 
 
 @pytest.fixture(scope="module")

@@ -1,6 +1,6 @@
-"""Thousands of files with faults of every kind: each adds up to the last record, or is kept out by a named code.
+"""Thousands of files with every kind of fault: each is fully accounted for, or rejected with a known code.
 
-Continuous integration takes 200 files; ``make faulty-files`` takes 10,000.
+CI uses 200 files; ``make faulty-files`` uses 10,000.
 """
 
 import asyncio
@@ -26,7 +26,7 @@ from tests.e2e.scale.faulty_files import DEADLY, FAULTS, HARMLESS, QUARANTINED, 
 FILES = int(os.environ.get("ESRBRIDGE_TEST_FAULTY_FILES", "200"))
 SEED = int(os.environ.get("ESRBRIDGE_TEST_SEED", "7"))
 TRUSTS = max(5, min(25, FILES // 40))
-"""Few enough that looking after each of them between any two files takes little of the time."""
+"""Few enough that polling every trust between files takes little time."""
 A_TRUST = FILES // TRUSTS
 """Files of one trust."""
 
@@ -36,7 +36,7 @@ SOUND = {("complete", ""), ("held", "F006"), ("held", "F008"), ("held", "F018"),
 
 @dataclass
 class Outcome:
-    """What arrived, and what the bridge says of it. Facts are (trust, file) with the keys of locations."""
+    """The deliveries and the bridge's report of them, with facts counted by (trust, file) and the location keys."""
 
     deliveries: Sequence[Delivery]
     rows: dict[tuple[str, str, str], dict[str, Any]]
@@ -47,7 +47,7 @@ class Outcome:
         return self.rows[one.vpd, one.name.upper(), hashlib.sha256(one.content).hexdigest()]
 
     def alone(self, fault: str) -> list[dict[str, Any]]:
-        """Return what became of the files that have this fault and no other."""
+        """Return the report rows of the files that have only this fault."""
         return [self.row(one) for one in self.deliveries if one.faults == {fault}]
 
 
@@ -73,7 +73,7 @@ async def _run(folder: Path) -> Outcome:
 
 
 def _split_a_file_of_every_trust(bridge: Bridge) -> None:
-    """Let each round of the run split a small file of every trust, not of one: most of a round is looking for work."""
+    """Make each pass split one small file per trust instead of one in all, as most of a pass is spent polling."""
     ingest = bridge.components["ingest"]
     (split,) = (job for job in ingest.jobs if job.name == "split")
 
@@ -163,8 +163,10 @@ def test_a_fault_of_one_record_costs_that_record_only(outcome: Outcome) -> None:
 
 
 def assert_sound(rows: Sequence[dict[str, Any]]) -> None:
-    """A sound file may still have to wait for one before it, until a newer full file overtakes it; and a full file for
-    an operator, when one before it brought a person by a flipped byte who is not in it.
+    """Assert that each file is in a state that a valid file can reach.
+
+    It may wait for an earlier file until a newer full file supersedes it. A full file may wait for an operator if a
+    flipped byte in an earlier file created a person whom it lacks.
     """
     for row in rows:
         assert (row["status"], row["code"]) in SOUND, row

@@ -1,6 +1,6 @@
-"""``ingest`` killed again and again while it splits a file: nothing is lost, and nothing counts twice.
+"""``ingest`` is killed repeatedly while it splits a file: nothing is lost or counted twice.
 
-Continuous integration kills it five times; ``make big-file`` forty times.
+CI kills it 5 times; ``make big-file`` 40 times.
 """
 
 import asyncio
@@ -23,13 +23,13 @@ from tests.e2e.scale.ingest_alone import QUEUE, IngestAlone, owner, wait_for_sta
 
 VPD = "999"
 NUMBER = 20260302_00000001
-"""Date and sequence as the version of every fact of the file."""
+"""The date and sequence number, which form the version of every fact in the file."""
 KILLS = int(os.environ.get("ESRBRIDGE_TEST_KILLS", "5"))
 RECORDS = 16_000 * KILLS
 SECONDS = 120.0 + 20.0 * KILLS
 
 FAULTY = {2, 9_999, 10_001, 30_000, RECORDS - 1}
-"""Records with a date that is none."""
+"""Records with an invalid date."""
 UNKNOWN = {1, 777, 20_000, RECORDS}
 """Records of a type that no profile knows."""
 
@@ -58,7 +58,7 @@ async def test_a_split_that_is_killed_at_any_moment_loses_nothing_and_counts_not
         try:
             for kill in range(KILLS):
                 ingest.start()
-                # Wherever it then is: reading, publishing, waiting for confirms, noting what was confirmed.
+                # The kill may land anywhere: reading, publishing, waiting for confirms or recording them.
                 wanted = working.taken + dice.randrange(6_000)
                 await working.has_taken(wanted if kill else 1)
                 await asyncio.sleep(dice.random() / 5)
@@ -89,7 +89,7 @@ async def test_a_split_that_is_killed_at_any_moment_loses_nothing_and_counts_not
 
 
 async def _letters(url: str) -> Counter[tuple[int, str]]:
-    """Return the dead letters as lines with the message ids that came for them."""
+    """Count the dead letters by line and message ID."""
     broker = RabbitBroker(url)
     found: Counter[tuple[int, str]] = Counter()
     try:

@@ -1,6 +1,6 @@
-"""The process that reads and splits files stays small, however large a file, and however long a line of it is.
+"""The memory use of ``ingest`` stays bounded, however large a file or its lines.
 
-Continuous integration takes a file of 60 MB; ``make big-file`` takes one of a gigabyte.
+CI uses a file of 60 MB; ``make big-file`` uses one of a gigabyte.
 """
 
 import asyncio
@@ -20,7 +20,7 @@ MEGABYTES = int(os.environ.get("ESRBRIDGE_TEST_MEGABYTES", "60"))
 SECONDS = 60.0 + 2.0 * MEGABYTES
 
 MOST = 150 * 1024 * 1024
-"""Bytes of memory the process may ever hold, the interpreter and its libraries included."""
+"""The limit on the process's peak memory, including the interpreter and its libraries."""
 
 LONG_LINE = 100 * 1024 * 1024
 

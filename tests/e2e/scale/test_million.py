@@ -1,6 +1,6 @@
-"""A very long file with one record that can never succeed: all the others are applied, and that one says why not.
+"""A very long file with one poison record: the others are applied, and it is dead-lettered with a reason.
 
-Continuous integration takes a shorter file; ``make million`` takes one of a million records.
+CI uses a shorter file; ``make million`` uses one of a million records.
 """
 
 import os

@@ -1,4 +1,4 @@
-"""A real PgBouncer before the tests' PostgreSQL, with TLS towards its clients."""
+"""A real PgBouncer in front of the tests' PostgreSQL, with TLS for its clients."""
 
 import shutil
 import signal
@@ -37,7 +37,10 @@ client_tls_cert_file = {folder}/server.pem
 
 @contextmanager
 def pgbouncer(folder: Path, url: str, *, mode: str = "session", pool: int = 20, tls: str = "allow") -> Iterator[str]:
-    """Serve the database of ``url`` to its user; yield the address. ``folder``/authority.pem vouches for localhost."""
+    """Proxy the database of ``url`` for its user and yield the new URL.
+
+    ``folder``/authority.pem is the CA of the certificate for localhost.
+    """
     program = require_program("pgbouncer", "pgbouncer")
     behind = make_url(url)
     (listen,) = free_ports(1)

@@ -1,4 +1,4 @@
-"""Databases as they are really reached: with TLS, behind a pooler, on several hosts."""
+"""Database URLs as used in production: with TLS, behind a pooler and with several hosts."""
 
 from collections.abc import Iterator, Mapping
 from pathlib import Path
@@ -24,7 +24,7 @@ def folder(tmp_path_factory: pytest.TempPathFactory) -> Path:
 
 @pytest.fixture(scope="module")
 def secured(folder: Path, shared_database: str, passwords: Mapping[str, str]) -> Iterator[str]:
-    """Address of a server that speaks TLS only."""
+    """The URL of a server that accepts only TLS."""
     with pgbouncer(folder, as_role(shared_database, "people", passwords["people"]), tls="require") as url:
         yield url
 

@@ -1,4 +1,4 @@
-"""What left for ESR before records were items of their own is an item after the migration, and back again."""
+"""The migration that turns completions already sent to ESR into items, and its downgrade."""
 
 from collections.abc import AsyncIterator, Mapping
 from datetime import datetime

@@ -1,4 +1,4 @@
-"""What a batch reads does not grow with what is stored, even while the database knows nothing of its tables yet."""
+"""The rows that a batch reads do not grow with the table, even before the table has been analysed."""
 
 from collections.abc import AsyncIterator, Mapping
 
@@ -21,15 +21,15 @@ VPD = "999"
 STORED = 15_000
 BATCH = 500
 MOST_ROWS = 4 * BATCH
-"""Rows a statement may touch: those of the batch, each by more than one way perhaps."""
+"""The rows a statement may read: those of the batch, each possibly by several access paths."""
 
 
 @pytest.fixture
 async def connection(module_database: str, passwords: Mapping[str, str]) -> AsyncIterator[AsyncConnection]:
-    """A transaction in which a trust has a lot that was never analysed; nothing of it stays.
+    """A transaction with many unanalysed rows for one trust. It is rolled back afterwards.
 
-    The database must not analyse the tables meanwhile: nobody but this transaction sees rows, so it would note many
-    pages without any. Where rows are committed or gone for good, it never comes to that.
+    The tables must not be analysed meanwhile: only this transaction sees the rows, so the statistics would show many
+    pages without rows. That does not happen when rows are committed or vacuumed.
     """
     owner = make_engine(module_database, name="test", pool=1)
     async with owner.begin() as opened:
@@ -89,7 +89,7 @@ def _key(number: int) -> str:
 
 
 async def _read(connection: AsyncConnection, table: str) -> int:
-    """Return how many rows of a table this transaction has read so far, by whichever way."""
+    """Return how many rows of a table this transaction has read, by any access path."""
     return int((await connection.execute(text(_ROWS), {"table": table})).scalar_one())
 
 

@@ -1,4 +1,4 @@
-"""Migrating while services are at work: nobody waits for long, and what somebody holds is waited for."""
+"""Migrating while services run: the migration waits for locks without blocking others for long."""
 
 import asyncio
 from collections.abc import AsyncIterator, Mapping
@@ -39,7 +39,7 @@ async def test_migrating_with_nothing_to_do_waits_for_no_table(
 
 
 async def waiting_change(connection: AsyncConnection) -> None:
-    """Wait until somebody wants a table for itself and cannot have it."""
+    """Wait until a session is blocked on an exclusive table lock."""
     wanted = text("SELECT count(*) FROM pg_locks WHERE NOT granted AND mode = 'AccessExclusiveLock'")
     async with asyncio.timeout(TIMEOUT_SECONDS):
         while True:
@@ -119,7 +119,7 @@ async def test_an_index_is_built_while_others_write_and_one_that_was_broken_off_
         going = asyncio.create_task(migrate(engine, passwords, ["people"]))
         async with asyncio.timeout(TIMEOUT_SECONDS):
             while True:
-                if await other.scalar(valid) is False:  # it is being built, and waits for the work
+                if await other.scalar(valid) is False:  # the index is being built and waits for the open transaction
                     break
                 await other.rollback()
         await other.execute(touch)

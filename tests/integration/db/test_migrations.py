@@ -1,4 +1,4 @@
-"""What a migrated database is: the tables the code speaks of, and walls between services and between trusts."""
+"""A migrated database has the tables that the code declares, and isolates services and trusts."""
 
 import asyncio
 import importlib
@@ -46,7 +46,7 @@ TABLES: Final[list[tuple[str, Table]]] = [
     (service, table) for service in SERVICES for table in METADATA[service].sorted_tables
 ]
 ADDED_TO_ONLY: Final = {"console.actions", "console.deeds", "console.edits"}
-"""Tables whose rows the database keeps from being changed or deleted."""
+"""Tables in which the database forbids updates and deletes."""
 each_service = pytest.mark.parametrize("service", SERVICES)
 each_table = pytest.mark.parametrize(
     ("service", "table"), TABLES, ids=[f"{service}.{table.name}" for service, table in TABLES]
@@ -68,7 +68,7 @@ async def admin(module_database: str) -> AsyncIterator[AsyncEngine]:
         yield engine
 
 
-# --- the schema is the one the code speaks of -------------------------------------------------------------------
+# --- the schema matches the code ---
 
 
 @each_service
@@ -106,7 +106,7 @@ ORDER BY 1, 2
 
 
 async def catalogue(engine: AsyncEngine, service: str) -> dict[str, list[tuple[Any, ...]]]:
-    """Everything PostgreSQL knows of a schema's tables, defaults, conditions of indexes and comments included."""
+    """Return PostgreSQL's description of a schema's tables, including defaults, index conditions and comments."""
     async with engine.connect() as connection:
         questions = {"columns": _COLUMNS, "indexes": _INDEXES, "constraints": _CONSTRAINTS}
         return {
@@ -226,7 +226,7 @@ async def test_the_trust_leads_every_primary_key_and_every_unique_index(admin: A
     assert len(found) >= tables == len(METADATA[service].tables)
 
 
-# --- walls between services -------------------------------------------------------------------------------------
+# --- isolation between services ---
 
 
 @each_service
@@ -315,11 +315,11 @@ async def test_no_role_of_ours_is_more_than_a_login(admin: AsyncEngine) -> None:
     assert dict(map(tuple, roles)) == logins | {f"{login}_reader": False for login in logins}
 
 
-# --- walls between trusts ---------------------------------------------------------------------------------------
+# --- isolation between trusts ---
 
 
 def row(table: Table, vpd: str) -> dict[str, Any]:
-    """Some row of a table."""
+    """Return a sample row for a table."""
     samples: dict[type[Any], Any] = {
         BigInteger: 1,
         Integer: 1,

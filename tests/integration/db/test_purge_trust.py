@@ -1,4 +1,4 @@
-"""A trust that has left is forgotten in every table, and no other trust is."""
+"""A trust that has left is purged from every table, and no other trust is affected."""
 
 import asyncio
 from collections.abc import AsyncIterator
@@ -18,7 +18,7 @@ LEFT, STAYS = "991", "992"
 
 @pytest.fixture
 async def admin(database: str) -> AsyncIterator[AsyncEngine]:
-    """An administrator's way to a database that holds a row of both trusts in every table."""
+    """An administrator's engine on a database with one row of each trust in every table."""
     engine = make_engine(database, name="test", pool=2)
     async with engine.begin() as connection:
         for _, table in TABLES:

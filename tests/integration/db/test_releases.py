@@ -1,5 +1,6 @@
-"""One release beside the next, and one after the other: the last one works on the newest tables, and the newest code
-on what every release has stored. ``tests/released`` holds what they left.
+"""Compatibility between releases, using the dumps and statements in ``tests/released``.
+
+The last release must work on the newest tables, and the newest code on every release's data.
 """
 
 import gzip
@@ -96,7 +97,7 @@ async def test_the_next_night_goes_on_from_what_a_release_stored(release: str, t
 
 
 async def refused(url: str, release: str) -> list[str]:
-    """Plan every statement of a release, as its services would; return what PostgreSQL says against them."""
+    """Plan every statement of a release under its service's role, and return PostgreSQL's errors."""
     told = []
     connection = await asyncpg.connect(url)
     await connection.execute("SET plan_cache_mode = force_generic_plan")

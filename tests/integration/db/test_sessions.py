@@ -1,4 +1,4 @@
-"""What a new session asks the server before its first work."""
+"""The type introspection that a new database session performs."""
 
 from sqlalchemy import text
 

@@ -1,4 +1,4 @@
-"""Queues of a test's own, and patient ways to look at them."""
+"""Per-test queues, and helpers that wait for their messages."""
 
 import asyncio
 from collections.abc import Awaitable, Sequence
@@ -17,11 +17,15 @@ LENGTH = 2_500
 SOON = 25.0
 """Seconds after which a wait fails. Less than the client's own timeout of 30, which would otherwise hide a hang."""
 QUIET = 0.3
-"""Seconds of silence that count as nothing coming."""
+"""How long to wait before concluding that nothing will arrive."""
 
 
 def topology(name: str, length: int = LENGTH) -> Topology:
-    """``people`` takes persons and the events of this test, ``all`` takes everything, ``deep`` needs two words."""
+    """Return a test's queues.
+
+    ``people`` gets person records and the test's events, ``all`` every record, ``deep`` three-word keys and locations,
+    and ``idle`` nothing.
+    """
     records = f"{name}.records"
     return Topology(
         exchanges=(records, EVENTS, DEAD),
@@ -53,7 +57,7 @@ async def take(subscription: Subscription, count: int) -> list[Message]:
 
 
 async def drain(broker: Broker, queue: str, count: int) -> list[Message]:
-    """Take ``count`` messages out of a queue for good."""
+    """Consume and acknowledge ``count`` messages."""
     async with broker.subscribe(queue, prefetch=max(count, 1)) as subscription:
         taken = await take(subscription, count)
         await subscription.ack()
@@ -67,7 +71,7 @@ async def assert_silent(subscription: Subscription) -> None:
 
 
 async def depth_becomes(broker: Broker, queue: str, wanted: int) -> None:
-    """Wait for a count; a broker may tell of it a moment after the acknowledgement."""
+    """Wait for a queue depth. A broker may report it shortly after the acknowledgement."""
     await eventually(lambda: broker.depth(queue), lambda depth: depth == wanted)
 
 

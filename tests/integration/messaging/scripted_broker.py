@@ -1,4 +1,4 @@
-"""A broker that answers as it is told: RabbitMQ chooses the order of its confirms itself, and never the odd one."""
+"""A fake AMQP broker with scripted confirms, for orders that RabbitMQ cannot be made to produce."""
 
 import asyncio
 from collections.abc import Callable, Sequence
@@ -11,15 +11,15 @@ from pamqp.body import ContentBody
 from pamqp.header import ContentHeader
 
 Answer = Callable[[int], Sequence[Frame]]
-"""Told how many messages have come over the channel; returns the frames to send now."""
+"""Takes the number of messages received on the channel and returns the frames to send now."""
 
 _CAPABILITIES = {"publisher_confirms": True, "basic.nack": True, "connection.blocked": True}
 
 
 class ScriptedBroker:
-    """Speaks AMQP 0-9-1 to one client, as far as publishing goes. Whatever is declared is there.
+    """Speaks enough AMQP 0-9-1 for one client to publish. Every declaration succeeds.
 
-    ``bodies`` holds what was published, in order. ``answer`` is called after each message.
+    ``bodies`` has the published bodies in order. ``respond`` is called after each message.
     """
 
     def __init__(self, answer: Answer) -> None:
@@ -49,7 +49,7 @@ class ScriptedBroker:
         await asyncio.gather(*self._links, return_exceptions=True)
 
     def say(self, said: Frame, channel: int) -> None:
-        """Send a frame nobody asked for, over the connection that publishes."""
+        """Send an unsolicited frame on the publishing connection."""
         assert self._writer is not None
         self._writer.write(frame.marshal(said, channel))
 

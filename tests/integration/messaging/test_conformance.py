@@ -1,4 +1,4 @@
-"""What every broker promises: one suite for the one in memory and for RabbitMQ."""
+"""The broker contract: one suite for both the in-memory broker and RabbitMQ."""
 
 import asyncio
 import secrets
@@ -84,7 +84,7 @@ async def _bench(request: pytest.FixtureRequest, length: int) -> AsyncIterator[B
         await broker.stop()
 
 
-# --- what a message carries -------------------------------------------------------------------------------------
+# --- message properties ---
 
 
 FULL = Message(
@@ -130,7 +130,7 @@ async def test_a_message_addressed_elsewhere_keeps_its_type(bench: Bench) -> Non
     assert sent.type == "person.upsert"
 
 
-# --- where it goes ----------------------------------------------------------------------------------------------
+# --- routing ---
 
 
 async def test_a_star_stands_for_one_word_and_a_hash_for_any_number(bench: Bench) -> None:
@@ -190,7 +190,7 @@ async def test_an_event_in_which_nobody_is_interested_is_no_failure(bench: Bench
     await bench.broker.publish([msgspec.structs.replace(bench.message("nobody.Listens"), exchange=EVENTS)])
 
 
-# --- taking and acknowledging -----------------------------------------------------------------------------------
+# --- consuming and acknowledging ---
 
 
 async def test_what_was_not_acknowledged_comes_back_when_the_subscription_closes(bench: Bench) -> None:
@@ -325,7 +325,7 @@ async def test_messages_of_a_batch_that_was_cancelled_while_it_filled_are_not_ac
         returned: list[Message] = []
 
         async def fill() -> None:
-            while True:  # the broker in memory does not wait for company, so it is asked again
+            while True:  # the in-memory broker does not wait to fill a batch, so call it again
                 returned.extend(await subscription.next(10, 60.0))
 
         with pytest.raises(TimeoutError):
@@ -339,7 +339,7 @@ async def test_messages_of_a_batch_that_was_cancelled_while_it_filled_are_not_ac
     assert sorted(ids(returned)) == ["id-0", "id-1"]
 
 
-# --- counting, limits, many, again ------------------------------------------------------------------------------
+# --- depth, limits, volume and restarts ---
 
 
 async def test_the_depth_counts_what_waits_and_not_what_was_handed_out(bench: Bench) -> None:

@@ -1,4 +1,4 @@
-"""Publishing in whole windows: every message gets its answer, whatever the order in which a broker gives it."""
+"""Windowed publishing: every message gets its confirm, in whatever order the broker sends them."""
 
 import asyncio
 import random
@@ -22,7 +22,7 @@ from tests.integration.messaging.queues import QUIET, SOON, assert_unavailable, 
 from tests.integration.messaging.scripted_broker import Answer, ScriptedBroker
 
 FULL = MAX_WINDOW_MESSAGES * MAX_WINDOWS_IN_FLIGHT
-"""Messages that may be on their way at once."""
+"""The maximum number of unconfirmed messages."""
 
 
 def message(number: int, body: bytes = b"{}") -> Message:
@@ -33,7 +33,7 @@ def messages(count: int, first: int = 0) -> list[Message]:
     return [message(number) for number in range(first, first + count)]
 
 
-# --- a broker that answers as it is told ------------------------------------------------------------------------
+# --- scripted broker ---
 
 
 @asynccontextmanager
@@ -55,7 +55,7 @@ def nack(tag: int, *, multiple: bool = False) -> Frame:
 
 
 def mixed_up(first: int, last: int, seed: int) -> Iterator[Frame]:
-    """Confirm these tags in any order, one by one or all up to one."""
+    """Confirm these tags in random order, singly or with ``multiple``."""
     dice = random.Random(seed)
     pending = list(range(first, last + 1))
     dice.shuffle(pending)
@@ -171,14 +171,14 @@ async def test_a_broker_that_blocks_publishers_for_too_long_counts_as_unavailabl
         await asyncio.sleep(QUIET)
         await assert_unavailable(broker.publish(messages(3)))
         server.say(commands.Connection.Unblocked(), 0)
-        server.bodies.clear()  # a new channel counts anew
+        server.bodies.clear()  # a new channel restarts its delivery tags
         await asyncio.wait_for(broker.publish(messages(1)), SOON)
 
 
 async def test_a_confirm_that_never_comes_is_waited_for_until_the_deadline_only() -> None:
     async with scripted(lambda count: [ack(1)] if count == 1 else []) as (server, broker):
         await assert_unavailable(broker.publish(messages(2)))
-        server.bodies.clear()  # a new channel counts anew
+        server.bodies.clear()  # a new channel restarts its delivery tags
         await asyncio.wait_for(broker.publish(messages(1)), SOON)
 
 
@@ -287,7 +287,7 @@ async def test_a_full_queue_in_the_middle_of_a_window_is_told_and_the_other_queu
         sent = to(free, messages(20)) + to(full, messages(460, 20)) + to(free, messages(20, 480))
 
         async def publish_until_refused() -> None:
-            while True:  # a quorum queue may take more than its limit before it says no
+            while True:  # a quorum queue may exceed its limit before it refuses
                 await broker.publish(sent)
                 await drain(broker, free, 40)
 

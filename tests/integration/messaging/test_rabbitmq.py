@@ -1,4 +1,4 @@
-"""What only RabbitMQ can do to us: die, fall silent, run out of memory, hold other queues than ours, give up."""
+"""RabbitMQ-specific failures: node death, silence, memory alarms, mismatched queues and delivery limits."""
 
 import asyncio
 import gc
@@ -66,7 +66,7 @@ async def network(rabbitmq_url: str) -> AsyncIterator[Network]:
 
 @pytest.fixture
 async def distant(network: Network, queues: Topology) -> AsyncIterator[RabbitBroker]:
-    """A broker behind a network that tests can disturb."""
+    """A broker behind a proxy that tests can cut or freeze."""
     async for started in _started(network.url, queues):
         yield started
 
@@ -194,7 +194,7 @@ async def test_cancelling_a_publish_that_hangs_is_prompt_and_leaves_a_broker_tha
 async def test_whatever_moment_a_call_is_cancelled_at_it_ends_as_cancelled(
     broker: RabbitBroker, queues: Topology, call: str
 ) -> None:
-    # The client library takes some cancellations for a failure of its own; a service would then never stop.
+    # The client library mistakes some cancellations for its own failures; a service would then never stop.
     calls: dict[str, Callable[[], Awaitable[object]]] = {
         "publish": lambda: broker.publish([to_people(queues).to("", f"{people(queues)}.dead-letters")] * 20),
         "subscribe": lambda: enter(broker, queues),
@@ -204,7 +204,7 @@ async def test_whatever_moment_a_call_is_cancelled_at_it_ends_as_cancelled(
 
     async def for_ever() -> None:
         while True:
-            with suppress(BrokerUnavailableError):  # what came before may have cost the connection
+            with suppress(BrokerUnavailableError):  # an earlier cancellation may have closed the connection
                 await calls[call]()
 
     dice = random.Random(3)
@@ -235,7 +235,7 @@ async def test_a_connection_whose_opening_is_cancelled_as_it_succeeds_is_not_lef
     await asyncio.wait([opening], timeout=SOON)
     assert opening.cancelled()
     [connection] = opened
-    with suppress(AMQPError):  # that it was lost
+    with suppress(AMQPError):  # it reports the lost connection
         await asyncio.wait_for(connection.closing, SOON)
 
 
@@ -321,7 +321,7 @@ async def test_a_connection_is_shown_by_the_broker_under_the_name_of_what_it_is_
     assert '{"connection_name","publish"}' in shown
 
 
-# --- queues that are not as they should be ----------------------------------------------------------------------
+# --- missing or mismatched queues ---
 
 
 async def test_a_consumer_whose_queue_is_deleted_is_told_instead_of_waiting_for_ever(
@@ -355,7 +355,7 @@ async def test_a_message_whose_binding_was_removed_from_the_broker_is_refused_as
 
 
 def safe(queue: str) -> dict[str, Any]:
-    """What makes dead-lettering lossless, written out by hand."""
+    """The queue arguments that make dead-lettering lossless, independent of the code under test."""
     return {
         "x-queue-type": "quorum",
         "x-max-length": LENGTH,
@@ -403,7 +403,7 @@ async def test_a_queue_that_is_there_with_unsafe_settings_is_refused_at_the_star
     async with await aio_pika.connect(rabbitmq_url) as connection:
         channel = await connection.channel()
         await channel.declare_queue(people(queues), durable=True, arguments=arguments)
-        with pytest.raises(ChannelPreconditionFailed):  # else the broker would not tell the two apart either
+        with pytest.raises(ChannelPreconditionFailed):  # confirms that the broker distinguishes the two
             await channel.declare_queue(people(queues), durable=True, arguments=safe(people(queues)))
     stranger = RabbitBroker(rabbitmq_url, queues)
     try:
@@ -437,7 +437,7 @@ async def test_starting_twice_and_from_two_replicas_at_once_declares_the_same(
         await replica.stop()
 
 
-# --- the broker gives up ----------------------------------------------------------------------------------------
+# --- dead-lettering by the broker ---
 
 
 async def test_a_message_that_ends_its_consumer_each_time_becomes_a_dead_letter_of_the_broker(

@@ -1,4 +1,4 @@
-"""What the broker may do to queues, letters and messages behind our back, and how the bridge goes on by itself."""
+"""Automatic recovery from what the broker does to queues, dead letters and messages on its own."""
 
 import asyncio
 import secrets
@@ -58,7 +58,7 @@ async def test_a_dead_letter_outlasts_any_number_of_consumers_that_end_with_it_i
 async def former(
     rabbitmq_url: str, broker: RabbitBroker, queues: Topology, monkeypatch: pytest.MonkeyPatch
 ) -> AsyncIterator[str]:
-    """A dead-letter queue as release 0.1 declared it, with 700 letters. An empty one goes soon."""
+    """A dead-letter queue as release 0.1 declared it, with 700 messages. It is deleted soon after it is empty."""
     monkeypatch.setattr(rabbit_legacy_queues, "MIN_EMPTY_SECONDS", 1.0)
     monkeypatch.setattr(rabbit_legacy_queues, "RECEIVE_TIMEOUT_SECONDS", 1.0)
     queue = queues.queues[0]
@@ -72,8 +72,8 @@ async def former(
 
 
 async def carried_over(broker: RabbitBroker) -> None:
-    """Do as the console's job does: a closed consumer's letters come back, and are carried over, a moment later."""
-    async with asyncio.timeout(12 * SOON):  # each round asks the broker for several consumers
+    """Retry the carry-over as the console's job does, since a closed consumer's messages are requeued late."""
+    async with asyncio.timeout(12 * SOON):  # each attempt opens several consumers
         while not await broker.carry_over():
             pass
 
@@ -137,7 +137,7 @@ async def test_whoever_waits_behind_others_for_a_broker_that_does_not_answer_is_
     assert {type(one) for one in found} == {BrokerUnavailableError}
 
 
-# --- consumers that end -----------------------------------------------------------------------------------------
+# --- consumers that stop ---
 
 
 async def test_of_many_messages_only_the_one_that_ends_its_consumer_each_time_is_given_up(
@@ -150,7 +150,7 @@ async def test_of_many_messages_only_the_one_that_ends_its_consumer_each_time_is
     try:
         await broker.publish(to(queue.name, 300))
         while await broker.depth(queue.dead) == 0:
-            with suppress(TimeoutError):  # the broker takes a moment to give it up
+            with suppress(TimeoutError):  # the broker takes a moment to dead-letter it
                 async with broker.subscribe(queue.name, prefetch=1_000) as subscription, asyncio.timeout(3):
                     while "id-150" not in (batch := ids(await subscription.next(500, 0.01))):
                         await subscription.ack()
@@ -180,7 +180,7 @@ async def test_a_consumer_that_is_ended_in_a_hurry_takes_no_messages_with_it(
         async with asyncio.timeout(SOON):
             while await broker.depth(queue):
                 pass
-        while not ending.done():  # as often as it is told, as when a service has no time left
+        while not ending.done():  # cancel repeatedly, as when a service's grace period has run out
             ending.cancel()
             await asyncio.sleep(0)
         assert len(await drain(broker, queue, 1)) == 1
@@ -200,7 +200,7 @@ async def test_who_consumed_over_a_lost_connection_does_not_wait_for_the_broker_
         await asyncio.wait_for(consume(), SOON)
 
 
-# --- a broker that has forgotten everything ---------------------------------------------------------------------
+# --- a broker that has lost its state ---
 
 
 async def test_a_broker_that_comes_back_empty_gets_its_queues_again_from_whoever_speaks_first(
@@ -234,7 +234,7 @@ async def test_a_queue_that_somebody_deleted_is_there_again_at_the_second_try(
     assert ids(await drain(broker, queue, 1)) == ["id-0"]
 
 
-# --- messages that the broker or a stranger makes odd -----------------------------------------------------------
+# --- oversized messages ---
 
 
 async def test_a_message_larger_than_the_broker_allows_is_told_as_such_each_time(

@@ -1,4 +1,4 @@
-"""``competency`` on a real database, told of people and of learning; asked for compliance."""
+"""A test rig that runs ``competency`` on a real database, feeds it people and learning, and queries compliance."""
 
 import itertools
 from collections.abc import AsyncIterator, Mapping, Sequence
@@ -45,7 +45,7 @@ Said = tuple[str, dict[str, str]]
 
 @dataclass(slots=True)
 class Rig:
-    """The service, and what a reader of its tables sees."""
+    """The service's handlers, and a reader of its tables."""
 
     competency: CompetencyHandlers
     work: UnitOfWorkFactory
@@ -82,7 +82,7 @@ class Rig:
             pass
 
     async def tell(self, *people: events.Person) -> None:
-        """Have ``people`` tell of people, as a change of each."""
+        """Deliver an ``EmployeeChanged`` event for each person."""
         messages = []
         for one in people:
             self.told[one.person_id] = one
@@ -112,7 +112,7 @@ class Rig:
             return rows
 
     async def stands(self, day: date = DAY, **chosen: Any) -> list[str]:
-        """Who stands how with what, as short texts."""
+        """Return each person's status for each requirement, as short strings."""
         rows = await self.people("all", day, **chosen)
         return sorted(f"{row['person_id']} {row['requirement']}: {row['status']}" for row in rows)
 
@@ -126,7 +126,7 @@ class Rig:
 async def rigged(
     database: str, passwords: Mapping[str, str], compliance: Mapping[str, Any] | None = None
 ) -> AsyncIterator[Rig]:
-    """Start the service on a database that is told of four definitions."""
+    """Start the service with four competence definitions loaded."""
     config = BridgeConfig.model_validate(
         {"trusts": [{"vpd": VPD, "mappings": MAPPINGS, "compliance": compliance or {}}]}
     )

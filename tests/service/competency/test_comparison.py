@@ -1,4 +1,4 @@
-"""What ESR answered and what its full files show of it; completions that the LMS takes back."""
+"""Comparing ESR's confirmations with its full files, and completions that the LMS withdraws."""
 
 from collections.abc import Mapping
 from datetime import datetime

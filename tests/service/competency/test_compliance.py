@@ -1,4 +1,4 @@
-"""Compliance on a real database: who needs what, who holds it until when, and the figures of it."""
+"""Compliance on a real database: requirements, validity periods and statistics."""
 
 from collections.abc import Mapping
 from datetime import date

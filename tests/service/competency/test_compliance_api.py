@@ -1,4 +1,4 @@
-"""Compliance by HTTP and by command: JSON, CSV and XLSX, and the same answers either way."""
+"""Compliance over HTTP and from the command line: JSON, CSV and XLSX, with the same results either way."""
 
 import csv
 import io
@@ -26,7 +26,7 @@ NAME = '=HYPERLINK("http://x.example")'
 
 @pytest.fixture
 async def told(module_database: str) -> None:
-    """Two employees of trust 991, one of them of a ward with an odd name, and one of trust 992."""
+    """Two employees of trust 991, one in a ward whose name looks like a formula, and one of trust 992."""
     engine = make_engine(module_database, name="test")
     async with engine.begin() as connection:
         for vpd, person_id, ward in (("991", "1", NAME), ("991", "2", "Ward 2"), ("992", "3", "Ward 3")):
@@ -129,7 +129,7 @@ def run(*arguments: str, code: int = 0) -> str:
 
 @pytest.fixture(scope="module")
 def folder(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Path]:
-    """A folder in which the story's full file was taken; two subjects are required of everybody."""
+    """A folder with the story's full file applied and two subjects required of everybody."""
     folder = tmp_path_factory.mktemp("compliance")
     trust = story.trust("999", {"driver": "files"})
     rules = [{"subject": "fire_safety"}, {"subject": "safeguarding_adults"}]

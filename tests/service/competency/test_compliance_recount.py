@@ -1,4 +1,4 @@
-"""Figures equal a recount from the facts, made here by other means: whatever happened, on any day, in any order."""
+"""The statistics equal an independent recount from the facts, for any history, day and order."""
 
 import random
 from collections import Counter
@@ -49,11 +49,11 @@ RULES: list[dict[str, Any]] = [
 ]  # fmt: skip
 
 Wanted = tuple[str, str]
-"""Subject and level, or the ID of a competence and nothing."""
+"""A subject and level, or a competence ID and an empty string."""
 
 
 def invented(draw: random.Random) -> tuple[list[Person], list[Said]]:
-    """Invent people and what files say of them."""
+    """Generate random people and records about them."""
 
     def day(spread: int = 400) -> str:
         return (DAY + timedelta(days=draw.randint(-spread, spread))).isoformat()
@@ -86,13 +86,13 @@ def invented(draw: random.Random) -> tuple[list[Person], list[Said]]:
         )
 
     people = [told(one, revision) for revision in (1, 2) for one in IDS]
-    people.append(person("1", 3, position_id="P1"))  # somebody, at least, of whom something is required
+    people.append(person("1", 3, position_id="P1"))  # so that at least one person has a requirement
     sure = [required("R9", FIRE, position_id="P1"), achieved("1", FIRE, "2026-02-20", "2026-05-01", key="E99")]
     return people, sure + [said() for _ in range(60)]
 
 
 class Recount:
-    """The same question, answered from the facts one person and one requirement at a time."""
+    """A reference implementation that computes compliance from the facts, one person and requirement at a time."""
 
     def __init__(self, facts: list[Mapping[str, Any]], told: Mapping[str, Person], compliance: dict[str, Any]) -> None:
         elements = [one for one in facts if one["entity"] == "competency_element"]
@@ -104,7 +104,7 @@ class Recount:
         self.rules = compliance.get("rules", [])
 
     def count(self, day: date) -> Counter[tuple[str, Wanted, str]]:
-        """Return how often each human, requirement and status is there: once, or it is wrong."""
+        """Count each combination of person, requirement and status. Each must occur exactly once."""
         found: Counter[tuple[str, Wanted, str]] = Counter()
         for human in {one.same_as or one.person_id for one in self.told.values()}:
             records = [one for one in self.told.values() if (one.same_as or one.person_id) == human]
@@ -173,7 +173,7 @@ class Recount:
         return within[0] if within else "compliant"
 
     def held(self, person_id: str) -> list[tuple[str, str, str]]:
-        """Competence, first and last day; of two records of one day the dated one, then the later."""
+        """Return (competence, first day, last day). Of two records for one day, the later explicit expiry wins."""
         records = [
             (one["competence_id"], one["date_from"], one.get("date_to", ""))
             for one in self.achieved
@@ -218,7 +218,7 @@ async def test_figures_equal_a_recount_from_the_facts(
     people, said = invented(draw)
     async with rigged(database, passwords, compliance) as rig:
         assert [one["certification"] for one in MAPPINGS] == list(CERTIFIED)
-        while people or said:  # people keep their order here, and come before, among and after what is said of them
+        while people or said:  # people keep their order, but arrive before, among and after their records
             if people and (not said or draw.random() < 0.3):
                 await rig.tell(people.pop(0))
             else:
@@ -239,7 +239,7 @@ async def test_figures_equal_a_recount_from_the_facts(
 
 
 async def figures_agree(rig: Rig, day: date, rows: list[dict[str, Any]]) -> None:
-    """Each figure is the length of the list behind it, and the groups add up."""
+    """Assert that each statistic equals the length of its list, and that the groups add up."""
     columns = {"organisation": "organisation_id", "staff-group": "staff_group", "subject": "subject"}
     for by, column in columns.items():
         found = await rig.figures(by, day)  # type: ignore[arg-type]

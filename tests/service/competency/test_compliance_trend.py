@@ -1,4 +1,4 @@
-"""The course of compliance over months, worked out from what is known today."""
+"""The monthly compliance trend, computed from today's data."""
 
 from collections.abc import Mapping
 from datetime import date

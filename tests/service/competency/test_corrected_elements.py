@@ -1,4 +1,4 @@
-"""ESR may correct who has learnt something: it is taken from one person and given to the other."""
+"""ESR may correct whose training a record is, which moves it from one person to another."""
 
 from collections.abc import Mapping
 
@@ -51,7 +51,7 @@ async def test_a_completion_that_is_taken_back_and_counts_again_is_told_although
         for withdrawn in ({}, {"withdrawn": "yes"}, {}):
             await rig.take((kind, said | withdrawn))
             if not withdrawn:
-                await rig.take(achieved("1", FIRE, "2026-03-02"))  # as ESR repeats what it was told
+                await rig.take(achieved("1", FIRE, "2026-03-02"))  # ESR's feed echoes what it was sent
         assert await rig.rows("decisions", "source, verdict") == [
             ("esr", "mirror"),
             ("lms", "removed"),

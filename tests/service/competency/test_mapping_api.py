@@ -1,4 +1,4 @@
-"""Mappings by HTTP and by command: the same answers, and refusals that say why."""
+"""Mappings over HTTP and from the command line: the same results, and refusals with a reason."""
 
 import json
 from pathlib import Path
@@ -64,7 +64,7 @@ def run(*arguments: str, code: int = 0) -> str:
 
 @pytest.fixture
 def folder(tmp_path: Path) -> Path:
-    """A folder in which the story's full file was taken; nothing but fire safety is mapped."""
+    """A folder with the story's full file applied and only fire safety mapped."""
     trust = story.trust("999", {"driver": "files"})
     trust["mappings"] = [one for one in trust["mappings"] if one["certification"] == "FIRE"]
     (tmp_path / "bridge.yaml").write_text(yaml.safe_dump({"trusts": [trust]}))

@@ -1,4 +1,4 @@
-"""What is not mapped is told, and only that; each with the certification of the LMS that fits it."""
+"""Exactly the unmapped training is reported, each item with a proposed LMS certification."""
 
 from collections.abc import Mapping
 
@@ -11,7 +11,7 @@ from tests.service.competency.test_mapping_versions import BOTH, COOKING, FIRE, 
 
 
 async def listed(rig: Rig, *names: str) -> None:
-    """Have the LMS tell of certifications."""
+    """Deliver the LMS's list of certifications."""
     there = tuple(events.ListedCertification(name[:3].upper(), name, "expiry", "3 year", "3 month") for name in names)
     said = events.CertificationsListed(vpd=VPD, cause=events.Cause("", "", 0), number=1, certifications=there)
     body = events.encode(said)

@@ -1,4 +1,4 @@
-"""What was decided on a person and why, where ESR and the LMS come to differ, and what a report of the LMS tells."""
+"""The reasons given for decisions, warnings of differences between ESR and the LMS, and LMS reports."""
 
 from collections.abc import Mapping
 from typing import Any

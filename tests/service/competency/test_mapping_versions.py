@@ -1,4 +1,4 @@
-"""Versions of mappings on a real database: drafted, checked, previewed, applied, undone, and proposed by themselves."""
+"""Mapping versions on a real database: drafting, checking, previewing, applying, undoing and automatic drafts."""
 
 import itertools
 from collections.abc import AsyncIterator, Mapping
@@ -42,7 +42,7 @@ Said = tuple[str, dict[str, str]]
 
 @dataclass(slots=True)
 class Rig:
-    """One replica of the service and what it told."""
+    """One replica of the service and the events it published."""
 
     competency: CompetencyHandlers
     work: UnitOfWorkFactory
@@ -52,7 +52,7 @@ class Rig:
     numbers: Any = field(default_factory=lambda: itertools.count(1))
 
     async def take(self, *said: Said) -> None:
-        """Handle a file, and all that follows."""
+        """Handle a file's records and run until idle."""
         number = next(self.numbers)
         messages = [
             Message(
@@ -72,7 +72,7 @@ class Rig:
         await self.settle()
 
     async def hire(self, *person_ids: str) -> None:
-        """Have people told of."""
+        """Deliver an ``EmployeeHired`` event for each person."""
         cause = events.Cause("feed", "F0001", 1)
         for one in person_ids:
             person = events.Person(person_id=one, state="employee", revision=1, hire_date="2026-01-01")
@@ -82,12 +82,12 @@ class Rig:
             await self.competency.on_events([Message(exchange=EVENTS, type=name, message_id=one, vpd=VPD, body=body)])
 
     async def settle(self) -> None:
-        """Let the tick do all that waits."""
+        """Run the tick until no work is left."""
         while await self.competency.tick():
             pass
 
     async def holds(self) -> list[str]:
-        """What each person has, as decided."""
+        """Return the current decisions for each person, as short strings."""
         async with self.work.engine.connect() as connection:
             rows = await connection.execute(
                 text(
@@ -98,7 +98,7 @@ class Rig:
             return [f"{row.person_id} {row.verdict} {row.certification}".strip() for row in rows]
 
     def names(self) -> list[str]:
-        """The events told since the last time."""
+        """Return the sorted names of the events published since the last call."""
         told = [type(one).__name__ for one in self.told]
         self.told.clear()
         return sorted(told)
@@ -188,7 +188,7 @@ async def test_a_trust_without_versions_works_by_bridge_yaml(database: str, pass
 
 
 def configured(rig: Rig, *mappings: dict[str, str]) -> None:
-    """Start the service anew with other mappings in ``bridge.yaml``, as changed settings do."""
+    """Restart the handlers with other mappings in ``bridge.yaml``, as a settings reload does."""
     config = BridgeConfig.model_validate({"trusts": [{"vpd": VPD, "mappings": mappings}]})
     rig.competency = CompetencyHandlers(rig.work, config)
 

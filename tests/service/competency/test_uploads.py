@@ -1,4 +1,4 @@
-"""What went to the LMS in files is written again until a report shows it; and the certifications the LMS lists."""
+"""Uploads to the LMS are repeated until a report shows them. Also tests the LMS's list of certifications."""
 
 from collections.abc import AsyncIterator, Mapping
 from datetime import timedelta
@@ -30,7 +30,7 @@ def standing(person: str, day: str = "", status: str = "certified") -> Said:
 
 
 async def written(rig: Rig, person: str, revision: int) -> None:
-    """Have outbound say that the certification is in a file."""
+    """Deliver outbound's event that the certification was written to a file."""
     said = events.CertificationDelivered(
         vpd=VPD, cause=NOBODYS, person_id=person, key=f"{person}100", revision=revision, as_="certification"
     )
@@ -38,7 +38,7 @@ async def written(rig: Rig, person: str, revision: int) -> None:
 
 
 async def reported(rig: Rig, *rows: Said, patience: timedelta = REPORT_GRACE_PERIOD) -> list[tuple[str, int]]:
-    """Let a report come when it is time; return what is written again."""
+    """Deliver a report after the grace period, and return the uploads that are repeated."""
     rig.clock.set(rig.clock.now() + patience + timedelta(minutes=1))
     if rows:
         await rig.take(*rows)
@@ -62,7 +62,7 @@ async def test_what_a_report_does_not_show_is_written_again(rig: Rig) -> None:
     assert await reported(rig, standing("1", "2026-02-01"), standing("2", status="assigned")) == [("2", 2)]
     await written(rig, "2", 2)
     assert await reported(rig, standing("2", "2026-02-01")) == []
-    assert await reported(rig, standing("2", status="assigned")) == []  # what was seen is not looked for any more
+    assert await reported(rig, standing("2", status="assigned")) == []  # once seen, it is not checked again
 
 
 async def test_what_is_never_shown_is_left_to_a_person_after_some_times(rig: Rig) -> None:

@@ -1,4 +1,4 @@
-"""The service ``confirmations`` on a real database, without sockets: answers and events go in, events come out."""
+"""A test rig that runs ``confirmations`` on a real database, without sockets, and records its events."""
 
 from collections.abc import AsyncIterator, Mapping, Sequence
 from contextlib import asynccontextmanager
@@ -40,7 +40,7 @@ def cmc(number: int) -> str:
 
 
 def head(line: int = 2, number: int = FIRST, *, file: str = SENT, status: str = "SUCCESS", **said: str) -> Message:
-    """A CFH."""
+    """Return a CFH record: the header of a file's confirmation."""
     counts = {"records_read": "1", "records_success": "1", "records_warning": "0", "records_failed": "0"}
     return _record(
         "confirmation_file.upsert", number, line, {"confirmed_file": file, "file_status": status} | counts | said
@@ -56,7 +56,7 @@ def answer(
     position: int = 1,
     **said: str,
 ) -> Message:
-    """A CFD."""
+    """Return a CFD record: the confirmation of one completion."""
     columns = {
         "echoed_reference": reference, "load_status": status, "record_position": str(position),
         "confirmed_record_type": "TCA",
@@ -65,7 +65,7 @@ def answer(
 
 
 def refusal(reference: str = "R1", line: int = 3, number: int = FIRST, code: str = "B201", **said: Any) -> Message:
-    """A CFD that refuses."""
+    """Return a CFD record that rejects a completion."""
     return answer(reference, line, number, status="FAIL", message_type="ERROR", message_code=code, **said)
 
 
@@ -99,7 +99,7 @@ def said_event(event: events.Event) -> Message:
 
 @dataclass(slots=True)
 class Rig:
-    """One replica of the service and what it told."""
+    """One replica of the service and the events it published."""
 
     handlers: ConfirmationHandlers
     watch: ConfirmationMonitor
@@ -110,12 +110,12 @@ class Rig:
     dead: list[Message] = field(default_factory=list)
 
     async def hear(self, *said: Message) -> None:
-        """Handle messages, one after the other."""
+        """Handle messages one at a time."""
         for message in said:
             await self.together([message])
 
     async def together(self, said: Sequence[Message]) -> None:
-        """Handle messages in one batch of each queue."""
+        """Handle messages in one batch per queue."""
         answers = [one for one in said if one.exchange == RECORDS]
         rest = [one for one in said if one.exchange != RECORDS]
         if answers:
@@ -124,7 +124,7 @@ class Rig:
             await self.handlers.on_events(rest)
 
     async def look(self) -> None:
-        """Let the watch tell all there is."""
+        """Run the monitor until no work is left."""
         while await self.watch.run():
             pass
 
@@ -147,18 +147,18 @@ class Rig:
         return block.get(line).fate if block else Fate.PENDING
 
     async def odd(self) -> list[tuple[int, str]]:
-        """Line and reason of odd answers that stand."""
+        """Return the line and code of each unresolved anomaly."""
         found, _ = await self.read(lambda connection: stats.list_anomalies(connection, VPD))
         return [(one["line"], one["code"]) for one in found]
 
     def names(self) -> list[str]:
-        """The events told since the last time, by name."""
+        """Return the names of the events published since the last call."""
         told = [type(one).__name__ for one in self.told]
         self.told.clear()
         return told
 
     async def adds_up(self) -> None:
-        """Check that the counts of files are those of their items, and that nothing is lost between them."""
+        """Assert that each file's counts match its items."""
         wrong = await self.rows(
             "SELECT * FROM (SELECT vpd, sent_file, count(*) AS sent, count(*) FILTER (WHERE state = 'confirmed') AS c, "
             "count(*) FILTER (WHERE state = 'rejected') AS r, count(*) FILTER (WHERE state = 'open') AS o "

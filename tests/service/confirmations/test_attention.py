@@ -1,4 +1,4 @@
-"""Which answers of ESR somebody has to see to."""
+"""Which of ESR's confirmations need attention."""
 
 from collections.abc import Mapping
 

@@ -1,4 +1,4 @@
-"""What the tables of the first release held is there after the migration, settled as before, and goes on from there."""
+"""The migration preserves the first release's items and confirmations, and how they were matched."""
 
 import json
 from collections.abc import Mapping
@@ -21,7 +21,7 @@ def before(connection: Connection) -> None:
 
 
 def rows() -> list[dict[str, Any]]:
-    """Facts as the first release kept them: four items sent, one confirmed, one refused, one whose file failed."""
+    """Return facts as the first release stored them: four items, one confirmed, one rejected, one in a failed file."""
     facts = [
         _fact("sent", reference, file, reference, (file, 1, position), person_id="7", key=f"K-{reference}",
               competence_id="100", achieved_on="2026-03-01", sent_file=file, position=position, reference=reference)

@@ -1,4 +1,4 @@
-"""``esrbridge completions`` on a folder, as an operator uses it; and the same by HTTP."""
+"""``esrbridge completions`` on a folder, and the same queries over HTTP."""
 
 import json
 from collections.abc import Iterator, Mapping

@@ -1,4 +1,4 @@
-"""Any interleaving, repetition and batching of what is heard, by two replicas, ends the same and adds up on the way."""
+"""Any order, duplication and batching of messages across two replicas gives the same result and consistent counts."""
 
 import asyncio
 import random
@@ -45,7 +45,7 @@ confirmations = st.lists(
 
 
 def of_files(said: Sequence[Any]) -> list[list[Message]]:
-    """Make the messages of each confirmation file, its completion last."""
+    """Build the messages of each confirmation file, with its FileCompleted last."""
     files = []
     for number, (first, below, again) in enumerate(said, start=1):
         messages = [head(2, number, **first)]
@@ -65,7 +65,10 @@ SENDINGS = [
 
 
 def shuffled(files: Sequence[Sequence[Message]], dice: random.Random) -> list[Message]:
-    """Mix everything, some of it twice. A file is complete when all of it was heard: ingest waits for every fate."""
+    """Shuffle all messages and duplicate some.
+
+    FileCompleted stays after its file's lines, because ingest waits for every line's outcome.
+    """
     said = [*SENDINGS, *(message for file in files for message in file)]
     said += dice.sample(said, len(said) // 3)
     dice.shuffle(said)
@@ -110,13 +113,13 @@ async def _in_batches(rigs: Sequence[Rig], said: list[Message], dice: random.Ran
 
 
 def _until_complete(said: Sequence[Message]) -> Sequence[Message]:
-    """Leave for the next time what says that a file is complete: its last lines may be at work yet."""
+    """Cut the batch before a FileCompleted, since the file's last lines may still be in flight."""
     ends = (place for place, one in enumerate(said) if place and one.type == NAMES[events.FileCompleted])
     return said[: next(ends, len(said))]
 
 
 async def final(rig: Rig) -> dict[str, Any]:
-    """Items, the last event of each, what stands as odd; and check that each overdue item was told once."""
+    """Return the items, each one's last event and the anomalies. Assert that no overdue item was reported twice."""
     last: dict[tuple[str, int], Any] = {}
     for one in sorted((e for e in rig.told if isinstance(e, events.CompletionAnswer)), key=lambda e: e.revision):
         last[one.sent_file, one.position] = (type(one).__name__, one.code, one.warning)

@@ -1,4 +1,4 @@
-"""The ledger of completions: from the LMS's word to where each stands; sums by file and night; refusals in words."""
+"""The completions ledger: each completion's history and status, totals by file and night, and rejections."""
 
 from collections.abc import AsyncIterator, Mapping
 from datetime import date, datetime

@@ -1,4 +1,4 @@
-"""Answers that do not come: told once, whoever looks and however often; a late answer settles all the same."""
+"""Overdue confirmations are reported once, by any number of replicas and polls, and late ones still match."""
 
 import asyncio
 from collections.abc import Mapping
@@ -21,7 +21,7 @@ def overdue(rig: Rig) -> list[events.ConfirmationOverdue]:
 
 
 async def at(rig: Rig, moment: str) -> int:
-    """Look at a moment; return how many items have been told to be overdue so far."""
+    """Run the monitor at this time, and return how many items have been reported overdue so far."""
     rig.clock.set(datetime.fromisoformat(moment))
     await rig.look()
     return len(overdue(rig))

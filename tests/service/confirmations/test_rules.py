@@ -1,4 +1,4 @@
-"""Each rule by which ESR's answers settle what was sent: its events, the fate of its line, and what is told as odd."""
+"""The rules that match ESR's confirmations to sent items: their events, line outcomes and anomalies."""
 
 from collections.abc import AsyncIterator, Mapping
 from typing import Any
@@ -324,7 +324,7 @@ async def test_a_record_that_can_never_be_read_is_given_up_alone(rig: Rig) -> No
     assert (await rig.items(), await rig.fate(4)) == ({A: ("confirmed", "")}, Fate.APPLIED)
 
 
-# --- profiles that list less ------------------------------------------------------------------------------------
+# --- profiles with less confirmation detail ---
 
 
 async def told_with(

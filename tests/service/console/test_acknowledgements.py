@@ -31,7 +31,7 @@ async def console(module_database, passwords):
 
 
 async def poll(console) -> list[tuple[str, int]]:
-    """Let the console poll the services; return what it would notify of."""
+    """Make the console poll the services, and return the issues that it would send notifications about."""
     site = console.site
     await Notifier(site.work, site.config, site.client, attention.list_issues).poll()
     async with site.work.reading() as connection:

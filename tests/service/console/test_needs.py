@@ -1,4 +1,4 @@
-"""What needs somebody, asked of the console by whoever has no browser."""
+"""The console's API for the issues that need attention."""
 
 from collections.abc import Mapping
 from typing import Any

@@ -1,4 +1,4 @@
-"""Which files somebody has to see to, and what is told of a night."""
+"""Files that need attention, and the nightly ingest metrics."""
 
 from collections.abc import AsyncIterator, Mapping
 from datetime import UTC, datetime, timedelta
@@ -29,7 +29,7 @@ async def connection(database: str, passwords: Mapping[str, str]) -> AsyncIterat
 
 
 async def came(connection: AsyncConnection, status: str, code: str = "", hours: float = 0, **said: Any) -> None:
-    """A file that came so many hours ago."""
+    """Insert a file that arrived ``hours`` hours ago."""
     at = NOW - timedelta(hours=hours)
     row = {
         "vpd": "991", "name": f"F{TODAY}{hours}{status}", "sha256": f"{status}{code}", "origin": "esr", "size": 1,

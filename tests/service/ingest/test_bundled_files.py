@@ -1,4 +1,4 @@
-"""Full files that follow another, whose records travel in bundles."""
+"""Records of a full file that follows an earlier one are sent in bundles."""
 
 from collections.abc import Mapping
 from datetime import UTC, date, datetime
@@ -98,13 +98,13 @@ async def test_the_second_full_file_travels_in_bundles_unless_every_record_is_wa
 ) -> None:
     engine, broker = make_engine(database, name="test"), RabbitBroker(rabbitmq_url)
     await broker.start()
-    await broker.remember("ingest.mark")  # or records that are on their way are sent once more
+    await broker.remember("ingest.mark")  # otherwise records in flight would be sent again
     way = {"database": database, "password": passwords["ingest"], "broker": rabbitmq_url, "files": tmp_path}
     folder = tmp_path / "991" / "from-esr"
     folder.mkdir(parents=True)
 
     async def split(name: str) -> bool:
-        """Whether a file was sent; then let it be accounted for, as there is nobody else to do so."""
+        """Return whether the file has been split, and mark it complete because no consumer is running."""
         done = text("UPDATE ingest.files SET status = 'complete' WHERE name = :name AND status = 'split'")
         async with engine.begin() as connection:
             return bool((await connection.execute(done, {"name": name})).rowcount)

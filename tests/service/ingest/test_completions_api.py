@@ -1,4 +1,4 @@
-"""Completions by HTTP: taken whole or not at all, never lost, never twice, and each accounted for by its receipt."""
+"""The completions API: batches are accepted atomically and exactly once, and tracked by receipt."""
 
 import asyncio
 import hashlib
@@ -66,7 +66,7 @@ async def get(running: Running, path: str, status: int = 200) -> Any:
 
 
 async def adding_up(running: Running, url: str) -> dict[str, Any]:
-    """Ask for a receipt until every completion of it has its fate."""
+    """Poll a receipt until every completion has an outcome."""
     said: dict[str, Any] = await running.wait_for_json(url, lambda body: bool(body["adds_up"]))
     return said
 
@@ -77,7 +77,7 @@ def archived(folder: Path) -> list[str]:
 
 @pytest.fixture
 def serve(database: str, passwords: Mapping[str, str], rabbitmq_url: str, tmp_path: Path) -> Serve:
-    """As for the other tests, but on a database of each test's own: an archive and the files it keeps go together."""
+    """Like the shared fixture, but with a database per test, so that the files table matches the archive."""
 
     def start(
         service: str, *, database: str = database, broker: str = rabbitmq_url
@@ -120,7 +120,7 @@ async def bridge(serve: Serve, rows: Any, vpd: str, people: int) -> AsyncIterato
         yield running
 
 
-# --- taken ------------------------------------------------------------------------------------------------------
+# --- accepted ---------------------------------------------------------------------------------------------------
 
 
 async def test_a_batch_is_taken_with_a_receipt_and_goes_the_way_of_every_file(serve: Serve, rows: Any) -> None:
@@ -155,13 +155,14 @@ async def test_a_receipt_tells_reference_by_reference_what_was_applied_parked_ig
             running,
             "911",
             item("911", 1),
-            item("911", 2),  # a person nobody has told of
+            item("911", 2),  # an unknown person
             item("911", 1, reference="r3", certification_idnumber="KNITTING"),
             item("911", 1, reference="r4", course_idnumber="C1"),
         )
         found = await adding_up(running, said["status_url"])
     fates = {one["reference"]: (one["fate"], one["rule"]) for one in found["completions"]}
-    # The fourth tells of the same completion, and later. The first is superseded, or was applied before that came.
+    # The fourth item is a later report of the same completion. The first is superseded, unless it was applied before
+    # the fourth arrived.
     assert fates.pop("r1") in {("superseded", "superseded"), ("applied", "applied")}
     assert fates == {
         "r2": ("parked", "parked_person_unknown"),
@@ -206,7 +207,8 @@ async def test_a_completion_that_comes_again_in_another_batch_is_unchanged_and_a
         other = await post(running, "913", item("913", 1), item("913", 2, expires_on="2027-03-03"), item("913", 3))
         found = await adding_up(running, other["status_url"])
         assert [one["fate"] for one in found["completions"]] == ["unchanged", "applied", "applied"]
-        later = item("913", 1, completed_at="2026-03-04T09:00:00+00:00")  # another completion, whatever its reference
+        # a different completion despite the same reference
+        later = item("913", 1, completed_at="2026-03-04T09:00:00+00:00")
         found = await adding_up(running, (await post(running, "913", later))["status_url"])
         assert [one["fate"] for one in found["completions"]] == ["applied"]
     async with rows("competency") as connection:
@@ -354,7 +356,7 @@ async def test_a_trust_that_is_not_served_is_404_and_a_stranger_is_401(serve: Se
 
 
 async def endless(read: list[int]) -> AsyncIterator[bytes]:
-    """A body ten times as long as any may be, that says nothing of its length."""
+    """Yield a body ten times the size limit, with no declared length."""
     for _ in range(10 * MAX_BODY_BYTES // 65536):
         read.append(65536)
         yield b" " * 65536
@@ -376,7 +378,7 @@ async def test_too_large_a_request_is_413_before_it_is_read_to_its_end(serve: Se
         assert sum(read) < 2 * MAX_BODY_BYTES
 
 
-# --- when something dies or is away -----------------------------------------------------------------------------
+# --- crashes and outages ----------------------------------------------------------------------------------------
 
 
 async def test_while_the_database_is_away_nothing_is_taken_and_the_sender_is_told_to_try_again(
@@ -478,7 +480,7 @@ async def test_a_service_killed_after_its_answer_goes_on_with_what_it_took(
     serve: Serve, rows: Any, tmp_path: Path
 ) -> None:
     async with serve("ingest") as running:
-        said = await post(running, "928", item("928", 1))  # and this service ends at once
+        said = await post(running, "928", item("928", 1))  # the service stops straight afterwards
     async with bridge(serve, rows, "928", people=1) as running:
         assert (await adding_up(running, said["status_url"]))["accounted"]["applied"] == 1
 
@@ -486,7 +488,7 @@ async def test_a_service_killed_after_its_answer_goes_on_with_what_it_took(
 async def test_the_door_and_the_folder_do_not_take_each_others_files_for_their_own(
     serve: Serve, rows: Any, tmp_path: Path
 ) -> None:
-    """A file dropped under the name of a receipt is read in our own form, and refused when the receipt came first."""
+    """A file dropped under a receipt's name is read in the native format, and rejected if the receipt came first."""
     async with bridge(serve, rows, "929", people=1) as running:
         said = await post(running, "929", item("929", 1))
         await adding_up(running, said["status_url"])

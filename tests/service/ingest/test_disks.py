@@ -1,4 +1,4 @@
-"""A disk of ingest that is full or lost: it says so, takes nothing by halves, and goes on by itself."""
+"""Ingest reports a full or lost disk, stores nothing partially, and recovers without intervention."""
 
 import shutil
 from pathlib import Path

@@ -1,4 +1,4 @@
-"""Files that operators hand in over HTTP."""
+"""Files that operators upload over HTTP."""
 
 from pathlib import Path
 

@@ -1,4 +1,4 @@
-"""The list of files that came: in pages, the newest first, with none left out and none twice."""
+"""The list of received files is paginated, newest first, with no gaps or duplicates."""
 
 from collections.abc import AsyncIterator, Mapping
 from datetime import UTC, datetime, timedelta
@@ -38,7 +38,7 @@ def row(name: str, minutes: int = 0, status: FileStatus = "complete", vpd: str =
 
 
 class Files:
-    """The API of ingest over a real database, without its loops, and a way to let files have come."""
+    """The ingest API on a real database, without background tasks, plus a helper to insert files."""
 
     def __init__(self, engine: AsyncEngine, folder: Path) -> None:
         self._engine = engine

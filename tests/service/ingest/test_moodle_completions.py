@@ -1,4 +1,4 @@
-"""Course completions come from Moodle's report: each once, at its exact second, however late it surfaces."""
+"""Polling a Moodle report imports each course completion once, with its exact time, however late it appears."""
 
 import random
 import secrets
@@ -42,7 +42,7 @@ HOUR, DAY = 3600, 86400
 
 
 class Now:
-    """The one clock of bridge and site; only the test moves it."""
+    """A manual clock shared by the bridge and the site."""
 
     def __init__(self) -> None:
         self.seconds = START
@@ -53,7 +53,7 @@ class Now:
 
 @dataclass
 class Desk:
-    """A site with three learners and two courses, and a reader of its report."""
+    """A Moodle site with three learners and two courses, and a poller for its report."""
 
     site: SandboxMoodle
     reader: FeedPoller
@@ -68,7 +68,7 @@ class Desk:
     report: int
 
     async def read(self, *, later: int = 0) -> int:
-        """Let time pass, then read all that is due; return how many files came."""
+        """Advance the clock, poll everything that is due, and return the number of new files."""
         self.now.seconds += later
         files = 0
         while done := await self.reader.run():
@@ -76,7 +76,7 @@ class Desk:
         return files
 
     async def taken(self, vpd: str = "") -> list[tuple[str, str, int]]:
-        """Return what stands in the files that were handed in: person, certification and second."""
+        """Return the person, certification and timestamp of every completion in the imported files."""
         wanted = vpd or self.vpd
         async with self.engine.connect() as connection:
             rows = (await connection.execute(select(FILES).where(FILES.c.vpd == wanted).order_by(FILES.c.name))).all()
@@ -98,7 +98,7 @@ class Desk:
             return high
 
     def learn(self, user: int, course: int) -> int:
-        """Let an enrolled learner do the course's activity now; return the second."""
+        """Complete the course's activity for an enrolled learner and return the timestamp."""
         self.site.courses.complete_activity(course, user)
         return self.now.seconds
 
@@ -152,7 +152,7 @@ def desk(engine: AsyncEngine, tmp_path: Path) -> Desk:
 
 
 class Clock(FixedClock):
-    """Business time by the same clock."""
+    """A business clock that follows the manual clock."""
 
     def __init__(self, now: Now) -> None:
         super().__init__(datetime.fromtimestamp(now.seconds, UTC))

@@ -1,4 +1,4 @@
-"""The competencies of a Moodle site are told as certifications that mappings can name, and again when they change."""
+"""A Moodle site's competencies are published as certifications for mappings, and again when they change."""
 
 from collections.abc import AsyncIterator, Mapping
 from pathlib import Path

@@ -1,4 +1,4 @@
-"""Files in a folder that nobody means to be taken."""
+"""Temporary and system files in an inbound folder are ignored."""
 
 from pathlib import Path
 
@@ -7,7 +7,7 @@ from tests.service.ingest.test_disks import FULL, put
 
 NAMES = (".hidden.DAT", f"{FULL}.filepart", f"{FULL}.PART", "a.crdownload", "a.tmp", "Thumbs.db", "desktop.ini", "~$a")
 LAST = "~~.txt"
-"""Stands behind all others, so that they have had their turn when it is taken."""
+"""Sorts after the other names, so they have all been scanned by the time it is picked up."""
 
 
 async def test_uploads_on_their_way_and_what_windows_leaves_are_passed_over(serve: Serve, tmp_path: Path) -> None:

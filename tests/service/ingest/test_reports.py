@@ -1,4 +1,4 @@
-"""Reports that tell everything anew each time: of each only what is new or different goes on, and who is gone."""
+"""LMS reports that repeat the full state: only new, changed and removed rows are published."""
 
 from collections.abc import AsyncIterator, Mapping, Sequence
 from datetime import datetime
@@ -38,7 +38,7 @@ ROWAN: Final = "999-2,FIRE,Assigned,,"
 
 
 class Broker(MemoryBroker):
-    """Keeps what it confirmed."""
+    """A broker that records the messages it confirms."""
 
     durable = True
 
@@ -58,7 +58,7 @@ class Broker(MemoryBroker):
         self.events += [one for one in messages if one.exchange == EVENTS]
 
     def take(self) -> list[Message]:
-        """What was told since the last time."""
+        """Return and clear the records published since the last call."""
         taken, self.records = self.records, []
         return taken
 
@@ -75,14 +75,14 @@ class Ingest:
         self.sources = {(vpd, "lms"): LmsFileSource(CURRENT, vpd, {"history*": HISTORY}) for vpd in ("999", "998")}
 
     async def come(self, *rows: str, name: str = "report", vpd: str = "999", heading: str = HEADING) -> str:
-        """Let a report in, as the judge does; return its name."""
+        """Write a report, admit it as the validator would, and return its name."""
         name = f"{name}-{self._number + 1}.csv"
         (self._folder / name).write_text("\n".join((heading, *rows)), encoding="utf-8")
         await self.let_in(name, vpd)
         return name
 
     async def let_in(self, name: str, vpd: str = "999") -> None:
-        """Let a file in that lies there, as the judge does."""
+        """Admit an existing file as the validator would."""
         self._number += 1
         path = self._folder / name
         checked = self.sources[vpd, "lms"].check(path, name, vpd)
@@ -96,17 +96,17 @@ class Ingest:
             await connection.execute(FILES.insert().values(row))
 
     async def split(self) -> None:
-        """Let turns pass until nothing is left to send."""
+        """Run the splitter until nothing is left to send."""
         splitter = FileSplitter(self.work, self.broker, self.sources, lambda _, name: self._folder / name, 60.0)
         while await splitter.run():
             pass
 
     async def start_over(self) -> None:
-        """What happens when the broker has forgotten what it held."""
+        """Restart splitting, as happens after the broker has lost its messages."""
         await FileSplitter(self.work, self.broker, self.sources, lambda _, name: self._folder / name, 60.0).start_over()
 
     async def night(self, *rows: str, name: str = "report", vpd: str = "999") -> list[dict[str, str]]:
-        """Bring a report and return what was told of it."""
+        """Add and split a report, and return the published rows."""
         await self.come(*rows, name=name, vpd=vpd)
         await self.split()
         return [msgspec.json.decode(one.body, type=dict[str, str]) for one in self.broker.take()]
@@ -116,7 +116,7 @@ class Ingest:
             return (await connection.execute(select(FILES).where(FILES.c.name == name))).one()
 
     async def accounted(self) -> None:
-        """The owner of the lines has spoken of every one."""
+        """Mark split files complete, as if the consumer had reported every line."""
         async with self.work.engine.begin() as connection:
             await connection.execute(text("UPDATE ingest.files SET status = 'complete' WHERE status = 'split'"))
 
@@ -151,7 +151,7 @@ async def test_the_first_report_tells_of_everybody_also_of_those_who_completed_n
 
 async def test_a_report_that_says_the_same_is_accounted_for_and_tells_nothing(ingest: Ingest) -> None:
     await ingest.night(FERN, ROWAN)
-    name = await ingest.come(ROWAN, FERN)  # in whatever order
+    name = await ingest.come(ROWAN, FERN)  # in any order
     await ingest.split()
     assert ingest.broker.take() == []
     assert await ingest.fates(name) == {Fate.UNCHANGED: 2}
@@ -179,7 +179,7 @@ async def test_a_row_that_changed_and_one_that_is_new_are_told_and_the_rest_is_u
     told = ingest.broker.take()
     assert [(one.type, one.line) for one in told] == [("certification.upsert", 3), ("certification.upsert", 4)]
     assert await ingest.fates(name) == {Fate.UNCHANGED: 1}
-    assert (await ingest.file(name)).status == "split"  # the others' fate is their owner's matter
+    assert (await ingest.file(name)).status == "split"  # the consumer reports the other outcomes
 
 
 async def test_what_changes_back_is_told_too(ingest: Ingest) -> None:
@@ -199,7 +199,7 @@ async def test_who_is_in_the_report_no_more_is_told_of_once_without_a_line(inges
     fact = parse_fact(records.decode(gone))
     assert (fact.key, fact.slice, fact.owner, fact.version.order) == ("999-2|FIRE", "", "2", (2, 0))
     assert await ingest.night(FERN) == []
-    assert [one["status"] for one in await ingest.night(FERN, ROWAN)] == ["assigned"]  # and is told when they are back
+    assert [one["status"] for one in await ingest.night(FERN, ROWAN)] == ["assigned"]  # published again on return
 
 
 async def test_an_empty_report_says_that_the_few_there_were_are_gone(ingest: Ingest) -> None:
@@ -213,9 +213,9 @@ async def test_a_report_that_leaves_out_many_is_believed_when_the_next_one_does_
     monkeypatch.setattr(report_diff, "MAX_REMOVED_ROWS", 1)
     rows = [f"999-{number},FIRE,Assigned,," for number in range(6)]
     await ingest.night(*rows)
-    assert await ingest.night(*rows[:3]) == []  # cut short
+    assert await ingest.night(*rows[:3]) == []  # truncated
     assert await ingest.night(*rows) == []
-    assert await ingest.night(*rows[:3]) == []  # it was there in between
+    assert await ingest.night(*rows[:3]) == []  # they were present in between
     gone = await ingest.night(*rows[1:4])
     assert [(one["user_idnumber"], one["status"]) for one in gone] == [("999-4", "gone"), ("999-5", "gone")]
     assert await ingest.night(*rows[1:4]) == [gone[0] | {"user_idnumber": "999-0"}]
@@ -337,7 +337,7 @@ async def test_years_in_totara_are_told_state_by_state_and_each_once(ingest: Ing
     assert await night("2028-07-01") == [("expired", ""), ("history", "2027-05-02")]
     upload("2028-06-30", due="2028-06-01")
     assert await night("2028-07-02") == [("certified", "2028-06-30")]
-    upload("2028-06-30")  # the same again is an echo in the history
+    upload("2028-06-30")  # a repeat upload adds a history row
     assert await night("2028-07-03") == [("history", "2028-06-30")]
     site.unassign("amy", "FIRE")
     site.add_user(username="bob", idnumber="999-2")
@@ -355,7 +355,7 @@ async def test_a_report_of_110000_rows_that_says_the_same_publishes_no_message(i
     first = await ingest.come(*rows)
     while (await ingest.file(first)).status != "split":
         await ingest.split()
-        async with ingest.work.engine.begin() as connection:  # as if their owner had spoken
+        async with ingest.work.engine.begin() as connection:  # as if the consumer had reported outcomes
             await connection.execute(text("UPDATE ingest.files SET fates = jsonb_build_object('16', position)"))
     assert len(ingest.broker.take()) == 110_000
     name = await ingest.come(*rows)

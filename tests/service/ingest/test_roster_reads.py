@@ -1,4 +1,4 @@
-"""Whom a full file leaves out is counted by looking each person up once, whatever the database knows of its tables."""
+"""Counting people absent from a full file looks each person up once, whatever the table statistics say."""
 
 from collections.abc import AsyncIterator, Mapping
 
@@ -22,7 +22,7 @@ SAID = (
 
 @pytest.fixture
 async def ingest(database: str) -> AsyncIterator[AsyncConnection]:
-    """A connection whose tables were emptied again and again, as those of files that are let in are."""
+    """A connection whose tables have been emptied, as they are in production after each file is admitted."""
     engine = make_engine(database, name="test")
     async with engine.begin() as connection:
         await never_analysed(connection, "ingest.mentions", "ingest.roster")

@@ -1,4 +1,4 @@
-"""Files that do not add up although nothing of them is on its way."""
+"""Files that are incomplete although none of their records are in flight."""
 
 import pytest
 
@@ -14,7 +14,7 @@ LONG_AGO = "UPDATE ingest.files SET last_turn = now() - interval '31 minutes'"
 
 @pytest.fixture
 async def split(ingest: Ingest) -> Ingest:
-    """A file whose records the broker had, and lost."""
+    """A file whose records the broker confirmed and then lost."""
     await ingest.broker.start()
     await ingest.let_in("lost", 10)
     await ingest.splitter().run()

@@ -1,4 +1,4 @@
-"""What the plugin in Totara tells of certifications comes in as files: everything once, then changes."""
+"""Certification statuses from the Totara plugin are imported as files: everything once, then only changes."""
 
 from datetime import timedelta
 from pathlib import Path
@@ -25,7 +25,7 @@ __all__ = ["ingest"]
 
 
 class Site:
-    """A Totara with people in it, and the reader that asks it."""
+    """A Totara site with users, and a poller for it."""
 
     def __init__(self, rig: Ingest, folder: Path) -> None:
         self.rig = rig
@@ -47,7 +47,7 @@ class Site:
         self.archive.mkdir()
 
     async def told(self) -> list[tuple[str, str, str]]:
-        """Ask the site; return what is sent on of the answer."""
+        """Poll the site and return the rows that are published as a result."""
         transport = httpx2.ASGITransport(create_app(self.totara))
         reader = FeedPoller(
             self.rig.work,

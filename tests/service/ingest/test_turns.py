@@ -1,4 +1,4 @@
-"""Splitting: reading ahead of the broker, noting only what it confirmed, taking turns, and giving way to a replica."""
+"""The file splitter: read-ahead, checkpointing only confirmed records, round-robin turns, and lease takeover."""
 
 import asyncio
 import threading
@@ -45,7 +45,7 @@ QUIET = 0.2
 
 
 class Broker(MemoryBroker):
-    """Keeps the records it confirmed. ``before`` may hold up or refuse a batch of records."""
+    """A broker that records confirmed messages and can delay or refuse a batch of records."""
 
     durable = True
 
@@ -63,7 +63,7 @@ class Broker(MemoryBroker):
         self._changed = asyncio.Condition()
 
     async def has_begun(self, batches: int) -> None:
-        """Wait until so many batches have come, confirmed or not."""
+        """Wait until this many batches have been published, confirmed or not."""
         async with asyncio.timeout(TIMEOUT_SECONDS), self._changed:
             await self._changed.wait_for(lambda: self.begun >= batches)
 
@@ -85,7 +85,7 @@ class Broker(MemoryBroker):
 
 
 class Lines:
-    """A file format whose files are as long as their first line says. Some lines are odd."""
+    """A fake file source. Each file contains its record count; individual lines can be overridden."""
 
     exchange = RECORDS
 
@@ -120,7 +120,7 @@ def line(number: int, *, size: int = 100, **said: object) -> SourceLine:
 
 
 class Ingest:
-    """A splitter on a database of its own, and the files it is given."""
+    """A splitter with its own database, and helpers to give it files."""
 
     def __init__(self, work: UnitOfWorkFactory, broker: Broker, folder: Path) -> None:
         self.work = work
@@ -166,7 +166,7 @@ async def ingest(database: str, passwords: Mapping[str, str], tmp_path: Path) ->
 
 @pytest.fixture
 def room(monkeypatch: pytest.MonkeyPatch) -> None:
-    """As much on its way as turns bring about, which is what these tests are of."""
+    """Raise the in-flight limits so that only the turn size limits these tests."""
     for limit in ("MAX_IN_FLIGHT", "MAX_IN_FLIGHT_SHARED"):
         monkeypatch.setattr(splitter, limit, 10 * MAX_RECORDS_PER_TURN)
 
@@ -487,7 +487,7 @@ async def test_a_claim_takes_the_one_file_that_it_returns_however_it_is_planned(
     await ingest.let_in("F0", 1)
     admin = make_engine(database, name="test").execution_options(isolation_level="AUTOCOMMIT")
     async with admin.connect() as connection:
-        await connection.execute(text("VACUUM ANALYZE ingest.files"))  # from now on one file is expected
+        await connection.execute(text("VACUUM ANALYZE ingest.files"))  # the planner now expects one row
     await admin.dispose()
     for number in range(1, 6):
         await ingest.let_in(f"F{number}", 1)

@@ -1,4 +1,4 @@
-"""Lists and exports that are saved again under their own name: each content is the next version, taken once."""
+"""Lists and exports saved again under the same name: each new content is a new version, imported once."""
 
 import os
 from collections.abc import AsyncIterator, Mapping
@@ -23,7 +23,7 @@ VPD = "991"
 
 
 class Folder:
-    """A trust's folder, and the door that looks at it; ``again`` is another life of the process."""
+    """A trust's folder and its inbox scanner. ``restart`` simulates a new process."""
 
     def __init__(self, work: UnitOfWorkFactory, files: Path) -> None:
         self._work = work
@@ -37,7 +37,7 @@ class Folder:
     async def put(
         self, name: str, content: str, *, second: int, folder: str = "from-trust", then: str = "complete"
     ) -> int:
-        """Save a file, let the door look twice, and let all that it took become so."""
+        """Write a file, scan twice, and give every newly received file the status ``new_status``."""
         path = self._files / VPD / folder / name
         path.parent.mkdir(parents=True, exist_ok=True)
         path.write_text(content)

@@ -1,4 +1,4 @@
-"""Whether both sides' books agree: every file as it left, the bridge's own tables, and what ESR really holds."""
+"""Consistency checks between the files sent, the bridge's own tables and the records ESR actually has."""
 
 from collections import defaultdict
 from collections.abc import Mapping, Sequence
@@ -19,14 +19,14 @@ from services.outbound.to_esr.esr_state import (
 from tests.service.month.world import Trust
 
 SETTLED: Final = {"confirmed", "withdrawn", "held_by_esr", "withheld", "settled", "rejected", "unsendable"}
-"""States of completions of which nothing is to be heard any more, unless somebody or something is waited for."""
+"""Completion states that will not change again, unless the completion is waiting for something."""
 
 NAMED: Final = {"", "person", "content", "day"}
-"""What a settled one may wait for: a cause that ESR or the LMS has to mend, and that is named."""
+"""What a final completion may wait for: a known cause that must be fixed in ESR or the LMS."""
 
 
 def faults_of_files(trust: Trust) -> list[str]:
-    """Return what is wrong with the completion files that left: numbers, windows, references, resends."""
+    """Return errors in the sent completion files: sequence numbers, windows, references and resends."""
     files = sorted(name for name in trust.post.sent if (parts := parse_name(name)) and parts.kind == "CMP")
     wrong = [] if [_number(name) for name in files] == list(range(1, len(files) + 1)) else [f"numbers: {files}"]
     end, seen = NEVER, dict[str, dict[str, str]]()
@@ -51,7 +51,7 @@ def _number(name: str) -> int:
 
 
 def _faults_of_record(fields: list[str], seen: dict[str, dict[str, str]]) -> list[str]:
-    """A reference is new once; whatever repeats it says so, and says the same. What is taken back was sent."""
+    """Check that a reference is new only once, repeats are identical resends, and withdrawals were sent before."""
     reference = fields[1]
     if fields[0] == "TCD":
         return [] if reference in seen else [f"{reference} is taken back and was never sent"]
@@ -68,7 +68,7 @@ def _faults_of_record(fields: list[str], seen: dict[str, dict[str, str]]) -> lis
 
 
 async def faults_of_books(bridge: Bridge, trust: Trust) -> list[str]:
-    """Return where the bridge's two books, or its book and ESR's, differ. Everything must have been settled."""
+    """Return differences between outbound, confirmations and ESR. Every completion must be in a final state."""
     ours = await _rows(bridge, "outbound", _SENT, trust.vpd)
     theirs = await _rows(bridge, "confirmations", _ANSWERED, trust.vpd)
     wrong = [f"only in one book: {one}" for one in sorted(_both(ours) ^ _both(theirs))]
@@ -88,16 +88,16 @@ async def faults_of_books(bridge: Bridge, trust: Trust) -> list[str]:
 
 
 def _both(rows: Sequence[Mapping[str, Any]]) -> set[tuple[str, ...]]:
-    """Return items as both books know them: where they stood, what they asked, and what was answered."""
+    """Return the items in a form both services share: position, requested change and confirmation."""
     names = ("sent_file", "position", "reference", "change", "replaces", "state", "code")
     return {tuple(str(row[name]) for name in names) for row in rows}
 
 
 def _against_esr(trust: Trust, key: tuple[str, str], items: Sequence[CompletionItem]) -> list[str]:
-    """ESR holds what we take it to hold, but for what it never answered.
+    """Check that ESR has the records the bridge believes it has, apart from unconfirmed ones.
 
-    What it only said it holds already (B208) may stand under this reference, whose first answer was lost, or under
-    an entry of ESR's own.
+    A record that ESR only reported as already present (B208) may be stored under this reference, whose first
+    confirmation was lost, or as an entry made in ESR.
     """
     truth = trust.esr.inspect()
     references = {item.reference for item in items}

@@ -1,8 +1,9 @@
-"""A month of many trusts, with mishaps at both ends and deaths in between; ``make month`` lives it whole.
+"""A simulated month for many trusts, with transport faults and crashes; ``make month`` runs it in full.
 
-Confirmations are lost, late, repeated, said again under another number, incomplete, and answer what nobody sent;
-completion files are lost, late, damaged and delivered twice; the process dies before commits, publishes and
-acknowledgements, and before and after each file is put down. In the end everything is settled or overdue by rule.
+Confirmations are lost, late, repeated, resent under another number, incomplete, or refer to records that were never
+sent. Completion files are lost, late, damaged and delivered twice. The process crashes before commits, publishes and
+acknowledgements, and before and after each file is written. At the end, every item must be final or reported as
+overdue.
 """
 
 import os
@@ -20,7 +21,7 @@ DAYS = int(os.environ.get("ESRBRIDGE_TEST_DAYS", "6"))
 PEOPLE = int(os.environ.get("ESRBRIDGE_TEST_PEOPLE", "8"))
 SEED = int(os.environ.get("ESRBRIDGE_TEST_SEED", "1"))
 CALM_DAYS = 9
-"""Days without mishaps at the end, in which what is open is chased: two resends, and an operator's word."""
+"""Fault-free days at the end, for chasing open items: two resends, then an operator's decision."""
 
 SETTINGS = {"completions": {"answer_days": 1, "resend_after_days": 1, "resends": 2, "rows_per_file": 7}}
 
@@ -37,7 +38,7 @@ async def test_a_month_of_mishaps_ends_with_every_item_settled_and_both_books_eq
         await world.close()
     happened = Counter(one.split()[0] for trust in world.trusts for one in trust.post.injected_faults)
     deaths = Counter(world.deaths.struck)
-    print(f"{TRUSTS} trusts, {DAYS} rough days: {dict(happened)}; deaths: {dict(deaths)}")  # noqa: T201 - of a long run
+    print(f"{TRUSTS} trusts, {DAYS} rough days: {dict(happened)}; deaths: {dict(deaths)}")  # noqa: T201 - summary of a long run
     assert happened
     assert deaths
 

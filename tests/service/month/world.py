@@ -1,8 +1,8 @@
-"""Some trusts over some weeks: ESR at one end, learners at the other, a faulty post between, and sudden deaths.
+"""A simulation of several trusts over weeks, with ESR, learners, an unreliable transport and crashes.
 
-The bridge is the embedded one, whole: its services, its tables, its files. ESR is the sandbox's, which judges and
-remembers by its own rules. A death ends everything that runs, at a commit, a publish, an acknowledgement or any step
-of writing a file; a new bridge on the same folder goes on.
+It runs the complete embedded bridge, with its services, tables and files. ESR is the sandbox simulator, which validates
+and stores records by its own rules. A crash stops everything at a commit, a publish, an acknowledgement or any step of
+writing a file; a new bridge then continues in the same folder.
 """
 
 import csv
@@ -37,15 +37,15 @@ FIRST_DAY: Final = date(2026, 10, 12)
 """The clocks go back on 25 October: the month has a day of 25 hours."""
 
 SPANS: Final = {"commit": 600, "publish": 100, "published": 100, "ack": 100, "file": 12, "file stands": 12}
-"""Kinds of points, and how many of a kind each two trusts pass at most before the next death."""
+"""For each kind of crash point, the most that are passed before the next crash, per two trusts."""
 
 
 class Death(BaseException):
-    """The end of the process, as far as everything in it can tell."""
+    """A simulated crash of the process."""
 
 
 class Deaths:
-    """Strikes at points chosen by dice: before commits, publishes and acknowledgements, and around each file."""
+    """Raises crashes at random points: around commits, publishes, acknowledgements and file writes."""
 
     def __init__(self, dice: Random, trusts: int) -> None:
         self._dice = dice
@@ -56,7 +56,7 @@ class Deaths:
         self.on = False
 
     def reach(self, kind: str) -> None:
-        """Pass a point, or die there."""
+        """Pass a crash point, raising ``SimulatedCrash`` if it is the chosen one."""
         if not self.on:
             return
         if self._left == 0:
@@ -69,7 +69,7 @@ class Deaths:
 
     @contextmanager
     def among_us(self, monkeypatch: pytest.MonkeyPatch) -> Iterator[None]:
-        """Let everything pass by these points."""
+        """Patch the crash points into the broker, the database and file writing."""
         publish, ack, put = MemoryBroker.publish, MemorySubscription.ack, shared.common.atomic_files.stream_atomically
 
         async def fatal_publish(broker: MemoryBroker, messages: Sequence[Message]) -> None:
@@ -83,7 +83,7 @@ class Deaths:
 
         def fatal_put(path: Path, write: object) -> None:
             self.reach("file")
-            put(path, write)  # type: ignore[arg-type] # handed on as it came
+            put(path, write)  # type: ignore[arg-type] # passed through unchanged
             self.reach("file stands")
 
         def fatal_commit(_: Connection) -> None:
@@ -102,7 +102,7 @@ class Deaths:
 
 @dataclass(frozen=True, slots=True)
 class Learnt:
-    """A completion in the LMS, as it last was told."""
+    """A completion in the LMS, as last exported."""
 
     person: str
     certification: str
@@ -125,7 +125,7 @@ class Learnt:
 
 @dataclass(slots=True)
 class Trust:
-    """One trust: its ESR, its post, and what its LMS holds."""
+    """One trust: its ESR, its transport and the completions in its LMS."""
 
     vpd: str
     esr: SandboxEsr
@@ -133,7 +133,7 @@ class Trust:
     learnt: dict[str, Learnt] = field(default_factory=dict)
     exports: int = 0
     sent_again: set[str] = field(default_factory=set)
-    """References that the operator has had sent again."""
+    """References that the operator has resent."""
 
     def export(self, folder: Path, rows: Sequence[Learnt]) -> None:
         """Write a completion file of the LMS."""
@@ -152,7 +152,7 @@ class Trust:
 
 
 class World:
-    """All of it. ``day`` lives one day; ``rough`` says whether mishaps and deaths are about."""
+    """The whole simulation. ``simulate_day`` runs one day; ``set_faults`` turns faults and crashes on or off."""
 
     def __init__(self, folder: Path, trusts: int, people: int, seed: int) -> None:
         self.folder = folder
@@ -183,13 +183,13 @@ class World:
         (self.folder / "bridge.yaml").write_text(yaml.safe_dump({"trusts": trusts}))
 
     def rough(self, on: bool) -> None:
-        """Let mishaps and deaths happen, or not."""
+        """Turn transport faults and crashes on or off."""
         self.deaths.on = on
         for trust in self.trusts:
             trust.post.fault_rates = FREQUENT_FAULTS if on else NO_FAULTS
 
     async def open(self) -> Bridge:
-        """Return the bridge that runs, starting one where none does."""
+        """Return the running bridge, starting one if necessary."""
         if self.bridge is None:
             config = load_config(self.folder / "bridge.yaml")
             opened = open_bridge(config, self.folder, self.clock, site=embedded_site)
@@ -198,13 +198,13 @@ class World:
         return self.bridge
 
     async def close(self) -> None:
-        """End the bridge, however it fares."""
+        """Stop the bridge, whatever state it is in."""
         self.bridge = None
         await self._stack.aclose()
         self._stack = AsyncExitStack()
 
     async def work(self) -> None:
-        """Let the bridge work until nothing is left to do; after a death a new one goes on."""
+        """Run the bridge until it is idle, restarting it after each crash."""
         while True:
             try:
                 await (await self.open()).until_idle(at_once=False)
@@ -219,7 +219,7 @@ class World:
         self.deaths.on = was_on
 
     async def day(self, day: date, *, learning: bool = True) -> None:
-        """Live one day, from ESR's early morning to the cut-off."""
+        """Simulate one day, from ESR's early-morning run to the cut-off."""
         for trust in self.trusts:
             self._esr_by_night(trust, day)
         await self._at(day, time(7, 5))
@@ -238,7 +238,7 @@ class World:
         await self.work()
 
     async def _operate(self) -> None:
-        """Be the operator: have each case sent again once, then give it up. A death is survived here too."""
+        """Act as the operator: resend each open case once, then abandon it. Retry after a crash."""
         for trust in self.trusts:
             while True:
                 bridge = await self.open()
@@ -271,7 +271,7 @@ class World:
         trust.post.transfer(_local(day, time(7)))
 
     def _learn(self, trust: Trust, day: date) -> None:
-        """Some learn, where anybody is left; some of what they learnt is corrected, or taken back."""
+        """Export new completions, if any employees remain, and correct or withdraw some earlier ones."""
         told: list[Learnt] = []
         employees = trust.esr.inspect().people("employee")
         certifications = [one["certification"] for one in default_mappings()]

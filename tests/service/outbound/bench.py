@@ -1,4 +1,4 @@
-"""``outbound`` at work on a real database and a sandbox LMS, fed with events instead of messages from a broker."""
+"""A test bench for ``outbound`` with a real database and a sandbox LMS, fed events directly without a broker."""
 
 from collections.abc import AsyncIterator, Callable, Mapping
 from contextlib import asynccontextmanager
@@ -63,7 +63,7 @@ def somebody(person_id: str = "9000001", state: PersonState = "employee", **deta
 
 
 async def wait(engine: AsyncEngine, seconds: float) -> None:
-    """Let time pass for whatever the table of sites keeps moments of."""
+    """Simulate elapsed time by moving the timestamps in ``outbound.sites`` back."""
     moments = ("kept_until", "waits_until", "calls_until", "news_at")
     earlier = ", ".join(f"{name} = {name} - make_interval(secs => {seconds})" for name in moments)
     async with engine.begin() as connection:
@@ -99,33 +99,33 @@ class OutboundBench:
         )
 
     async def tell(self, *people: Person, file_no: int = FILE) -> None:
-        """Hear of people, and that the file they come from is wholly accounted for."""
+        """Handle an event for each person, then the completion of their source file."""
         cause = msgspec.structs.replace(FEED, file_no=file_no)
         await self.hear(*(_SAID[person.state](vpd=VPD, cause=cause, person=person) for person in people))
         await self.hear(events.FileCompleted(vpd=VPD, cause=cause, status="completed", records=len(people)))
 
     async def settle(self) -> int:
-        """Reconcile until nothing is left to do; return how much was done."""
+        """Reconcile until nothing is left to do and return the amount of work done."""
         total = 0
         while done := await self.reconciler.run():
             total += done
         return total
 
     async def night(self, *people: Person) -> None:
-        """Hear of people, then reconcile."""
+        """Send the people, then reconcile."""
         await self.tell(*people)
         await self.settle()
 
     def later(self, **time: int) -> None:
-        """Let business time pass."""
+        """Advance the business clock."""
         self.clock.set(self.clock.now() + timedelta(**time))
 
     async def wait(self, seconds: float) -> None:
-        """Let time pass for pauses, which go by the database's clock."""
+        """Simulate elapsed time for backoffs, which use the database's clock."""
         await wait(self.work.engine, seconds)
 
     def account(self, person_id: str = "9000001") -> dict[str, Any]:
-        """Return the person's account as the LMS holds it."""
+        """Return the person's account in the LMS."""
         found = self.lms.account(f"{VPD}-{person_id}")
         assert found is not None
         return found
@@ -136,7 +136,7 @@ class OutboundBench:
 
     @property
     def desk(self) -> AccountCommands:
-        """An operator."""
+        """The account commands, run as an operator."""
         return AccountCommands(self.work, "a.nother")
 
 

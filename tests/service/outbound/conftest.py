@@ -1,4 +1,4 @@
-"""The way from an event to the LMS, for whoever opens it."""
+"""A fixture that opens an ``OutboundBench``."""
 
 from collections.abc import Callable, Mapping
 from contextlib import AbstractAsyncContextManager

@@ -46,7 +46,7 @@ class Replica:
     reconciler: Reconciler
 
     async def tell(self, vpd: str, *people: Person, file_no: int = 7) -> None:
-        """Hear of people, and that the file they come from is wholly accounted for."""
+        """Handle an event for each person, then the completion of their source file."""
         cause = Cause("feed", f"F{file_no}", file_no)
         told: list[Event] = [_SAID[person.state](vpd=vpd, cause=cause, person=person) for person in people]
         told.append(events.FileCompleted(vpd=vpd, cause=cause, status="completed", records=len(people)))
@@ -58,21 +58,21 @@ class Replica:
         )
 
     async def settle(self) -> int:
-        """Reconcile until nothing is left to do; return how much was done."""
+        """Reconcile until nothing is left to do and return the amount of work done."""
         total = 0
         while done := await self.reconciler.run():
             total += done
         return total
 
     async def dies(self) -> None:
-        """End in the middle of everything."""
+        """Simulate a crash by cancelling all running tasks."""
         at_work = list(self.reconciler._tasks.values())
         for task in at_work:
             task.cancel()
         await asyncio.gather(*at_work, return_exceptions=True)
 
     async def takes_over(self) -> int:
-        """Work after the others have shown no sign of life for a while."""
+        """Let the other replicas' leases expire, then reconcile."""
         await wait(self.work.engine, CLAIM)
         return await self.settle()
 
@@ -109,7 +109,7 @@ async def replicas(
 
 
 class Door(httpx2.AsyncBaseTransport):
-    """The way to an LMS in this process. It notes when it was asked, and may keep who asks waiting."""
+    """An in-process transport to an LMS that counts requests and can block them."""
 
     def __init__(self, app: object) -> None:
         self._behind = httpx2.ASGITransport(app)  # type: ignore[arg-type]
@@ -142,5 +142,5 @@ class Lms:
 
 
 def renamed(person: Person, revision: int, **values: str) -> Person:
-    """Return the person as ESR tells of them next."""
+    """Return the next revision of a person, with the given changes."""
     return msgspec.structs.replace(person, revision=revision, **values)

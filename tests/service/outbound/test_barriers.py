@@ -1,7 +1,7 @@
-"""Whatever order events come in, however often, to however many replicas: a gate opens when all of its file is folded.
+"""A file's barrier opens once all its events are applied, whatever their order, repeats or replicas.
 
-The counting is real on both sides: ``people`` numbers events, ``ingest`` adds up files, ``outbound`` folds and counts.
-What the test decides is who gets which message when, what fails, and when a broker loses all that it holds.
+The counting is real on both sides: ``people`` numbers events, ``ingest`` totals files, and ``outbound`` applies and
+counts events. The test decides who gets which message when, what fails, and when the broker loses all its messages.
 """
 
 import asyncio
@@ -49,11 +49,11 @@ seeds = st.integers(0, 2**32 - 1)
 
 
 class FailedError(Exception):
-    """What goes wrong in the middle of a unit."""
+    """A simulated failure in the middle of a unit of work."""
 
 
 class Gates(RuleBasedStateMachine):
-    """Files of one trust, one after the other, and everything that is told of them on its way."""
+    """One trust's files in sequence, and all their messages in flight."""
 
     engines: ClassVar[Mapping[str, AsyncEngine]]
     loop: ClassVar[asyncio.Runner]
@@ -67,13 +67,13 @@ class Gates(RuleBasedStateMachine):
         self.heard: list[Message] = []
         self.fates: list[Message] = []
         self.lines: dict[int, list[int]] = {}
-        """Lines of each file that have no fate yet."""
+        """Each file's lines that have no outcome yet."""
         self.people: dict[str, tuple[int, int]] = {}
-        """Everybody's newest revision, and the file it rests on."""
+        """Each person's latest revision and the file it came from."""
         self.given_up: dict[str, int] = defaultdict(int)
-        """Revisions that nobody can fold."""
+        """Revisions that cannot be applied and are dead-lettered."""
         self.rests: dict[int, dict[str, int]] = {}
-        """What has to be folded before the gate of a file opens: the revisions told when its last line was settled."""
+        """The revisions that must be applied before each file's barrier opens: those published by its last line."""
         broker = MemoryBroker(tap=self._publish)
         self.run_(broker.start())
         works = {
@@ -109,7 +109,7 @@ class Gates(RuleBasedStateMachine):
 
     @rule(seed=seeds, units=st.integers(1, 3))
     def people_settles_lines(self, seed: int, units: int) -> None:
-        """Some lanes of ``people`` at once, of which one may fail and be left with its lines."""
+        """Run several ``people`` workers concurrently. One may fail, leaving its lines unprocessed."""
         dice, number = Random(seed), len(self.lines)
         if not self.lines:
             return
@@ -127,7 +127,7 @@ class Gates(RuleBasedStateMachine):
 
     @rule(seed=seeds)
     def a_day_changes_somebody(self, seed: int) -> None:
-        """``people`` tells of somebody without settling a line of the file that this rests on."""
+        """``people`` publishes a change to a person without processing a line of the source file."""
         if self.lines:
             self.run_(self._settle(len(self.lines), [], [f"{Random(seed).randrange(3)}1"], fails=False))
 
@@ -139,7 +139,7 @@ class Gates(RuleBasedStateMachine):
 
     @rule(seed=seeds)
     def replicas_of_outbound_hear_events(self, seed: int) -> None:
-        """Each has a batch in hand at the same time; some of it was handled before."""
+        """Each replica handles a batch concurrently, including some messages that were handled before."""
         dice = Random(seed)
         batches = [_some(self.said, dice) for _ in range(dice.randint(1, REPLICAS))]
         self.heard += [message for batch in batches for message in batch]
@@ -152,7 +152,7 @@ class Gates(RuleBasedStateMachine):
 
     @rule()
     def the_broker_loses_everything(self) -> None:
-        """Whoever told something tells all of it again, and the records of a file at work come again."""
+        """Every service republishes its state, and the records of the file in progress are sent again."""
         self.said.clear()
         self.fates.clear()
         for number, lines in self.lines.items():
@@ -178,7 +178,7 @@ class Gates(RuleBasedStateMachine):
                 assert known >= revision, f"file {number}: {person} is at {known}, not {revision}; {self.rests}"
 
     def teardown(self) -> None:
-        """Let everything come to its end: all gates open, without anybody losing patience."""
+        """Drain everything and check that all barriers open without a timeout."""
         if not getattr(self, "lines", None):
             return
         for seed in range(100):
@@ -220,7 +220,7 @@ class Gates(RuleBasedStateMachine):
 
     def _tell(self, unit: UnitOfWork, person: str, file: str | None = None) -> None:
         revision, number = self.people[person]
-        broken = (revision + number) % 5 == 0  # PostgreSQL takes no NUL in a text: nobody can fold this one
+        broken = (revision + number) % 5 == 0  # PostgreSQL rejects NUL in text, so this event cannot be applied
         if broken:
             self.given_up[person] = max(revision, self.given_up[person])
         said = Person(person_id=person, state="employee", revision=revision, last_name="\0" if broken else "Sample")
@@ -256,7 +256,7 @@ class Gates(RuleBasedStateMachine):
             )
 
     async def _forget_other_trusts(self) -> None:
-        """What examples before this one left to be told again is not ours to tell."""
+        """Delete republish requests left over from earlier examples."""
         for service in ("people", "ingest"):
             async with self.engines[service].begin() as connection:
                 await connection.execute(text(f"DELETE FROM {service}.retellings"))
@@ -283,7 +283,7 @@ def _name(number: int) -> str:
 
 
 def _some(waiting: list[Message], dice: Random) -> list[Message]:
-    """Take some messages off a queue, wherever they stand in it."""
+    """Remove and return a random sample of messages from a queue."""
     dice.shuffle(waiting)
     return [waiting.pop() for _ in range(min(len(waiting), dice.randrange(6)))]
 

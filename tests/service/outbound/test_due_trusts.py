@@ -1,4 +1,4 @@
-"""Which trusts' LMS have something to do, asked after every batch of events: what waits for its file is not read."""
+"""The query for trusts with pending LMS work, run after each batch of events. It skips rows behind a barrier."""
 
 from collections.abc import AsyncIterator, Mapping
 from datetime import UTC, date, datetime

@@ -1,4 +1,4 @@
-"""Lanes and replicas of ``outbound`` fold events side by side: all end alike, and never wait in a circle."""
+"""Workers and replicas of ``outbound`` apply events concurrently with the same result and no deadlock."""
 
 import asyncio
 from collections.abc import Mapping, Sequence
@@ -24,7 +24,7 @@ TABLES = ("accounts", "hierarchy", "deliveries", "mirrors", "completions", "item
 
 
 def news(bench: CompletionBench, dice: Random) -> list[Event]:
-    """Return what may be told of people whose completions were sent, in the order in which it came to be."""
+    """Return random events, in causal order, for people whose completions have been sent."""
     sent = bench.of(events.CompletionSent)
     told: list[Event] = []
     for revision in range(2, 8):
@@ -54,7 +54,7 @@ def _learning(person_id: str, key: str, revision: int, dice: Random) -> Event:
 
 
 async def state(connection: AsyncConnection) -> dict[str, Sequence[Any]]:
-    """Return what ``outbound`` holds. Of an achievement that is withdrawn, any former version may be kept."""
+    """Return the contents of ``outbound``'s tables. A withdrawn achievement may keep any earlier version."""
     found = {}
     for table in TABLES:
         rows = [dict(row) for row in (await connection.execute(text(f"SELECT * FROM outbound.{table}"))).mappings()]

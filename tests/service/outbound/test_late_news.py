@@ -1,4 +1,4 @@
-"""What the LMS refuses after it has taken it: what counted as done is wanted again, and an operator hears why."""
+"""Rejections that an LMS reports after accepting a batch: the work becomes pending again and is reported."""
 
 from typing import Any, Literal
 
@@ -16,7 +16,7 @@ from tests.service.outbound.test_learning_withdrawn import achieved, states
 
 
 class LateTeller:
-    """A channel that has news until they are noted."""
+    """A driver that returns its deferred results until they are acknowledged."""
 
     def __init__(self, *news: DeferredResult) -> None:
         self.told = list(news)
@@ -83,7 +83,7 @@ async def test_an_account_of_which_a_change_was_refused_late_is_sent_again_and_c
 async def test_an_account_that_was_not_closed_after_all_is_closed_the_next_day(
     bench: Open, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(refusals, "DAILY_SAMPLE_SIZE", 0)  # as where refusals are always known late
+    monkeypatch.setattr(refusals, "DAILY_SAMPLE_SIZE", 0)  # as when refusals are always deferred
     async with bench() as outbound:
         await outbound.night(somebody())
         await outbound.night(somebody(state="leaver", revision=2, termination_date="2026-03-02"))

@@ -1,4 +1,4 @@
-"""Certifications that the LMS would end at once, and those of days to come."""
+"""Certifications that would expire immediately in the LMS, and those with a future date."""
 
 from collections.abc import Sequence
 from datetime import timedelta
@@ -12,7 +12,7 @@ from tests.service.outbound.test_learning_withdrawn import achieved, states
 
 
 class EndsAtOnce:
-    """A driver whose LMS would certify what was achieved in 2025, and end it within the hour."""
+    """A driver that rejects completions from before 2026 because the LMS would expire them immediately."""
 
     def __init__(self, driver: SandboxDriver) -> None:
         self._driver = driver

@@ -1,4 +1,4 @@
-"""A batch of learning reads what it needs, however much a trust's first night has to tell."""
+"""Loading a batch of training reads a bounded number of rows, however large a trust's initial load is."""
 
 from collections.abc import AsyncIterator
 from datetime import date

@@ -1,4 +1,4 @@
-"""Learning of people whose account is suspended: an LMS that refuses it is told again once the account is open."""
+"""Training that an LMS rejects for a suspended account is sent again when the account is reactivated."""
 
 from collections.abc import Mapping, Sequence
 from pathlib import Path

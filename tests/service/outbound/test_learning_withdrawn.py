@@ -1,4 +1,4 @@
-"""Achievements that ESR has deleted: reported, or taken back from the LMS where the trust wants it so."""
+"""Achievements deleted in ESR are reported, or withdrawn from the LMS if the trust is configured to do so."""
 
 from sqlalchemy import text
 
@@ -80,7 +80,7 @@ async def test_a_withdrawal_that_is_heard_before_the_achievement_asks_nothing_of
 
 
 class OnlyTakes:
-    """A driver whose LMS takes learning and gives nothing back."""
+    """A driver that can record training but not withdraw it."""
 
     def __init__(self, driver: SandboxDriver) -> None:
         self.check, self.close = driver.check, driver.close

@@ -1,4 +1,4 @@
-"""The locks by which one process at a time works for a trust."""
+"""The locks that let only one process at a time work on a trust."""
 
 import asyncio
 from collections.abc import AsyncIterator, Mapping
@@ -17,7 +17,7 @@ Engines = tuple[AsyncEngine, AsyncEngine]
 
 @pytest.fixture
 async def engines(database: str, passwords: Mapping[str, str]) -> AsyncIterator[Engines]:
-    """Of two processes."""
+    """Engines for two separate processes."""
     url = as_role(database, "outbound", passwords["outbound"])
     made = make_engine(url, name="tests", pool=2), make_engine(url, name="tests", pool=2)
     yield made

@@ -1,4 +1,4 @@
-"""A trust for which nothing is due is left alone: hundreds of them must not keep the database busy."""
+"""Idle trusts are skipped, so that hundreds of them do not keep the database busy."""
 
 from collections.abc import Iterator
 from contextlib import contextmanager
@@ -14,7 +14,7 @@ from tests.service.outbound.test_late_news import LateTeller
 
 @contextmanager
 def asked(outbound: OutboundBench) -> Iterator[list[str]]:
-    """The statements that were sent meanwhile, without those that tell other replicas that we live."""
+    """Record the SQL statements that are executed, except lease renewals."""
     found: list[str] = []
 
     def note(connection: Any, cursor: Any, statement: str, *_: Any) -> None:

@@ -1,4 +1,4 @@
-"""What an LMS refused is tried again every day, and as soon as somebody says that its cause is mended."""
+"""Operations that an LMS refused are retried daily, and as soon as an operator reports the cause as fixed."""
 
 from collections.abc import Sequence
 from typing import Any
@@ -23,14 +23,14 @@ from tests.service.outbound.test_learning_withdrawn import OnlyTakes, achieved, 
 
 
 class Refusing:
-    """An LMS that refuses some operations until they are mended, and counts them."""
+    """An LMS that refuses certain operations until ``code`` is cleared, and counts the refusals."""
 
     def __init__(self, outbound: OutboundBench, monkeypatch: pytest.MonkeyPatch, *operations: str) -> None:
         self._apply = outbound.lms.apply
         self._operations = operations
         self.code = "not-today"
         self.only: list[str] | None = None
-        """The accounts that it refuses, where it is not all."""
+        """The accounts to refuse, or None for all."""
         self.asked = 0
         monkeypatch.setattr(outbound.lms, "apply", self)
 
@@ -101,7 +101,7 @@ async def test_what_is_refused_again_is_not_tried_after_each_that_is_taken(
         outbound.later(days=1)
         await outbound.settle()
         assert len(outbound.lms.accounts()) == 4
-        assert lms.asked <= 8 + 4 + 4  # the first night, the next day, and once more when the first was taken
+        assert lms.asked <= 8 + 4 + 4  # the first night, the next day, and a retry after the first success
 
 
 async def test_accounts_that_could_not_be_closed_do_not_keep_those_of_others_open(
@@ -174,7 +174,7 @@ async def test_refused_training_needs_somebody_all_the_time_until_the_lms_takes_
 
 
 async def try_the_site(outbound: OutboundBench) -> None:
-    """Do what the console's page does after somebody has put something right."""
+    """Call the retry endpoint, as the console does after an operator has fixed the LMS."""
     app = FastAPI()
     app.include_router(
         make_people_router(outbound.work, TrustReader(outbound.work.engine, "outbound"), outbound.reconciler)
@@ -185,7 +185,7 @@ async def try_the_site(outbound: OutboundBench) -> None:
 
 
 class Importing(OnlyTakes):
-    """Says later what became of what it took."""
+    """A driver that reports its results later, as an import does."""
 
     async def fetch_deferred_results(self) -> list[DeferredResult]:
         return []

@@ -26,7 +26,7 @@ def made_in(site: SandboxTotara) -> list[str]:
 
 
 class Silent(Door):
-    """The way to a site that makes accounts, and then does not answer any more."""
+    """A transport that hangs once the site has created accounts."""
 
     def __init__(self, site: SandboxTotara) -> None:
         super().__init__(totara_app(site))

@@ -1,4 +1,4 @@
-"""What drivers remember of a site that answers nothing is the same for every process."""
+"""Driver state for an LMS that cannot be queried is shared by all processes."""
 
 from collections.abc import AsyncIterator, Mapping
 from contextlib import asynccontextmanager
@@ -33,7 +33,7 @@ async def importing(
     passwords: Mapping[str, str],
     accounts: Mapping[str, Any] = MappingProxyType({}),
 ) -> AsyncIterator[list[Replica]]:
-    """Two processes that write files for HR Import, on machines that share nothing but the way to Totara."""
+    """Start two processes that write HR Import files, on machines that share only the connection to Totara."""
     said = {"path": place.files.parent, "deliver_to": "hr-import/csv/ready", "collect_from": "from-lms"}
     hr_import = {"connection": said, "log": "hr-import-log*.csv"}
     lms = {"driver": "totara-hr-import", "hr_import": hr_import}
@@ -67,7 +67,7 @@ async def test_what_became_of_a_file_that_one_process_placed_is_heard_by_the_nex
 async def test_a_row_that_one_process_sent_has_the_same_time_of_change_when_another_repeats_it(
     database: str, passwords: Mapping[str, str], tmp_path: Path
 ) -> None:
-    """With another time, what somebody has changed in the LMS since would be undone."""
+    """A different timestamp would overwrite changes made in the LMS since."""
     place = ImportSite(tmp_path)
     async with importing(place, tmp_path, database, passwords) as [first, second]:
         await first.tell("999", FERN)

@@ -1,4 +1,4 @@
-"""Processes of ``outbound`` that take turns at a site: what they know of it, and how often they ask."""
+"""Handing an LMS over between ``outbound`` processes: cached state and the shared rate limit."""
 
 import asyncio
 from collections.abc import Mapping
@@ -19,7 +19,7 @@ from tests.unit.shared.lms.conformance import rig_moodle, rig_totara
 
 
 def paced(lms: Lms) -> tuple[MakeSite, list[float]]:
-    """Return what makes sites that may be called once a minute, and how long calls had to wait."""
+    """Return a factory for drivers limited to one call a minute, and a list that records their waits."""
     slept: list[float] = []
 
     async def sleep(seconds: float) -> None:
@@ -88,7 +88,7 @@ async def test_processes_that_work_in_turns_decide_nothing_by_what_a_site_was_be
         await one.settle()
         await one.tell("901", renamed(FERN, 2, email="new@trust.example"), file_no=8)
         await other.takes_over()
-        # Her former address is free, whatever the first process saw when it was there last.
+        # Her old e-mail address is free, although the first process last saw it in use.
         await one.tell("901", renamed(ROWAN, 3, email=FERN.email), file_no=9)
         await one.takes_over()
         emails = {user["idnumber"]: user["email"] for user in site.users()}
@@ -116,7 +116,7 @@ async def test_processes_that_work_in_turns_decide_nothing_by_what_a_site_was_be
         await one.tell("901", renamed(FERN, 2, middle_names="Bea"), file_no=8)
         await other.takes_over()
         assert middle_name() == "Bea"
-        # Moodle never shows middle names: the first process last saw it take this very one.
+        # Moodle never returns middle names, and this is the value that the first process last sent.
         await one.tell("901", renamed(FERN, 3, middle_names="Ann"), file_no=9)
         await one.takes_over()
         assert middle_name() == "Ann"

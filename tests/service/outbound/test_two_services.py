@@ -1,4 +1,4 @@
-"""Two instances of the service at once, with an LMS behind a socket: what each says and does about the site."""
+"""Two service instances with an LMS on a real socket: what each one reports and does."""
 
 import asyncio
 from collections.abc import AsyncIterator, Mapping
@@ -23,7 +23,7 @@ TOKEN = "the-right-token"
 
 
 class Stand:
-    """Two instances, the LMSs of two trusts, and the files with the tokens for them."""
+    """Two instances, the LMSs of two trusts, and their token files."""
 
     def __init__(self, database: str, passwords: Mapping[str, str], broker: str, folder: Path) -> None:
         self.folder = folder
@@ -38,13 +38,13 @@ class Stand:
         return self.folder / f"token-{vpd}"
 
     def settle(self) -> None:
-        """Have the instances work by these addresses."""
+        """Write the configuration with the current URLs."""
         lms = {vpd: {"driver": "sandbox", "url": url, "token_file": f"token-{vpd}"} for vpd, url in self.urls.items()}
         write(self.folder, *({"vpd": vpd, "lms": settings} for vpd, settings in lms.items()))
 
     @asynccontextmanager
     async def started(self, number: int = 2) -> AsyncIterator[list[Running]]:
-        """Start instances that leave a site to another for ten minutes, unless that lets go of it."""
+        """Start instances whose leases last ten minutes unless released."""
         async with AsyncExitStack() as stack:
             for vpd, lms in self.lms.items():
                 self.urls[vpd] = stack.enter_context(served(create_app(lms, token=TOKEN))) + self.urls.get(vpd, "")
@@ -55,7 +55,7 @@ class Stand:
             ]
 
     async def tell(self, vpd: str, *people: Person, file_no: int = 7) -> None:
-        """Events are handled by whichever instance has them; here by a third that does nothing else."""
+        """Handle events in a third process that does nothing else; in production either instance would."""
         trusts = [TrustConfig(vpd=vpd) for vpd in self.lms]
         async with replicas(self._given["database"], self._passwords, trusts, number=1) as [handler]:
             await handler.tell(vpd, *people, file_no=file_no)

@@ -1,4 +1,4 @@
-"""What a gate waits for, how long, and how an operator sees it."""
+"""What a barrier waits for, its timeout, and its metrics."""
 
 from collections.abc import AsyncIterator, Mapping
 from pathlib import Path
@@ -22,7 +22,7 @@ async def outbound(database: str, passwords: Mapping[str, str], tmp_path: Path) 
 
 
 async def hear(outbound: OutboundBench, event: events.Event, told: str = "", file_no: int = FILE) -> None:
-    """Hear an event as it comes over the broker, with its number."""
+    """Handle an event as the broker delivers it, with its sequence number."""
     cause = msgspec.structs.replace(FEED, file_no=file_no)
     body = events.encode(msgspec.structs.replace(event, cause=cause))
     name = events.NAMES[type(event)]

@@ -1,4 +1,4 @@
-"""Histories drawn by lot: what files may say of a few people, posts and organisations."""
+"""Random histories of ESR records for a few people, positions and organisations."""
 
 import random
 from datetime import timedelta
@@ -23,7 +23,7 @@ LAST = DAYS[-1] + timedelta(days=1)
 
 
 def history(draw: random.Random, length: int) -> list[Said]:
-    """Invent what files say of a few people, posts and organisations, corrections and deletions among it."""
+    """Generate records for a few people, positions and organisations, including corrections and deletions."""
 
     def day() -> str:
         return draw.choice(DAYS).isoformat()

@@ -1,7 +1,7 @@
-"""Invented histories of people, and two ways to live through one: in order, or as a bad night would have it.
+"""Random histories of people, replayed either in order or with reordering and duplicates.
 
-A history is a list of files, each written on a business day: records of a few people, with everything ESR does to them.
-``Stage`` is one trust's ``people``, ``competency`` and ``outbound`` on a real database with a sandbox LMS.
+A history is a list of files, each written on a business day, with every kind of ESR change to a few people. ``Stage``
+is one trust's ``people``, ``competency`` and ``outbound`` on a real database with a sandbox LMS.
 """
 
 from collections.abc import Callable, Iterable, Mapping, Sequence
@@ -36,11 +36,11 @@ from tests.service.people import history_learning
 
 OF_THE_LMS: Final = ("completion.", "certification.")
 LEARNING: Final = (*OF_THE_LMS, "compet")
-"""How the types of records begin that ``competency`` handles, and which of them the LMS tells."""
+"""Prefixes of the record types that ``competency`` handles; ``LMS_TYPES`` are those from the LMS."""
 PEOPLE: Final = ("9000001", "9000002", "9000003")
 FIRST_DAY: Final = date(2026, 3, 2)
 MOST_ROUNDS: Final = 200
-"""Rounds of reconciling after which a trust of three people must have come to rest."""
+"""Reconciliation passes within which a trust of three people must become idle."""
 POLICY: Final = {
     "max_suspensions_percent": 100,
     "suspend_after_days": 3,
@@ -81,7 +81,7 @@ class File:
 
 
 def write_file(dice: Random, number: int, day: date) -> File:
-    """Invent a file: a few records, or some dozens, about people, their assignments, and where they work."""
+    """Generate a file of up to 60 records about people, assignments, org units and training."""
     makers = [_person, _person, _assignment, _assignment, _assignment, _gone, _place, _learning, _learning, _learning]
     return File(
         number, day, tuple(dice.choice(makers)(dice, day) for _ in range(dice.randrange(1, dice.choice((13, 13, 60)))))
@@ -89,7 +89,7 @@ def write_file(dice: Random, number: int, day: date) -> File:
 
 
 def last_file(number: int, day: date) -> File:
-    """Return a file that defines whatever was not defined yet."""
+    """Return a file that defines every competence, in case some are still undefined."""
     return File(number, day, tuple(history_learning.definition(key) for key in history_learning.NAMES))
 
 
@@ -186,8 +186,8 @@ def trust_of(vpd: str) -> TrustConfig:
 class Stage:
     """One trust's services.
 
-    What ``people`` and ``competency`` say gathers in ``said`` until it is passed on to ``outbound``, and what
-    ``people`` says in ``news`` until it is passed on to ``competency``.
+    Events from ``people`` and ``competency`` queue in ``for_outbound``, and events from ``people`` also in
+    ``for_competency``, until they are delivered.
     """
 
     vpd: str
@@ -205,7 +205,7 @@ class Stage:
 
     @classmethod
     async def open(cls, vpd: str, engines: Mapping[str, AsyncEngine], folder: Path) -> "Stage":
-        """Make a trust that nothing is known of yet."""
+        """Create the services for a new, empty trust."""
         trust, clock = trust_of(vpd), FixedClock(datetime.combine(FIRST_DAY, time(6)))
         said, news = list[Message](), list[Message]()
         brokers = [MemoryBroker(tap=_to(said, news)), MemoryBroker(tap=_to(said)), MemoryBroker()]
@@ -236,23 +236,23 @@ class Stage:
         )
 
     def on(self, day: date) -> None:
-        """Let it be six o'clock of a business day."""
+        """Set the clock to 06:00 on a business day."""
         self.clock.set(datetime.combine(day, time(6)))
 
     async def tick(self) -> None:
-        """Let the day do what it does, until nobody is left for whom it has come."""
+        """Process date-driven changes until nobody is due."""
         while await self.people.tick() + await self.competency.tick():
             pass
 
     async def reconcile(self) -> None:
-        """Bring the LMS to where it should be. Raises AssertionError when that has no end."""
+        """Reconcile the LMS. Raise AssertionError if that does not terminate."""
         for _ in range(MOST_ROUNDS):
             if not await self.reconciler.run():
                 return
         raise AssertionError("the same work is found to do again and again")
 
     async def complete(self, numbers: Sequence[int]) -> None:
-        """Let ``outbound`` know that files are wholly accounted for."""
+        """Send ``outbound`` the events that mark these files as complete."""
         for number in numbers:
             cause = Cause("feed", f"FILE_{number:08}.DAT", number)
             event = events.FileCompleted(vpd=self.vpd, cause=cause, status="completed", records=1)
@@ -261,7 +261,7 @@ class Stage:
             await self.outbound.on_events([message])
 
     async def pass_on(self) -> None:
-        """Let everybody hear everything that was said, in order."""
+        """Deliver all queued events, in order."""
         news, self.news[:] = list(self.news), []
         if news:
             await self.competency.on_events(news)
@@ -270,9 +270,9 @@ class Stage:
             await self.outbound.on_events(said)
 
     async def accounts(self) -> dict[str, Any]:
-        """Return the open accounts, with the jobs of employees, and whether they will be closed.
+        """Return the active accounts, with employees' jobs and whether each account is due for suspension.
 
-        A leaver's job that was never there is as good as one that stayed for the record.
+        Leavers' jobs are left out: a job that was never created is equivalent to one kept for the record.
         """
         async with self.work.engine.connect() as connection:
             query = "SELECT person_id, person->>'state' AS state FROM outbound.accounts WHERE vpd = :vpd"
@@ -297,16 +297,16 @@ class Stage:
 
 
 def alike(ours: Mapping[str, Any], theirs: Mapping[str, Any]) -> bool:
-    """Whether two stages ended alike.
+    """Return whether two runs ended with equivalent accounts.
 
-    An account that was never made is as good as a closed one, or one of a leaver that waits for its day to close.
+    An account that was never created is equivalent to a suspended one, or to a leaver's that is due for suspension.
     """
     alone = [(ours.get(one) or theirs[one])["closing"] for one in ours.keys() ^ theirs.keys()]
     return all(alone) and all(ours[one] == theirs[one] for one in ours.keys() & theirs.keys())
 
 
 async def _map(competency: CompetencyHandlers, vpd: str) -> None:
-    """Define what is mapped, and apply the mappings."""
+    """Define the mapped competences and apply the mappings."""
     first = File(1, FIRST_DAY, tuple(map(history_learning.definition, (history_learning.FIRE, history_learning.SAFE))))
     await competency.on_records(first.messages(vpd, "competency"))
     await competency.mapping_commands.save_draft(vpd, history_learning.MAPPINGS, "tests", "they are trained in the LMS")
@@ -323,7 +323,7 @@ def _to(*heard: list[Message]) -> Callable[[Message], None]:
 
 
 async def check_learning(stage: Stage, open_accounts: Iterable[str]) -> None:
-    """Assert what must hold of the learning of people with an open account."""
+    """Assert the training invariants for people with an active account."""
     known = await history_learning.read(stage.competency_engine, stage.work.engine, stage.vpd)
     for person in open_accounts:
         idnumber = f"{stage.vpd}-{person}"
@@ -333,7 +333,7 @@ async def check_learning(stage: Stage, open_accounts: Iterable[str]) -> None:
 
 
 async def live_in_order(stage: Stage, files: Sequence[File], until: date) -> None:
-    """Live through a history as it was meant to be: each file once, whole, on its day."""
+    """Replay a history normally: each file once, complete, and on its own day."""
     for file in files:
         stage.on(file.day)
         await stage.tick()
@@ -349,7 +349,7 @@ async def live_in_order(stage: Stage, files: Sequence[File], until: date) -> Non
 
 
 async def finish(stage: Stage, numbers: Sequence[int]) -> None:
-    """Let everything that was begun come to its end."""
+    """Finish all outstanding work."""
     await stage.tick()
     await stage.pass_on()
     await stage.complete(numbers)

@@ -1,7 +1,7 @@
-"""The learning in invented histories: what records say of it, and what must hold of it in the end.
+"""Training records for the random histories, and the invariants that must hold at the end.
 
-A competency element has one competence and one day for ever, as a correction of either leaves the LMS with what it was
-told before; everything else about it changes, comes late, comes twice, and goes.
+A competency element always keeps its competence and date, because correcting either would leave the old value in the
+LMS. Everything else about it changes, arrives late, repeats or is deleted.
 """
 
 from collections import defaultdict
@@ -20,7 +20,7 @@ FIRE, SAFE, LOCAL = "100", "200", "900"
 NAMES: Final = {FIRE: "NHS|CSTF|Fire Safety - 1 Year|", SAFE: "NHS|CSTF|Infection Prevention and Control - Level 1|",
                 LOCAL: "999|LOCAL|Cooking|"}  # fmt: skip
 CERTIFICATIONS: Final = {FIRE: ("FIRE", "DRILL"), SAFE: ("IPC",), LOCAL: ()}
-"""What achievements become: one competence stands for two certifications, one is not mapped."""
+"""The certifications for each competence: one maps to two, and one is not mapped."""
 
 MAPPINGS: Final = MappingSet(
     mappings=tuple(
@@ -33,12 +33,12 @@ Said = tuple[str, dict[str, str]]
 
 
 def definition(key: str) -> Said:
-    """ESR defines a competence, perhaps again."""
+    """Return a record that defines a competence, possibly again."""
     return "competence.upsert", {"competence_id": key, "competence_name": NAMES[key], "date_from": "2020-01-01"}
 
 
 def element(dice: Random, people: Sequence[str]) -> Said:
-    """ESR says that somebody achieved something."""
+    """Return a random ESR achievement record."""
     person, number = dice.choice(people), dice.randrange(12)
     competence = list(NAMES)[number % 3]
     said = {
@@ -55,13 +55,13 @@ def element(dice: Random, people: Sequence[str]) -> Said:
 
 
 def element_gone(dice: Random, people: Sequence[str]) -> Said:
-    """ESR deletes an achievement."""
+    """Return a record that deletes a random achievement."""
     key = f"{dice.choice(people)}{dice.randrange(12):02}"
     return "competency_element.delete", {"competency_element_id": key}
 
 
 def completion(dice: Random, people: Sequence[str]) -> Said:
-    """The LMS tells of a completion: on days on which ESR has one, and on others; by a file or in a report."""
+    """Return a random LMS completion, from a file or a report, on a date that may match an ESR achievement."""
     certification = dice.choice(("FIRE", "DRILL", "IPC", "COOKING"))
     day = START + timedelta(days=dice.choice((0, 100, 150, 200, 300, 350)))
     said = {
@@ -76,19 +76,19 @@ def completion(dice: Random, people: Sequence[str]) -> Said:
 
 @dataclass
 class Learning:
-    """What is known of one person's learning in the end, days as ISO text."""
+    """One person's final training state, with dates as ISO strings."""
 
     achieved: dict[str, list[str]] = field(default_factory=lambda: defaultdict(list))
-    """By competence: achievements that ESR holds."""
+    """Dates of achievements in ESR, by competence."""
     completed: dict[str, list[str]] = field(default_factory=lambda: defaultdict(list))
-    """By certification: completions that the LMS told of."""
+    """Dates of completions reported by the LMS, by certification."""
     told: list[tuple[str, str]] = field(default_factory=list)
-    """Competence and day of each completion that ESR is told of."""
+    """Competence and date of each completion sent to ESR."""
     deleted: bool = False
 
 
 async def read(engine: AsyncEngine, outbound: AsyncEngine, vpd: str) -> Mapping[str, Learning]:
-    """Return everybody's learning as the two services have it."""
+    """Return everyone's training as stored by ``competency`` and ``outbound``."""
     found: dict[str, Learning] = defaultdict(Learning)
     async with engine.connect() as connection:
         for row in await connection.execute(_LIVE, {"vpd": vpd}):
@@ -106,7 +106,7 @@ async def read(engine: AsyncEngine, outbound: AsyncEngine, vpd: str) -> Mapping[
 
 
 def check(person: Learning, current: Mapping[str, str], evidence: Iterable[str]) -> None:
-    """Assert what must hold of somebody with an open account; ``current``: the LMS's day by certification."""
+    """Assert the invariants for a person with an active account; ``current`` is the LMS date by certification."""
     for competence, days in person.achieved.items():
         for certification in CERTIFICATIONS[competence]:
             completed = person.completed.get(certification, [])

@@ -1,4 +1,4 @@
-"""The service ``people`` on a real database, without sockets: records go in, events come out."""
+"""The ``people`` service on a real database, without sockets: records go in, events come out."""
 
 import itertools
 from collections.abc import AsyncIterator, Mapping, Sequence
@@ -31,7 +31,7 @@ Said = tuple[str, dict[str, str]]
 
 @dataclass(slots=True)
 class Rig:
-    """One replica of the service and what it told. ``replica`` makes another on the same database."""
+    """One replica of the service and the messages it has published."""
 
     people: PeopleHandlers
     work: UnitOfWorkFactory
@@ -39,7 +39,7 @@ class Rig:
     told: list[Event] = field(default_factory=list)
     dead: list[Message] = field(default_factory=list)
     sent_on: list[Message] = field(default_factory=list)
-    """Records out of bundles that somebody has to look at."""
+    """Records from bundles that were forwarded for individual handling."""
     file_no: int = 0
 
     def messages(self, *said: Said, vpd: str = VPD, file_no: int = 0) -> list[Message]:
@@ -61,17 +61,17 @@ class Rig:
         ]
 
     async def take(self, *said: Said, vpd: str = VPD, file_no: int = 0) -> None:
-        """Handle a file and all that follows from it."""
+        """Handle a file and all the work that follows from it."""
         await self.people.on_records(self.messages(*said, vpd=vpd, file_no=file_no))
         await self.settle()
 
     async def settle(self) -> None:
-        """Let the tick do all that waits."""
+        """Run the periodic tick until no work is pending."""
         while await self.people.tick():
             pass
 
     async def on(self, day: date) -> None:
-        """Let a day come."""
+        """Advance to a day and process what is due."""
         self.clock.set(datetime.combine(day, time(6)))
         await self.settle()
 
@@ -85,7 +85,7 @@ class Rig:
             return [tuple(row) for row in found]
 
     async def final(self) -> dict[str, list[tuple[Any, ...]]]:
-        """Everything that is derived, without what was only so for a while on the way."""
+        """Return all derived state, excluding what depends on intermediate states."""
         pairs = await self.rows("duplicates", "vpd, person_id, other_person_id, agree, state")
         return {
             "people": await self.rows("people", "vpd, person_id, state, person - 'revision', due, identity"),
@@ -95,7 +95,7 @@ class Rig:
         }
 
     def names(self) -> list[str]:
-        """The events told since the last time, by name, with whom they are about."""
+        """Return and clear the published events, each as its name and subject."""
         told = [f"{type(one).__name__} {_about(one)}" for one in self.told]
         self.told.clear()
         return told
@@ -199,6 +199,6 @@ def gone(entity: str, column: str, key: str) -> Said:
 
 
 def in_batches(said: Sequence[Message], size: int) -> list[list[Message]]:
-    """Cut messages into batches."""
+    """Split messages into batches."""
     taken = iter(said)
     return list(iter(lambda: list(itertools.islice(taken, size)), []))

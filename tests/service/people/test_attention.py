@@ -1,4 +1,4 @@
-"""What operators have to decide about people."""
+"""Issues about people that need an operator's decision."""
 
 from collections.abc import Mapping
 from typing import Any

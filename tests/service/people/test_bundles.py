@@ -1,4 +1,4 @@
-"""Records of a full file that travel in bundles come to the same as records that come one by one."""
+"""Records of a full file give the same result in bundles as when sent individually."""
 
 import random
 from collections.abc import Mapping, Sequence
@@ -45,7 +45,7 @@ def bundled(messages: Sequence[Message]) -> list[Message]:
 
 
 async def take_bundled(rig: Rig, messages: Sequence[Message]) -> list[int]:
-    """Handle a file that came in bundles; return the lines that were sent on."""
+    """Handle a file in bundles and return the line numbers that were forwarded individually."""
     known = UnchangedRecordFilter("people", rig.work)
     for bundle in bundled(messages):
         await known.on_bundles([bundle])
@@ -165,7 +165,7 @@ async def test_what_is_no_bundle_is_dead_lettered(module_database: str, password
 
 
 def full_file(draw: random.Random, before: Sequence[Said]) -> list[Said]:
-    """Return what a full file may say after such a history: mostly the same, in any order, some of it changed."""
+    """Return a full file that could follow this history: mostly unchanged records, shuffled, with some changes."""
     said = [one for one in before if draw.random() < 0.8] + history(draw, 9)
     draw.shuffle(said)
     return [one for one in said if one[0].endswith(".upsert") and one[0] != "non_staff.upsert"]

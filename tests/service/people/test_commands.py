@@ -1,4 +1,4 @@
-"""``esrbridge people`` on a folder, as an operator uses it; and the same by HTTP."""
+"""The ``esrbridge people`` commands on a folder, and their HTTP equivalents."""
 
 import json
 from collections.abc import Iterator, Mapping
@@ -153,7 +153,7 @@ def test_everything_held_of_one_person_is_handed_out_with_a_reason(folder: Path,
     assert "no data found for that person ID" in run("file", folder, "N-V9", "--why", "request 12", code=2)
     assert "--why" in run("file", folder, "N-V1", "--why", " ", code=2)
     done = run_cli("status", str(folder), "--now", "2026-03-03T06:00", "--json", code=None)
-    assert done.exit_code == 1  # ESR has been silent, or two records may be one human: nothing else is wrong
+    assert done.exit_code == 1  # only a silent feed or suspected duplicates, as checked below
     assert {one["what"] for one in json.loads(done.stdout)["trusts"][VPD]["needs_somebody"]} <= {
         "duplicates", "feed-silent", "file-late",
     }  # fmt: skip

@@ -1,4 +1,4 @@
-"""Any order, any number of times, any replicas: the same people, places and suspicions in the end."""
+"""People, org units and suspected duplicates end up the same for any record order, repeats and replicas."""
 
 import asyncio
 import random
@@ -18,7 +18,7 @@ from tests.service.people.rig import (
 async def played(
     database: str, passwords: Mapping[str, str], said: Sequence[Said], draw: random.Random | None
 ) -> dict[str, list[tuple[object, ...]]]:
-    """Play a history: in order and one by one, or shuffled, doubled, in batches, by two replicas at once."""
+    """Replay a history in order or, given ``rng``, shuffled with duplicates, in batches, on two replicas."""
     async with rigged(database, passwords, replicas=2) as rigs:
         first = rigs[0]
         await emptied(first)

@@ -1,4 +1,4 @@
-"""Two records that may be one human: suspected, never merged, decided by an operator, and that can be taken back."""
+"""Records that may be the same person are flagged, never merged automatically, and decided reversibly."""
 
 import asyncio
 from collections.abc import AsyncIterator, Mapping
@@ -151,7 +151,7 @@ async def test_those_who_may_be_the_same_are_looked_up_by_index(rig: Rig) -> Non
     assert "Seq Scan on facts" not in steps
 
 
-# --- what an operator decides -----------------------------------------------------------------------------------
+# --- operator decisions -----------------------------------------------------------------------------------------
 
 
 async def test_same_points_the_record_that_does_not_stand_for_the_human_to_the_one_that_does(rig: Rig) -> None:

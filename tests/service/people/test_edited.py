@@ -1,4 +1,4 @@
-"""A record that failed after it had been stored can be edited like any other: the edit takes its place."""
+"""A record that failed after it was stored can still be edited; the edit replaces it."""
 
 from collections.abc import Mapping
 from typing import Any

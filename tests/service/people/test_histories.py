@@ -1,6 +1,6 @@
-"""Whatever order, however often, whenever: the accounts are those of the same history lived in order.
+"""Whatever the order, repeats or timing, accounts end up as if the history had been replayed in order.
 
-``make histories`` drives a million steps of it; here are a few thousand.
+``make histories`` runs a million steps; by default there are a few thousand.
 """
 
 import asyncio
@@ -39,23 +39,23 @@ from tests.service.people.histories import (
 STEPS = int(os.environ.get("ESRBRIDGE_TEST_STEPS", "2000"))
 SEED = int(os.environ.get("ESRBRIDGE_TEST_SEED", "0"))
 PROGRESS = 10_000
-"""Steps after which a long run says how far it is."""
+"""Steps between progress reports in a long run."""
 RULES = 100
 """Rules in an example; most handle several messages or events, and each of those is a step."""
 
 BATCHES = (3, 20, 100)
-"""Most messages that are handled at once."""
+"""Batch sizes to choose from."""
 SHRINKS = tuple(Phase)
-"""A failing history is made as small as it can be, unless ``ESRBRIDGE_TEST_SHRINK`` is 0: that takes minutes."""
+"""A failing history is shrunk, which takes minutes, unless ``ESRBRIDGE_TEST_SHRINK`` is 0."""
 PARTS = int(os.environ.get("ESRBRIDGE_TEST_PARTS", "1"))
-"""Parts of a long run; each can have a process of its own."""
+"""Number of parts in a long run; each can run in its own process."""
 
 seeds = st.integers(0, 2**32 - 1)
 
 
 @dataclass
 class World:
-    """What all examples share: the loop, the database logins, a place for files, and how many steps were made."""
+    """State shared by all examples: the event loop, database engines, a folder and the step count."""
 
     runner: asyncio.Runner
     engines: Mapping[str, AsyncEngine]
@@ -77,7 +77,7 @@ def world(database: str, passwords: Mapping[str, str], tmp_path: Path) -> Iterat
 
 
 class Histories(RuleBasedStateMachine):
-    """A history, and a trust that hears of it in no order, with repetitions, while days pass."""
+    """A history that a trust receives out of order and with duplicates, while days pass."""
 
     world: ClassVar[World]
 

@@ -1,4 +1,4 @@
-"""ESR may correct whose an assignment is: both people are derived again, whatever fails in between."""
+"""When ESR moves an assignment to another person, both people are derived again, even after a failure."""
 
 from collections.abc import Mapping
 from typing import Any

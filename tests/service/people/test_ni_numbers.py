@@ -1,4 +1,4 @@
-"""NI numbers are told where the LMS needs them: as soon as the settings say so, whatever files repeat."""
+"""NI numbers are published as soon as the settings require them, without waiting for a new file."""
 
 from collections.abc import Mapping
 

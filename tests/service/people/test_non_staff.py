@@ -1,4 +1,4 @@
-"""People who are not in ESR: on the list, on their days, and never one of ESR's."""
+"""Non-staff: people from a trust's own list, active between their dates and separate from ESR's people."""
 
 from collections.abc import AsyncIterator, Mapping
 from datetime import date, timedelta
@@ -15,7 +15,7 @@ INSERT INTO people.facts (vpd, entity, key, slice, owner, file, file_no, line, d
 SELECT vpd, entity, 'v-12', slice, 'N-v-12', file, file_no, line, data || '{"reference": "v-12"}'
 FROM people.facts WHERE key = 'V-12'
 """
-"""Somebody who was known under another spelling before capitals stopped making a difference."""
+"""Inserts a person stored under another spelling, from before references became case-insensitive."""
 
 
 @pytest.fixture

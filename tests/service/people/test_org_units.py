@@ -1,4 +1,4 @@
-"""Positions and organisations: told of themselves, and of the people who stand in them."""
+"""Positions and organisations: their own events, and their effect on the people assigned to them."""
 
 from collections.abc import AsyncIterator, Mapping
 from datetime import date, timedelta

@@ -1,4 +1,4 @@
-"""Which people a trust wants: the first choice applies at once, a changed one is shown and applied by an operator."""
+"""Restricting who is in scope: the first setting applies at once; a change is previewed, then applied."""
 
 import asyncio
 from collections.abc import Mapping

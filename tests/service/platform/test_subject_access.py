@@ -1,4 +1,4 @@
-"""Everything a service holds of one person: no table that speaks of people is forgotten, and nobody else is told of."""
+"""A subject access export covers every table with personal data and includes no one else's."""
 
 from collections.abc import Mapping, Sequence
 from typing import Any, Final
@@ -47,10 +47,10 @@ OF_NOBODY: Final = {
         "totara_reads",
     },
 }  # fmt: skip
-"""Tables about places, files, rules and counts. ``outfiles`` holds whole files for a while, as the archive does."""
+"""Tables of org units, files, rules and counters. ``outfiles`` keeps whole files for a time, like the archive."""
 
 OF_ALL_SERVICES: Final = {"outbox", "line_fates", "nights", "night_runs", "retellings", "facts", "deletions"}
-"""What services have alike; the last two are about people."""
+"""Tables that services have in common; the last two contain personal data."""
 
 each_service = pytest.mark.parametrize("service", list(SERVICES))
 
@@ -65,7 +65,7 @@ def test_of_every_table_somebody_has_decided_whether_it_speaks_of_people(service
 
 
 def about(table: Table, person: str) -> dict[str, Any]:
-    """A row that speaks of a person, in whichever way this table does."""
+    """Return a row about a person, using whichever identifying columns the table has."""
     named = {name: f"{name}-{person}" for name in ("reference", "key", "sent_file", "file", "lms_id", "certification")}
     named |= {"person_id": person, "owner": person, "human": person, "user_idnumber": f"991-{person}"}
     named |= {"key": f"user/991-{person}"} if table.name == "site_memory" else {}
@@ -84,7 +84,7 @@ async def put(database: str, held: Sequence[PersonalDataTable], *persons: str) -
 
 
 async def asked(database: str, password: str, service: str, vpd: str, person: str) -> dict[str, Any]:
-    """Ask a service for a person's file by its route."""
+    """Fetch a person's export from a service's route."""
     engine = make_engine(as_role(database, service, password), name="test", pool=2)
     app = FastAPI()
     app.include_router(add_export_route(APIRouter(), service, TrustReader(engine, service), SERVICES[service][1]))

@@ -1,6 +1,6 @@
-"""Years of nights: in the end ESR, the bridge and Totara hold the same dates, nothing came twice, nothing is left over.
+"""After years of nightly runs, ESR, the bridge and Totara have the same dates and no duplicates.
 
-``make five-years`` lives five of them with a thousand people; here a few people live a good year.
+``make five-years`` simulates five years with 1,000 people; the default is a few people for 500 days.
 """
 
 import os
@@ -45,7 +45,7 @@ async def test_after_years_of_nights_all_hold_the_same_dates_and_nothing_came_tw
         if number:
             world.learn(day, 0.04)
         await world.night(day, history=number % 7 == 0)
-    for number in range(DAYS, DAYS + 3):  # nobody learns any more; what is on its way arrives
+    for number in range(DAYS, DAYS + 3):  # no new training; let pending work finish
         await world.night(FIRST_DAY + timedelta(days=number), history=True)
     decided = await decisions(engines["competency"])
     nothing_came_twice(world)
@@ -68,7 +68,7 @@ def nothing_came_twice(world: World) -> None:
 def same_dates(
     mine: list[Element], records: Mapping[date, date], decided: list[Mapping[str, Any]], certification: str
 ) -> None:
-    """``records``: completion days and expiries of Totara, current and past."""
+    """Compare ESR's elements with ``records``, Totara's current and past completion dates and expiries."""
     by_day = {one.achieved: one for one in mine}
     said = {
         (one["source"], one["achieved_on"]): one
@@ -98,7 +98,7 @@ def elements(world: World) -> Mapping[tuple[str, str], list[Element]]:
 
 
 def records(world: World) -> Mapping[tuple[str, str], dict[date, date]]:
-    """Return completion days with expiries by person and certification; the current one beats the history."""
+    """Return expiry by completion date, per person and certification; current records override history."""
     found: dict[tuple[str, str], dict[date, date]] = defaultdict(dict)
     for row in [*world.totara.history(), *world.totara.completions()]:
         if row["completed"]:

@@ -1,7 +1,7 @@
-"""A trust, its ESR and its Totara over years: by day learners learn in either, by night the bridge runs.
+"""A simulation of a trust's ESR and Totara over years: people train in either by day, the bridge runs by night.
 
-``competency`` and ``outbound`` are the real ones on a real database, the drivers write real files and calls, the
-sandbox's Totara takes uploads and does its step of certifications; ESR is a list of elements that takes what it is
+``competency`` and ``outbound`` are real and use a real database, and the drivers write real files and calls. The
+sandbox Totara accepts uploads and runs its certification cron. ESR is a list of elements that accepts whatever it is
 sent.
 """
 
@@ -55,7 +55,7 @@ NAMES: Final = {
     "300": "NHS|CSTF|Moving and Handling - Level 1 - 1 Year|",
 }
 POLICY: Final = CompletionPolicy(hold_days=1)
-"""Somebody may do the same training in both on one day, and reports come before ESR's file."""
+"""Holds for a day, because a person may train in both systems on one day and reports arrive before ESR's file."""
 WINDOW: Final = "2 months"
 MINIMUM: Final = "6 months"
 
@@ -73,7 +73,7 @@ MAPPINGS: Final = MappingSet.model_validate(
 
 @dataclass(frozen=True, slots=True)
 class Element:
-    """An achievement as ESR holds it. ``sent``: the bridge told it."""
+    """An achievement in ESR. ``sent`` is true if it came from the bridge."""
 
     key: str
     person: str
@@ -85,7 +85,7 @@ class Element:
 
 @dataclass
 class World:
-    """Everything together."""
+    """The state of the whole simulation."""
 
     dice: Random
     people: Sequence[str]
@@ -108,11 +108,11 @@ class World:
     # By day
 
     def at(self, day: date, hour: int) -> None:
-        """Let it be some time of a day."""
+        """Set the clock to an hour of a day."""
         self.clock.set(datetime.combine(day, time(hour), LONDON))
 
     def learn(self, day: date, eagerness: float) -> None:
-        """Some of those who have to, or may, renew in the LMS; a few learn in ESR instead, whether due or not."""
+        """Renew some due certifications in the LMS, and add a few ESR achievements whether due or not."""
         self.at(day, 10)
         for row in self.totara.completions():
             if row["state"] == "certified" or self.dice.random() > eagerness:
@@ -124,7 +124,7 @@ class World:
                 self.achieve(person, self.dice.choice(list(COMPETENCES)), day)
 
     def achieve(self, person: str, competence: str, day: date) -> None:
-        """Let somebody learn in ESR, which counts a year from the day; once on a day."""
+        """Add an ESR achievement that is valid for a year, at most once a day."""
         if (person, competence, day) not in self.held:
             self._load(person, competence, day, _a_year_after(day), sent=False)
 
@@ -135,7 +135,7 @@ class World:
     # By night
 
     async def night(self, day: date, *, history: bool) -> None:
-        """Totara's step; then the bridge reads reports and ESR's file, uploads, and tells ESR."""
+        """Run Totara's cron, then the bridge: read the reports and ESR's file, upload, and send to ESR."""
         self.at(day, 21)
         self.totara.cron()
         self.at(day, 22)
@@ -165,7 +165,7 @@ class World:
         await self.hear([("competency_element.upsert", _as_element(one)) for one in new])
 
     async def hear(self, said: Sequence[tuple[str, Mapping[str, str]]]) -> None:
-        """Let ``competency`` take records, 500 at a time."""
+        """Send records to ``competency`` in batches of 500."""
         messages = [
             Message(
                 exchange=LMS if kind.startswith("certification") else RECORDS,
@@ -194,7 +194,7 @@ class World:
             said.append(_message(events.FileCompleted(vpd=VPD, cause=cause, status="completed", records=1)))
         await self.outbound.on_events(said)
         for _ in range(1000):
-            await wait(self.engine, BUSY_BACKOFF_SECONDS)  # for a file to be taken
+            await wait(self.engine, BUSY_BACKOFF_SECONDS)  # let the drop folder backoff pass
             done_now = await self.reconciler.run()
             taken = self._upload()
             if not done_now and not taken and not self.reconciler.waiting:
@@ -203,7 +203,7 @@ class World:
         raise AssertionError("the night has no end")
 
     def _upload(self) -> bool:
-        """Be the administrator who submits what lies in the folder, with the action the bridge asks for."""
+        """Act as the administrator, uploading each file in the folder with the action that the bridge requires."""
         files = sorted(self.ready.iterdir())
         for file in files:
             evidence = file.name.startswith("esrbridge-evidence")
@@ -218,7 +218,7 @@ class World:
         return bool(files)
 
     async def _tell_esr(self, day: date) -> None:
-        """Take what may leave for ESR, as its file brings it; ESR works an expiry out where it is told none."""
+        """Load sendable completions into ESR, which calculates the expiry if none is given."""
         async with self.engine.begin() as connection:
             keys = await store.lock_pending(connection, VPD, day, ("", ""), 10_000)
             for row in await store.load_cases(connection, VPD, keys):
@@ -264,7 +264,7 @@ def _as_element(one: Element) -> dict[str, str]:
 
 
 def _a_year_after(day: date) -> date:
-    """As ESR counts: shortened to the last day of the month, and from a last day to a last day."""
+    """Add a year as ESR does: clamp to the end of the month, and map a month end to a month end."""
     last = monthrange(day.year + 1, day.month)[1]
     ends = day.day == monthrange(day.year, day.month)[1]
     return day.replace(year=day.year + 1, day=last if ends else min(day.day, last))
@@ -290,7 +290,7 @@ _TAKE: Final = text(
 async def make_world(
     engines: Mapping[str, AsyncEngine], folder: Path, people: int, seed: int, *, brought: float = 0.5
 ) -> World:
-    """Start with everybody employed and assigned; some brought achievements of the year before."""
+    """Start with everyone employed and assigned; a share has earlier achievements."""
     dice, clock = Random(seed), FixedClock(datetime.combine(FIRST_DAY, time(6), LONDON))
     said: list[Message] = []
 

@@ -1,4 +1,4 @@
-"""The files that benchmarks are run on are what they say they are."""
+"""The generated benchmark files are valid and have the requested contents."""
 
 from collections import Counter
 from itertools import pairwise

@@ -1,4 +1,4 @@
-"""Goals are judged by what was measured, and what a run is too small to tell stays open."""
+"""Goals are judged from measurements, and stay open if the run is too small to decide."""
 
 from typing import Any
 

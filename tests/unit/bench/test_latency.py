@@ -1,4 +1,4 @@
-"""Shares of what took how long."""
+"""Latency percentiles."""
 
 import pytest
 

@@ -1,4 +1,4 @@
-"""What the benchmark of lists and searches says of its figures."""
+"""How the list and search benchmark reports its results."""
 
 import pytest
 

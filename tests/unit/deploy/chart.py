@@ -1,4 +1,4 @@
-"""The Helm chart as Kubernetes would be given it, for the values that come with it and with everything switched on."""
+"""Helpers that render the Helm chart with its example values and with every option enabled."""
 
 from functools import cache
 from pathlib import Path
@@ -28,12 +28,12 @@ VALUES = {
     "everything": EVERYTHING,
     **{path.stem: path.read_text("utf-8") for path in sorted((HELM / "examples").glob("values-*.yaml"))},
 }
-"""Values by name: text, so that what is rendered can be kept."""
+"""Values by name, as strings so that rendering can be cached."""
 
 
 @cache
 def rendered(values="{}"):
-    """Every object of a release with these values, as text by file and as a list."""
+    """Return every Kubernetes object of a release with these values."""
     with helm.Chart.load(CHART) as chart:
         files = chart.render(yaml.safe_load(values), name=NAME, namespace="trusts")
     texts = [text for name, text in files.items() if not name.endswith(".txt")]
@@ -46,14 +46,14 @@ def of_kind(kind, values="{}"):
 
 
 def pods(values="{}"):
-    """What pods are made from, by component."""
+    """Return the pod templates, by component."""
     made = [*of_kind("Deployment", values).values(), *of_kind("Job", values).values()]
     templates = [one["spec"]["template"] for one in made]
     return {one["metadata"]["labels"]["app.kubernetes.io/component"]: one for one in templates}
 
 
 def selects(selector, labels):
-    """Whether a selector fits labels."""
+    """Return whether a selector matches the labels."""
     wanted = selector.get("matchLabels", {})
     terms = selector.get("matchExpressions", ())
     assert all(term["operator"] == "In" for term in terms)

@@ -1,4 +1,4 @@
-"""What the Helm chart gives to Kubernetes."""
+"""The Kubernetes objects that the Helm chart renders."""
 
 import helm_python as helm
 import kubernetes_validate
@@ -12,7 +12,7 @@ from shared.platform.service.web import health_routes
 from tests.unit.deploy.chart import CHART, NAME, VALUES, of_kind, pods, rendered, selects
 
 OF_OPERATORS = {"ScaledObject", "TriggerAuthentication", "ServiceMonitor", "PrometheusRule", "HTTPRoute"}
-"""Kinds that Kubernetes does not know by itself."""
+"""Custom resource kinds, which Kubernetes has no built-in schema for."""
 
 each_values = pytest.mark.parametrize("values", VALUES.values(), ids=VALUES.keys())
 
@@ -96,7 +96,7 @@ def test_other_settings_of_the_trusts_restart_no_pod():
     assert of_kind("Deployment", one) == of_kind("Deployment", other)
     for pod in pods().values():
         for mount in pod["spec"]["containers"][0]["volumeMounts"]:
-            assert "subPath" not in mount  # such a file stays as it was when the pod began
+            assert "subPath" not in mount  # a subPath mount is not updated in a running pod
 
 
 def test_only_services_that_use_a_volume_have_it():

@@ -1,4 +1,4 @@
-"""What may be set in the Helm chart, and what comes of it."""
+"""The Helm chart's values and their effects."""
 
 import re
 import subprocess
@@ -74,7 +74,7 @@ def secrets():
 
 
 def lay_out(pod, secrets, folder):
-    """Write the files that a pod finds where it looks for secrets."""
+    """Write the secret files that a pod would have mounted."""
     [login] = [volume for volume in pod["spec"]["volumes"] if volume["name"] == "login"]
     for source in login["projected"]["sources"]:
         for item in source["secret"]["items"]:
@@ -101,7 +101,7 @@ def test_the_migration_finds_its_passwords_in_what_its_pod_mounts(secrets, tmp_p
 
 
 def reaches(policies, one, other):
-    """Whether a pod may open a connection to another one's HTTP port."""
+    """Return whether the source pod may connect to the target pod's HTTP port."""
 
     def allowed(direction, peers, own, their):
         concerned = [p["spec"] for p in policies if direction in p["spec"]["policyTypes"]]

@@ -1,4 +1,4 @@
-"""Alerts say what to do and lead to a place that tells more, and the page on monitoring lists them all."""
+"""Every alert has advice and a runbook link, and is listed on the monitoring page."""
 
 import json
 import re
@@ -26,11 +26,11 @@ BY_OTHER_METRICS = {
     IssueKind.DEAD_LETTERS: "DeadLettersWaitTooLong",
     IssueKind.SETTINGS: "SettingsFaulty",
 }
-"""Matters that had a metric of their own before there was one for all."""
+"""Issue kinds that had their own metric before the common one was added."""
 
 
 def places(page: str) -> set[str]:
-    """What links to a page may name after its ``#``, as GitHub makes it of headings."""
+    """Return a page's heading anchors, as GitHub generates them."""
     headings = re.findall(r"^#+ (.+)$", (ROOT / page).read_text("utf-8"), re.MULTILINE)
     return {re.sub(r"[^\w\- ]", "", heading.lower()).replace(" ", "-") for heading in headings}
 

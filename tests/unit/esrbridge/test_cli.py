@@ -1,4 +1,4 @@
-"""What a process reads of the code: its own command and service, and for help next to nothing."""
+"""Lazy imports: a process loads only its own command and service, and help loads almost nothing."""
 
 import subprocess
 import sys
@@ -34,7 +34,7 @@ HEAVY = {"services", "sandbox", "fastapi", "starlette", "sqlalchemy", "asyncpg",
 
 
 def every_command(app: Typer) -> list[list[str]]:
-    """The words of every command and group there is."""
+    """Return the argument list of every command and group."""
     found: list[list[str]] = [[]]
     waiting = [([], get_command(app))]
     while waiting:

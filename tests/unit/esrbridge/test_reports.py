@@ -1,4 +1,4 @@
-"""What the text of a report tells an operator at a terminal: whole names, what is wrong, and what to type next."""
+"""Terminal reports show complete file names, what is wrong, and the next command to run."""
 
 import asyncio
 import io
@@ -32,7 +32,7 @@ QUIET: dict[str, Any] = {
 
 
 def printed(**trusts: dict[str, Any]) -> str:
-    """The text of a report on these trusts, on a terminal of 80 columns."""
+    """Return the report for these trusts as printed on an 80-column terminal."""
     screen = Console(file=io.StringIO(), width=80, soft_wrap=True)
     told = {vpd.removeprefix("t"): QUIET | trust for vpd, trust in trusts.items()}
     print_report({"trusts": told, "waiting_for": ""}, screen, FOLDER)
@@ -41,7 +41,7 @@ def printed(**trusts: dict[str, Any]) -> str:
 
 
 def needing(what: IssueKind, code: str = "") -> dict[str, Any]:
-    """What a report says of a trust with one such matter."""
+    """Return the report data for a trust with one issue of this kind."""
     return {
         "needs_somebody": [{"what": what, "meaning": what.meaning, "advice": what.advice, "number": 1, "code": code}]
     }

@@ -1,4 +1,4 @@
-"""``esrbridge validate``: every fault, nothing skipped in silence, nothing personal, bounded lists."""
+"""``esrbridge validate`` reports every error and skipped file, bounds its lists and prints no personal data."""
 
 import json
 import os
@@ -131,7 +131,7 @@ def test_personal_values_never_appear(tmp_path: Path, as_json: bool) -> None:
 
 
 class Bars(Progress):
-    """A progress bar that remembers what it was told."""
+    """A progress bar that records its updates."""
 
     def __init__(self) -> None:
         super().__init__(disable=True)

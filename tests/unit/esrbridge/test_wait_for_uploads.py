@@ -1,4 +1,4 @@
-"""A one-shot run waits for files that somebody is still writing, and not for ever."""
+"""A one-shot run waits, for a limited time, for files that are still being written."""
 
 from pathlib import Path
 from types import SimpleNamespace

@@ -1,4 +1,4 @@
-"""Simulated trusts, the command line, and what a killed process leaves behind."""
+"""Simulated trusts, the sandbox command line, and recovery after a killed process."""
 
 import os
 import signal

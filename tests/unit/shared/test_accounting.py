@@ -1,4 +1,4 @@
-"""Fates of lines: what may change them, and that every listener ends with the same ones."""
+"""Line outcomes: what can change them, and that every listener converges on the same ones."""
 
 from collections import Counter
 
@@ -29,7 +29,7 @@ decisions = st.lists(st.tuples(lines, st.sampled_from(DECIDED)), max_size=30)
 
 
 def said_by_owner(decided: list[tuple[int, Fate]]) -> tuple[Block, list[LineFate]]:
-    """Return the owner's block after these decisions, and everything it said on the way."""
+    """Return the owner's block after these decisions, and every outcome it reported."""
     block = Block.empty(0)
     return block, [block.decide(line, fate) for line, fate in decided]
 
@@ -163,7 +163,7 @@ def test_listeners_end_with_the_owners_block_in_any_order_and_number_of_statemen
 ) -> None:
     owner, statements = said_by_owner(decided)
     spoken = {one.line for one in statements}
-    # Those who speak for an owner that never speaks: revision 0, below everything the owner says.
+    # Outcomes reported on behalf of a silent owner have revision 0, below anything the owner reports.
     statements += [LineFate(line, Fate.DEAD_LETTERED, 0) for line in refused]
     for line in refused - spoken:
         owner.adopt(LineFate(line, Fate.DEAD_LETTERED, 0))

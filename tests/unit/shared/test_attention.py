@@ -1,4 +1,4 @@
-"""What needs somebody, as Prometheus reads it."""
+"""Issues that need attention, as exposed to Prometheus."""
 
 from datetime import UTC, datetime, timedelta
 

@@ -1,4 +1,4 @@
-"""One tree of errors, each with its own stable code and a sentence."""
+"""The error hierarchy: each class has its own stable code and a message."""
 
 import asyncio
 import inspect
@@ -11,7 +11,7 @@ import services.console.domain
 from shared.errors import BridgeError, FileRefusedError, RecordError, TransientError
 
 LOADED = (esrbridge.local.docker, services.console.domain)
-"""Modules with errors of their own, imported so that the tree is whole."""
+"""Modules that define their own errors, imported so that the hierarchy is complete."""
 
 
 def tree(root: type[BridgeError] = BridgeError) -> list[type[BridgeError]]:

@@ -1,4 +1,4 @@
-"""The domain events: named once, written and read alike, open to additions."""
+"""Domain events: unique names, lossless encoding, and tolerance of added fields."""
 
 import json
 from typing import Any, Literal, get_args, get_origin
@@ -95,7 +95,7 @@ MANDATORY = {
     "confirmations.CompletionConfirmed": "reference person_id key",
     "confirmations.CompletionRejected": "reference person_id key",
 }
-"""Members that the first release demanded, besides ``vpd`` and ``cause``. Messages of old replicas have no others."""
+"""Fields that the first release required, besides ``vpd`` and ``cause``. Old replicas may send no others."""
 
 
 @pytest.mark.parametrize("name", sorted(MANDATORY))

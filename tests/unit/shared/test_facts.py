@@ -1,4 +1,4 @@
-"""Versions of facts compare as ESR's order of files."""
+"""Fact versions are ordered like ESR's files."""
 
 from hypothesis import given
 from hypothesis import strategies as st

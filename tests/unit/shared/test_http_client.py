@@ -64,7 +64,7 @@ async def test_an_unusable_proxy_is_named_without_its_password(monkeypatch):
 
 
 def list_calls(source):
-    """Return the full names of what a module calls."""
+    """Return the qualified names of everything that a module calls."""
     nodes = list(ast.walk(ast.parse(source)))
     names = {}
     for node in nodes:

@@ -1,4 +1,4 @@
-"""Record messages: what is one of ours, and what is refused without repeating its values."""
+"""Record messages: valid ones are decoded, and invalid ones are refused without echoing their values."""
 
 from datetime import date, datetime
 
@@ -97,7 +97,7 @@ def test_the_value_of_a_malformed_column_is_not_repeated() -> None:
     [{"at": "20260303"}, {"at": "1772496000"}, {"at": "1772496000.5"}, {"ends": "null"}, {"starts": "20260303"}],
 )
 def test_what_is_read_now_can_be_read_again_from_the_stored_fact(wrong: dict[str, str]) -> None:
-    """Facts are stored as texts and read strictly later: a text read leniently now would poison its person."""
+    """Facts are stored as text and parsed strictly later, so a leniently accepted value would break its person."""
     fields = {"person_id": "1", "starts": "2026-03-03"} | wrong
     with pytest.raises(RecordError, match=r"^R902:"):
         records.read(record(**fields), Wanted)

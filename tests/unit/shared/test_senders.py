@@ -1,4 +1,4 @@
-"""``esrbridge check`` finds sender tokens that cannot be used or that open too much."""
+"""``esrbridge check`` finds sender tokens that are unusable or grant too much access."""
 
 import pytest
 import yaml

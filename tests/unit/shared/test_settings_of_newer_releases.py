@@ -1,4 +1,4 @@
-"""During an upgrade replicas of two releases work by settings that the newer one has entered."""
+"""During an upgrade, replicas of two releases run on settings stored by the newer one."""
 
 import json
 from pathlib import Path

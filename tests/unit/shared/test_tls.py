@@ -14,7 +14,7 @@ from tests.integration.network.transport.servers import make_authority
 
 @pytest.fixture
 def own(tmp_path, monkeypatch):
-    """The system has one authority, and the installation another; returns the latter's file."""
+    """Give the system one authority and the installation another; return the latter's file."""
     monkeypatch.setattr(tls, "SYSTEM_BUNDLES", (make_authority(tmp_path / "public").file,))
     for name in ("SSL_CERT_FILE", "SSL_CERT_DIR"):
         monkeypatch.delenv(name, raising=False)

@@ -193,7 +193,7 @@ async def test_text_that_postgresql_cannot_hold_fails_for_good_and_is_not_waited
 
 @dataclass(frozen=True)
 class Said:
-    """One line of a history: what it says of a key, under a version that no other line has."""
+    """One line of a history: an upsert or deletion of a key, with a unique version."""
 
     version: int
     key: str
@@ -225,7 +225,7 @@ def place(said: Said) -> tuple[int, int]:
 
 
 def alive(history: list[Said]) -> dict[tuple[str, str], tuple[tuple[int, int], str]]:
-    """The rule itself: the newest word on a slice stands, unless a newer deletion of its key followed."""
+    """The reference model: a slice's newest upsert is live unless a newer deletion of its key follows."""
     standing: dict[tuple[str, str], tuple[tuple[int, int], str]] = {}
     for said in history:
         if said.deleted:

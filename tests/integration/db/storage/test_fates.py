@@ -1,4 +1,4 @@
-"""Fates of lines are exact, whoever decides them and however often."""
+"""Line outcomes stay exact, however many transactions record them and however often."""
 
 import asyncio
 import random

@@ -1,4 +1,4 @@
-"""A fact that is repeated is news as long as the line that said it first was not acted on."""
+"""A repeated fact still counts as changed until its original line has been acted on."""
 
 from collections.abc import Sequence
 
@@ -13,7 +13,7 @@ from tests.integration.db.storage.conftest import FACTS, LEDGER, fact
 
 
 async def said(engine: AsyncEngine, facts: Sequence[Fact], fate: Fate | None) -> list[str]:
-    """Store facts as a batch of which all lines meet a fate; return the keys of what was news."""
+    """Store a batch of facts, give every line this outcome, and return the keys of the changed facts."""
     batch = Batch(facts=[(Record(None, one.entity, "upsert", {}), one) for one in facts])
     async with engine.begin() as connection:
         stored = await FACTS.save(connection, facts)

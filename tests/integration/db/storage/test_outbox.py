@@ -1,4 +1,4 @@
-"""An outbox that loses nothing and says nothing twice."""
+"""The transactional outbox loses no message and publishes none twice."""
 
 import asyncio
 from collections.abc import AsyncIterator, Sequence
@@ -141,7 +141,7 @@ async def test_a_message_without_a_queue_stays_in_the_outbox_and_bars_no_other(
 
 
 class Full(MemoryBroker):
-    """Has no room for one trust's messages."""
+    """A broker that refuses one trust's messages, as if their queue were full."""
 
     durable = True
     tried = 0

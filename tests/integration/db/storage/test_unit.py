@@ -1,4 +1,4 @@
-"""State, fates, events and dead letters of one decision stand or fall together."""
+"""A unit of work commits its state, outcomes, events and dead letters atomically."""
 
 import pytest
 from sqlalchemy.exc import DBAPIError
@@ -20,7 +20,7 @@ from tests.integration.messaging.queues import drain
 
 
 class Recorder:
-    """The default topology in memory, and everything that was published to it."""
+    """An in-memory broker with the default topology that records everything published."""
 
     def __init__(self) -> None:
         self.said: list[Message] = []
@@ -55,7 +55,7 @@ def completed(vpd: str) -> events.FileCompleted:
 
 
 class WorkFailedError(Exception):
-    """What goes wrong in the middle of a unit."""
+    """A failure in the middle of a unit of work."""
 
 
 @pytest.mark.usefixtures("empty_outbox")

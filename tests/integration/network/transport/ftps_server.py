@@ -1,7 +1,7 @@
-"""An FTPS server in a process of its own: ``python ftps_server.py '<json>'`` serves until it is ended.
+"""An FTPS server as a separate process: ``python ftps_server.py '<json>'`` serves until it is killed.
 
-Keys of the JSON: ``root``, ``certificate``, ``user``, ``password``, ``port``; ``passive``, pairs of a port that data
-connections are accepted on and the one that is announced; ``demand_resumption``, ``without_facts``, ``without_tls``,
+The JSON keys are ``root``, ``certificate``, ``user``, ``password`` and ``port``; ``passive``, pairs of a listening data
+port and the port announced for it; and the flags ``demand_resumption``, ``without_facts``, ``without_tls`` and
 ``tls_1_2``.
 """
 
@@ -17,7 +17,7 @@ from pyftpdlib.servers import FTPServer  # type: ignore[import-untyped]
 
 
 class Demanding(TLS_DTPHandler):  # type: ignore[misc]
-    """Takes only data connections that resume the TLS session of the control connection, as vsftpd does."""
+    """Accepts only data connections that resume the control connection's TLS session, as vsftpd does."""
 
     def handle_ssl_established(self) -> None:
         if not SSL._lib.SSL_session_reused(self.socket._ssl):  # type: ignore[attr-defined]
@@ -54,7 +54,7 @@ def main(said: dict[str, Any]) -> None:
 
 
 def _announced(answer: str, passive: dict[int, int]) -> str:
-    """Put the announced port in place of the accepted one into an answer to PASV."""
+    """Replace the listening port with the announced one in a reply to PASV."""
     found = re.search(r",(\d+),(\d+)\)", answer) if answer.startswith("227") else None
     if found is None:
         return answer

@@ -1,4 +1,4 @@
-"""Real servers for connections: OpenSSH's sshd, an FTPS server, and a network between them and us that breaks."""
+"""Real servers for transport tests: OpenSSH's sshd, an FTPS server, and a TCP proxy that can be cut."""
 
 import asyncio
 import getpass
@@ -32,17 +32,17 @@ PASSWORD = "canary-password-4711"
 
 @dataclass(slots=True)
 class Server:
-    """A server between its start and its end. What it serves lies below ``root``."""
+    """A running server that serves the files under ``root``."""
 
     root: Path
     port: int
     settings: dict[str, Any]
-    """What a connection to it says besides its folders."""
+    """The connection settings other than the folders."""
     process: subprocess.Popen[bytes] | None = None
     start: Callable[[], "subprocess.Popen[bytes]"] | None = field(default=None, repr=False)
 
     def connection(self, name: str = "", **more: Any) -> Connection:
-        """A connection to the folders ``<name>/Out`` and ``<name>/In``, which are made."""
+        """Create the folders ``<name>/Out`` and ``<name>/In`` and return a connection to them."""
         below = Path(name)
         for folder in ("Out", "In"):
             (self.root / below / folder).mkdir(parents=True, exist_ok=True)
@@ -50,7 +50,7 @@ class Server:
         return Connection.model_validate({key: value for key, value in said.items() if value is not None})
 
     def kill(self) -> None:
-        """End the server, and whatever serves a connection, without a goodbye."""
+        """Kill the server and its child processes without a clean shutdown."""
         if self.process is not None:
             with suppress(ProcessLookupError):
                 os.killpg(self.process.pid, signal.SIGKILL)
@@ -92,7 +92,7 @@ def make_key(path: Path, kind: str = "ssh-ed25519", phrase: str | None = None) -
 
 @contextmanager
 def openssh(folder: Path, *, root: Path | None = None) -> Iterator[Server]:
-    """A private sshd that lets the key in ``folder/client`` in, as whoever runs the tests, for SFTP only."""
+    """Run a private SFTP-only sshd that accepts the key in ``folder/client`` for the user running the tests."""
     program = require_program("sshd", "openssh-server")
     root = root or folder / "root"
     for path in (folder, root):
@@ -107,7 +107,7 @@ def openssh(folder: Path, *, root: Path | None = None) -> Iterator[Server]:
         f"PasswordAuthentication yes\nSubsystem sftp internal-sftp -d {root}\n"
     )
     if os.geteuid() == 0:
-        Path("/run/sshd").mkdir(mode=0o755, exist_ok=True)  # sshd's own demand
+        Path("/run/sshd").mkdir(mode=0o755, exist_ok=True)  # sshd requires this folder
 
     def start() -> subprocess.Popen[bytes]:
         with (folder / "log").open("ab") as log:
@@ -134,7 +134,7 @@ def openssh(folder: Path, *, root: Path | None = None) -> Iterator[Server]:
 
 @dataclass(frozen=True, slots=True)
 class Authority:
-    """Vouches for servers. ``file`` is what clients are told to trust."""
+    """A test certificate authority. ``file`` is the CA certificate for clients to trust."""
 
     file: Path
     key: ec.EllipticCurvePrivateKey
@@ -220,7 +220,7 @@ def ftps(
     passive: list[tuple[int, int]] | None = None,
     **more: Any,
 ) -> Iterator[Server]:
-    """A private FTPS server. ``more`` are keys of ``ftps_server``."""
+    """Run a private FTPS server. ``overrides`` are options of ``ftps_server``."""
     root = root or folder / "root"
     root.mkdir(parents=True, exist_ok=True)
     authority = make_authority(folder)
@@ -269,16 +269,16 @@ SERVERS: dict[str, Callable[..., Any]] = {"sftp": openssh, "ftps": ftps, "folder
 
 
 class Cable:
-    """Passes TCP on, from ports of its own to others, until so many bytes have gone through: then it is cut.
+    """Forwards TCP between ports, and cuts all connections after a given number of bytes.
 
-    All its links share one budget and end together. ``cut_after`` None: never. ``cut`` cuts now. ``at`` calls something
-    once, and awaits it if it can, when that many bytes have come and before they go on.
+    All connections share one byte budget. With ``cut_after=None`` they last until ``cut`` is called. ``at`` is a byte
+    count and a callback, which is called once, and awaited if possible, before those bytes are forwarded.
     """
 
     def __init__(
         self, *ways: tuple[int, int], cut_after: int | None = None, at: tuple[int, Callable[[], Any]] | None = None
     ) -> None:
-        """Each way is the port to listen on and the one to pass on to."""
+        """Each route is a pair of the port to listen on and the port to forward to."""
         self._ways = ways
         self._at = at
         self._left = cut_after

@@ -1,4 +1,4 @@
-"""Every way in and out, against a real server: OpenSSH, an FTPS server, a shared folder."""
+"""Every transport against a real server: OpenSSH, an FTPS server and a shared folder."""
 
 import asyncio
 import gc
@@ -44,13 +44,13 @@ def server(request: pytest.FixtureRequest, servers: dict[str, Server]) -> Server
 
 @pytest.fixture(params=["sftp", "ftps"])
 def far(request: pytest.FixtureRequest, servers: dict[str, Server]) -> Server:
-    """A server beyond a network."""
+    """A server reached over the network."""
     return servers[request.param]
 
 
 @pytest.fixture
 def here(request: pytest.FixtureRequest) -> str:
-    """Folders of this test alone."""
+    """A folder name unique to this test."""
     return secrets.token_hex(4)
 
 
@@ -76,7 +76,7 @@ async def entries(connection: Connection) -> list[Entry]:
         return await session.entries(connection.collect_from, EVERYTHING)
 
 
-# --- what each way can do ---------------------------------------------------------------------------------------
+# --- operations ---
 
 
 @pytest.mark.parametrize("content", [b"", b"\x00\xff\r\n\n\r", BIG], ids=["empty", "odd", "large"])
@@ -190,7 +190,7 @@ async def test_what_the_receiver_of_a_file_raises_comes_through(server: Server, 
             await session.fetch(connection.collect_from, "A.DAT", full)
 
 
-# --- what goes wrong --------------------------------------------------------------------------------------------
+# --- failures ---
 
 
 @pytest.mark.parametrize("kind", ["sftp", "ftps", "folder"])
@@ -205,7 +205,7 @@ async def test_a_full_disk_on_the_other_side_is_waited_for(kind: str, tmp_path: 
         with pytest.raises(TransportUnavailableError):
             await deliver(connection, "A.DAT", tmp_path / "big")
         assert not (server.root / "In" / "A.DAT").exists()
-        await deliver(connection, "A.DAT", tmp_path / "small")  # the half file is written over
+        await deliver(connection, "A.DAT", tmp_path / "small")  # the partial file is overwritten
         assert (server.root / "In" / "A.DAT").read_bytes() == b"x"
 
 
@@ -285,7 +285,7 @@ async def test_a_server_that_sends_a_file_drop_by_drop_is_given_up_in_the_end(se
 
 
 def ways_to(server: Server, passive: list[tuple[int, int]], port: int) -> list[tuple[int, int]]:
-    """How a cable passes on a server's ports: (port that is listened on, port of the server)."""
+    """Return the proxy's routes to a server, as (listening port, server port)."""
     return [(port, server.port), *((announced, accepted) for accepted, announced in passive)]
 
 
@@ -297,7 +297,7 @@ async def story(connection: Connection, here: Path, name: str) -> None:
         await session.fetch(connection.collect_from, "A.DAT", blocks.append)
         fetched = b"".join(blocks)
         assert BIG.startswith(fetched)
-        if len(fetched) < 300_000:  # as FTP may end; whoever fetches compares sizes
+        if len(fetched) < 300_000:  # an FTP transfer may end early without an error, so callers compare sizes
             raise TransportUnavailableError("short")
         await session.put(connection.deliver_to, f".{name}.part", here)
         await session.rename(connection.deliver_to, f".{name}.part", name)
@@ -307,10 +307,10 @@ async def story(connection: Connection, here: Path, name: str) -> None:
 async def test_a_connection_may_be_cut_after_any_number_of_bytes(
     kind: str, tmp_path: Path, caplog: pytest.LogCaptureFixture
 ) -> None:
-    """In the greeting, the handshake, the login, the listing, a file on its way here, a file on its way there.
+    """The cut may fall in the greeting, handshake, login, listing, download or upload.
 
-    It ends in the one error that means "try again", no half file ever has its final name, and no failure turns up
-    where nobody can handle it.
+    It always raises the retryable error, a partial file never gets its final name, and no exception goes unhandled in a
+    background task.
     """
     port, *free = free_ports(17)
     passive = list(zip(free[:8], free[8:], strict=True))
@@ -328,10 +328,10 @@ async def test_a_connection_may_be_cut_after_any_number_of_bytes(
         for cut_after in (*few, *range(10_000, whole, whole // 12), whole - 40):
             async with Cable(*ways, cut_after=cut_after) as cable:
                 succeeded = False
-                with suppress(TransportUnavailableError):  # cut in the goodbye, it may even succeed
+                with suppress(TransportUnavailableError):  # it may still succeed if the cut falls in the logout
                     await story(connection, tmp_path / "B.DAT", f"{cut_after}.DAT")
                     succeeded = True
-                # The padding of a handshake is random: the same story may be some bytes shorter and end uncut.
+                # Handshake padding is random, so a run may be a few bytes shorter and finish before the cut.
                 assert cut_after > whole * 0.9 if succeeded else cable.was_cut
         async with Cable(*ways):
             await story(connection, tmp_path / "B.DAT", "last.DAT")

@@ -1,4 +1,4 @@
-"""Whom we trust and who lets us in: host keys, certificates, keys, passwords."""
+"""Authentication of servers and clients: host keys, certificates, private keys and passwords."""
 
 import asyncio
 import ssl
@@ -155,7 +155,7 @@ class QuestionsOnly(asyncssh.SSHServer):
 
 @asynccontextmanager
 async def passwords(kind: type[asyncssh.SSHServer], folder: Path) -> AsyncIterator[dict[str, Any]]:
-    """An SSH server that takes passwords; OpenSSH would need an account of this machine for it."""
+    """Run an SSH server that accepts passwords. OpenSSH would need a real local account for that."""
     host_key = make_key(folder / "host")
 
     def below(channel: Any) -> asyncssh.SFTPServer:
@@ -287,7 +287,7 @@ Talk = Callable[[asyncio.StreamReader, asyncio.StreamWriter], Awaitable[None]]
 
 @asynccontextmanager
 async def pretending(talk: Talk, folder: Path) -> AsyncIterator[Connection]:
-    """An FTP server that says what the test wants, and a connection to it."""
+    """Run a scripted FTP server and yield a connection to it."""
     ended = asyncio.Event()
 
     async def serve(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
@@ -375,7 +375,7 @@ async def test_a_server_that_cannot_list_for_machines_is_asked_name_by_name(tmp_
 
 
 async def test_data_connections_that_end_as_soon_as_they_begin_are_no_failure(tmp_path: Path) -> None:
-    """A list of nothing is over before TLS has quite settled, now and then: hence so many."""
+    """An empty listing sometimes ends before the TLS handshake has finished, hence the many repetitions."""
     with ftps(tmp_path, without_facts=True) as server:
         async with make_remote(server.connection()).open() as session:
             for _ in range(300):

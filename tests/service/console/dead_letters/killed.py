@@ -1,4 +1,4 @@
-"""A process of ``console`` that runs plans until it is killed: what it publishes goes to a file, as to a broker."""
+"""A ``console`` process that runs plans until it is killed. It publishes to a file instead of a broker."""
 
 import asyncio
 import os
@@ -19,7 +19,7 @@ from shared.messaging.message import Message
 
 
 class Paper(MemoryBroker):
-    """Writes down what it is given; a line that was written has been published, whoever dies afterwards."""
+    """Appends each message to a file. A written line counts as published, even if the process then dies."""
 
     durable = True
 

@@ -1,4 +1,4 @@
-"""``console`` on a real database with a broker of ours, and an owner of records who applies or refuses them."""
+"""A test rig: ``console`` on a real database, a fake broker, and a fake service that applies or rejects records."""
 
 from collections import defaultdict
 from collections.abc import AsyncIterator, Callable, Mapping, Sequence
@@ -40,15 +40,15 @@ QUEUE = "people.records"
 FILE = "CS_991_CST_CSC_20260303_00000002.DAT"
 NOON = datetime(2026, 3, 3, 12, tzinfo=LONDON)
 OPEN = Selection(search=Search())
-"""All that is open."""
+"""Selects every open dead letter."""
 
 
 class KilledError(Exception):
-    """The process ended here; nothing after it was done."""
+    """Simulates the death of the process at this point."""
 
 
 class Post(MemoryBroker):
-    """A broker that only remembers: what was published lies in its queue until it is taken out."""
+    """A broker without consumers: messages stay in their queue until the test takes them."""
 
     durable = True
 
@@ -77,12 +77,12 @@ class Post(MemoryBroker):
         return self.queues.pop(queue, [])
 
     def sent(self) -> list[Message]:
-        """What went to the queue of records."""
+        """Return the messages published to the records queue."""
         return [one for one in self.published if one.routing_key == QUEUE]
 
 
 class Mortal(Outbox):
-    """An outbox whose process may end just before its commit, or just after."""
+    """An outbox that can simulate a crash just before or just after the commit."""
 
     doom = ""
 
@@ -103,14 +103,14 @@ class Mortal(Outbox):
 
 @dataclass
 class Owner:
-    """Applies records by their versions and tells their lines' fates, as every owner does."""
+    """A fake service that applies records by version and publishes their line outcomes, as the real ones do."""
 
     post: Post
     refuses: Callable[[Mapping[str, str]], str] = lambda fields: "R103" if "!" in fields.get("last_name", "") else ""
     held: dict[str, tuple[tuple[int, int], dict[str, str]]] = field(default_factory=dict)
     blocks: dict[tuple[str, int], Block] = field(default_factory=dict)
     applied: list[tuple[str, int]] = field(default_factory=list)
-    """(file, line) of each record that took effect, once for each time it did."""
+    """The (file, line) of each applied record, once for each time it was applied."""
 
     async def handle(self, messages: Sequence[Message]) -> None:
         for message in messages:
@@ -180,7 +180,7 @@ class Replica:
 
 @dataclass
 class Rig:
-    """Everything together."""
+    """The database, the broker, the fake service and the console replicas."""
 
     engine: AsyncEngine
     post: Post
@@ -189,7 +189,7 @@ class Rig:
     replicas: list[Replica]
     limits: DeadLetterLimits
     admin: str
-    """Where the owner of the database gets in: nobody else can delete what was written down."""
+    """The database owner's URL. No other role can clear the audit tables."""
 
     @property
     def one(self) -> Replica:
@@ -200,14 +200,14 @@ class Rig:
         return self.one.planner
 
     async def letters(self, *names: str, first: int = 2, **more: Any) -> list[str]:
-        """Let records fail: one for each last name, ``!`` in it being the fault. Return the letters' ids."""
+        """Dead-letter one record for each last name, in which ``!`` is the error. Return the dead letters' IDs."""
         made = [record(line, name, **more) for line, name in enumerate(names, first)]
         await self.owner.handle(made)
         await self.deliver()
         return [one.message_id for one in made]
 
     async def deliver(self, replica: int = 0) -> None:
-        """Let every message be handled, and all that follows."""
+        """Deliver messages until every queue is empty."""
         while any(self.post.queues.values()):
             for queue in list(self.post.queues):
                 messages = self.post.take(queue)
@@ -219,7 +219,7 @@ class Rig:
                     await self.owner.handle(messages)
 
     async def settle(self) -> None:
-        """Let runs go on until they stand still."""
+        """Run the bulk runners and deliver messages until nothing is left to do."""
         while sum([await replica.runner.run() for replica in self.replicas]) or any(self.post.queues.values()):
             await self.deliver()
 
@@ -258,7 +258,7 @@ class Rig:
 
 
 async def forget(database: str) -> None:
-    """Empty what the service itself can only add to."""
+    """Empty the tables that are append-only for the service."""
     engine = make_engine(database, name="test", pool=2)
     async with engine.begin() as connection:
         await connection.execute(text("TRUNCATE console.actions, console.edits"))
@@ -268,7 +268,7 @@ async def forget(database: str) -> None:
 def record(
     line: int, last_name: str, *, person_id: str = "", file: str = FILE, file_no: int = 2, **more: Any
 ) -> Message:
-    """A sound person record but for its last name."""
+    """Return a person record that is valid except perhaps for its last name."""
     fields = {
         "person_id": person_id or str(9_000_000 + line),
         "effective_start": "2026-03-01",

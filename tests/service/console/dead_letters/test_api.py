@@ -1,4 +1,4 @@
-"""Dead letters over HTTP, as ``console`` serves them: the same functions, with their refusals."""
+"""The dead letter API of ``console``, including its refusals."""
 
 import json
 from collections.abc import AsyncIterator, Callable, Mapping
@@ -38,7 +38,7 @@ async def rows(module_database: str, passwords: Mapping[str, str]) -> AsyncItera
 
 
 async def keep(rows: Open, file: str, number: int, **more: Any) -> list[str]:
-    """Store letters of one file; their queue is nobody's, so that what is sent is told of by nobody."""
+    """Store dead letters for one file. Nothing consumes their queue, so a replay gets no outcome."""
     made = [record(line, "A!", file=file, file_no=7, person_id=f"{file}-{line}") for line in range(2, number + 2)]
     about = {"code": "R103", "queue": QUEUE, **more}
     ids = []
@@ -69,7 +69,7 @@ async def test_letters_are_searched_paged_and_grouped(serve: Serve, rows: Open) 
             found = (await ask(LETTERS, params={"file": "search", **params})).json()
             assert (params, len(found)) == (params, number)
         groups = (await ask(f"{LETTERS}/groups")).json()
-        # The broker is shared: letters of other tests, in whatever order these run, may have been collected as well.
+        # The broker is shared, so dead letters from other tests may have been collected too.
         assert f"R103:{QUEUE}:person.upsert" in [one["cause"] for one in groups]
         assert (await ask(f"{LETTERS}/alarm")).json()["alarm"] is True  # since March
         assert (await ask(LETTERS, params={"after": "nowhere"})).status_code == 409
@@ -82,7 +82,7 @@ async def test_a_letter_is_found_by_the_first_characters_of_its_id_when_no_other
     one, other = await keep(rows, "begins", 2)
     async with serve("console") as running:
         assert (await running.client.get(f"{LETTERS}/{one}")).json()["id"] == one
-        assert (await running.client.get(f"{LETTERS}/{one[:-1]}")).status_code == 404  # both begin so
+        assert (await running.client.get(f"{LETTERS}/{one[:-1]}")).status_code == 404  # ambiguous prefix
         assert (await running.client.post(f"{LETTERS}/{one}/discard", json=ANN)).json()["id"] == one
     async with rows() as connection:
         await connection.execute(text("UPDATE console.dead_letters SET id = 'x' || id WHERE id = :id"), {"id": other})
@@ -135,9 +135,9 @@ async def test_many_letters_are_assigned_held_linked_and_noted(serve: Serve, row
         shown = (await running.client.get(f"{LETTERS}/{ids[0]}")).json()
         assert (shown["assignee"], shown["ticket"], shown["hold_until"][:4]) == ("bob", "INC-1", "2099")
         assert (await say(f"{LETTERS}/{ids[0]}/replay", json=ANN)).status_code == 409
-        assert (await say(f"{LETTERS}/hold", json=ANN | {"ids": ids})).json() == {"letters": 3}  # ends
+        assert (await say(f"{LETTERS}/hold", json=ANN | {"ids": ids})).json() == {"letters": 3}  # releases the hold
         assert (await say(f"{LETTERS}/{ids[0]}/replay", json=ANN)).status_code == 202
-        assert (await say(f"{LETTERS}/note", json=ANN)).status_code == 409  # nothing is chosen
+        assert (await say(f"{LETTERS}/note", json=ANN)).status_code == 409  # nothing is selected
 
 
 async def test_a_large_plan_does_not_start_by_the_shared_token_alone(serve: Serve, rows: Open) -> None:
@@ -149,14 +149,14 @@ async def test_a_large_plan_does_not_start_by_the_shared_token_alone(serve: Serv
         number = plan["operation"]
         assert (made.status_code, plan["state"], plan["total"]) == (201, "proposed", 11)
         assert (await say(f"{RUNS}/{number}/start", json=ANN)).status_code == 409
-        for who in (ANN, BOB):  # the token that services share tells nobody apart, so it approves nothing
+        for who in (ANN, BOB):  # the services' shared token identifies nobody, so it cannot approve
             assert (await say(f"{RUNS}/{number}/approve", json=who)).status_code == 403
         letters = (await ask(f"{RUNS}/{number}/letters", params={"limit": 2})).json()
         assert [(one["place"], one["expected"], one["state"]) for one in letters] == [
             (1, "close", "waiting"),
             (2, "close", "waiting"),
         ]
-        assert (await say(f"{RUNS}/{number}/pause", json=ANN)).status_code == 409  # it does not run
+        assert (await say(f"{RUNS}/{number}/pause", json=ANN)).status_code == 409  # it is not running
         assert (await say(f"{RUNS}/{number}/stop", json=ANN)).json()["state"] == "stopped"
         assert [one["operation"] for one in (await ask(RUNS)).json()] == [number]
         assert (await ask(f"{RUNS}/{number}")).json()["letters"] == {"waiting": 11}
@@ -174,7 +174,7 @@ async def test_a_small_plan_is_started_paused_resumed_and_stopped(serve: Serve, 
         assert (await say(f"{RUNS}/{number}/start", json=ANN)).status_code == 202
         assert (await say(f"{RUNS}/{number}/pause", json=BOB)).json()["state"] == "paused"
         assert (await say(f"{RUNS}/{number}/resume", json=BOB)).status_code == 202
-        assert (await say(f"{RUNS}/{number}/undo", json=BOB)).status_code == 409  # a replay is not taken back
+        assert (await say(f"{RUNS}/{number}/undo", json=BOB)).status_code == 409  # a replay cannot be undone
         assert (await say(f"{RUNS}/{number}/stop", json=BOB)).json()["state"] == "stopped"
 
 

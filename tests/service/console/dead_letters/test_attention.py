@@ -1,4 +1,4 @@
-"""Which dead letters, and what work on them, somebody has to see to."""
+"""Which dead letters and bulk plans need attention."""
 
 from collections.abc import Mapping
 from datetime import timedelta

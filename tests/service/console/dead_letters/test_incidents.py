@@ -1,4 +1,4 @@
-"""Public outages of a close relative, told again as far as they concern dead letters; docs/tests.md lists all."""
+"""Reproduces a similar system's public incidents that concern dead letters. docs/tests.md lists them all."""
 
 import asyncio
 import re
@@ -91,7 +91,7 @@ def test_incident_1_the_alert_is_written_for_the_metric_there_is() -> None:
 async def test_incident_2_a_replay_into_a_neighbour_that_is_too_slow_waits_and_makes_no_letters(
     module_database: str, passwords: Mapping[str, str]
 ) -> None:
-    """A neighbour at 100 % CPU turned thousands of records into dead letters, and those resubmitted into new ones."""
+    """A downstream service at 100 % CPU turned thousands of records into dead letters, and again on replay."""
     async with rigged(module_database, passwords, limits=DeadLetterLimits(per_second=1000, in_flight=50)) as rig:
         letters = await rig.letters(*["A!"] * 300)
         rig.owner.refuses = lambda fields: ""
@@ -101,20 +101,21 @@ async def test_incident_2_a_replay_into_a_neighbour_that_is_too_slow_waits_and_m
         while (await rig.planner.show(VPD, plan["operation"]))["state"] == "running":
             await rig.one.runner.run()
             most = max(most, len(rig.post.queues[QUEUE]))
-            few, rig.post.queues[QUEUE] = rig.post.queues[QUEUE][:7], rig.post.queues[QUEUE][7:]  # all it can do
+            few, rig.post.queues[QUEUE] = rig.post.queues[QUEUE][:7], rig.post.queues[QUEUE][7:]  # its whole capacity
             await rig.owner.handle(few)
             waiting = rig.post.take(QUEUE)
             await rig.deliver()
             rig.post.queues[QUEUE] = waiting
         assert most <= 50
         assert await rig.states() == dict.fromkeys(letters, "resolved")
-        assert len([one for one in rig.post.published if one.routing_key == f"{QUEUE}.dead"]) == 300  # the first time
+        # only the original failures
+        assert len([one for one in rig.post.published if one.routing_key == f"{QUEUE}.dead"]) == 300
 
 
 async def test_incident_2_a_neighbour_that_cannot_keep_up_for_an_hour_is_asked_seldom_and_loses_no_record(
     database: str, passwords: Mapping[str, str], tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """The 589 of the third time: an LMS at its limit answers nobody for an hour, then a few, then everybody."""
+    """The third occurrence, with 589 records: an overloaded LMS fails for an hour, then recovers gradually."""
     passed, asked = 0, 0
 
     def out(lms: SandboxLms) -> bool:
@@ -131,7 +132,7 @@ async def test_incident_2_a_neighbour_that_cannot_keep_up_for_an_hour_is_asked_s
             assert outbound.reconciler.waiting == {VPD_OF_THE_LMS: "LMS_UNAVAILABLE"}
             await outbound.wait(10)
             passed += 10
-        assert asked < 30  # the circuit is open: it looks once in five minutes, and nothing else
+        assert asked < 30  # the circuit is open: only one probe every five minutes
         outbound.lms.set_outage(False)
         outbound.lms.limit_per_minute(1)
         await outbound.wait(MAX_BACKOFF_SECONDS)
@@ -148,8 +149,9 @@ async def test_incident_2_a_neighbour_that_cannot_keep_up_for_an_hour_is_asked_s
 async def test_incidents_4_and_15_records_that_come_while_the_database_is_away_become_no_letters(
     database: str, passwords: Mapping[str, str]
 ) -> None:
-    """A consumer rejected what came while a neighbour was down; a quarter of an hour without a database, and hundreds
-    of dead letters were resubmitted by hand three hours later.
+    """A consumer rejected messages while a dependency was down.
+
+    After 15 minutes without a database, hundreds of dead letters were resubmitted by hand three hours later.
     """
     config = BridgeConfig.model_validate({"trusts": [{"vpd": VPD}]})
     broker = MemoryBroker()
@@ -162,7 +164,7 @@ async def test_incidents_4_and_15_records_that_come_while_the_database_is_away_b
         running = asyncio.create_task(consumer.run())
         await network.cut()
         await broker.publish([record(line, "Sample") for line in range(2, 42)])
-        await eventually(lambda: consumer.lanes[0].waiting_for != "")  # it waits, and says for what
+        await eventually(lambda: consumer.lanes[0].waiting_for != "")  # it waits and reports why
         network.mend()
         await eventually(lambda: consumer.lanes[0].handled >= 40)
         running.cancel()
@@ -176,7 +178,7 @@ async def test_incidents_4_and_15_records_that_come_while_the_database_is_away_b
 async def test_incident_14_letters_that_come_while_the_console_has_no_database_wait_and_are_stored_within_seconds(
     database: str, passwords: Mapping[str, str]
 ) -> None:
-    """The database was down and a notice was days late: downtime parks work and drops nothing."""
+    """The database was down and a notification was days late. Downtime must delay work, never drop it."""
     broker = MemoryBroker()
     await broker.start()
     async with rigged(database, passwords) as rig:

@@ -1,4 +1,4 @@
-"""``kill -9`` at any moment of a run: nothing is lost, nothing is applied twice, the audit is whole."""
+"""``kill -9`` at any point of a run: nothing is lost or applied twice, and the audit is complete."""
 
 import asyncio
 import random

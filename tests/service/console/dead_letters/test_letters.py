@@ -1,4 +1,4 @@
-"""What operators do with single dead letters, and the defects that users of other consoles have reported."""
+"""Operator actions on single dead letters, including defects that users of other consoles have reported."""
 
 import asyncio
 from collections.abc import AsyncIterator, Mapping
@@ -38,7 +38,7 @@ def fields(message: Message) -> dict[str, str]:
     return msgspec.json.decode(message.body, type=dict[str, str])
 
 
-# --- what is kept -----------------------------------------------------------------------------------------------
+# --- storage ---
 
 
 async def test_a_letter_tells_what_whose_where_why_and_how_often_and_its_staff_number_is_not_in_it(rig: Rig) -> None:
@@ -62,7 +62,7 @@ async def test_letters_of_a_batch_are_kept_as_if_they_had_come_one_by_one_also_o
         assert await store_letters(connection, batch, NOON) == []
         await connection.execute(text("UPDATE console.dead_letters SET state = 'replayed', replay = 1 WHERE line < 5"))
         late, failed = batch[0], msgspec.structs.replace(batch[1], replay=1, code="R101")
-        # The same letter again: an old word that came late, and in one batch a failure before the replay and after it.
+        # Redeliveries: a late copy of an old failure, and failures from before and after the replay in one batch.
         once_more = msgspec.structs.replace(batch[1], reason="the first failure")
         assert await store_letters(connection, [once_more, late, failed], NOON) == [(VPD, batch[1].message_id)]
         twice = [msgspec.structs.replace(batch[2], replay=1, code=code) for code in ("R902", "R101")]
@@ -144,11 +144,11 @@ async def test_a_letter_that_an_earlier_release_stored_is_described_later(rig: R
     assert (row.cause, len(row.staff), bool(row.subject)) == (f"R103:{QUEUE}:person.upsert", 2, True)
 
 
-# --- the defects of others (operators ask for these) ------------------------------------------------------------
+# --- defects reported in other products ---
 
 
 async def test_a_replayed_letter_is_called_sent_and_only_its_line_makes_it_resolved(rig: Rig) -> None:
-    """Elsewhere an edited retry was called processed though it was only sent."""
+    """Another product reported an edited retry as processed when it had only been sent."""
     [letter] = await rig.letters("A!")
     await rig.one.operator().edit(VPD, letter, {"last_name": "A"}, "typing error")
     await rig.one.operator().replay(VPD, letter, "mended")
@@ -160,7 +160,7 @@ async def test_a_replayed_letter_is_called_sent_and_only_its_line_makes_it_resol
 
 
 async def test_a_second_edit_counts_and_both_are_kept_with_the_original(rig: Rig) -> None:
-    """Elsewhere a second edit was silently ignored, and no history of edits was kept."""
+    """Another product silently ignored a second edit and kept no edit history."""
     [letter] = await rig.letters("A!")
     await rig.one.operator("ann").edit(VPD, letter, {"last_name": "B!"}, "first try")
     await rig.one.operator("bob").edit(VPD, letter, {"last_name": "C", "title": "Dr"}, "second try")
@@ -188,7 +188,7 @@ async def test_a_second_edit_counts_and_both_are_kept_with_the_original(rig: Rig
 
 
 async def test_of_edited_and_original_one_is_sent_and_only_once(rig: Rig) -> None:
-    """Elsewhere both were sent."""
+    """Another product sent both."""
     [letter] = await rig.letters("A!")
     await rig.one.operator().edit_and_replay(VPD, letter, {"last_name": "B"}, "mended")
     await rig.deliver()
@@ -198,7 +198,7 @@ async def test_of_edited_and_original_one_is_sent_and_only_once(rig: Rig) -> Non
 
 
 async def test_an_edited_letter_that_succeeds_is_closed_by_itself_with_its_outcome(rig: Rig) -> None:
-    """Elsewhere there was no word of it after an edited retry."""
+    """Another product gave no feedback after an edited retry."""
     [letter] = await rig.letters("A!", person_id="1")
     rig.owner.held["1"] = ((3, 5), {})  # a newer record was applied meanwhile
     await rig.one.operator().edit_and_replay(VPD, letter, {"last_name": "B"}, "mended")
@@ -234,7 +234,7 @@ async def test_a_record_that_fails_again_comes_back_open_with_its_new_code_and_i
     assert row.cause == f"R902:{QUEUE}:person.upsert"
 
 
-# --- checked before it is sent ----------------------------------------------------------------------------------
+# --- validation before sending ---
 
 
 async def test_an_edit_that_makes_something_wrong_is_refused_and_names_columns_not_values(rig: Rig) -> None:
@@ -331,7 +331,7 @@ async def _execute(rig: Rig, statement: str) -> None:
         await connection.execute(text(statement))
 
 
-# --- words that come late, twice or in no order -----------------------------------------------------------------
+# --- late, duplicate and out-of-order messages ---
 
 
 async def test_an_open_letter_whose_line_is_settled_after_all_is_closed_by_itself(rig: Rig) -> None:

@@ -1,4 +1,4 @@
-"""Lists, searches and counts of dead letters bring what they should, however they are found."""
+"""Listing, searching and counting dead letters, with every combination of filters."""
 
 import random
 from collections import Counter
@@ -39,7 +39,7 @@ SOME: Final[dict[str, tuple[Any, ...]]] = {
     "since": (NOON + timedelta(minutes=20), None, None),
     "until": (NOON + timedelta(minutes=70), None, None),
 }
-"""What searches are put together from."""
+"""The filter values from which random searches are built."""
 
 
 @pytest.fixture
@@ -76,7 +76,7 @@ def letter(number: int, vpd: str = VPD) -> dict[str, Any]:
 
 
 def matches(one: Mapping[str, Any], search: Search) -> bool:
-    """Whether a letter passes every filter: the rule, told without a database."""
+    """Whether a dead letter passes every filter: the reference implementation, without a database."""
     names = ("state", "code", "queue", "type", "cause", "file", "assignee", "ticket")
     held = bool(one["hold_until"] and one["hold_until"] > NOON)
     return (

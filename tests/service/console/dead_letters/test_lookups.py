@@ -1,4 +1,4 @@
-"""How letters are found when thousands are sent, or when their lines' fates are told."""
+"""Dead letter lookups read few rows when thousands are replayed or their line outcomes arrive."""
 
 from datetime import UTC, datetime
 from hashlib import md5

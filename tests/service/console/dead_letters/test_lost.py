@@ -1,4 +1,4 @@
-"""Replayed records that a queue has lost are sent again, and runs that wait for them go on."""
+"""Replayed records that the broker has lost are resent, and runs that wait for them continue."""
 
 from collections.abc import AsyncIterator, Mapping
 from datetime import timedelta

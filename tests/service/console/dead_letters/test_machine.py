@@ -1,7 +1,7 @@
-"""Everything that may happen to dead letters, in any order: nothing is lost, nothing applied twice, the audit is whole.
+"""A stateful test of dead letters: nothing is lost or applied twice, and the audit is complete.
 
-Two replicas of ``console`` and one owner. The model knows which records were sent to the owner and what operators did;
-after every history the letters, the owner's effects and the audit are held against it.
+It runs two replicas of ``console`` and one fake record service. The model tracks the records sent and the operators'
+actions; after each history, the dead letters, applied records and audit are compared with it.
 """
 
 import asyncio
@@ -31,7 +31,7 @@ pick = st.integers(0, 30)
 
 
 class DeadLetters(RuleBasedStateMachine):
-    """Letters, edits, replays, plans, failures, deaths, duplicates, two replicas."""
+    """Dead letters, edits, replays, plans, failures, crashes and duplicates, on two replicas."""
 
     database: str
     passwords: Mapping[str, str]
@@ -61,7 +61,7 @@ class DeadLetters(RuleBasedStateMachine):
 
     @rule(who=person, number=st.integers(1, 6), by=replica)
     def arrive(self, who: str, number: int, by: int) -> None:
-        """Records come whose last name has a fault."""
+        """Records arrive with an invalid last name."""
         made = []
         for _ in range(number):
             self.lines += 1
@@ -123,7 +123,7 @@ class DeadLetters(RuleBasedStateMachine):
 
     @rule(by=replica, at=pick)
     def again(self, by: int, at: int) -> None:
-        """The broker brings an old message once more."""
+        """The broker redelivers an old message."""
         if self.rig.post.published:
             old = self.rig.post.published[at * 7 % len(self.rig.post.published)]
             self.do(self.rig.post.publish([old]))
@@ -132,7 +132,7 @@ class DeadLetters(RuleBasedStateMachine):
 
     @rule(mended=st.booleans())
     def release(self, mended: bool) -> None:
-        """A new release of the owner takes what the old one did not, or not."""
+        """Deploy a release of the record service that either fixes the error or does not."""
         self.rig.owner.refuses = lambda fields: "" if mended else "R103" if "!" in fields["last_name"] else ""
 
     @rule()
@@ -155,7 +155,7 @@ class DeadLetters(RuleBasedStateMachine):
         return record(2 + at % (self.lines - 1), "").message_id
 
     def _try(self, work: Coroutine[Any, Any, Any], by: int, dies: str) -> Any:
-        """Let something be done, or refused, or cut short by a death. Refused or dead: False."""
+        """Run an action with an optional crash. Return False if it was refused or crashed."""
         self.rig.replicas[by].dies(dies)
         try:
             return self.do(work)
@@ -165,7 +165,7 @@ class DeadLetters(RuleBasedStateMachine):
             self.rig.replicas[by].dies("")
 
     async def _end(self) -> None:
-        """Let everything come to rest with a mended owner; then hold it against the model."""
+        """Run until idle with the record service fixed, then compare the result with the model."""
         rig = self.rig
         rig.owner.refuses = lambda fields: ""
         for one in rig.replicas:

@@ -1,4 +1,4 @@
-"""Rules of runs and plans at their edges: what is left out, what waits on, what one step may send, what lasts."""
+"""Edge cases of plans and runs: skipped letters, waiting, rate limits and retention."""
 
 from collections import Counter
 from collections.abc import AsyncIterator, Mapping
@@ -39,7 +39,7 @@ async def ends(rig: Rig, number: int) -> list[tuple[str, str]]:
     return [(one.state, one.code) for one in await rig.items(number)]
 
 
-# --- what is left out -------------------------------------------------------------------------------------------
+# --- skipped letters ---
 
 
 async def test_what_names_no_queue_is_left_out_and_the_run_goes_on(rig: Rig) -> None:
@@ -81,7 +81,7 @@ async def test_only_what_a_plan_discarded_and_nobody_touched_since_is_opened_aga
     assert sorted(undone) == sorted([kept, opened])
 
 
-# --- what one step may do ---------------------------------------------------------------------------------------
+# --- limits of one step ---
 
 
 async def test_no_step_sends_more_than_a_seconds_share(rig: Rig) -> None:
@@ -124,7 +124,7 @@ async def test_a_record_whose_line_says_nothing_is_waited_for_and_never_called_q
         assert Counter(await ends(rig, number)) == {("applied", ""): 8}
 
 
-# --- who and how much -------------------------------------------------------------------------------------------
+# --- failure thresholds and attribution ---
 
 
 async def test_no_failure_at_all_may_be_what_is_allowed(rig: Rig) -> None:
@@ -162,14 +162,14 @@ async def test_it_is_kept_who_planned_approved_and_started(module_database: str,
         assert [(one["who"], one["action"], one["why"]) for one in deeds] == [("cyd", "replay", "mended")]
 
 
-# --- what lasts -------------------------------------------------------------------------------------------------
+# --- retention ---
 
 
 async def test_a_letter_whose_end_is_not_known_is_kept_and_listed_for_years(rig: Rig) -> None:
-    """Elsewhere what was sent and not heard of again was purged."""
+    """Another product purged messages that were replayed and never got a response."""
     [letter] = await rig.letters("A!")
     await rig.one.operator().replay(VPD, letter, "try")
-    rig.post.take(QUEUE)  # lost, and nobody ever hears of it
+    rig.post.take(QUEUE)  # lost, so no outcome ever arrives
     rig.clock.set(NOON + timedelta(days=3_650))
     await rig.settle()
     async with rig.engine.connect() as connection:
@@ -178,7 +178,7 @@ async def test_a_letter_whose_end_is_not_known_is_kept_and_listed_for_years(rig:
 
 
 async def test_a_letters_address_lasts_through_edits_replays_and_new_failures(rig: Rig) -> None:
-    """Elsewhere a retry made another message, and links to the old one led nowhere."""
+    """In another product a retry created a new message, which broke links to the old one."""
     [letter] = await rig.letters("A!")
     for number, name in enumerate(("B!", "C!", "D"), 1):
         await rig.one.operator().edit(VPD, letter, {"last_name": name}, "try")

@@ -1,4 +1,4 @@
-"""Plans for many dead letters, and their runs: exactly what was planned, in stages, never too fast, never twice."""
+"""Bulk plans for dead letters: a run sends exactly what was planned, in stages, rate-limited and only once."""
 
 from collections import Counter
 from collections.abc import AsyncIterator, Mapping
@@ -28,7 +28,7 @@ async def rig(module_database: str, passwords: Mapping[str, str]) -> AsyncIterat
 
 
 async def mended(rig: Rig, *names: str) -> list[str]:
-    """Letters whose cause has been mended at the owner: the profile no longer finds it, nor does the owner."""
+    """Create dead letters whose cause is then fixed, so that both the profile and the record service accept them."""
     letters = await rig.letters(*names)
     rig.owner.refuses = lambda fields: "R103" if "?" in fields["last_name"] else ""
     return letters
@@ -147,7 +147,7 @@ async def test_a_run_sends_a_canary_waits_for_its_end_then_ramps_then_sends_the_
     number = await started(rig, canary=5)
     sizes = []
     for _ in range(20):
-        while await rig.one.runner.run():  # until it waits for what became of these
+        while await rig.one.runner.run():  # until it waits for their outcomes
             pass
         if not (sent := rig.post.take(QUEUE)):
             break
@@ -160,7 +160,7 @@ async def test_a_run_sends_a_canary_waits_for_its_end_then_ramps_then_sends_the_
 
 
 async def test_a_run_halts_by_itself_in_the_canary_when_the_cause_is_not_mended(rig: Rig) -> None:
-    letters = await rig.letters(*["A!"] * 40)  # the owner refuses them still
+    letters = await rig.letters(*["A!"] * 40)  # the record service still rejects them
     number = await started(rig, canary=5)
     await rig.settle()
     told = await rig.planner.show(VPD, number)
@@ -239,7 +239,7 @@ async def test_an_owner_who_does_not_answer_is_not_flooded_and_nothing_is_called
         number = await started(rig, canary=1)
         for _ in range(50):
             await rig.one.runner.run()
-            if len(rig.post.queues[QUEUE]) <= 10:  # the owner answers the first few, then it hangs
+            if len(rig.post.queues[QUEUE]) <= 10:  # the record service handles the first few, then hangs
                 await rig.deliver()
         assert len(rig.post.queues[QUEUE]) == 20
         told = await rig.planner.show(VPD, number)
@@ -264,7 +264,7 @@ async def test_of_what_no_line_caused_it_is_said_that_nothing_more_was_heard(rig
     await rig.settle()
     assert (await rig.items(number))[0].state == "quiet"
     assert (await rig.planner.show(VPD, number))["state"] == "done"
-    assert (await rig.row("e1")).state == "replayed"  # sent; that it was applied nobody says
+    assert (await rig.row("e1")).state == "replayed"  # it was sent, but nothing reports that it was applied
 
 
 # --- two people -------------------------------------------------------------------------------------------------
@@ -328,7 +328,7 @@ async def test_a_plan_without_letters_or_reason_is_refused_and_leaves_nothing_be
 
 
 async def test_what_was_asked_for_is_collected_although_the_process_dies_in_the_middle(rig: Rig) -> None:
-    """Elsewhere a bulk retry that was still being collected was gone after a crash."""
+    """In another product, a bulk retry that was still being collected was lost in a crash."""
     await mended(rig, *["A!"] * 2_500)
     collected = 0
 

@@ -1,4 +1,4 @@
-"""The console's pages on a real database, without a socket; the other services' answers are laid out by the test."""
+"""A test rig: the console's pages on a real database, without a socket, with the other services stubbed."""
 
 import re
 from collections.abc import AsyncIterator, Mapping
@@ -69,23 +69,23 @@ FINE: dict[str, Any] = {
     "outbound/site": {"waits": False, "code": "", "failures": 0, "findings": []},
     **{f"{name}/attention": [] for name in ("ingest", "people", "competency", "outbound", "confirmations")},
 }  # fmt: skip
-"""What every service says when all is well, by service and path."""
+"""The services' responses when there are no issues, by service and path."""
 
 Posted = list[tuple[str, dict[str, Any]]]
-"""What services were asked to do: service and path, and what was said."""
+"""The POST requests that the services received: service and path, and the body."""
 
 
 Handed = list[tuple[str, str, bytes]]
-"""Files that were handed in: name, origin and content."""
+"""The uploaded files: name, origin and content."""
 
 
 def create_services(
     said: Mapping[str, Any], posted: Posted | None = None, handed: Handed | None = None
 ) -> dict[str, httpx2.AsyncClient]:
-    """Services that say what the test lays out; of anything else that there is no such thing.
+    """Create stub services that return the given responses, and 404 for anything else.
 
-    A number is a status, a text a refusal with 409. ``service/path?name=value`` stands for questions that say so, and
-    ``POST service/path`` for what is to be done.
+    An integer is an HTTP status, and a string is the detail of a 409. The key ``service/path?name=value`` matches
+    requests with that query, and ``POST service/path`` matches actions.
     """
     done: Posted = [] if posted is None else posted
     taken: Handed = [] if handed is None else handed
@@ -135,7 +135,7 @@ def _answer(service: str, request: Request, told: Any) -> Any:
 
 @dataclass(slots=True)
 class Moments:
-    """The present, as the sessions see it."""
+    """A controllable clock for sessions."""
 
     now: datetime = field(default_factory=lambda: datetime.now(UTC))
 
@@ -148,7 +148,7 @@ class Moments:
 
 @dataclass(slots=True)
 class Web:
-    """Pages, and a browser without anything in it."""
+    """The console's pages, the stub services and an HTTP client without cookies."""
 
     site: ConsoleContext
     pages: SecurityHeaders
@@ -164,11 +164,11 @@ class Web:
         self.browser.cookies.set(self.site.cookie_name("session"), await self.site.sessions.open(caller))
 
     async def form(self, page: str, to: str, **said: str) -> httpx2.Response:
-        """Send a form as the page at ``page`` would."""
+        """Submit a form with the CSRF token from ``page``."""
         return await self.browser.post(to, data={"csrf": await self.csrf(page), **said})
 
     async def form_without_page(self, to: str, **said: str) -> httpx2.Response:
-        """Send a form that no page of ours has made."""
+        """Submit a form with an invalid CSRF token."""
         return await self.browser.post(to, data={"csrf": "made up", **said})
 
     async def csrf(self, page: str) -> str:
@@ -182,7 +182,7 @@ class Web:
             return [(row.vpd, row.who, row.deed, row.column, row.why) for row in rows]
 
     async def letter(self, number: int = 1, vpd: str = "991", code: str = "R103", kind: str = "element.upsert") -> str:
-        """Put a dead letter there; return its id."""
+        """Store a dead letter and return its ID."""
         message = Message(
             exchange="", type=kind, message_id=f"letter-{number}", vpd=vpd, body=records.encode(FIELDS),
             stream="feed", file=FILE.replace("991", vpd), file_no=3, line=number, code=code,
@@ -212,7 +212,7 @@ async def web(
     provider: IdentityProvider | None = None,
     base: str = ADDRESS,
 ) -> AsyncIterator[Web]:
-    """Pages over the database of the test's module, which is empty again afterwards."""
+    """Open the console on the module's database, and clear its tables afterwards."""
     engine = make_engine(as_role(database, "console", password), name="test", pool=6)
     trusts = (TrustConfig(vpd="991", name="Example Hospital"), TrustConfig(vpd="992", name="Other Hospital"))
     config = BridgeConfig(trusts=trusts, console=console or ConsoleSettings(address=ADDRESS))

@@ -1,4 +1,4 @@
-"""Who did what, when and why: one list of all deeds at a trust, for auditors."""
+"""The audit page: one list of every action at a trust, with who did it, when and why."""
 
 import csv
 import io

@@ -1,4 +1,4 @@
-"""The ledger of completions on pages: what needs somebody, one completion's life, and what is decided of it."""
+"""The completions pages: issues, the history of one completion, and operators' decisions."""
 
 from collections.abc import AsyncIterator, Mapping
 from typing import Any
@@ -82,7 +82,7 @@ LEDGER: dict[str, Any] = {
     "POST outbound/completion-decisions": {"decision": "resend", "completions": 1},
     "POST outbound/completion-files": {"completions": 4},
 }
-"""Services that have sent five completions, of which ESR refused one."""
+"""The responses of services that have sent five completions, of which ESR rejected one."""
 
 
 @pytest.fixture
@@ -109,7 +109,7 @@ async def deed(site: Web) -> tuple[str, str, str]:
     return who, done, why
 
 
-# --- what is seen -----------------------------------------------------------------------------------------------
+# --- viewing ---
 
 
 async def test_each_day_shows_whether_sent_is_confirmed_refused_and_open_together(site: Web) -> None:
@@ -250,7 +250,7 @@ async def test_cases_lead_to_their_life_or_where_nothing_was_sent_to_the_person(
     assert (more.status_code, PERSON in str(more.url)) == (200, False)
 
 
-# --- what is done -----------------------------------------------------------------------------------------------
+# --- actions ---
 
 
 @pytest.mark.parametrize("decision", ["resend", "withdraw", "settle"])
@@ -336,7 +336,7 @@ async def test_what_is_offered_follows_from_where_it_stands_and_what_was_decided
     assert offered(await text_of(site, LIFE_PAGE)) == []
 
 
-# --- the services themselves ------------------------------------------------------------------------------------
+# --- with the real services ---
 
 
 async def test_confirmations_and_outbound_answer_what_these_pages_ask_and_refuse_in_a_sentence(
@@ -357,6 +357,6 @@ async def test_confirmations_and_outbound_answer_what_these_pages_ask_and_refuse
 
 
 def with_services(site: Web, **clients: httpx2.AsyncClient) -> None:
-    """Let the pages ask real services."""
+    """Point the pages at real services instead of the stubs."""
     site.services.update(clients)
     site.site.client._connect.cache_clear()

@@ -1,4 +1,4 @@
-"""Compliance on the pages: figures and charts for everybody, names for learning managers who say why."""
+"""Compliance pages: statistics and charts for everyone, names only for learning managers who give a reason."""
 
 import csv
 import io

@@ -1,4 +1,4 @@
-"""Records of ESR that may be one human, on pages: compared field by field, decided, and taken back."""
+"""Duplicate people pages: comparing two ESR records field by field, deciding, and undoing a decision."""
 
 from collections.abc import AsyncIterator, Mapping
 from typing import Any

@@ -1,4 +1,4 @@
-"""Runs that a guard holds, on a page: how many, what share, whom; let go or refused, by who may."""
+"""The guards page: held suspensions and files, who they affect, and who may release or reject them."""
 
 from collections.abc import AsyncIterator, Mapping
 from typing import Any
@@ -38,7 +38,7 @@ HELD: dict[str, Any] = {
     f"POST ingest/files/{FILE}/release": {"status": "ready"},
     f"POST ingest/files/{FILE}/discard": {"status": "discarded"},
 }  # fmt: skip
-"""Services in which a half file has come."""
+"""Service responses after a full file has arrived with many people missing."""
 
 
 @pytest.fixture

@@ -1,4 +1,4 @@
-"""Mappings go out as a spreadsheet and come back, as Excel and others save it; nothing is lost on the way."""
+"""Mappings survive export to a spreadsheet and re-import, as saved by Excel and other programs."""
 
 import io
 from collections.abc import AsyncIterator, Mapping
@@ -82,7 +82,7 @@ def test_a_certification_is_understood_by_its_name_its_id_number_or_as_the_list_
     head = "Competence ID,Certification in the LMS\n"
     for cell in ("FIRE", "fire safety", '"Fire safety (FIRE), 2 years"'):
         assert said(f"{head}100,{cell}\n") == [{"competence_id": "100", "certification": "FIRE"}]
-    assert said(f"{head}100,The same\n")[0]["certification"] == "The same"  # two are called that; the check tells
+    assert said(f"{head}100,The same\n")[0]["certification"] == "The same"  # ambiguous name; the check reports it
     assert said(f"My trust\n\n{head}100,\n,,\n") == []
 
 

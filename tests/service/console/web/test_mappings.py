@@ -1,4 +1,4 @@
-"""Mappings on pages: what is in force, a draft that is edited, checked, previewed, applied and undone."""
+"""Mapping pages: viewing the active version, and editing, checking, previewing, applying and undoing a draft."""
 
 import asyncio
 import tempfile
@@ -103,7 +103,7 @@ def drafted(site: Web) -> Any:
     return said["content"]
 
 
-# --- what is seen -----------------------------------------------------------------------------------------------
+# --- viewing ----------------------------------------------------------------------------------------------------
 
 
 async def test_what_is_in_force_the_draft_what_is_not_mapped_and_what_was_done_are_told(site: Web) -> None:
@@ -119,7 +119,7 @@ async def test_what_is_in_force_the_draft_what_is_not_mapped_and_what_was_done_a
     ):
         assert said in body
     assert (f'href="{DRAFT}/lines/new?certification=MOVE1"' in body, "In the draft" in body) == (True, True)
-    assert f"{DRAFT}/lines/new?competence_id=3100002" not in body  # the draft maps it, and nothing is mapped twice
+    assert f"{DRAFT}/lines/new?competence_id=3100002" not in body  # already mapped in the draft
     site.said["competency/mappings"] = SHOWN | {"draft": MADE | {"who": "the bridge"}, "version": 0}
     body = await text_of(site, HERE)
     assert ("Suggested by ESR Bridge" in body, "from the settings" in body) == (True, True)
@@ -307,14 +307,14 @@ async def test_competences_and_certifications_are_chosen_by_name_and_what_fits_i
     assert '<option value="3100001" selected>NHS|CSTF|Fire Safety - 2 Years|</option>' in by_name
     seen = await sealed(site, LINE)
     await site.form(LINE, LINE, **FORM | {"competence_id": "3100001", "certification": "CR1"}, why="x", seen=seen)
-    assert drafted(site)["mappings"][0] == FIRE | {"certification": "CR1"}  # it goes on being known by its name
+    assert drafted(site)["mappings"][0] == FIRE | {"certification": "CR1"}  # still identified by name
     site.said["competency/mappings"] = SHOWN | {
         "draft": MADE | {"content": {"mappings": [FIRE | {"certification": "OLD"}]}}
     }
     assert '<option value="OLD" selected>OLD (not in the list)</option>' in await text_of(site, LINE)
 
 
-# --- a whole set at once ----------------------------------------------------------------------------------------
+# --- proposing a whole set --------------------------------------------------------------------------------------
 
 PROPOSAL = f"{HERE}/proposal"
 
@@ -361,7 +361,7 @@ async def test_where_everything_is_mapped_or_no_certification_is_known_the_page_
     assert "there is no list of LMS certifications to choose from" in await text_of(site, PROPOSAL)
 
 
-# --- into force and back ----------------------------------------------------------------------------------------
+# --- applying and undoing ---------------------------------------------------------------------------------------
 
 
 async def test_the_draft_that_was_seen_is_applied_today_or_on_its_day(site: Web) -> None:
@@ -418,7 +418,7 @@ async def test_who_drafts_does_not_apply_and_who_applies_does_not_draft(site: We
     assert site.posted == []
 
 
-# --- the service itself -----------------------------------------------------------------------------------------
+# --- against the real service -----------------------------------------------------------------------------------
 
 
 async def test_a_draft_goes_its_whole_way_at_the_service_itself(serve: Serve, site: Web) -> None:

@@ -1,4 +1,4 @@
-"""Whose account is whose, on pages: side by side, revealed field by field, decided, and taken back."""
+"""Account matching pages: side-by-side comparison, revealing single fields, deciding, and undoing a link."""
 
 from collections.abc import AsyncIterator, Mapping
 from pathlib import Path
@@ -59,7 +59,7 @@ async def site(module_database: str, passwords: Mapping[str, str]) -> AsyncItera
 
 
 async def link(site: Web, ending: str = "") -> str:
-    """The address of the one question, or of what begins with it."""
+    """Return the first link below the matches page that contains ``fragment``."""
     body = await text_of(site, HERE)
     found = [part.partition('"')[0] for part in body.split('href="')[1:]]
     return next(one for one in found if one.startswith(f"{HERE}/") and ending in one)

@@ -1,4 +1,4 @@
-"""What the runbook does at a file or an LMS, done on pages."""
+"""Runbook actions on files and LMS connections, carried out from the console pages."""
 
 from collections.abc import AsyncIterator, Mapping
 

@@ -1,4 +1,4 @@
-"""What the pages show, and what is done on them."""
+"""Content and actions of the tonight, files, dead letter and settings pages."""
 
 import logging
 import re
@@ -231,7 +231,7 @@ async def state(site: Web) -> str:
 
 
 def chosen(body: str, select_id: str) -> str:
-    """Return which option of a list is chosen."""
+    """Return the value of the selected option of a select element."""
     options = body.partition(f'<select class="nhsuk-select" id="{select_id}"')[2].partition("</select>")[0]
     return "".join(re.findall(r'<option value="([^"]*)" selected>', options))
 

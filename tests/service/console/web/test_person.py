@@ -1,4 +1,4 @@
-"""One person's file on the pages: found by a form, masked, revealed or handed out for a reason."""
+"""Subject access pages: finding a person, masked by default, and revealing or downloading data with a reason."""
 
 import csv
 import io
@@ -28,7 +28,7 @@ FACTS = {
 
 
 def held(site: Web, person_id: str = ID, **sections: list[dict[str, Any]]) -> None:
-    """Let services hold something of a person; the others hold nothing."""
+    """Stub the given services' sections for a person; the other services return none."""
     for service in SERVICES:
         said = {"service": service, "sections": sections.get(service, [])}
         site.said[f"{service}/people/{person_id}/file"] = said

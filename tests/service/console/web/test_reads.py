@@ -1,4 +1,4 @@
-"""What the console asks of other services: that they answer it, that the token goes with it, and what is said else."""
+"""The console's service client: supported operations, token handling and error translation."""
 
 import asyncio
 from collections.abc import AsyncIterator
@@ -23,7 +23,7 @@ ASKED = {
     "outbound": [accounts.LIST_GUARD_DAYS, accounts.LIST_MATCHES, accounts.GET_LMS_STATUS],
 }
 ECHO = Operation("ingest", "GET", "/v1/trusts/991/{name}", NoParameters, dict)
-"""What *Tonight* and *Files* ask, besides the steps of the night."""
+"""An operation that the echo app responds to."""
 
 
 @pytest.mark.parametrize("service", SERVICES)

@@ -1,4 +1,4 @@
-"""Having every service tell again what it knows, on a page and by the API."""
+"""Asking every service to republish its state, from the page and through the API."""
 
 from collections.abc import AsyncIterator, Mapping
 

@@ -1,4 +1,4 @@
-"""Every route of the console asks for a right; nobody gets further than theirs."""
+"""Every console route requires a right, and callers can reach only what their rights allow."""
 
 from collections.abc import AsyncIterator, Mapping
 from pathlib import Path
@@ -22,7 +22,7 @@ from tests.service.harness import bearer
 from tests.service.test_service_apis import api_routes
 
 NEEDS_NO_RIGHT = {"/health/live", "/health/ready", "/health/serving", "/metrics", "/openapi.json"}
-"""What every service tells anybody; nothing personal."""
+"""Public endpoints that every service has. They return no personal data."""
 
 
 @pytest.fixture
@@ -32,7 +32,7 @@ async def site(module_database: str, passwords: Mapping[str, str]) -> AsyncItera
 
 
 def everything(app: FastAPI) -> set[tuple[str, str]]:
-    """Every method and path of the console, pages and API, mounted parts included."""
+    """Return every method and path of the console's pages and API, including mounted apps."""
     found = {(method, route.path) for route in api_routes(app.routes) for method in route.methods or ()}
     for route in app.routes:
         if isinstance(route, Mount):
@@ -182,7 +182,7 @@ async def test_the_bridges_token_may_mend_and_never_approve(serve: Serve) -> Non
 
 
 def guarded(site: Web) -> httpx2.AsyncClient:
-    """The API of a console that knows one machine."""
+    """Return a client for a console API that has one API client configured."""
     component = build(
         Context(
             config=site.site.config,

@@ -1,4 +1,4 @@
-"""Plans for many dead letters on the pages: made, approved by somebody else, run, stopped, taken back."""
+"""Bulk dead letter plans on the pages: creating, approving by a second person, running, stopping and undoing."""
 
 import re
 from collections.abc import AsyncIterator, Mapping
@@ -26,13 +26,13 @@ async def site(module_database: str, passwords: Mapping[str, str]) -> AsyncItera
 
 
 async def letters(site: Web, number: int, code: str = "B101") -> None:
-    """Put dead letters there whose end only trying tells."""
+    """Create dead letters whose outcome cannot be predicted without replaying them."""
     for one in range(1, number + 1):
         await site.letter(one, code=code)
 
 
 async def planned(site: Web, kind: str = "replay", **said: str) -> str:
-    """Make a plan for all open letters that match; return its page."""
+    """Create a plan for all matching open dead letters and return its URL."""
     answer = await site.form(LIST, RUNS, kind=kind, why="of a test", **said)
     assert answer.status_code == 303
     return answer.headers["location"].partition("?")[0]
@@ -43,7 +43,7 @@ async def decide(site: Web, plan: str, what: str, why: str = "of a test") -> htt
 
 
 async def run(site: Web) -> None:
-    """Let runs go on until they stand still."""
+    """Advance all runs until they make no more progress."""
     runner = BulkRunner(site.site.work, BulkPlanner(site.site.work, limits=DeadLetterLimits()))
     while await runner.run():
         pass

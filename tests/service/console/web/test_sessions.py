@@ -1,4 +1,4 @@
-"""Sessions, forms, throttling, headers: what keeps a signed-in person's power in that person's hands."""
+"""Session limits, sign-in throttling, CSRF protection and security headers."""
 
 from collections.abc import AsyncIterator, Mapping
 
@@ -234,7 +234,7 @@ async def test_cookies_are_for_https_for_this_host_and_for_no_script(site: Web) 
     assert {"HttpOnly", "Secure", "Path=/", "SameSite=lax"} <= {part.strip() for part in cookie.split(";")}
 
 
-# --- the record of deeds ----------------------------------------------------------------------------------------
+# --- audit log --------------------------------------------------------------------------------------------------
 
 
 async def test_what_was_done_can_be_added_to_and_not_changed(site: Web) -> None:

@@ -1,4 +1,4 @@
-"""Somebody comes back from the identity provider and cannot be let in: what they read, and what the log says."""
+"""The page and log entry for a user who returns from the identity provider but cannot be signed in."""
 
 from collections.abc import Mapping
 from urllib.parse import parse_qs, urlsplit

@@ -1,4 +1,4 @@
-"""Real servers for connections, and a collector and a deliverer on a real database."""
+"""Fixtures for connections: real servers, and a collector and a deliverer on a real database."""
 
 import logging
 import os
@@ -52,7 +52,7 @@ class Now:
 
 @pytest.fixture(autouse=True)
 def logs_of_every_level() -> Iterator[None]:
-    """Whatever a test before this one has set up; and nothing is left behind."""
+    """Reset logging before and after each test, whatever earlier tests configured."""
     structlog.reset_defaults()
     yield
     structlog.reset_defaults()
@@ -86,7 +86,7 @@ def now() -> Now:
 
 @pytest.fixture
 def vpd() -> str:
-    """A trust of this test alone, whose remote folders are named like it."""
+    """A VPD unique to this test; its remote folders are named after it."""
     return secrets.token_hex(6)
 
 
@@ -100,7 +100,7 @@ Open = Callable[..., AsyncEngine]
 
 @pytest.fixture
 async def engine_of(module_database: str, passwords: Mapping[str, str]) -> AsyncIterator[Open]:
-    """The engine of a service, with its own login; ``""`` is the administrator's."""
+    """A factory for an engine with a service's own login; ``""`` gives the administrator's."""
     opened: list[AsyncEngine] = []
 
     def engine(service: str, pool: int = 10) -> AsyncEngine:
@@ -114,7 +114,7 @@ async def engine_of(module_database: str, passwords: Mapping[str, str]) -> Async
 
 
 def config(connections: Mapping[str, Connection], folder: str = "esr") -> BridgeConfig:
-    """Trusts with these connections. A test's trusts have names no trust may have, so that no two tests meet."""
+    """Build a configuration with these connections. VPD validation is bypassed so that each test has unique ones."""
     trusts = []
     for vpd, connection in connections.items():
         trust = TrustConfig(vpd="999").model_copy(update={"vpd": vpd})
@@ -160,7 +160,7 @@ def deliverer(engine_of: Open, files: Path, vpd: str, now: Now) -> Deliver:
 
 
 async def all_of(job: FileCollector | FileDeliverer) -> None:
-    """Run a job as the one-shot mode does: until it has nothing to do."""
+    """Run a task until it has nothing to do, as one-shot mode does."""
     while await job.run():
         pass
 
@@ -183,7 +183,7 @@ def put(folder: Path, **contents: bytes) -> None:
 
 @asynccontextmanager
 async def without(admin: AsyncEngine, right: str, role: str) -> AsyncIterator[None]:
-    """Take a right away for a while: a real way to fail at one statement, as a kill at that moment would."""
+    """Temporarily revoke a privilege, so that one statement really fails as it would in a crash."""
     async with admin.begin() as connection:
         await connection.execute(text(f"REVOKE {right} FROM {role}"))
     try:
@@ -194,7 +194,7 @@ async def without(admin: AsyncEngine, right: str, role: str) -> AsyncIterator[No
 
 
 class Odd(asyncssh.SFTPServer):
-    """An SFTP server that does odd things, and with files of certain names odder ones."""
+    """A misbehaving SFTP server. Certain file names trigger further faults."""
 
     async def scandir(self, path: bytes) -> AsyncIterator[asyncssh.SFTPName]:
         attrs = asyncssh.SFTPAttrs(type=asyncssh.FILEXFER_TYPE_REGULAR, size=1, mtime=1, atime=1, permissions=0o100644)
@@ -203,7 +203,7 @@ class Odd(asyncssh.SFTPServer):
         async for found in super().scandir(path):
             found.attrs = told(found.filename, found.attrs)
             if b"stale" in os.fsencode(found.filename):
-                found.attrs.mtime = found.attrs.atime = 1  # as it was a moment ago
+                found.attrs.mtime = found.attrs.atime = 1  # an outdated timestamp
             yield found
 
     def lstat(self, path: bytes) -> asyncssh.SFTPAttrs:
@@ -240,7 +240,7 @@ class Anybody(asyncssh.SSHServer):
 
 @pytest.fixture
 async def odd(tmp_path: Path) -> AsyncIterator[Server]:
-    """Such a server. What it serves lies in ``root``, and that is the folder for both directions."""
+    """A misbehaving SFTP server that serves ``root`` for both directions."""
     folder = tmp_path / "odd"
     put(folder / "root")
     settings = {"transport": "sftp", "host": "127.0.0.1", "user": "anybody", "key_file": folder / "host"}

@@ -1,4 +1,4 @@
-"""Files collected from other sides: each once, each whole."""
+"""Collecting files from remote servers: each file arrives once and complete."""
 
 import asyncio
 import os
@@ -212,7 +212,7 @@ async def test_a_connection_that_is_cut_leaves_no_half_file_and_the_next_attempt
 async def test_files_of_which_ftp_brought_a_part_are_neither_taken_nor_left_there(
     vpd: str, tmp_path: Path, files: Path, collector: Collect, deliverer: Deliver, now: Now
 ) -> None:
-    """Only the data connection is cut, and in FTP its end is the end of a file."""
+    """Only the data connection is cut, which FTP cannot distinguish from the end of the file."""
     port, *free = free_ports(17)
     passive = list(zip(free[:8], free[8:], strict=True))
     data = [(announced, accepted) for accepted, announced in passive]
@@ -240,7 +240,7 @@ async def test_a_file_that_comes_back_short_to_be_compared_is_no_conflict(
     odd: Server, vpd: str, files: Path, deliverer: Deliver
 ) -> None:
     put(files / vpd / "to-esr", short=b"123456789")
-    put(odd.root, short=b"1234")  # told to be five bytes longer than it is
+    put(odd.root, short=b"1234")  # listed as five bytes longer than it is
     job = deliverer(Connection.model_validate(odd.settings))
     await all_of(job)
     assert job.waiting == {f"{vpd}/esr": "TRANSPORT_UNAVAILABLE"}
@@ -306,7 +306,8 @@ async def test_a_process_that_ends_before_it_could_note_a_file_brings_it_again_a
     first = (files / vpd / "from-esr" / "A.DAT").stat()
     await all_of(collector(connection))
     second = (files / vpd / "from-esr" / "A.DAT").stat()
-    assert (first.st_size, first.st_mtime_ns) == (second.st_size, second.st_mtime_ns)  # the door sees no new arrival
+    # so the inbox scanner sees no new file
+    assert (first.st_size, first.st_mtime_ns) == (second.st_size, second.st_mtime_ns)
     assert first.st_ino != second.st_ino
 
 

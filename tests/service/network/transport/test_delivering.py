@@ -1,4 +1,4 @@
-"""Files delivered to other sides: each once, each whole."""
+"""Delivering files to remote servers: each file arrives once and complete."""
 
 import asyncio
 import os
@@ -69,7 +69,7 @@ async def test_a_folder_is_read_again_only_when_a_name_came_into_it(
     await all_of(job)
     os.utime(folder, (1_000_000_000, 1_000_000_000))
     await all_of(job)
-    (folder / "A.DAT").write_bytes(b"other")  # in place: nobody may, and it would be a conflict
+    (folder / "A.DAT").write_bytes(b"other")  # an in-place change, which would be a conflict if noticed
     await all_of(job)
     assert job.waiting == {}
     put(folder, B=b"new")
@@ -102,7 +102,7 @@ async def test_a_file_that_a_replica_delivered_while_we_were_connecting_is_not_s
 
     async def overtake() -> None:
         await all_of(replica)
-        (there / "A.DAT").unlink()  # and the receiver has taken it away
+        (there / "A.DAT").unlink()  # the receiver has collected it
 
     (port,) = free_ports(1)
     async with Cable((port, ssh.port), at=(1_000, overtake)):

@@ -1,4 +1,4 @@
-"""Servers that lie, lose, refuse or do not answer, and what that costs the others."""
+"""Servers that misreport files, lose data, refuse access or hang, and the effect on other files and trusts."""
 
 import os
 import socket
@@ -23,7 +23,7 @@ async def test_a_hostile_server_can_put_nothing_outside_its_folder_and_the_rest_
     assert names(files / vpd / "from-esr") == ["B.DAT"]
     assert names(files / vpd) == ["from-esr"]
     assert "escaped.DAT" not in names(tmp_path) + names(files) + names(Path("/tmp"))
-    assert job.waiting == {}  # "gone.DAT" was listed and is not there: somebody else has it
+    assert job.waiting == {}  # "gone.DAT" was listed but has since been removed, which is not an error
 
 
 async def test_a_file_that_ends_before_its_listed_size_is_not_taken(

@@ -58,7 +58,7 @@ async def test_the_services_collect_and_deliver_by_themselves(ssh: Server, files
         "moodle-completions",
         "moodle-competencies",
         "door",
-    ]  # what comes is taken at once
+    ]  # new files are scanned in the same pass
 
     def arrived() -> bool:
         return names(files / vpd / "from-esr") == ["A.DAT"] and names(ssh.root / vpd / "In") == ["B.DAT"]

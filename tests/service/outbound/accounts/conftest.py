@@ -1,4 +1,4 @@
-"""The way from an event to the LMS, fed with people."""
+"""Helpers for the account tests."""
 
 from typing import Any
 

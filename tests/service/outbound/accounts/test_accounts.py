@@ -1,4 +1,4 @@
-"""Accounts from the offer to the last day, and whatever a trust has decided about them."""
+"""The account lifecycle from job offer to last day, under each trust's account policy."""
 
 from collections.abc import Mapping
 from pathlib import Path

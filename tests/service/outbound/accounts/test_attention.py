@@ -1,4 +1,4 @@
-"""What about accounts, learning and completions somebody has to see to."""
+"""Issues with accounts, training and completions that need attention."""
 
 from typing import Any
 
@@ -24,7 +24,7 @@ async def told(outbound: OutboundBench) -> set[tuple[IssueKind, int, str]]:
 async def test_an_lms_that_is_away_needs_somebody_and_so_do_people_who_have_no_account_a_day_later(
     bench: Open, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr("services.outbound.reconcile.monotonic", lambda: 0.0)  # it is not tried again meanwhile
+    monkeypatch.setattr("services.outbound.reconcile.monotonic", lambda: 0.0)  # prevents retries during the test
     async with bench() as outbound:
         today = 20260303 * 10**8 + 7
         outbound.lms.set_outage(True)

@@ -1,4 +1,4 @@
-"""An LMS that is away, or does not let us work."""
+"""An LMS that is unavailable or misconfigured."""
 
 import ssl
 from collections.abc import AsyncIterator
@@ -26,7 +26,7 @@ async def test_while_the_lms_is_away_it_is_left_alone_and_everything_waits(bench
     async with bench() as outbound:
         outbound.lms.set_outage(True)
         await outbound.tell(somebody())
-        for _ in range(7):  # by then it is left alone for half a minute
+        for _ in range(7):  # the backoff grows to about 30 seconds
             await outbound.wait(MAX_BACKOFF_SECONDS)
             await outbound.settle()
         assert outbound.reconciler.waiting == {VPD: "LMS_UNAVAILABLE"}
@@ -41,7 +41,7 @@ async def test_while_the_lms_is_away_it_is_left_alone_and_everything_waits(bench
 
 
 class Particular:
-    """A driver that finds fault with the site, or loses replies; everything else is passed on."""
+    """A driver wrapper that can report findings or lose responses, and delegates everything else."""
 
     settling = 60.0
 

@@ -1,4 +1,4 @@
-"""More suspensions in a day than a trust allows wait for an operator."""
+"""Suspensions above a trust's daily limit are held for an operator."""
 
 from datetime import timedelta
 from typing import Any

@@ -1,4 +1,4 @@
-"""Job assignments, managers and hierarchies as they come to the LMS."""
+"""Syncing job assignments, managers and hierarchies to the LMS."""
 
 from typing import Any
 

@@ -1,4 +1,4 @@
-"""Accounts that were in the LMS before: found, taken over, asked about, decided, and given back."""
+"""Existing LMS accounts: finding and linking them, referring doubtful matches to an operator, and unlinking."""
 
 import json
 from collections.abc import Callable, Mapping, Sequence
@@ -36,7 +36,7 @@ def bench(database: str, passwords: Mapping[str, str], tmp_path: Path) -> Open:
 
 
 def already(lms: SandboxLms, key: str = "old-17", **told: str) -> None:
-    """Put an account into the LMS that somebody made by hand; Fern's, unless it is said otherwise."""
+    """Add a manually created account to the LMS, with Fern's details unless overridden."""
     said = {"username": f"u-{key}", "last": "Placeholder", "nino": "QQ123456A", "dob": "1990-02-01"} | told
     made = lms.apply([
         EnsureAccount(
@@ -202,7 +202,7 @@ async def test_what_the_lms_answers_after_a_link_was_undone_makes_the_account_no
         already(outbound.lms)
         await outbound.night(FERN)
         await outbound.desk.decide_match(VPD, "9000001", "undo", "it was her twin")
-        async with outbound.work.engine.begin() as connection:  # as the answer to a call on its way does
+        async with outbound.work.engine.begin() as connection:  # as a late LMS response would
             await connection.execute(text('UPDATE outbound.accounts SET seen = person || \'{"idnumber": "x"}\''))
         await outbound.settle()
         async with outbound.work.engine.connect() as connection:
@@ -329,7 +329,7 @@ async def test_news_of_the_person_are_looked_at_anew(bench: Open) -> None:
 
 
 class Names(Directory):
-    """A directory in memory; the real one has tests of its own."""
+    """An in-memory directory; the real one has its own tests."""
 
     def __init__(self, found: dict[str, str]) -> None:
         super().__init__(DirectorySettings(url="ldaps://directory.example", base="dc=example"), str)

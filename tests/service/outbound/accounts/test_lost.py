@@ -1,4 +1,4 @@
-"""Accounts that the LMS does not find by their idnumber any more: somebody changed it, or they are gone."""
+"""Accounts that the LMS no longer finds by idnumber, because it was changed or the account was deleted."""
 
 import asyncio
 
@@ -19,13 +19,13 @@ OURS = "999-9000001"
 
 
 def rekey(outbound: OutboundBench, to: str = "29900001") -> None:
-    """What a directory does that writes its own number at each log-in."""
+    """Change the account's idnumber, as a directory does when it writes its own number at each login."""
     account = outbound.account()["id"]
     assert outbound.lms.apply([Adopt(operation="adopt", account=account, idnumber=to)])[0].status == "applied"
 
 
 def strange(outbound: OutboundBench) -> None:
-    """Have the account vanish, as far as anybody can see."""
+    """Make the account unrecognisable, as if it had been deleted."""
     rekey(outbound, "gone")
     told = {"username": "other", "firstname": "Rowan", "lastname": "Specimen", "email": "other@lms.example"}
     made = outbound.lms.apply([UpdateAccount(operation="update_account", idnumber="gone", account_type="PERM", **told)])

@@ -1,4 +1,4 @@
-"""Whatever an LMS refuses, every round of work comes to its end: no step is repeated that changed nothing."""
+"""Reconciliation terminates whatever an LMS refuses: a step that changed nothing is not repeated."""
 
 import random
 from collections import Counter
@@ -17,7 +17,7 @@ MANY_ROUNDS = 60
 
 
 class Moody:
-    """Refuses some operations, the same ones each time, and counts what it is asked."""
+    """An LMS that refuses a fixed pseudo-random subset of operations, and counts its calls."""
 
     def __init__(self, lms: SandboxLms, seed: int) -> None:
         self._apply = lms.apply

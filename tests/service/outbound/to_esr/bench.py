@@ -1,4 +1,4 @@
-"""The way of completions towards ESR on a real database, fed with events; and an ESR that answers as it is told."""
+"""A test bench for sending completions to ESR, with a real database, direct events and scripted confirmations."""
 
 from collections.abc import AsyncIterator, Mapping, Sequence
 from contextlib import asynccontextmanager
@@ -34,7 +34,7 @@ EVENING = datetime(2026, 3, 3, 18, 30)  # noqa: DTZ001 - UK local time
 
 @dataclass
 class CompletionBench:
-    """One trust's way towards ESR."""
+    """One trust's pipeline from completions to ESR files."""
 
     work: UnitOfWorkFactory
     clock: FixedClock
@@ -46,13 +46,13 @@ class CompletionBench:
 
     @property
     def files(self) -> CompletionFileService:
-        """The process anew: what it knew by heart is gone."""
+        """A new file service with no in-memory state, as after a restart."""
         trusts = [self.trust]
         return CompletionFileService(self.work, trusts, load_profiles(trusts), self.folder, self.clock)
 
     @property
     def desk(self) -> CompletionCommands:
-        """An operator."""
+        """The completion commands, run as an operator."""
         return CompletionCommands(self.work, "a.nother")
 
     @property
@@ -69,7 +69,7 @@ class CompletionBench:
         )
 
     async def person(self, person_id: str = FERN, state: PersonState = "employee", **said: Any) -> None:
-        """ESR tells of a person."""
+        """Handle an ESR event about a person."""
         self.revision += 1
         told: dict[str, Any] = {
             "employee_number": f"2{person_id}",
@@ -81,7 +81,7 @@ class CompletionBench:
         await self.hear(events.EmployeeHired(vpd=VPD, cause=cause, person=person))
 
     def completed(self, person_id: str = FERN, key: str = "k", **said: Any) -> events.CertificationCompleted:
-        """The LMS tells of a completion."""
+        """Build an event for a completion in the LMS."""
         self.revision += 1
         told: dict[str, Any] = {
             "competence_id": "5001",
@@ -93,24 +93,24 @@ class CompletionBench:
         return events.CertificationCompleted(vpd=VPD, person_id=person_id, key=key, **told)
 
     def withdrawn(self, person_id: str = FERN, key: str = "k") -> events.CertificationWithdrawn:
-        """The LMS takes a completion back."""
+        """Build an event for a completion withdrawn in the LMS."""
         self.revision += 1
         return events.CertificationWithdrawn(vpd=VPD, cause=LMS, person_id=person_id, key=key, revision=self.revision)
 
     async def complete(self, person_id: str = FERN, key: str = "k", **said: Any) -> None:
-        """Hear of a completion whose file is wholly accounted for."""
+        """Handle a completion, and the event that its source file is complete."""
         await self.hear(self.completed(person_id, key, **said), events.FileCompleted(
             vpd=VPD, cause=LMS, status="complete", records=1))  # fmt: skip
 
     async def night(self, days: int = 1) -> list[str]:
-        """Let days pass, write and deliver; return the names of new files."""
+        """Advance the clock, write and deliver files, and return the names of the new ones."""
         before = set(self.names)
         self.clock.set(self.clock.now() + timedelta(days=days))
         await self.cut_off()
         return [name for name in self.names if name not in before]
 
     async def cut_off(self) -> None:
-        """Do in a new process what is to be done at the day's cut-off."""
+        """Run the daily cut-off with a new file service."""
         files = self.files
         await files.write(VPD, once_on=int(self.clock.now().strftime("%Y%m%d")))
         await files.deliver()
@@ -120,7 +120,7 @@ class CompletionBench:
         return sorted(path.name for path in self.to_esr.glob("*")) if self.to_esr.exists() else []
 
     def records(self, name: str) -> list[dict[str, str]]:
-        """Return the records of a file in the folder: change reason (or ``TCD``), reference, and what they name."""
+        """Return a file's records: the change reason (or ``TCD``) as ``why``, the reference, and all fields."""
         profile = load_profiles([self.trust])[VPD]
         found = []
         for one in read_records((self.to_esr / name).read_bytes(), profile, name=name):
@@ -129,14 +129,14 @@ class CompletionBench:
         return found
 
     def lines(self) -> list[tuple[str, str]]:
-        """Return why and reference of every record of every file, in order."""
+        """Return the change reason and short reference of every record in every file, in order."""
         return [(one["why"], one["reference"][-2:]) for name in self.names for one in self.records(name)]
 
     def of(self, kind: type[Event]) -> list[Any]:
         return [one for one in self.said if type(one) is kind]
 
     async def answer(self, code: str = "", place: int = -1, *, revision: int = 0, record: str = "E1") -> None:
-        """ESR answers something that was sent: loads it, or refuses it with a code."""
+        """Handle ESR's confirmation of a sent record: loaded, or rejected with ``code``."""
         await self.hear(self.answer_of(self.of(events.CompletionSent)[place], code, revision=revision, record=record))
 
     def answer_of(
@@ -151,7 +151,7 @@ class CompletionBench:
         return events.CompletionConfirmed(**said, esr_record_id=record)
 
     def late(self, sent: events.CompletionSent) -> events.ConfirmationOverdue:
-        """The answer is late."""
+        """Build the event for an overdue confirmation."""
         return events.ConfirmationOverdue(
             vpd=VPD, cause=LMS, reference=sent.reference, person_id=sent.person_id, key=sent.key, change=sent.change,
             sent_file=sent.sent_file, position=sent.position, sent_at=sent.sent_at,

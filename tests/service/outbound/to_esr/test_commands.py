@@ -1,4 +1,4 @@
-"""The operator's desk for completions: send again, withdraw, give up; by itself, over HTTP and on the command line."""
+"""Operator commands for completions (resend, withdraw, abandon), called directly, over HTTP and from the CLI."""
 
 import json
 from collections.abc import AsyncIterator, Mapping

@@ -1,4 +1,4 @@
-"""A file that was begun is delivered as it is, whenever the process dies; delivered means that ESR has it."""
+"""A written file is delivered unchanged despite any crash, and counts as delivered only once ESR has it."""
 
 import hashlib
 import shutil
@@ -146,22 +146,22 @@ async def test_other_bytes_under_the_name_do_not_count_as_delivered(open_bench: 
 
 
 async def arrived(bench: CompletionBench, name: str) -> None:
-    """The deliverer noted that the other side holds a file."""
+    """Record that the remote server has received a file, as the deliverer does."""
     content = (bench.to_esr / name).read_bytes()
     digest = hashlib.sha256(content).hexdigest()
     async with bench.work.engine.begin() as connection:
         await delivered.record_delivery(connection, VPD, "esr:In", name, digest, len(content), NOW)
 
 
-# Whenever the process dies
+# Crashes
 
 
 class DeadError(BaseException):
-    """The process ends here: nothing in it handles this."""
+    """A simulated crash, which no application code catches."""
 
 
 class Moments:
-    """Counts the moments at which a process may die, and ends it at one of them."""
+    """Counts the points at which a process can crash, and crashes at a chosen one."""
 
     def __init__(self) -> None:
         self.passed = 0
@@ -175,7 +175,7 @@ class Moments:
 
 @contextmanager
 def mortal(bench: CompletionBench, monkeypatch: pytest.MonkeyPatch, moments: Moments) -> Iterator[None]:
-    """Let the process die before any statement, commit, publication and rename, and around putting a file."""
+    """Add crash points at every statement, commit, publish and rename, and around writing a file."""
     engine = bench.work.engine.sync_engine
     put, replace, publish = write_atomically, Path.replace, Outbox.publish
 
@@ -264,7 +264,7 @@ async def _after(first: Callable[[], Awaitable[None]], lock: AbstractAsyncContex
 
 
 async def begin(bench: CompletionBench) -> None:
-    """Empty everything, and have five completions wait."""
+    """Reset the database and folder, and queue five completions."""
     async with bench.work.engine.begin() as connection:
         for table in ("completions", "items", "outfiles", "counters", "accounts", "gates", "outbox"):
             await connection.execute(text(f"DELETE FROM outbound.{table}"))
@@ -278,7 +278,7 @@ async def begin(bench: CompletionBench) -> None:
 
 
 async def outcome(bench: CompletionBench) -> dict[str, Any]:
-    """Return what there is in the end; an event that is published twice is the same event."""
+    """Return the final state. An event that is published twice counts once."""
     while await bench.work.outbox.sweep(age=0):
         pass
     files = await bench.ask("SELECT number, name, content, records, announced FROM outbound.outfiles ORDER BY number")

@@ -1,4 +1,4 @@
-"""Numbers and references never go back: an operator can raise them, and a forgotten file raises them by itself."""
+"""File numbers and references never decrease. An operator can raise them, and so does an unknown sent file."""
 
 from collections.abc import AsyncIterator, Mapping
 from datetime import datetime

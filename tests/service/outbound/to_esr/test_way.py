@@ -1,4 +1,4 @@
-"""The way of a completion to ESR: sent, answered, corrected, withdrawn, sent again; in files that keep the limits."""
+"""A completion's lifecycle in ESR (sent, confirmed, corrected, withdrawn, resent), and the limits on files."""
 
 from collections.abc import AsyncIterator, Callable, Mapping
 from contextlib import AbstractAsyncContextManager
@@ -248,7 +248,7 @@ async def test_a_corrected_day_is_sent_once_esr_has_given_back_the_wrong_one(ben
     await bench.night()
     await bench.hear(bench.withdrawn(key="2026-03-03"))
     await bench.complete(key="2026-03-01")
-    assert await bench.night() == []  # one question at a time
+    assert await bench.night() == []  # one unconfirmed change at a time
     await bench.answer()
     (name,) = await bench.night()
     assert [one["why"] for one in bench.records(name)] == ["TCD"]

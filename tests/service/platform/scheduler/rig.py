@@ -1,4 +1,4 @@
-"""Replicas of one service with steps of our own, on one database and one clock."""
+"""Scheduler replicas with test steps, sharing one database and one clock."""
 
 import asyncio
 from collections.abc import AsyncIterator, Callable, Mapping
@@ -26,12 +26,12 @@ MORNING = "2026-03-02T06:00"
 
 @dataclass
 class Worker:
-    """What steps do in these tests: they note that they were run, after what the test makes of it."""
+    """A test step that calls ``trouble``, which may raise, and then records that it ran."""
 
     ran: list[tuple[str, date, bool]] = field(default_factory=list)
     trouble: Callable[[StepRun], None] = lambda _: None
     gate: asyncio.Event | None = None
-    """Where set, the work takes until it opens."""
+    """If given, the step blocks until this event is set."""
     begun: asyncio.Event = field(default_factory=asyncio.Event)
 
     async def work(self, night: StepRun) -> dict[str, int]:
@@ -74,7 +74,7 @@ class Rig:
         return await self.rows(NIGHT_RUNS)
 
     async def to_the_end(self) -> int:
-        """Run as a job is run: until there is nothing to do."""
+        """Run the scheduler until it has nothing to do, as a background task would."""
         tried = 0
         while more := await self.nights.run():
             tried += more

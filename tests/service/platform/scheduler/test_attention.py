@@ -1,4 +1,4 @@
-"""A step of the night that is late stands among what needs somebody."""
+"""A late scheduled step is reported as needing attention."""
 
 from collections.abc import Mapping
 

@@ -1,4 +1,4 @@
-"""The runner of nights on PostgreSQL: once, by one of several replicas, whoever dies; visible; and again by hand."""
+"""The scheduler on PostgreSQL: each step runs once across replicas and crashes, and can be rerun manually."""
 
 import asyncio
 import contextlib
@@ -213,7 +213,7 @@ async def test_who_dies_between_the_work_and_noting_it_is_replaced_at_once(
     async with another(worker) as second:
         assert await second.to_the_end() == 1
         (done, _) = await second.rows()
-    assert worker.days == ["03-02", "03-02"]  # the work bears it, and "done" is noted once
+    assert worker.days == ["03-02", "03-02"]  # the work is idempotent, and "done" is recorded once
     assert (done.state, done.attempts) == ("done", 2)
 
 
@@ -237,7 +237,7 @@ async def test_a_run_that_is_cancelled_in_the_middle_is_taken_over(
 async def test_a_step_that_kills_whoever_runs_it_is_not_tried_in_a_frenzy(
     another: Any, clock: FixedClock, worker: Worker
 ) -> None:
-    """Out of memory, for example: the second death makes the third wait a minute, the third two, and so on."""
+    """Out of memory, for example: the wait is one minute after the second crash, then two, and so on."""
 
     class Death(BaseException):
         pass
@@ -318,7 +318,7 @@ async def test_a_replica_whose_connection_is_gone_does_not_note_what_another_has
 
 
 async def _cut(database: str) -> None:
-    """Break off the connection that holds a step."""
+    """Terminate the database connection that holds a step's lock."""
     import asyncpg  # noqa: PLC0415
 
     connection = await asyncpg.connect(database)  # type: ignore[no-untyped-call]
@@ -333,7 +333,7 @@ async def _cut(database: str) -> None:
 async def test_whatever_the_clock_does_and_whoever_dies_each_day_is_noted_once_and_none_is_left_out(
     another: Any, clock: FixedClock, seed: int, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """Two replicas at a time, new ones for those that die, in random order."""
+    """Run two replicas at a time with random clock jumps, replacing any that crash."""
     chance = random.Random(seed)
     finish = SchedulerStore.mark_done
     noted: list[date] = []
@@ -473,7 +473,7 @@ async def test_a_round_with_nothing_due_costs_one_query_however_many_trusts_ther
         assert len(await rig.rows(NIGHTS, "400")) == 1
 
 
-# --- again, by hand ---------------------------------------------------------------------------------------------
+# --- manual runs ------------------------------------------------------------------------------------------------
 
 
 async def test_a_step_can_be_run_again_for_a_day_and_who_and_why_is_kept(

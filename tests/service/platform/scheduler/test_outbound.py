@@ -1,4 +1,4 @@
-"""The completion file as a step of the night: certain, whoever else writes at that moment, and made again by hand."""
+"""The scheduled completion file step: it waits for concurrent writers and can be rerun manually."""
 
 import asyncio
 from collections.abc import AsyncIterator, Mapping
@@ -26,7 +26,7 @@ async def bench(database: str, passwords: Mapping[str, str], tmp_path: Path) -> 
 
 
 def nights(bench: CompletionBench) -> Scheduler:
-    """A replica."""
+    """Return the scheduler of a new replica."""
     profiles = load_profiles([bench.trust])
     return Scheduler(
         bench.work, [bench.trust], [scheduled_tasks.build_completion_task(bench.files, profiles)], METADATA

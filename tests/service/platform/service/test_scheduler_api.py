@@ -1,4 +1,4 @@
-"""The HTTP face of nights, on a running service."""
+"""The scheduler's HTTP API on a running service."""
 
 from tests.service.conftest import Serve
 

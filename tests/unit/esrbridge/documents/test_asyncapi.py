@@ -1,4 +1,4 @@
-"""The AsyncAPI document that readers find in docs/ says what the code does."""
+"""The AsyncAPI document in docs/ matches the code."""
 
 import json
 from pathlib import Path

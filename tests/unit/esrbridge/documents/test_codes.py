@@ -1,4 +1,4 @@
-"""Every code has a meaning and advice, and stands in docs/codes.md."""
+"""Every code has a meaning and advice, and is listed in docs/codes.md."""
 
 from collections import Counter
 from pathlib import Path

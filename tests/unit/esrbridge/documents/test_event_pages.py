@@ -1,4 +1,4 @@
-"""A page for every event, and none that differs from the code."""
+"""Every event has a documentation page that matches the code."""
 
 from pathlib import Path
 

@@ -1,4 +1,4 @@
-"""The description of ESR's files says what the profiles say."""
+"""The documentation of ESR's file formats matches the profiles."""
 
 from pathlib import Path
 

@@ -1,4 +1,4 @@
-"""What the sandbox's ESR makes of confirmations of its own files, and of requests for a full one."""
+"""How the sandbox ESR handles confirmations of its own files, and requests for a full file."""
 
 import shutil
 from datetime import UTC, date, datetime, timedelta
@@ -36,13 +36,13 @@ class Trust:
         import_feed_files(folder / "esr.sqlite", "999", self.from_esr)
 
     def put(self, name: str, content: bytes, now: datetime = NOON) -> list[str]:
-        """Let ESR find a file; return all its complaints."""
+        """Put a file in ESR's inbox, process it, and return all violations."""
         (self.to_esr / name).write_bytes(content)
         assert self.esr.confirm_completions(self.to_esr, self.from_esr, now) == []
         return self.esr.inspect().violations()
 
     def confirm(self, number: int = 2, **changes: str) -> list[str]:
-        """Send the published confirmation under a number, with columns changed; return all complaints."""
+        """Send the published confirmation with this number and these column changes; return all violations."""
         summary, detail = CFH | pick(changes, CFH), CFD | pick(changes, CFD)
         return self.put(*ctc(number, format_record("CFH", summary), format_record("CFD", detail)))
 
@@ -309,7 +309,7 @@ def test_a_damaged_confirmation_is_broken_or_says_the_same(data: st.DataObject) 
         confirmed, refused = read_confirmation(CONFIRMATION, damaged, "999", {CHANGES: sent}.get)
     except InvalidInboundFileError:
         return
-    # What is left is damage to a code or a text, which may be anything, or to a count of warnings that adds up.
+    # Only damage to a code, a free text or a still-consistent warning count can get this far.
     assert (confirmed.file, confirmed.records_read, confirmed.records_failed) == (CHANGES, 9, 1)
     assert [one.position for one in refused] == [8]
 
@@ -324,7 +324,7 @@ def csr(day: str, moment: str = "", number: int = 1) -> tuple[str, bytes]:
 
 @pytest.fixture
 def living(tmp_path: Path) -> Trust:
-    """An ESR that invented its trust and sent a full file up to 2 March and changes up to 3 March."""
+    """An ESR with a generated trust that has sent a full file up to 2 March and changes up to 3 March."""
     (tmp_path / "own").mkdir()
     trust = Trust(tmp_path)
     trust.esr = SandboxEsr(tmp_path / "own" / "esr.sqlite", "999")
@@ -452,8 +452,8 @@ def test_a_watching_esr_reads_what_comes_back_and_writes_what_was_asked_for(trus
     wanted = "CS_999_CST_CSF_20260304_00000003.DAT"
     assert list(watch_folders(state, "999", tmp_path, max_polls=2, clock=clock)) == [
         f"wrote {wanted}"
-    ]  # and is not taken in
-    assert people(tmp_path / "from-esr" / wanted) == people(PUBLISHED / FULL)  # and nobody was invented
+    ]  # and it is not imported
+    assert people(tmp_path / "from-esr" / wanted) == people(PUBLISHED / FULL)  # no people were generated
 
 
 def people(path: Path) -> set[str]:

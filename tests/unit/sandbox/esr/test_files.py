@@ -253,7 +253,7 @@ def test_a_month_of_changes_applied_to_the_full_file_gives_the_next_full_file(tm
     _apply(last, next(tmp_path.glob("*CSF*00000032.DAT")))
     late = set(last) - set(held)
     assert {key: held[key] for key in held} == {key: last[key] for key in last if key not in late}
-    assert {kind for kind, _, _ in late} == {"PRA", "ASA"}  # of the one person held back for the next file
+    assert {kind for kind, _, _ in late} == {"PRA", "ASA"}  # the one person delayed until the next file
     assert len(late) == 2
 
 

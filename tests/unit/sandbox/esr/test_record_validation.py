@@ -1,4 +1,4 @@
-"""How the sandbox's ESR answers completion files."""
+"""How the sandbox ESR validates and confirms completion files."""
 
 from collections.abc import Callable
 from datetime import UTC, date, datetime, timedelta
@@ -62,7 +62,7 @@ class Trust:
                 ledger.remove(fields[0][:2] + "A", fields[1])
 
     def send(self, *lines: str, name: str = "", now: datetime = NOW) -> list[list[str]]:
-        """Send one sound completion file and return the records of its confirmation."""
+        """Send one well-formed completion file and return the records of its confirmation."""
         self.sequence += 1
         name = name or str(FileName("999", "CMP", date(2026, 3, 3), self.sequence))
         return self.put(name, cmp_text(name, *lines), now)

@@ -1,4 +1,4 @@
-"""The sandbox ESR that goes on: it takes in feed files and answers completion files as they come."""
+"""The sandbox ESR in watch mode: it imports feed files and confirms completion files as they arrive."""
 
 import os
 import shutil

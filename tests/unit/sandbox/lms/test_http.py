@@ -1,4 +1,4 @@
-"""The HTTP face of the sandbox's LMS."""
+"""The sandbox LMS's HTTP API."""
 
 from collections.abc import AsyncIterator
 from pathlib import Path

@@ -1,4 +1,4 @@
-"""What learners do in the sandbox's LMS, and the files that tell of it."""
+"""Simulated learning in the sandbox LMS, and its export files."""
 
 import csv
 import io

@@ -1,4 +1,4 @@
-"""The rules the sandbox's LMS answers operations by."""
+"""How the sandbox LMS validates and applies operations."""
 
 import tempfile
 from pathlib import Path

@@ -1,4 +1,4 @@
-"""The sandbox's Moodle creates and changes accounts as the real one was seen to."""
+"""The sandbox Moodle creates and updates accounts as the real one was observed to."""
 
 from collections.abc import AsyncIterator
 from pathlib import Path

@@ -1,4 +1,4 @@
-"""The sandbox's Moodle rates, completes courses and reports them as the real one was seen to."""
+"""The sandbox Moodle's competency ratings, course completions and reports match the real one as observed."""
 
 import json
 from datetime import UTC, datetime

@@ -1,4 +1,4 @@
-"""The sandbox's Moodle shows accounts, and answers over HTTP, as the real one was seen to."""
+"""The sandbox Moodle's account lookups and HTTP behaviour match the real one as observed."""
 
 from collections.abc import AsyncIterator, Callable
 from pathlib import Path

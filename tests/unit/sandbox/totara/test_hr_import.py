@@ -1,4 +1,4 @@
-"""The sandbox's HR Import: what was observed of the product, one by one."""
+"""The sandbox's HR Import: one test for each behaviour observed in the real product."""
 
 from pathlib import Path
 
@@ -38,7 +38,7 @@ class Importer:
         self.read = 0
 
     def run(self, element: str, header: str, *rows: str, encoding: str = "utf-8") -> list[str]:
-        """Import one file and return what the log says of it, apart from its start and end."""
+        """Import one file and return its log lines, except those for the start and end."""
         return self.run_bytes(element, "\n".join([header, *rows, ""]).encode(encoding))
 
     def run_bytes(self, element: str, content: bytes) -> list[str]:

@@ -1,4 +1,4 @@
-"""The sandbox's Totara over HTTP: what was observed of the product's API, one by one."""
+"""The sandbox Totara's HTTP API: one test for each behaviour observed in the real product."""
 
 from collections.abc import AsyncIterator
 from pathlib import Path
@@ -95,7 +95,7 @@ def person(number: int = 1, **values: Any) -> Json:
 
 
 def many(*keys: str) -> str:
-    """One document that changes users, each to the number of its place."""
+    """Return one document that sets each user's department to its index."""
     parts = [
         f'm{n}: core_user_update_user(target_user: {{idnumber: "{key}"}}, input: {{department: "{n}"}}) '
         "{ user { id } }"

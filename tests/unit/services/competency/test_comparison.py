@@ -1,4 +1,4 @@
-"""What a full file of ESR shows of what ESR confirmed."""
+"""Comparing completions that ESR confirmed with the contents of its next full file."""
 
 from datetime import date, timedelta
 

@@ -1,4 +1,4 @@
-"""Compliance without a database: what a person holds, what is required, and where that stands on a day."""
+"""Compliance logic without a database: a person's training, the requirements, and the status on a date."""
 
 from datetime import date, timedelta
 from typing import Any
@@ -107,7 +107,7 @@ def test_the_choices_of_several_statuses_are_made_of_the_single_ones() -> None:
     assert set(STATUS_FILTERS["due"]) < set(STATUS_FILTERS["valid"])
 
 
-# --- what a person holds ----------------------------------------------------------------------------------------
+# --- training held ----------------------------------------------------------------------------------------------
 
 
 def test_an_achievement_counts_to_its_last_day_and_for_ever_without_one_and_without_a_renewal_period() -> None:
@@ -192,7 +192,7 @@ Record = tuple[date, date | None]
 
 
 def best(records: list[Record], day: date) -> date | None:
-    """The best expiry by all records of a day, worked out plainly."""
+    """Return the latest expiry among records achieved by ``day``, computed naively."""
     begun = [NEVER_EXPIRES if until is None else until for start, until in records if start <= day]
     return max(begun, default=None)
 
@@ -367,7 +367,7 @@ def test_a_target_is_told_in_words() -> None:
     )
 
 
-# --- whom requirements are about --------------------------------------------------------------------------------
+# --- requirement audiences --------------------------------------------------------------------------------------
 
 
 def test_an_employee_has_the_traits_of_every_job() -> None:

@@ -1,4 +1,4 @@
-"""Whose date counts, what has run out, what expires when and why; and where the LMS's report says somebody stands."""
+"""Date rules: which side's date wins, expired training, expiry calculation, and status in the LMS report."""
 
 from collections.abc import Mapping
 from datetime import date, timedelta
@@ -70,7 +70,7 @@ def to_esr(*facts: Fact, by: Catalogue | None = None) -> Decision:
     return found
 
 
-# Whose date counts
+# Which date wins
 
 
 def test_an_achievement_older_than_what_the_lms_holds_is_not_written_over_it() -> None:
@@ -169,7 +169,7 @@ def test_two_certifications_that_are_one_competence_tell_esr_once() -> None:
     assert [one.certification for one in after.values() if one.verdict == "to_esr"] == ["FIRE"]
 
 
-# What has run out
+# Expired training
 
 
 def test_what_has_run_out_is_evidence_and_certifies_nobody() -> None:
@@ -222,7 +222,7 @@ def test_what_had_run_out_certifies_after_all_when_esr_corrects_its_last_day() -
     assert [(one.verdict, after[key].verdict) for key, one in first.items()] == [("evidence", "certification")]
 
 
-# Where somebody stands
+# Status in the LMS report
 
 
 def test_an_old_completion_in_the_history_does_not_hide_what_stands_now() -> None:
@@ -271,7 +271,7 @@ def test_a_row_that_was_never_certified_says_nothing_of_completions() -> None:
     assert decided(row("assigned")) == {}
 
 
-# What ESR is told, and why
+# The expiry sent to ESR, and its reason
 
 
 @pytest.mark.parametrize(

@@ -1,4 +1,4 @@
-"""What achievements and completions mean, and that nothing is said twice."""
+"""Translating achievements and completions between ESR and the LMS, without sending anything twice."""
 
 from collections.abc import Iterable, Mapping, Sequence
 from datetime import date, datetime
@@ -81,7 +81,7 @@ def verdicts(found: Mapping[Identity, Decision]) -> dict[str, str]:
     return {source: one.verdict for (source, _), one in found.items()}
 
 
-# What ESR says
+# Achievements from ESR
 
 
 def test_an_achievement_of_a_mapped_competence_is_a_certification() -> None:
@@ -150,7 +150,7 @@ def test_the_name_beside_an_id_in_a_mapping_is_a_remark_only() -> None:
     assert only(decided(element(), by=catalogue(mapped("X", name=FIRE_NAME, key=MOVING)))).verdict == "evidence"
 
 
-# What the LMS says
+# Completions from the LMS
 
 
 def test_a_completion_of_a_mapped_certification_goes_to_esr() -> None:
@@ -217,7 +217,7 @@ def test_a_completion_without_offset_is_uk_local_time_already() -> None:
     assert (read.local_time, read.day) == (datetime(2026, 6, 1, 23, 30), date(2026, 6, 1))  # noqa: DTZ001 - naive
 
 
-# Nothing is said twice
+# Nothing is sent twice
 
 
 def test_what_both_hold_already_is_told_to_neither() -> None:
@@ -358,13 +358,13 @@ def pairs(decisions: Iterable[Decision]) -> set[tuple[str, str]]:
     return {(one.competence_id, one.achieved_on) for one in decisions}
 
 
-# Events and fates
+# Events and outcomes
 
 CAUSE = Cause("feed", "A.DAT", 1)
 
 
 def told(decision: Decision | None, before: Decision | None = None, revision: int = 1) -> list[events.Event]:
-    """Return the events that a decision is announced by."""
+    """Return the events published for a decision."""
     unit = UnitOfWork(None, 0)  # type: ignore[arg-type] # nothing is written here
     publish_decision(unit, ("999", "9000001"), decision, before, revision, CAUSE)
     return [events.decode(message.type, message.body) for message in unit.messages]

@@ -1,4 +1,4 @@
-"""Which certification is proposed for a competence, with what reason, and where the choice is left to a person."""
+"""Proposing a certification for a competence, with a reason, and leaving uncertain matches to a person."""
 
 from datetime import date
 from typing import Final

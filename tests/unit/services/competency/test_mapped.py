@@ -1,4 +1,4 @@
-"""What mappings make of achievements and completions: directions, days, several to several, and what is accepted."""
+"""How mappings decide achievements and completions: direction, dates, many-to-many and acceptance rules."""
 
 from collections.abc import Mapping
 from datetime import date
@@ -77,7 +77,7 @@ def said(found: Mapping[Identity, Decision]) -> set[tuple[str, str, str]]:
     return {(one.verdict, one.competence_id, one.certification) for one in found.values()}
 
 
-# Several to several
+# Many-to-many mappings
 
 
 def test_one_competence_stands_for_several_certifications() -> None:
@@ -123,7 +123,7 @@ def test_a_competence_neither_of_the_cstf_nor_on_the_trusts_list_is_not_sent_to_
     assert said(decided(mapped(row(COOKING, "COOK")), achieved(COOKING))) == {("certification", COOKING, "COOK")}
 
 
-# Days
+# Dates
 
 
 @pytest.mark.parametrize(
@@ -154,7 +154,7 @@ def test_achievements_of_an_ended_version_go_on_counting_in_the_lms() -> None:
     assert said(decided(by, achieved(day="2026-02-01"))) == {("certification", FIRE, "FIRE")}
 
 
-# What is accepted
+# Acceptance rules
 
 
 @pytest.mark.parametrize(
@@ -200,7 +200,7 @@ def test_what_is_not_accepted_does_not_stop_a_completion_for_esr() -> None:
     assert said(decided(by, completed())) == {("to_esr", FIRE, "FIRE")}
 
 
-# Other mappings, later
+# Changing the mappings later
 
 
 def test_what_esr_was_told_is_not_taken_back_by_other_mappings() -> None:
@@ -277,7 +277,7 @@ def test_whatever_the_versions_on_the_way_the_lms_is_to_hold_what_the_last_one_s
     fresh = decided(last, *facts)
     older = {(one.competence_id, one.certification) for one in fresh.values() if one.verdict == "older"}
     on_the_way = decided(last, *facts, before=decided(earlier, *facts))
-    # What was told on the way stays told, although something newer counts by now.
+    # What was published under an earlier version stays published, although a newer achievement now counts.
     assert [one for one in held(on_the_way) if one not in older] == [one for one in held(fresh) if one not in older]
     assert set(held(on_the_way)) <= {*held(fresh), *older}
 

@@ -1,4 +1,4 @@
-"""What a check finds in mappings, and which mappings are proposed when ESR ends a competence and starts another."""
+"""Mapping validation, and the mappings proposed when ESR ends a competence and starts another."""
 
 from datetime import date
 from typing import Any

@@ -1,4 +1,4 @@
-"""Completions that the LMS has taken back: ESR is asked to give them back, and they do not come to life again."""
+"""Completions withdrawn in the LMS are withdrawn in ESR too, and do not reappear."""
 
 from datetime import date
 

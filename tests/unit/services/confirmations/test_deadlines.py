@@ -1,4 +1,4 @@
-"""Until when ESR has to answer, by the file calendar, on every day of the year."""
+"""Deadlines for ESR's confirmations, from the file calendar, on every day of the year."""
 
 from datetime import UTC, date, datetime, timedelta
 

@@ -1,4 +1,4 @@
-"""The operator's page, the alert rules and the dashboard say what the code says."""
+"""The operator documentation, alert rules and dashboard match the code."""
 
 import json
 import re
@@ -21,11 +21,11 @@ REFUSALS = [
     *(code for code in RecordCode if "R" < code <= "R111"),
     *(code for code in FileCode if code <= "F010"),
 ]
-"""Codes with which ESR may answer our files; later ones are the bridge's own."""
+"""Codes with which ESR may reject our files; higher codes are the bridge's own."""
 
 
 def rows(first: str) -> list[list[str]]:
-    """The rows of a table of the page whose first cells begin so."""
+    """Return the page's table rows whose first cell starts with this pattern and a digit."""
     return [
         [cell.strip() for cell in line.strip("|").split(" | ")]
         for line in PAGE.splitlines()

@@ -1,4 +1,4 @@
-"""How ESR's answers settle items, whatever order the two are heard in."""
+"""How ESR's confirmations are matched to sent items, in whatever order they arrive."""
 
 from itertools import permutations
 
@@ -121,11 +121,11 @@ def test_the_order_in_which_answers_are_heard_does_not_matter(said: list[RecordC
     dice.shuffle(said)  # type: ignore[attr-defined]
     found = match_confirmations(items, said, None)
     assert (found.items, found.fates, found.findings) == (expected.items, expected.fates, expected.findings)
-    # and settling again what was settled changes nothing
+    # matching already matched items again changes nothing
     assert match_confirmations(expected.items, said, None).items == expected.items
 
 
-# --- answers to files -------------------------------------------------------------------------------------------
+# --- file-level confirmations ---
 
 
 def told(

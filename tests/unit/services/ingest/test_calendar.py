@@ -1,4 +1,4 @@
-"""The file calendar: silence, late files and early files, each told from what came and when."""
+"""The file calendar: alarms for a silent feed, late files and early files, derived from arrival times."""
 
 from datetime import date, datetime, timedelta
 

@@ -1,4 +1,4 @@
-"""What a confirmation says of records: failures always, warnings, and the rest only when asked for."""
+"""Record details in a confirmation: always failures and warnings, and other records only if configured."""
 
 from collections.abc import Mapping
 

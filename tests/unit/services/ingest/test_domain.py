@@ -1,4 +1,4 @@
-"""Which file may be applied next: strictly by number, one at a time, and each refusal under its code."""
+"""File admission: strictly by number, one file at a time, and a code for each hold or refusal."""
 
 import random
 from collections.abc import Sequence
@@ -68,7 +68,7 @@ def ruled(
 
 
 def applied(files: Sequence[StreamFile], rulings: Sequence[AdmissionDecision]) -> list[StreamFile]:
-    """Return the files after the rulings."""
+    """Return the files with the admission decisions applied."""
     changes = {(one.file.name, one.file.sha256): one for one in rulings}
     return [
         replace(one, status=changes[key].status, code=changes[key].code)
@@ -135,7 +135,7 @@ def test_a_gap_that_fills_releases_those_behind_it_one_after_the_other() -> None
 
 
 def test_files_that_come_together_and_merely_wait_their_turn_are_no_gap() -> None:
-    """An operator told of F006 would ask the sender for a file that is already here."""
+    """An operator who saw F006 would ask the sender for a file that has already arrived."""
     assert ruled(full(status="splitting"), file(2), file(3), file(4)) == []
     assert ruled(full(), file(2), file(3), file(4)) == [(2, "ready", "")]
 
@@ -228,7 +228,7 @@ def test_in_whatever_order_files_arrive_they_are_accepted_by_number_without_gaps
         nonlocal files
         files = applied(files, decide_admissions(FEED_STREAM, files))
         assert sum(one.status in ("ready", "splitting", "split") for one in files) <= 1
-        assert decide_admissions(FEED_STREAM, files) == []  # ruling again changes nothing
+        assert decide_admissions(FEED_STREAM, files) == []  # deciding again changes nothing
         accepted.extend(one.seq for one in files if one.status == "ready" and one.seq not in accepted)
 
     def finish() -> None:
@@ -258,7 +258,7 @@ def test_accepted_numbers_have_no_gaps_when_files_are_missing_or_come_again(arri
     assert sorted(accepted) == list(range(min(accepted, default=0), min(accepted, default=0) + len(accepted)))
 
 
-# --- what an operator overrules, and what nobody can -------------------------------------------------------------
+# --- what an operator can and cannot override ---
 
 
 def released(file: StreamFile) -> StreamFile:
@@ -305,7 +305,7 @@ def test_a_discarded_number_hides_no_other_gap() -> None:
     assert ruled(full(), file(2, "discarded"), file(4)) == [(4, "held", "F006")]
 
 
-# --- switches of the profile -------------------------------------------------------------------------------------
+# --- profile options ---
 
 
 def test_a_profile_may_say_that_numbers_have_gaps() -> None:
@@ -371,7 +371,7 @@ def test_where_nobody_is_held_nobody_is_missing() -> None:
     assert AbsenceCount(0, 0).percent == 0
 
 
-# --- the moment a requested full file has to show ----------------------------------------------------------------
+# --- the snapshot time of a requested full file ---
 
 
 def at(day: int, hour: int = 0, minute: int = 0) -> datetime:

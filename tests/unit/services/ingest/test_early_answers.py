@@ -1,4 +1,4 @@
-"""When ESR is told what became of a file whose last lines wait for people that the same file has brought."""
+"""A file's confirmation to ESR is delayed while its last lines wait for people from the same file."""
 
 from pathlib import Path
 from types import SimpleNamespace

@@ -1,4 +1,4 @@
-"""ESR's files as a source: what is told of a file, and its records with their faults."""
+"""ESR files as a source: the result of checking a file, and its records with their errors."""
 
 from pathlib import Path
 

@@ -1,4 +1,4 @@
-"""What lists of files rely on."""
+"""Assumptions that the file list queries depend on."""
 
 from pathlib import Path
 

@@ -1,4 +1,4 @@
-"""What a person should have: the account, the day it closes, and the jobs."""
+"""A person's desired state: the account, its suspension date and the jobs."""
 
 from dataclasses import replace
 from datetime import date

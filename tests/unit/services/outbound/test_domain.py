@@ -1,4 +1,4 @@
-"""What should be in the LMS, and the steps that bring it there."""
+"""The desired LMS account, and the steps that reconcile the LMS with it."""
 
 from dataclasses import replace
 from datetime import date

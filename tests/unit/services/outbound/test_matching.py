@@ -1,4 +1,4 @@
-"""Whose account is whose: linked only when everything agrees, asked when something does, never wrong."""
+"""Account matching: link only if everything agrees, ask an operator if some of it does, never mislink."""
 
 from random import Random
 
@@ -18,7 +18,7 @@ FERN = AccountSearchCriteria(
 
 
 def account(lms_id: str = "17", **told: str) -> Candidate:
-    """An account of other making that is Fern's, as far as it is not said otherwise."""
+    """Return an existing LMS account with Fern's details, unless overridden."""
     said = {"idnumber": "", "first": "Fern", "last": "O'Placeholder", "nino": "QQ123456A", "dob": "1990-02-01"} | told
     return Candidate(
         lms_id, said["idnumber"], said.get("username", f"user{lms_id}"), said["first"], said["last"],
@@ -139,7 +139,7 @@ def test_the_order_of_the_candidates_makes_no_difference(numbers: list[str], dat
     assert (ours.verdict, ours.lms_id) == (theirs.verdict, theirs.lms_id)
 
 
-# Many pairs
+# Randomised bulk tests
 
 FIRST = ("Fern", "Rowan", "Orla", "Zoe", "Tom", "Sian", "Ivo", "Nia")
 LAST = ("Placeholder", "Mockford", "Sampleton", "Specimen", "Loosestrife", "Example")
@@ -160,7 +160,7 @@ def twin(dice: Random, of: dict[str, str]) -> dict[str, str]:
 
 
 def misspelt(dice: Random, told: dict[str, str]) -> dict[str, str]:
-    """As somebody typed it in: with an error, a former name, or something left out."""
+    """Return the details as someone might type them: with a typo, a former name or a missing value."""
     kind = dice.choice(["nothing", "nothing", "digit", "swap", "name", "married", "no-ni", "no-dob", "day"])
     nino, last, dob = told["nino"], told["last"], told["dob"]
     place = dice.randrange(2, 7)

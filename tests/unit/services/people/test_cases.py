@@ -1,4 +1,4 @@
-"""What real records throw up: each case with the day on which it acts."""
+"""Cases that occur in real records, each with the day on which it takes effect."""
 
 from datetime import date, timedelta
 
@@ -49,7 +49,7 @@ def on(day: date, *facts: Fact) -> Person:
 
 
 def states(*facts: Fact) -> list[str]:
-    """Yesterday, today and tomorrow."""
+    """Return the person's state yesterday, today and tomorrow."""
     return [on(day, *facts).state for day in (YESTERDAY, TODAY, TOMORROW)]
 
 
@@ -126,7 +126,7 @@ def test_a_withdrawn_applicant_is_told_withdrawn() -> None:
     assert told(before, on(TODAY, person("APL"))) == "ApplicantWithdrawn"
 
 
-# Leaving and coming back
+# Leaving and rehiring
 
 
 @pytest.mark.parametrize(
@@ -279,7 +279,7 @@ def test_the_ni_number_is_told_only_where_the_trust_needs_it() -> None:
     )
 
 
-# Away
+# Absence and secondment
 
 
 @pytest.mark.parametrize(

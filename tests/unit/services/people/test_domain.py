@@ -1,4 +1,4 @@
-"""Who a person is on a day, from all that ESR has said, and what is told when that changes."""
+"""Deriving a person's state on a day from ESR's facts, and the event published when it changes."""
 
 from collections.abc import Sequence
 from datetime import date, timedelta
@@ -78,7 +78,7 @@ def state(*facts: Fact, day: date = TODAY) -> PersonState:
     return on(day, *facts).person.state
 
 
-# What is told of a change
+# Events for changes
 
 
 def test_the_table_has_every_pair_of_different_states_and_no_other() -> None:
@@ -266,7 +266,7 @@ def test_an_end_of_time_is_no_day_on_which_anything_happens(end: str) -> None:
     assert (state(fact), on(TODAY, fact).due) == ("employee", None)
 
 
-# The assignment that stands for the person
+# The main assignment
 
 
 def main(*assignments: Fact, kind: str = "EMP") -> str:
@@ -374,7 +374,7 @@ def test_facts_of_other_entities_are_not_looked_at() -> None:
     assert on(TODAY, person(), position) == on(TODAY, person())
 
 
-# Rules that hold for any facts
+# Properties that hold for any facts
 
 DAYS = [TODAY + timedelta(days=offset) for offset in range(-4, 8)]
 days = st.sampled_from(DAYS)
@@ -382,7 +382,7 @@ days = st.sampled_from(DAYS)
 
 @st.composite
 def people(draw: st.DrawFn) -> list[Fact]:
-    """Draw slices of one person: at most one begins on a day, as their keys say."""
+    """Draw slices of one person. At most one starts on a day, because the start date is part of the key."""
     facts: list[Fact] = []
     for start in draw(st.sets(days, max_size=4)):
         left, hired = draw(st.none() | days), draw(st.none() | days)

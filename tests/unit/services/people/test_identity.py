@@ -1,4 +1,4 @@
-"""Which changes to an entry of a trust's list are the same person, and which are somebody else."""
+"""Whether a changed entry in a trust's list is still the same person or someone else."""
 
 import pytest
 

@@ -1,4 +1,4 @@
-"""Whom a trust wants, and who may be the same human: decided without looking anything up."""
+"""Which people are in a trust's scope, and which records may be the same person; no database needed."""
 
 from collections.abc import Mapping
 from datetime import date
@@ -102,7 +102,7 @@ def test_a_job_that_moves_into_the_restriction_counts_from_its_day() -> None:
     assert [state(*facts, day=day) for day in (TODAY, TOMORROW)] == ["out_of_scope", "employee"]
 
 
-# Who may be the same human
+# Possible duplicate people
 
 SELF = Identity("QQ123456C", "1990-01-15", frozenset({"mockford"}))
 
@@ -165,7 +165,7 @@ def test_the_same_record_stands_for_a_human_whatever_the_order(group: list[Perso
     assert choose_primary(group) == "2"
 
 
-# Places
+# Organisational units
 
 
 def post(start: date, end: date | None = None, name: str = "Nurse") -> Fact:

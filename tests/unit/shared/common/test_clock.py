@@ -1,4 +1,4 @@
-"""Europe/London decides what a day is."""
+"""The business day follows Europe/London."""
 
 from datetime import UTC, date, datetime, timedelta, timezone
 

@@ -1,4 +1,4 @@
-"""Nothing personal in a log, whoever writes it and whatever goes wrong."""
+"""Logs contain no personal data, whichever logger writes them and whatever fails."""
 
 import asyncio
 import gc
@@ -20,7 +20,7 @@ CANARY = "Zoë Canary-Placeholder"
 
 
 class Log:
-    """What was written, line by line."""
+    """The captured log output."""
 
     def __init__(self, stream: io.StringIO) -> None:
         self.stream = stream
@@ -155,7 +155,7 @@ def test_an_exception_that_a_library_logs_as_its_sentence_is_told_by_its_class(w
 
 
 async def test_a_failure_that_nobody_asked_for_is_told_without_its_text(written: Log) -> None:
-    """asyncio writes the failed future, its exception's text included, into the sentence, below the first line."""
+    """The asyncio message includes the failed future and its exception text, after the first line."""
     future: asyncio.Future[None] = asyncio.get_running_loop().create_future()
     future.set_exception(ValueError(CANARY))
     del future

@@ -1,4 +1,4 @@
-"""What is waited for, and what can never succeed."""
+"""Which errors are transient and retried, and which are permanent."""
 
 import errno
 from collections.abc import Callable
@@ -17,7 +17,7 @@ closed = cast("Callable[[str], Exception]", AsyncpgInterfaceError)
 
 
 class DriverFailureError(Exception):
-    """What SQLAlchemy wraps: carries the SQLSTATE of the server."""
+    """A driver error as wrapped by SQLAlchemy, carrying the server's SQLSTATE."""
 
     def __init__(self, state: str = "") -> None:
         super().__init__()

@@ -1,4 +1,4 @@
-"""``bridge.yaml``: what is refused, where the fault stands, and that values are not repeated."""
+"""``bridge.yaml``: which settings are refused, where the error is, and that values are not echoed."""
 
 import traceback
 from pathlib import Path

@@ -1,4 +1,4 @@
-"""Settings that cannot be used: each fault with its file, its line and what to do, and no trust for another's."""
+"""Invalid settings: each error has a file, a line and a remedy, and affects only its own trust."""
 
 from pathlib import Path
 
@@ -108,7 +108,7 @@ def test_a_forgotten_dash_hides_no_trust(tmp_path: Path) -> None:
         )
     ]
     assert [(one.vpd, one.trust is not None) for one in reading.sections] == [("", False), ("993", True)]
-    assert not split_config(reading).whole  # so that nobody takes 991 for a trust that has left
+    assert not split_config(reading).whole  # so that 991 is not treated as a removed trust
 
 
 def test_a_repeated_key_within_one_trust_is_that_trusts_fault_alone(tmp_path: Path) -> None:

@@ -1,4 +1,4 @@
-"""National names are read by rules, and mappings are written as YAML and read again without loss."""
+"""National competence names are parsed by rule, and mappings round-trip through YAML."""
 
 from datetime import date
 from typing import Any

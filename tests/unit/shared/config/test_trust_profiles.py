@@ -1,4 +1,4 @@
-"""The profiles of a bridge's trusts: each is read once, and has to fit its trust."""
+"""Trust profiles: each is loaded once and must fit its trust."""
 
 import pytest
 

@@ -1,4 +1,4 @@
-"""Fates on their way between services."""
+"""Encoding and decoding line outcomes between services."""
 
 import msgspec
 import pytest

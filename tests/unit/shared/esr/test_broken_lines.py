@@ -1,4 +1,4 @@
-"""Any byte in any field parks one record at most: a line break inside a value breaks a record, not the file."""
+"""No byte in a field affects more than one record: a line break in a value breaks only that record."""
 
 import tempfile
 from pathlib import Path
@@ -33,7 +33,7 @@ def by_record(tmp_path_factory: pytest.TempPathFactory) -> Profile:
 
 
 def look(*lines: str, profile: Profile = CSTF, count: int | None = None) -> tuple[Structure, list[Record]]:
-    """Structure and records of a file with these lines between header and trailer; reading on anywhere is checked."""
+    """Return the structure and records of a file with these data lines; also check resuming at each record."""
     trailer = f"TRL~{len(lines) if count is None else count}"
     content = "\r\n".join([HEADER, *lines, trailer, ""]).encode("iso-8859-1")
     return examine(content, NAME, profile)

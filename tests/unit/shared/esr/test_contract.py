@@ -1,4 +1,4 @@
-"""What leaves is read first as strictly as what comes in; a trust's VPD is proved against its profile."""
+"""Outgoing files are verified as strictly as incoming ones; a trust's VPD is checked against its profile."""
 
 from pathlib import Path
 

@@ -1,4 +1,4 @@
-"""Whatever bytes come, there is no crash and no hang: only named codes, exact counts, and texts without values."""
+"""Arbitrary bytes cause no crash or hang: only named codes, exact counts and messages without values."""
 
 import contextlib
 import tempfile
@@ -56,14 +56,14 @@ NAMES = sorted(FILES)
 
 
 def validate(name: str, content: bytes) -> Validation:
-    """Validate a file and hold everything against what may be said of any file."""
+    """Validate a file and assert the invariants that hold for any file."""
     profile = FILES[name][0]
     faults: list[Fault] = []
     with tempfile.TemporaryDirectory() as folder:
         path = Path(folder) / name
         path.write_bytes(content)
         found = validate_file(path, profile, on_fault=faults.append)
-        with contextlib.suppress(FileRefusedError):  # structural faults show here too, as an error with a code
+        with contextlib.suppress(FileRefusedError):  # structural errors are raised here too, with a code
             records = list(read_records(path, profile))
             if found.status != "refused":
                 assert len(records) == found.structure.data_records == sum(found.records_by_type.values())
@@ -179,7 +179,7 @@ def test_a_line_of_100_mb_is_f012_in_bounded_memory(tmp_path: Path, name: str, p
     with path.open("wb") as file:
         file.writelines(lines[:before])
         file.write(b"PRA~")
-        file.seek(100_000_000, 1)  # a hole: NUL bytes that take no place on the disk
+        file.seek(100_000_000, 1)  # a sparse hole: NUL bytes that use no disk space
         if place != "alone":
             file.write(b"~x\n")
             file.writelines(lines[before:])

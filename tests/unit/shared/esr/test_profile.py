@@ -1,4 +1,4 @@
-"""Profiles are data: what they may say, and how mistakes in them are told."""
+"""Profiles are data: what they may contain, and how mistakes in them are reported."""
 
 from datetime import date
 from pathlib import Path

@@ -1,4 +1,4 @@
-"""Record faults: each code has the record that earns it; only that record is touched; no value is repeated."""
+"""Record errors: each code has a record that triggers it, others are unaffected, no value is echoed."""
 
 from pathlib import Path
 
@@ -310,8 +310,9 @@ def test_columns_that_are_not_kept_never_leave_the_parser(tmp_path: Path, code: 
 def test_no_value_of_a_record_appears_in_a_fault_text(data: st.DataObject) -> None:
     code = data.draw(st.sampled_from(sorted(PROFILE.routing)))
     row = PROFILE.rows[code]
-    marker = "qzx"  # in no column name, code or sentence
-    signs = data.draw(st.sampled_from(["\0\r09azZë 1", "~\0\r\n09azZë 1"]))  # with columns that fit, and with any
+    marker = "qzx"  # appears in no column name, code or message
+    # without and with the delimiter, so the column count is right or arbitrary
+    signs = data.draw(st.sampled_from(["\0\r09azZë 1", "~\0\r\n09azZë 1"]))
     value = st.text(st.sampled_from(signs), max_size=300).map(lambda text: f"{marker}{text}{marker}")
     parts = [code, *data.draw(st.lists(value, min_size=row.width - 1, max_size=row.width - 1))]
     _, faults = row.read("~".join(parts), 7)

@@ -1,4 +1,4 @@
-"""One match of an expression says whether a row is sound; going through it column by column must say the same."""
+"""The single-regex fast path for a row must agree with validating it column by column."""
 
 import re
 
@@ -21,7 +21,7 @@ ODD = ["", " ", "\u00a0", " x", "x ", "\0", "\r", "\ufffd", "20240431", "2024040
 
 
 def closely(row: RowFormat, text: str) -> tuple[dict[str, str], list[tuple[str, str | None]]]:
-    plain = text.translate(row._signs) if row._signs else text  # as a row that does not fit is read again
+    plain = text.translate(row._signs) if row._signs else text  # as when a row that does not match is re-read
     fields, faults = row._read_by_column(plain.split("~"), 7)
     return fields, [(fault.code, fault.column) for fault in faults]
 

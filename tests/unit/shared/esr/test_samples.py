@@ -1,4 +1,4 @@
-"""The six sample files say what they are meant to say, and the writer can say it again."""
+"""The six sample files parse as intended, and the writer reproduces them."""
 
 from datetime import datetime
 from pathlib import Path

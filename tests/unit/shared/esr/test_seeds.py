@@ -1,4 +1,4 @@
-"""A full file may be named like the request it answers: a request is one line, anything longer is a full file."""
+"""A full file may be named like its request: a request is one line, and anything longer is a full file."""
 
 from pathlib import Path
 

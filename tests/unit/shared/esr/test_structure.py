@@ -1,4 +1,4 @@
-"""Structural faults: each code has the file that earns it, and nothing from the file's values is repeated."""
+"""Structural errors: each code has a file that triggers it, and no value from the file is echoed."""
 
 import hashlib
 import io

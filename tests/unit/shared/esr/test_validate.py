@@ -1,4 +1,4 @@
-"""One file checked from end to end, for an operator's eyes: every fault, whatever the size, and no value."""
+"""Validating a whole file for an operator: every error is reported at any size, without values."""
 
 import tempfile
 import tracemalloc
@@ -113,7 +113,7 @@ def test_progress_speaks_of_bytes_rises_and_ends_with_all_of_them(tmp_path: Path
 def test_a_file_that_changes_between_the_passes_is_no_crash(tmp_path: Path) -> None:
     path = write(tmp_path, *["PRD~1"] * 400_000)
 
-    def break_it(done: int, work: int) -> None:  # well ahead of what has been read by then
+    def break_it(done: int, work: int) -> None:  # well ahead of the current read position
         if done > work / 2:
             with path.open("r+b") as file:
                 file.seek(2_500_000)

@@ -1,4 +1,4 @@
-"""Dates and numbers between the text of a file and ISO form."""
+"""Converting dates and numbers between a file's text and ISO format."""
 
 from datetime import UTC, date, datetime
 

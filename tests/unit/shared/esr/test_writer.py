@@ -1,4 +1,4 @@
-"""What the writer writes, the reader reads back equal; what the reader could not read, the writer refuses."""
+"""The reader reads back exactly what the writer writes, and the writer refuses anything unreadable."""
 
 import io
 import tempfile

@@ -1,4 +1,4 @@
-"""Records that Hypothesis makes from a profile, and files made of them, for the tests of this folder."""
+"""Hypothesis strategies for a profile's records, and helpers that write files from them."""
 
 from collections.abc import Mapping, Sequence
 from datetime import date, datetime
@@ -20,12 +20,12 @@ PLAUSIBLE = {
     "date_of_birth": st.dates(date(1900, 1, 1), date(1999, 12, 31)).map(date.isoformat),
     "effective_start": st.dates(date(2000, 1, 1), date(4712, 12, 30)).map(date.isoformat),
 }
-"""Values of columns in which what cannot be right is told of as a fault."""
+"""Strategies for columns in which implausible values are reported."""
 
 
 def values_of(column: Column, profile: Profile) -> st.SearchStrategy[str]:
-    """Any value the column may hold, "" for none among them where it may be empty."""
-    # Those of Windows in the place of control characters are read as what they look like.
+    """Return a strategy for the column's values, including "" if it is optional."""
+    # Windows-1252 characters in the C1 control range are converted on reading, so they do not round-trip.
     of_windows = "".join(map(chr, range(0x80, 0xA0)))
     letters = st.characters(codec=profile.encoding, exclude_characters="~\0\r\n" + of_windows)
     if column.name in PLAUSIBLE:
@@ -54,13 +54,13 @@ def values_of(column: Column, profile: Profile) -> st.SearchStrategy[str]:
 
 
 def records_of(profile: Profile, code: str) -> st.SearchStrategy[dict[str, str]]:
-    """Any record of a type that can be written, its empty fields among its fields."""
+    """Return a strategy for writable records of a type, including their empty fields."""
     columns = [column for column in profile.records[code].columns if column.kept]
     return st.fixed_dictionaries({column.name: values_of(column, profile) for column in columns})
 
 
 def plain_record(profile: Profile, code: str) -> dict[str, str]:
-    """A record of a type with something simple in every kept column."""
+    """Return a record of a type with a simple value in every stored column."""
     plain = {"D": "2026-03-03", "T": "2026-03-03T10:20:30", "DT": "2026-03-03T10:20:30", "N": "1"}
     plausible = {"date_of_birth": "1980-03-03", "contact_email": "a@b.example", "office_email": "a@b.example"}
     return {
@@ -75,12 +75,12 @@ def plain_record(profile: Profile, code: str) -> dict[str, str]:
 
 
 def kind_with(profile: Profile, code: str) -> str:
-    """A kind of file that holds records of a type."""
+    """Return a file kind that can contain records of a type."""
     return next(kind.code for kind in profile.kinds.values() if code in kind.records)
 
 
 def write(profile: Profile, kind: str, records: Sequence[tuple[str, Fields]], seq: int = 15) -> bytes:
-    """A file of VPD 999."""
+    """Return the bytes of a file for VPD 999."""
     return write_file(
         profile,
         kind,

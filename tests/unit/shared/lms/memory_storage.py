@@ -1,4 +1,4 @@
-"""Where drivers keep their notebooks in tests: as JSON, like the database does."""
+"""In-memory storage for driver state in tests, serialised as JSON as in the database."""
 
 import json
 from dataclasses import replace
@@ -24,7 +24,7 @@ class Shelf:
 
 
 class Records:
-    """What the bridge holds for the drivers of a trust: the same account of everybody, and a shelf for each driver."""
+    """The bridge's data for a trust's drivers: one account for everybody, and a storage per driver."""
 
     def __init__(self, account: Account) -> None:
         self._account = account

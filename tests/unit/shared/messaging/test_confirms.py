@@ -1,4 +1,4 @@
-"""Answers of a broker to what was published: by tag, one by one or many at once, in any order it likes."""
+"""Publisher confirms: tracked by delivery tag, singly or in bulk, in any order."""
 
 from collections.abc import Sequence
 
@@ -15,7 +15,7 @@ def message(number: int) -> Message:
 
 
 def sent(confirms: ConfirmTracker, *sizes: int, done: list[int] | None = None) -> list[PublishWindow]:
-    """Note windows of these sizes as written; ``done`` collects which of them came to their end."""
+    """Record windows of these sizes as sent; ``done`` collects the indexes of those that finish."""
     ended = done if done is not None else []
     number = 0
     windows = []
@@ -27,7 +27,7 @@ def sent(confirms: ConfirmTracker, *sizes: int, done: list[int] | None = None) -
 
 
 def states(windows: Sequence[PublishWindow]) -> list[str]:
-    """Tell each window as ``open``, ``taken`` or by what went wrong."""
+    """Describe each window as ``open``, ``taken`` or by what went wrong."""
     said = []
     for one in windows:
         wrong = [name for name in ("refused", "unroutable", "lost") if getattr(one, name)]

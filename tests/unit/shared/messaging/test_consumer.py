@@ -1,4 +1,4 @@
-"""The consumer: patience with what is down, isolation of what can never succeed, acknowledgement last."""
+"""The consumer: retries during outages, isolates poison messages, and acknowledges last."""
 
 import asyncio
 from collections.abc import AsyncIterator, Callable, Sequence
@@ -36,7 +36,7 @@ def messages(number: int) -> list[Message]:
 
 
 class TinyBroker:
-    """Hands out messages until they are acknowledged, and fails as it is told."""
+    """Delivers messages until they are acknowledged, and raises the configured failures."""
 
     durable = True
 
@@ -85,7 +85,7 @@ class TinySubscription:
 
 
 class Service:
-    """A handler that knows which messages are poison and what is down, and writes down what it did."""
+    """A handler with configurable poison messages and outages that logs what it does."""
 
     def __init__(self, poison: Sequence[str] = (), *, failures: Sequence[Exception] = ()) -> None:
         self.diary: list[str] = []
@@ -131,7 +131,7 @@ async def run_until_empty(consumer: Consumer, broker: TinyBroker) -> None:
 
 @pytest.fixture
 def impatient(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Pauses of a millisecond."""
+    """Shorten the retry delays to a millisecond."""
     monkeypatch.setattr(module, "FIRST_DELAY", 0.001)
     monkeypatch.setattr(module, "LONGEST_DELAY", 0.002)
 
@@ -344,7 +344,7 @@ def test_a_loop_whose_attempt_ended_waiting_is_not_stuck() -> None:
     assert progress.waiting_for == "BROKER_UNAVAILABLE"
 
 
-# --- several batches in hand --------------------------------------------------------------------------------------
+# --- concurrent batches ---
 
 
 async def memory_with(number: int) -> MemoryBroker:
@@ -360,7 +360,7 @@ async def test_each_lane_has_a_batch_in_hand_and_what_they_handled_is_counted_to
     async def handle(batch: Sequence[Message]) -> None:
         assert len(batch) == 1
         async with asyncio.timeout(TIMEOUT_SECONDS):
-            await both.wait()  # passes only when two batches are in hand
+            await both.wait()  # passes only when two batches are in flight
 
     consumer = Consumer(await memory_with(6), QUEUE, handle, Service().give_up, batch=1, lanes=2)
     consumer.after = rounds.release
@@ -411,7 +411,7 @@ async def test_a_lane_tells_how_old_the_oldest_message_in_hand_is_and_does_not_c
 
 
 class Asked(TinyBroker):
-    """Knows for how long each batch was to be gathered, and gives a hundred at most."""
+    """Records the wait requested for each batch, and delivers at most a hundred messages at a time."""
 
     @asynccontextmanager
     async def subscribe(self, queue: str, *, prefetch: int) -> AsyncIterator["AskedSubscription"]:

@@ -1,4 +1,4 @@
-"""Deliveries are cut out of a broker's bytes wherever the network breaks them; all else reaches the client library."""
+"""Deliveries are extracted from the byte stream however it is split; the library gets all other frames."""
 
 import asyncio
 from collections.abc import Iterator, Sequence
@@ -14,10 +14,10 @@ from shared.messaging import deliveries
 from shared.messaging.deliveries import HEARTBEAT, Delivery, DeliveryReader
 
 OURS, THEIRS = 3, 4
-"""Channels: of the first the deliveries are taken."""
+"""Two channels; only deliveries on the first are intercepted."""
 
 Said = tuple[int, int, bytes]
-"""A message that comes over a channel: channel, tag, body."""
+"""A message on a channel: channel, tag, body."""
 
 
 def message(channel: int, tag: int, content: bytes, most: int = 10) -> list[bytes]:
@@ -39,7 +39,7 @@ def stream_of(chunks: Sequence[bytes]) -> asyncio.StreamReader:
 
 
 class Slowly:
-    """A stream of which each reading gives the next chunk."""
+    """A stream that returns one chunk per read."""
 
     def __init__(self, chunks: Sequence[bytes]) -> None:
         self.chunks = [chunk for chunk in chunks if chunk]
@@ -59,7 +59,7 @@ def reader_of(chunks: Sequence[bytes], taken: list[Delivery]) -> DeliveryReader:
 
 
 async def heard_by_library(reader: DeliveryReader) -> list[tuple[int, str]]:
-    """Read as the library does, to the end: channel and name of every frame."""
+    """Read to the end as the client library does; return each frame's channel and name."""
     receiver = FrameReceiver(reader)  # type: ignore[arg-type]
     found: list[tuple[int, str]] = []
     while True:

@@ -1,4 +1,4 @@
-"""The in-memory broker: chaos that a seed repeats, and knowing when nothing is left to do."""
+"""The in-memory broker: reproducible fault injection, and idle detection."""
 
 import asyncio
 

@@ -1,4 +1,4 @@
-"""Messages: where they go, and ids that follow from their cause."""
+"""Message routing, and ids derived from a message's cause."""
 
 import re
 

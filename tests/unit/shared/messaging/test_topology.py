@@ -1,4 +1,4 @@
-"""Who hears what: every line has one owner, and what nobody can hear does not exist."""
+"""Message routing: every record has exactly one owner, and every binding leads somewhere."""
 
 import re
 

@@ -1,4 +1,4 @@
-"""Messages as AMQP properties: nothing is lost on the way, and strangers do no harm."""
+"""Encoding messages as AMQP frames: nothing is lost, and messages from other publishers do no harm."""
 
 import struct
 from datetime import UTC, datetime
@@ -43,7 +43,7 @@ messages = st.builds(
 
 
 MOST = 4096
-"""The smallest size of frame a broker may ask for."""
+"""The smallest maximum frame size that a broker may negotiate."""
 
 CHANNEL = 7
 
@@ -115,7 +115,7 @@ values = st.one_of(
 
 seconds = st.integers(0, 2**33).map(lambda after: datetime.fromtimestamp(after, UTC))
 OURS = {"content_type": "application/json", "delivery_mode": 2, "timestamp": datetime(2026, 3, 3, tzinfo=UTC)}
-"""What every message of ours has."""
+"""The properties that all our messages have."""
 
 
 @example({"vpd": 2**40, "line": 2**40, "x-delivery-count": 2**40}, OURS)

@@ -1,4 +1,4 @@
-"""Settings of a process: environment first, then secret files; every mistake at once, no value repeated."""
+"""Process settings come from the environment, then secret files; all errors are reported, without values."""
 
 import os
 import traceback
@@ -21,7 +21,7 @@ GOOD = {
 
 @pytest.fixture(autouse=True)
 def environment(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
-    """Nothing of the machine's own environment, and an empty folder of secrets."""
+    """Clear the machine's own settings and use an empty secrets folder."""
     for name in list(os.environ):
         if name.upper().startswith("ESRBRIDGE_"):
             monkeypatch.delenv(name)

@@ -1,4 +1,4 @@
-"""What the bridge predicts is what the sandbox's Totara does: two programs, written apart, on generated lives."""
+"""The bridge's predictions match the independently written sandbox Totara on generated histories."""
 
 from dataclasses import dataclass, replace
 from datetime import UTC, date, datetime, timedelta
@@ -87,7 +87,7 @@ def test_both_count_the_same_dates(
 
 
 class Theirs:
-    """One site; every life is that of a new person with a new certification."""
+    """One sandbox site; each example uses a new person and a new certification."""
 
     def __init__(self, folder: Path) -> None:
         self.now = int(datetime(2026, 11, 22, tzinfo=UTC).timestamp())

@@ -1,4 +1,4 @@
-"""The sandbox's certifications over time: the hourly step, learners, extensions, the report."""
+"""The sandbox's certifications over time: the hourly task, learners, extensions and the report."""
 
 from datetime import datetime
 from pathlib import Path
@@ -81,7 +81,7 @@ def site(tmp_path: Path) -> Site:
         ("fixed", "", "2012-01-04 08:14", "2012-12-31", "2 month", "2012-12-31", "2012-10-31"),
         ("fixed", "2012-12-31", "2012-11-05 08:14", "2012-12-31", "2 month", "2013-12-31", "2013-10-31"),
         ("fixed", "", "2013-02-04 08:14", "2012-12-31", "2 month", "2013-12-31", "2013-10-31"),
-        ("fixed", "", "2012-06-15", "2012-12-15", "2 month", "2012-12-15", "2012-10-15"),  # exactly the least time
+        ("fixed", "", "2012-06-15", "2012-12-15", "2 month", "2012-12-15", "2012-10-15"),  # exactly the minimum period
     ],
 )  # fmt: skip
 def test_the_product_s_own_vectors_hold_and_the_least_time_is_enough(
@@ -103,7 +103,7 @@ def test_opening_a_window_copies_to_the_history_and_leaves_the_record_as_it_was(
     site.put("2026-01-01")
     before = site.totara.completions()[0]
     site.cron("2026-12-01 00:00")
-    assert site.held()[0] == "certified"  # not in the very second
+    assert site.held()[0] == "certified"  # not at the exact second
     site.cron("2026-12-01 01:00")
     after = site.totara.completions()[0]
     assert after["state"] == "window open"
@@ -259,7 +259,7 @@ def test_a_due_date_of_an_assignment_is_the_programme_s(site: Site) -> None:
 
 
 def told(site: Site, folder: Path, *, history: bool = False) -> list[dict[str, str]]:
-    """What the built-in profile reads of a report, without what is the same in all rows."""
+    """Return the rows that the built-in profile reads from a report, without the fields common to all rows."""
     report = folder / "report.csv"
     assert site.totara.write_certification_report(report, history=history)
     profile = load_lms_profile("totara-certification-history" if history else "totara-certification-report")

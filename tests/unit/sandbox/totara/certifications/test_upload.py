@@ -31,7 +31,7 @@ class Clock:
 
 
 class Desk:
-    """A site with one learner ``amy``, and an administrator who uploads."""
+    """A site with learners ``amy`` and ``bob``, and an administrator who uploads files."""
 
     def __init__(self, folder: Path) -> None:
         self.clock = Clock()

@@ -1,4 +1,4 @@
-"""ESR's renewal, a local period and the LMS's own expiry, each with its reason."""
+"""Expiry dates from ESR's renewal period, a local period or the LMS, each with its reason."""
 
 from datetime import UTC, date, datetime
 

@@ -1,4 +1,4 @@
-"""Periods as PHP counts them, and as Oracle does."""
+"""Period arithmetic as PHP does it and as Oracle does it."""
 
 from datetime import UTC, date, datetime, timedelta
 

@@ -1,4 +1,4 @@
-"""What Totara will hold: the action matrix, repeats, expiring, the hourly step."""
+"""Predicting Totara's state: the action matrix, repeated uploads, expiry and the hourly task."""
 
 from dataclasses import replace
 from datetime import datetime, timedelta
@@ -48,7 +48,7 @@ def upload(day: str, action: int = 1, due: str = "") -> UploadRow:
 
 
 def standing(state: TotaraStatus) -> TotaraCertificationState:
-    """Someone whose last completion was on 1 June 2025, with a year to run."""
+    """Return the record of someone who last completed a one-year certification on 1 June 2025."""
     certified = put(TotaraCertificationState(), "2025-06-01")
     by_then = {
         TotaraStatus.CERTIFIED: "2025-07-01",

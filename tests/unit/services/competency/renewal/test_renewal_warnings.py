@@ -1,4 +1,4 @@
-"""Where ESR and the LMS would come apart: each warning, and silence where all is well."""
+"""Warnings for uploads that would make ESR and the LMS disagree, and no warning otherwise."""
 
 from dataclasses import replace
 from datetime import date, datetime

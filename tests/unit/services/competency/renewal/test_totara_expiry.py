@@ -1,4 +1,4 @@
-"""Totara's recertification methods: its own test vectors, the edges, and what a site was seen to store."""
+"""Totara's recertification methods: its own test vectors, edge cases and values observed on a site."""
 
 from datetime import UTC, date, datetime, timedelta
 
@@ -59,7 +59,7 @@ def fixed(minimum: str = "6 month", window: str = "2 month") -> RenewalRules:
         ("fixed", "", "2012-01-04 08:14", "2012-12-31", "2 month", "2012-12-31", "2012-10-31"),
         ("fixed", "2012-12-31", "2012-11-05 08:14", "2012-12-31", "2 month", "2013-12-31", "2013-10-31"),
         ("fixed", "", "2013-02-04 08:14", "2012-12-31", "2 month", "2013-12-31", "2013-10-31"),
-        ("fixed", "", "2012-06-15", "2012-12-15", "2 month", "2012-12-15", "2012-10-15"),  # exactly the least time
+        ("fixed", "", "2012-06-15", "2012-12-15", "2 month", "2012-12-15", "2012-10-15"),  # exactly the minimum period
     ],
 )  # fmt: skip
 def test_the_product_s_own_vectors_hold_and_the_least_time_is_enough(

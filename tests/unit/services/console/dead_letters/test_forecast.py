@@ -1,4 +1,4 @@
-"""What a replay or a discard of a letter would do, and the edges of the check of form that it rests on."""
+"""Forecasts of replaying or discarding a dead letter, and edge cases of the format check behind them."""
 
 from datetime import UTC, datetime, timedelta
 from importlib import resources
@@ -86,7 +86,7 @@ def test_refusals_of_an_owner_are_no_faults_of_form() -> None:
     assert {"R101", "R108", "L103"} <= FORMAT_CODES
 
 
-# --- checks of form, at their edges -----------------------------------------------------------------------------
+# --- format check edge cases ---
 
 SCHEMAS = RecordValidator(BridgeConfig.model_validate({"trusts": [{"vpd": "991"}]}))
 DONE = {

@@ -1,4 +1,4 @@
-"""The rules of dead letters that need no database: forecasts, stages, halting, two people, hashes, checks of form."""
+"""Dead-letter rules that need no database: stages, halting, approval, hashes and format checks."""
 
 import msgspec
 import pytest
@@ -75,7 +75,7 @@ def test_a_canary_of_five_ramps_to_fifteen_forty_five_and_so_on() -> None:
     ("failed", "told", "waiting", "forgiven", "halts"),
     [
         (0, 5, 0, 0, False),
-        (1, 1, 4, 0, False),  # the first of a canary does not decide alone
+        (1, 1, 4, 0, False),  # the first failure of a canary does not halt the run by itself
         (1, 5, 0, 0, True),
         (1, 10, 90, 0, False),  # exactly what is allowed
         (2, 10, 90, 0, True),
@@ -91,7 +91,7 @@ def test_a_run_halts_when_more_fail_than_is_allowed(
     assert said is halts
 
 
-# --- two people -------------------------------------------------------------------------------------------------
+# --- second-person approval ---
 
 
 @given(st.text(max_size=20))
@@ -160,7 +160,7 @@ def test_two_letters_about_the_same_record_have_the_same_subject() -> None:
     assert one != compute_search_hashes(key, message({**SOUND, "effective_start": "2026-04-01"}), own).subject
 
 
-# --- checks of form ---------------------------------------------------------------------------------------------
+# --- format checks ---
 
 
 def test_a_sound_record_has_no_findings() -> None:

@@ -1,4 +1,4 @@
-"""Each cause is told once, at a time when somebody wants to know, and its end too."""
+"""Each issue is notified once, at a suitable time, and so is its resolution."""
 
 from datetime import date, datetime, timedelta
 

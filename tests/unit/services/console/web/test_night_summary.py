@@ -1,4 +1,4 @@
-"""Whether last night worked, said from what the services say."""
+"""The summary of last night's run, built from the services' responses."""
 
 from datetime import date, datetime, timedelta
 from typing import Any, get_type_hints

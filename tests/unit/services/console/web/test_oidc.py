@@ -1,4 +1,4 @@
-"""A sign-in is taken only when everything about it is right; the provider here says whatever the test wants."""
+"""OIDC sign-in succeeds only when every check passes. The fake provider returns whatever a test sets."""
 
 import base64
 import json
@@ -23,7 +23,7 @@ ANSWER = {"code": "a code", "state": "the state", "iss": ISSUER}
 
 
 class Idp:
-    """An identity provider in a few lines. ``claims`` is what its ID tokens say."""
+    """A minimal identity provider. ``claims`` is the content of its ID tokens."""
 
     def __init__(self) -> None:
         now = int(time.time())

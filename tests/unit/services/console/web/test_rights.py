@@ -1,4 +1,4 @@
-"""Who may do what, as one table."""
+"""The table of roles and rights."""
 
 import ast
 from pathlib import Path
@@ -47,7 +47,7 @@ def test_the_token_that_services_share_never_approves() -> None:
 
 
 def test_what_changes_something_asks_for_more_than_seeing() -> None:
-    # searches, and turns of a page, that keep a staff number out of addresses
+    # searches and paging use POST to keep staff numbers out of URLs
     searches = ("dead-letters", "completions", "completions/cases", "matches")
     looks_only = {("POST", f"/trusts/{{vpd}}/{path}") for path in searches}
     for (method, path), right in {**API, **PAGES}.items():

@@ -1,4 +1,4 @@
-"""A batch of completions by HTTP: what is taken, what is refused, and the file that a batch becomes."""
+"""Completion batches sent over HTTP: what is accepted, what is refused, and the resulting file."""
 
 import json
 from datetime import datetime
@@ -176,7 +176,7 @@ def test_one_too_many_is_too_many_and_the_most_is_not() -> None:
 
 VALUES = (st.text(max_size=12) | st.text(st.sampled_from('a,";\r\n\t \x1c\x85\ufeff é'), max_size=12)).map(
     normalise_typography
-)  # what word processors write otherwise is read as it looks
+)  # typographic characters from word processors are normalised on reading
 
 
 @given(

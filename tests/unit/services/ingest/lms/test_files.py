@@ -1,4 +1,4 @@
-"""Completion files from the LMS: what is sound, what is quarantined, and which row is faulty."""
+"""Completion files from the LMS: which are valid, which are quarantined, and which rows have errors."""
 
 from pathlib import Path
 
@@ -145,7 +145,7 @@ def test_a_place_without_an_offset_is_the_beginning(tmp_path: Path) -> None:
 def test_what_was_read_is_not_read_again(tmp_path: Path) -> None:
     place = read(tmp_path, HEADER, ROW, ROW)[0].after
     path = put(tmp_path, HEADER, ROW, ROW.replace("r1", "r2"))
-    path.write_bytes(path.read_bytes().replace(b"r1,999", b'r1,"99'))  # a second reading would stumble here
+    path.write_bytes(path.read_bytes().replace(b"r1,999", b'r1,"99'))  # re-reading the first row would fail here
     assert [line.fields["reference"] for line in SOURCE.read_records(path, "done.csv", place)] == ["r2"]
 
 
@@ -154,7 +154,7 @@ def test_a_quoted_value_may_span_lines(tmp_path: Path) -> None:
     assert check(tmp_path, *rows).records == 2
     first, second = read(tmp_path, *rows)
     assert first.fields["course_idnumber"] == 'C\r\n1, "x"'
-    assert (first.line, second.line) == (2, 4)  # as an editor counts
+    assert (first.line, second.line) == (2, 4)  # line numbers as an editor shows them
 
 
 def test_blank_lines_count_as_lines_although_they_are_no_records(tmp_path: Path) -> None:

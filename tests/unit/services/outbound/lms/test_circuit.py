@@ -1,4 +1,4 @@
-"""When an LMS is spoken to, and when it is left alone."""
+"""When an LMS is called: circuit backoff, the suspension guard and the rate limit."""
 
 from datetime import UTC, datetime
 from pathlib import Path
@@ -53,7 +53,7 @@ def test_a_site_that_does_not_let_us_work_is_left_to_a_person() -> None:
     assert Circuit().after_misconfiguration(100, "LMS_MISCONFIGURED").until == 100 + MISCONFIGURED_BACKOFF_SECONDS
 
 
-# The guard
+# The suspension guard
 
 
 def test_two_in_a_hundred_may_go_by_themselves() -> None:
@@ -71,7 +71,7 @@ def test_nothing_waiting_is_nothing_to_hold() -> None:
     assert not should_hold(SuspensionCounts(0, 500, 10), AccountPolicy())
 
 
-# The limit on calls
+# The rate limit
 
 
 class Site(httpx2.AsyncBaseTransport):

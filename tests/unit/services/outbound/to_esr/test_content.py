@@ -1,4 +1,4 @@
-"""What a record says to ESR, and the window of the file it is in."""
+"""The content of a completion record for ESR, and the window of its file."""
 
 from datetime import datetime, timedelta
 

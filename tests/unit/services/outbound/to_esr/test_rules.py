@@ -1,4 +1,4 @@
-"""What is next for a completion: each rule by itself, then all of them against a small ESR that forgets and refuses."""
+"""The next step for a completion: each rule alone, then all against a fake ESR that loses and rejects."""
 
 from collections.abc import Sequence
 from dataclasses import dataclass, field, replace
@@ -47,7 +47,7 @@ def told(
     return decide_next_step(wanted, items, person, CompletionPolicy.model_validate(policy), day)
 
 
-# What has not been tried
+# Not yet sent
 
 
 def test_what_was_never_sent_is_new() -> None:
@@ -140,7 +140,7 @@ def test_a_completion_is_held_back_for_the_days_of_the_trust() -> None:
     assert told([item()], DesiredCompletion(LATER), **days).change == "correction"
 
 
-# Without an answer
+# Unconfirmed
 
 
 @pytest.mark.parametrize("state", ["written", "sent"])
@@ -190,7 +190,7 @@ def test_what_was_given_up_stays_given_up_until_esr_loads_it_after_all() -> None
     assert told([item()], given) == NextStep("confirmed")
 
 
-# Refused
+# Rejected
 
 
 def test_a_refusal_for_the_person_is_sent_again_once_there_is_news_of_them() -> None:
@@ -247,7 +247,7 @@ def test_a_correction_of_what_esr_says_it_never_loaded_is_sent_as_new() -> None:
     assert told(items, DesiredCompletion(LATER)) == NextStep("waiting", "new", content=LATER)
 
 
-# What stands with ESR
+# What ESR currently holds
 
 
 def test_what_a_repeated_correction_replaces_is_taken_back_as_esr_may_have_read_it_as_new() -> None:
@@ -286,7 +286,7 @@ def test_how_often_something_was_sent_without_an_answer() -> None:
     assert count_unconfirmed_sends([item(), sent]) == 0
 
 
-# All of them against an ESR
+# All rules against a fake ESR
 
 
 CONTENTS = [
@@ -299,11 +299,11 @@ CONTENTS = [
 
 @dataclass
 class Esr:
-    """Loads, refuses, and keeps its element of each reference."""
+    """Loads or rejects records, and stores the element created for each reference."""
 
     elements: dict[str, tuple[str, str, str]] = field(default_factory=dict)
     refs: dict[str, str | None] = field(default_factory=dict)
-    """Element of each reference it ever loaded; None: taken back."""
+    """The element of every reference ever loaded; None if it was withdrawn."""
     said: dict[str, tuple[str, ...]] = field(default_factory=dict)
     knows_person: bool = True
     made: int = 0
@@ -349,7 +349,7 @@ class Esr:
 
 @dataclass
 class World:
-    """One completion, an ESR, and what is on the way between them."""
+    """One completion, a fake ESR, and the confirmations in transit between them."""
 
     dice: Random
     esr: Esr = field(default_factory=Esr)
@@ -412,7 +412,7 @@ class World:
             self.wanted = replace(self.wanted, resend_requested=True)
 
     def quiet(self) -> None:
-        """Nothing goes wrong any more, and an operator looks at every case."""
+        """Run with no more failures, while an operator handles every case that needs one."""
         self.esr.knows_person = True
         self.revision += 1
         for _ in range(60):
@@ -424,7 +424,7 @@ class World:
 
 
 @given(st.integers(0, 10**9), st.integers(1, 60))
-@example(37678, 52)  # a correction whose first sending was lost, corrected back: both records of ESR said the same
+@example(37678, 52)  # a correction whose first send was lost, then corrected back: both ESR records were equal
 def test_whatever_is_lost_late_doubled_or_refused_every_completion_ends_as_it_should_stand(
     seed: int, steps: int
 ) -> None:

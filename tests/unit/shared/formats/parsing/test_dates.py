@@ -1,4 +1,4 @@
-"""Days and times as people, spreadsheets and learning management systems write them."""
+"""Dates and times as people, spreadsheets and learning management systems write them."""
 
 from datetime import date, datetime
 

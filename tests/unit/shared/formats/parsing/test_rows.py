@@ -1,4 +1,4 @@
-"""Rows of completion files: where each begins and ends, whatever the file holds, in bounded memory."""
+"""Reading rows of completion files: their start and end positions, for any content, in bounded memory."""
 
 import csv
 import io
@@ -42,7 +42,7 @@ def test_a_row_is_told_with_the_line_it_begins_on_and_the_byte_it_ends_at() -> N
 @pytest.mark.parametrize("end", [b"\n", b"\r\n", b"\r"])
 def test_every_kind_of_line_end_counts_once_wherever_a_read_ends(end: bytes) -> None:
     for short in range(3):
-        first = b"x" * (CHUNK - len(end) - short)  # the line end lies across the edge of a read
+        first = b"x" * (CHUNK - len(end) - short)  # the line ending straddles a read boundary
         content = end.join([first, b"a,b", b'"c' + end + b'd",e', b""])
         found = rows(content)
         assert [row.cells[-1] for row in found] == [first.decode(), "b", "e"]
@@ -84,7 +84,7 @@ def test_a_value_or_row_that_is_too_long_is_l004_where_its_row_begins() -> None:
 
 
 class Endless(io.RawIOBase):
-    """A file of 100 MB that is never in memory: a start, then one piece again and again."""
+    """A 100 MB file that is never in memory: a prefix followed by one repeated piece."""
 
     def __init__(self, start: bytes, piece: bytes) -> None:
         super().__init__()
@@ -141,7 +141,7 @@ TEXTS = st.text(st.sampled_from('ab",;\r\n é\x85\0'), max_size=60)
 @example(text="\r\n\r\n")
 @example(text='"\r')
 def test_rows_are_those_of_pythons_own_reader_for_any_text(text: str) -> None:
-    assert cells_or_code(text) == cells_or_none(text)  # which is told that a blank may follow a comma
+    assert cells_or_code(text) == cells_or_none(text)  # csv is configured to skip a space after a comma
 
 
 def cells_or_code(text: str) -> list[list[str]] | None:

@@ -1,4 +1,4 @@
-"""Secret files as Notepad, PowerShell and a shell save them say one and the same secret."""
+"""Secret files saved by Notepad, PowerShell or a shell all yield the same secret."""
 
 import traceback
 from collections.abc import Callable

@@ -1,4 +1,4 @@
-"""A table reads the same however people, Windows and spreadsheets have saved it, and a damaged one is told apart."""
+"""A table reads the same however people, Windows or spreadsheets saved it, and damage is detected."""
 
 import csv
 import io

@@ -1,4 +1,4 @@
-"""The conformance harness of driver ``files``: a stand-in for whoever loads its files into an LMS."""
+"""The conformance harness of driver ``files``, simulating the process that loads its files into an LMS."""
 
 import csv
 from collections.abc import AsyncIterator, Iterator

@@ -1,4 +1,4 @@
-"""The Moodle face of the sandbox with the driver before it, for the suite that every driver of accounts passes."""
+"""The conformance harness of the Moodle driver, running against the sandbox Moodle."""
 
 import json
 from collections.abc import AsyncIterator
@@ -30,7 +30,7 @@ FIELDS = [
 
 
 class Seconds:
-    """A clock that stands still until it is told to go on."""
+    """A clock that advances only when a test sets it."""
 
     def __init__(self) -> None:
         self.now = 0.0
@@ -52,7 +52,7 @@ def furnished(folder: Path, **options: Any) -> SandboxMoodle:
 
 
 def settings(url: str = "https://moodle.example", **moodle: Any) -> LmsSettings:
-    """Return how the site is reached."""
+    """Return the connection settings for the site."""
     given = MoodleSettings(**{"known_user": KNOWN, **moodle})
     return LmsSettings(driver="moodle-rest", url=url, token_file=Path("token"), timeout_seconds=1.0, moodle=given)
 
@@ -66,18 +66,18 @@ class Moodle:
     clock: Seconds
 
     def account(self, idnumber: str) -> dict[str, Any]:
-        """Return the only account with this idnumber as it is stored."""
+        """Return the stored account with this idnumber, which must be unique."""
         (found,) = [one for one in self.site.accounts() if one["idnumber"] == idnumber]
         return found
 
     def writes(self) -> int:
-        """Return how many writing calls the site has had."""
+        """Return the number of write calls that the site has received."""
         return sum(name in ("core_user_create_users", "core_user_update_users") for name, _ in self.site.calls)
 
 
 @asynccontextmanager
 async def moodle(site: SandboxMoodle, given: LmsSettings | None = None, *, token: str = TOKEN) -> AsyncIterator[Moodle]:
-    """A driver that speaks to a site without a socket."""
+    """Yield a driver connected to the site in-process."""
     clock = Seconds()
     transport = httpx2.ASGITransport(create_app(site))
     driver = MoodleRest(given or settings(), FIELDS, lambda: token, transport=transport, clock=clock)
@@ -89,7 +89,7 @@ async def moodle(site: SandboxMoodle, given: LmsSettings | None = None, *, token
 
 @asynccontextmanager
 async def open_account_rig(driver: str, folder: Path) -> AsyncIterator[Rig]:
-    """The rig of the suite for all drivers. Profile fields: accounttype, dob, volunteer, esrnumber, ninumber."""
+    """Yield the rig for the conformance suite. Profile fields: accounttype, dob, volunteer, esrnumber, ninumber."""
     async with moodle(furnished(folder)) as made:
 
         async def settle() -> None:
@@ -114,7 +114,7 @@ async def open_account_rig(driver: str, folder: Path) -> AsyncIterator[Rig]:
 
 
 def seen(site: SandboxMoodle, idnumber: str) -> Candidate | None:
-    """Return an account as the site holds it; of several with this idnumber there is none to be returned."""
+    """Return the account stored on the site, or None. Fails if several have this idnumber."""
     found = [one for one in site.accounts() if one["idnumber"] == idnumber]
     if not found:
         return None

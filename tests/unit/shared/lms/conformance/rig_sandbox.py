@@ -24,7 +24,7 @@ async def open_account_rig(driver: str, folder: Path) -> AsyncIterator[Rig]:
     await writer.put_hierarchy([HierarchyItem("organisation", "O1", "Ward"), HierarchyItem("position", "P1", "Porter")])
 
     async def settle() -> None:
-        """The site does nothing by itself."""
+        """Do nothing: the site has no background processing."""
 
     def get_account(idnumber: str) -> Candidate | None:
         if (row := site.account(idnumber)) is None:

@@ -1,4 +1,4 @@
-"""The sandbox's Totara with either driver, for the conformance suite."""
+"""The conformance harnesses of both Totara drivers, running against the sandbox Totara."""
 
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
@@ -37,7 +37,7 @@ IMPORT = LmsSettings(
 
 
 def new_site(folder: Path, clock: FixedClock | None = None) -> SandboxTotara:
-    """A site with a profile field of each kind, frameworks, and an organisation and a position."""
+    """Return a site with a profile field of each kind, frameworks, an organisation and a position."""
     folder.mkdir(parents=True, exist_ok=True)
     time = clock or FixedClock(datetime(2026, 11, 22, 6, tzinfo=LONDON))
     site = SandboxTotara(folder / "totara.sqlite", clock=lambda: time.now().timestamp())
@@ -53,18 +53,18 @@ def new_site(folder: Path, clock: FixedClock | None = None) -> SandboxTotara:
 
 
 def new_graphql(site: SandboxTotara, settings: LmsSettings = GRAPHQL, **more: Any) -> TotaraGraphql:
-    """The driver at the site's HTTP face, without a socket."""
+    """Return the GraphQL driver, connected to the site in-process."""
     transport = httpx2.ASGITransport(create_app(site))
     return TotaraGraphql(settings, lambda: site.settings.client_secret, transport=transport, **more)
 
 
 def new_plugin(site: SandboxTotara, settings: LmsSettings = GRAPHQL) -> PluginClient:
-    """The bridge's plugin at the site, likewise."""
+    """Return a client for the bridge's plugin, connected to the site in-process."""
     return create_plugin_client(settings, lambda: site.settings.client_secret, httpx2.ASGITransport(create_app(site)))
 
 
 def seen(site: SandboxTotara, idnumber: str) -> Candidate | None:
-    """An account as the site holds it, dates as days."""
+    """Return the account stored on the site, with timestamps converted to dates."""
     user = site.user(idnumber)
     if user is None:
         return None
@@ -82,7 +82,7 @@ def seen(site: SandboxTotara, idnumber: str) -> Candidate | None:
 
 
 def seen_jobs(site: SandboxTotara, idnumber: str) -> list[JobAssignment]:
-    """The job assignments of an account as the site holds them."""
+    """Return an account's job assignments as stored on the site."""
     return [
         JobAssignment(
             idnumber=job["idnumber"],
@@ -100,12 +100,12 @@ def seen_jobs(site: SandboxTotara, idnumber: str) -> list[JobAssignment]:
 
 
 def graphql_rig(folder: Path) -> Rig:
-    """Driver ``totara-graphql``."""
+    """Return the rig for driver ``totara-graphql``."""
     site = new_site(folder)
     driver = new_graphql(site)
 
     async def settle() -> None:
-        """Nothing: a reply that was lost was worked on before."""
+        """Do nothing: the site has already processed a request whose reply was lost."""
 
     def outage(away: bool) -> None:
         site.settings.out = away
@@ -126,7 +126,7 @@ def graphql_rig(folder: Path) -> Rig:
 
 
 class AwaySlot(LocalDropFolder):
-    """A folder on a share that can be away."""
+    """A drop folder on a share that can be made unavailable."""
 
     away = False
 
@@ -148,7 +148,7 @@ class AwaySlot(LocalDropFolder):
 
 
 class ImportSite:
-    """A site and the folders of its HR Import, with time that passes between imports."""
+    """A site and its HR Import folders, with a clock that advances between imports."""
 
     def __init__(self, folder: Path) -> None:
         self.clock = FixedClock(datetime(2026, 11, 22, 6, tzinfo=LONDON))
@@ -162,18 +162,18 @@ class ImportSite:
         self.shelf = Shelf()
 
     async def start(self, former: Path = Path("none")) -> HrImport:
-        """A process of the bridge, with what an earlier one left behind."""
+        """Return a new driver, as after a restart, with the state that the previous one saved."""
         return HrImport(IMPORT, self.slot, self.clock, state=await ImportState.load(self.shelf, former))
 
     def run(self) -> None:
-        """Let the scheduled tasks import and export."""
+        """Run the site's scheduled import and export tasks."""
         self.clock.set(self.clock.now() + timedelta(minutes=15))
         self.site.run_hr_import(self.files)
         self.site.write_log_report(self.reports / "hr-import-log_1.csv")
 
 
 def hr_import_rig(folder: Path) -> Rig:
-    """Driver ``totara-hr-import``."""
+    """Return the rig for driver ``totara-hr-import``."""
     place = ImportSite(folder)
     driver = HrImport(IMPORT, place.slot, place.clock)
 

@@ -1,7 +1,7 @@
-"""What the conformance suite needs from each product's harness, ``rig_<product>.py`` in this folder.
+"""The interface that each product's harness, ``rig_<product>.py`` in this folder, gives the conformance suite.
 
-``open_account_rig(driver, folder)`` is an async context manager that yields a ``Rig`` for a driver of accounts.
-``create_learning_site(name, folder, clock)`` returns a ``LearningSite`` for a driver of learning or for a feed.
+``open_account_rig(driver, folder)`` is an async context manager that yields a ``Rig`` for an accounts driver.
+``create_learning_site(name, folder, clock)`` returns a ``LearningSite`` for a learning driver or a feed.
 """
 
 from collections.abc import Awaitable, Callable
@@ -29,30 +29,30 @@ OTHER_TRUSTS_LEARNER = "998-1"
 
 @dataclass(frozen=True, slots=True)
 class Rig:
-    """A driver and the site it speaks to. The callables look at, or disturb, the site behind the driver's back."""
+    """A driver and its site. The callables inspect or disrupt the site without going through the driver."""
 
     accounts: Accounts
     jobs: Jobs | None
     """None where the LMS has no job assignments, or this driver does not send them."""
     settle: Callable[[], Awaitable[Any]]
-    """Let the site do what it does by itself: run imports, age past the settling time of lost replies."""
+    """Runs the site's background work: imports, and advancing time until lost replies can no longer commit."""
     seen: Callable[[str], Candidate | None]
-    """The account with this idnumber as the site holds it."""
+    """Returns the stored account with this idnumber."""
     seen_jobs: Callable[[str], list[JobAssignment]]
-    """The job assignments of the account with this idnumber."""
+    """Returns the job assignments of the account with this idnumber."""
     number_of_accounts: Callable[[], int]
-    """All accounts of the site, the site's own (administrator, service account) left out."""
+    """Counts the site's accounts, excluding built-in ones (administrator, service account)."""
     outage: Callable[[bool], None] | None
     """Starts or ends an outage. None only for a driver that writes to a local folder."""
     lose_next_reply: Callable[[], None] | None
-    """The next writing call is done, but its reply does not arrive. Needed with ``NEEDS_TLS``."""
+    """Makes the next write succeed but lose its reply. Needed with ``NEEDS_TLS``."""
     answers_at_once: bool = True
-    """Whether answers tell the outcome; else they are "accepted", and ``news`` tells after ``settle``."""
+    """Whether results are final. Otherwise they are "accepted", and deferred results follow after ``settle``."""
 
 
 @dataclass(frozen=True, slots=True)
 class LearningSite:
-    """A site with certification ``FIRE`` and the account ``LEARNER``, for a driver of learning or for a feed."""
+    """A site with certification ``FIRE`` and the account ``LEARNER``, for a learning driver or a feed."""
 
     lms: dict[str, Any]
     """The section ``lms`` of ``bridge.yaml``. Paths are relative to the test's folder."""

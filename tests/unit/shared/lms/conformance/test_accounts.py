@@ -1,4 +1,4 @@
-"""What every registered driver of accounts promises, according to the capabilities it declares."""
+"""The contract of every registered accounts driver, according to the capabilities it declares."""
 
 from collections.abc import AsyncIterator
 from dataclasses import replace
@@ -53,7 +53,7 @@ async def rig(driver: str, tmp_path: Path) -> AsyncIterator[Rig]:
 
 
 async def outcome(rig: Rig, answers: list[OperationResult]) -> list[str]:
-    """What became of each, in the end."""
+    """Return the final status of each operation, including deferred results."""
     await rig.settle()
     if rig.answers_at_once:
         assert {answer.status for answer in answers} <= {"applied", "rejected"}

@@ -1,4 +1,4 @@
-"""What every registered driver of learning promises. Each writer is created the way ``outbound`` creates it."""
+"""The contract of every registered learning driver. Each writer is created as ``outbound`` creates it."""
 
 from collections.abc import AsyncIterator
 from functools import partial

@@ -1,4 +1,4 @@
-"""What the reader of every registered feed promises."""
+"""The contract of the reader of every registered feed."""
 
 from collections.abc import Mapping, Sequence
 from datetime import datetime, timedelta

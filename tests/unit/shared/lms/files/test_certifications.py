@@ -1,4 +1,4 @@
-"""What a row of a certification report says, and what profiles of such reports may look like."""
+"""Parsing rows of a certification report, and validating the profiles of such reports."""
 
 from dataclasses import replace
 from pathlib import Path

@@ -1,4 +1,4 @@
-"""Tables that could be misread without a word: each is read correctly, or the fault or warning names the cause."""
+"""Tables that could be misread silently: each is read correctly, or an error or warning names the cause."""
 
 import json
 from dataclasses import replace
@@ -18,7 +18,7 @@ REPORT = "User ID Number,Certification ID Number,Completion Date,Expiry Date"
 
 @pytest.fixture
 def check(tmp_path):
-    """Return a function that gives a table's status, its faults and the fields of its rows."""
+    """Return a function that gives a table's status, its errors and the fields of its rows."""
 
     def check_table(content, profile=None):
         path, profile = tmp_path / "table.csv", profile or non_staff_profile()

@@ -1,4 +1,4 @@
-"""A trust's own list of people: what a row may say, what is wrong with it, and that ESR is never told of them."""
+"""A trust's list of non-staff: parsing rows, row errors, and that nothing about them is sent to ESR."""
 
 import json
 from datetime import datetime

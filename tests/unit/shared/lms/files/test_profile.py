@@ -1,4 +1,4 @@
-"""Profiles of completion files: what may stand in one, and how mistakes in it are told."""
+"""Profiles of completion files: what they may contain, and how mistakes in them are reported."""
 
 from pathlib import Path
 

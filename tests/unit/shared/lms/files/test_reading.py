@@ -1,4 +1,4 @@
-"""What a row of a completion file says, by profile; what is wrong with it; and that any bytes end in named codes."""
+"""Reading completion files by profile: row values, row errors, and named codes for arbitrary bytes."""
 
 import hashlib
 import inspect
@@ -38,7 +38,7 @@ TOTARA = replace(
     fields=(Field("reference", derived=True), *(one for one in REPORT.fields if one.name in FIELDS)),
     ignore_rows_without="completed_at",
 )
-"""A report that is read for its completions alone."""
+"""A report profile that reads only completions."""
 HEADER = ",".join(FIELDS)
 ROW = "r1,999-9000001,FIRE,2026-03-03T10:00:00,2027-03-03,C1,E-LEARNING"
 TOTARA_HEADER = "User ID Number,Certification ID Number,Completion Date,Expiry Date"
@@ -82,7 +82,7 @@ def test_every_fault_of_a_completion_is_told_not_only_the_first() -> None:
         ("L104", "method"),
         ("R106", "certification_idnumber"),
     ]
-    assert fields["completed_at"] == "soon"  # for an operator to mend
+    assert fields["completed_at"] == "soon"  # kept so that an operator can correct it
 
 
 @pytest.mark.parametrize(
@@ -135,7 +135,7 @@ def test_a_time_of_another_zone_is_told_with_its_offset() -> None:
 
 @given(moment=st.datetimes(min_value=datetime(1980, 1, 2), max_value=datetime(2200, 1, 1)))  # noqa: DTZ001
 def test_a_time_of_any_zone_stays_the_same_moment(moment: datetime) -> None:
-    moment = moment.replace(fold=0)  # of an hour that comes twice in autumn, a text can only mean the first
+    moment = moment.replace(fold=0)  # an ambiguous autumn time in a text always means the first occurrence
     new_york = ZoneInfo("America/New_York")
     fields, wrong = take(replace(OURS, zone=new_york), completed_at=moment.isoformat(), expires_on="")
     assert wrong == []

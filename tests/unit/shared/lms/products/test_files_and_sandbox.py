@@ -1,4 +1,4 @@
-"""What every LMS driver promises, run against each; then what is particular to one."""
+"""The contract shared by the ``files`` and ``sandbox`` drivers, then the behaviour specific to each."""
 
 import csv
 from collections.abc import AsyncIterator, Callable
@@ -38,7 +38,7 @@ TOM = Account("999-9000002", "tom", "Tom", 'Quote"d, Name', "tom@trust.example",
 
 
 def held(account: Account, number: int = 1) -> Candidate:
-    """What the sandbox says of an account."""
+    """Return the candidate that the sandbox should report for an account."""
     own = {"account_type": account.account_type, "middlename": account.middle_names, "auth": account.auth}
     return Candidate(
         lms_id=str(number),
@@ -99,7 +99,7 @@ def port(request: pytest.FixtureRequest, sandbox: SandboxDriver, files: FilesDri
     return sandbox if request.param == "sandbox" else files
 
 
-# What every driver promises
+# The shared contract
 
 
 async def test_an_empty_batch_has_no_answers(port: Driver) -> None:

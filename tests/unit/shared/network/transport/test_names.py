@@ -1,4 +1,4 @@
-"""Which names from outside may become names of files here."""
+"""Which remote file names are safe to use as local file names."""
 
 import os
 from pathlib import PurePosixPath

@@ -1,4 +1,4 @@
-"""Each connection at its own pace: what fails waits alone, what hangs hangs alone."""
+"""Each connection is polled at its own pace, and one that fails or hangs does not affect the others."""
 
 import asyncio
 from collections.abc import Awaitable, Callable
@@ -27,7 +27,7 @@ ONE, TWO, THREE = (PollTarget(f"99{number}", "esr", f"host{number}:22") for numb
 
 @dataclass(slots=True)
 class World:
-    """A clock that only a test moves, and visits that do what it says."""
+    """A manual clock, and fake polls whose results the test controls."""
 
     now: float = 1000.0
     visited: list[str] = field(default_factory=list)
@@ -64,7 +64,7 @@ class World:
 
 @pytest.fixture(autouse=True)
 def logs_of_every_level() -> None:
-    """Whatever a test before this one has set up."""
+    """Undo any logging configuration left by an earlier test."""
     structlog.reset_defaults()
 
 

@@ -1,4 +1,4 @@
-"""When steps are due, what was missed, what is late: over clock changes, outages, jumping clocks and many replicas."""
+"""When steps are due, missed or late, across clock changes, outages, clock jumps and several replicas."""
 
 from dataclasses import dataclass, field
 from datetime import UTC, date, datetime, timedelta
@@ -31,7 +31,7 @@ def utc(text: str) -> datetime:
     return datetime.fromisoformat(text).replace(tzinfo=UTC)
 
 
-# --- the moment a step is due -----------------------------------------------------------------------------------
+# --- due times ---
 
 SPRING = (date(2024, 3, 31), date(2025, 3, 30), date(2026, 3, 29), date(2027, 3, 28), date(2030, 3, 31))
 AUTUMN = (date(2024, 10, 27), date(2025, 10, 26), date(2026, 10, 25), date(2027, 10, 31), date(2030, 10, 27))
@@ -181,22 +181,22 @@ def test_a_step_is_late_when_it_has_not_ended_half_an_hour_after_it_was_due() ->
     assert is_late(EVENING, due, utc("2026-03-03T18:31"))
 
 
-# --- over any clock ---------------------------------------------------------------------------------------------
+# --- properties for any clock ---
 
 
 @dataclass
 class Table:
-    """What a service stores, and replicas that do with it what the runner does."""
+    """A service's stored schedule, and replicas that use it as the runner does."""
 
     step: Step
     rows: dict[date, tuple[datetime, datetime, str]] = field(default_factory=dict)
-    """Day to when it is due, when it may be tried, and its state."""
+    """By day: the due time, the earliest next attempt and the state."""
     attempts: dict[date, int] = field(default_factory=dict)
     runs: list[date] = field(default_factory=list)
     covered: dict[date, date] = field(default_factory=dict)
 
     def start(self, now: datetime) -> None:
-        """A replica starts."""
+        """Simulate a replica starting."""
         if "due" not in {state for _, _, state in self.rows.values()}:
             self.plan(now)
 
@@ -205,7 +205,7 @@ class Table:
             self.rows.setdefault(one.day, (one.due_at, one.due_at, "due"))
 
     def turn(self, now: datetime, *, fails: bool, dies: bool) -> bool:
-        """One replica holds the step: it plans, chooses, and runs, fails or dies."""
+        """Simulate one replica holding the step's lease: it plans, chooses, then succeeds, fails or dies."""
         if not self._due(now):
             return False
         self.plan(now)
@@ -256,7 +256,7 @@ def test_over_any_clock_restarts_and_deaths_each_day_is_run_or_covered_once_and_
             table.start(now)
         else:
             table.turn(now, fails=what == "fails", dies=what == "dies")
-    latest += timedelta(hours=2)  # longer than any pause
+    latest += timedelta(hours=2)  # longer than any retry delay
     while table.turn(latest, fails=False, dies=False):
         pass
 

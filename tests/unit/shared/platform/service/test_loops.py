@@ -1,4 +1,4 @@
-"""The loops of a service: begun and ended together, and prompt where somebody waits for what they do."""
+"""A service's loops start and stop together, and prompt tasks wake as soon as there is work."""
 
 import asyncio
 import gc
@@ -40,7 +40,7 @@ async def nothing() -> int:
 
 
 def counted(results: Sequence[int] = ()) -> tuple[Callable[[], Awaitable[int]], Callable[[int], Awaitable[None]]]:
-    """Return work that gives these results and then 0, and a way to wait until it was done so many times."""
+    """Return a task that returns these results and then 0, and a function that waits for a number of runs."""
     left, times, changed = list(results), 0, asyncio.Condition()
 
     async def run() -> int:
@@ -124,7 +124,7 @@ async def test_what_jobs_hold_is_let_go_of_once_they_have_ended() -> None:
 
     async def leave() -> None:
         said.append("left")
-        raise LmsUnavailableError("nobody there")  # which holds up nobody
+        raise LmsUnavailableError("nobody there")  # must not block shutdown
 
     loops = ServiceLoops(replace(component(BackgroundTask("one", work)), leave=leave), interval_seconds=LONG)
     async with loops.running():
@@ -187,7 +187,7 @@ async def test_a_job_that_did_something_wakes_the_prompt_ones_and_is_asked_again
 
 @pytest.fixture
 def clock(monkeypatch: pytest.MonkeyPatch) -> SimpleNamespace:
-    """A clock that the test moves, and the pauses that the loop called "job" asks for."""
+    """Provide a manual clock that also records the sleeps of the loop named "job"."""
     clock = SimpleNamespace(seconds=0.0, monotonic=lambda: clock.seconds, pauses=[])
     sleep = asyncio.sleep
 

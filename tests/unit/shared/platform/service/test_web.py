@@ -1,4 +1,4 @@
-"""What every service answers over HTTP, beside its own routes."""
+"""HTTP behaviour that every service has in addition to its own routes."""
 
 import pytest
 

@@ -1,4 +1,4 @@
-"""The Moodle driver against the sandbox's Moodle: accounts are made once, and kept as they are wanted."""
+"""The Moodle driver against the sandbox Moodle: accounts are created once and kept in the desired state."""
 
 import asyncio
 from collections.abc import AsyncIterator
@@ -338,7 +338,7 @@ async def test_an_account_that_fits_into_no_form_is_refused_and_not_cut(tmp_path
         assert it.writes() == 1
 
 
-# Accounts of other making
+# Existing accounts
 
 
 async def test_how_people_log_in_stays_where_nothing_is_said_of_it(it: Moodle) -> None:

@@ -1,4 +1,4 @@
-"""What the Moodle driver finds wrong with a site before anything is sent to it."""
+"""Site misconfigurations that the Moodle driver detects before it sends anything."""
 
 from collections.abc import AsyncIterator, Callable
 from pathlib import Path

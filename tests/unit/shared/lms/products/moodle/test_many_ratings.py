@@ -1,4 +1,4 @@
-"""Learning in a Moodle that has our plugin: the same as without it, in two calls for all."""
+"""Ratings in a Moodle with our plugin: the same results as without it, in two calls per batch."""
 
 import asyncio
 from collections.abc import AsyncIterator

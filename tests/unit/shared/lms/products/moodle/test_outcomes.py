@@ -1,4 +1,4 @@
-"""The Moodle driver when answers do not come, come broken, or come from something else: nothing is done twice."""
+"""The Moodle driver does nothing twice when responses are lost, broken or not from Moodle."""
 
 import asyncio
 import socket
@@ -98,7 +98,7 @@ async def test_a_creation_that_timed_out_is_looked_up_and_never_blindly_repeated
         assert await driver.ensure_account([ZOE]) == [LOST]
         await eventually(lambda: people(site) == 1)
         site.faults.late_commit = 0
-        # Its middle names are not known to have been taken, so they are sent again: a change, no creation.
+        # Its middle names may not have been stored, so they are sent again as an update, not a creation.
         assert await driver.ensure_account([ZOE]) == [APPLIED]
     assert calls(site, CREATE) == 1
     assert people(site) == 1
@@ -167,7 +167,7 @@ async def test_after_a_lost_change_nobody_is_called_suspended_who_is_not(it: Moo
 
 
 class Swallowing(httpx2.AsyncBaseTransport):
-    """Lets reading calls through; writing ones never arrive, and nobody can tell that they did not."""
+    """Passes reads through and drops writes with a timeout, so the caller cannot know they did not arrive."""
 
     def __init__(self, inner: httpx2.AsyncBaseTransport) -> None:
         self.inner = inner
@@ -225,7 +225,7 @@ async def test_an_answer_that_fails_moodle_s_own_check_is_looked_up_at_once(it: 
     assert calls(it.site, CREATE) == 1
 
 
-# The site is away, busy, or wants a person
+# The site is unavailable, busy or misconfigured
 
 
 @pytest.mark.parametrize("state", ["sitemaintenance", "maintenance-page", "dbconnectionfailed"])
@@ -256,11 +256,11 @@ async def test_what_a_person_has_to_mend_is_no_rejection_of_anybody(it: Moodle, 
         await operation(it.driver)
 
 
-# Something else answers
+# Responses that are not from Moodle
 
 
 def answered(*responses: httpx2.Response | Exception) -> tuple[MoodleRest, list[httpx2.Request]]:
-    """A driver to whom these answers come in turn, the last one again and again."""
+    """Return a driver that gets these responses in order, repeating the last, and its list of requests."""
     seen: list[httpx2.Request] = []
 
     def answer(request: httpx2.Request) -> httpx2.Response:

@@ -1,4 +1,4 @@
-"""Learning in Moodle: a rating for each certification, told once, with its dates in the note."""
+"""Learning in Moodle: one rating per certification, written once, with its dates in the note."""
 
 import asyncio
 import json
@@ -34,7 +34,7 @@ GRADE = moodle_ratings.GRADE
 
 @dataclass(frozen=True, slots=True)
 class Desk:
-    """A driver, the site behind it, an account and the competency FIRE."""
+    """A driver, its site, an account and the competency FIRE."""
 
     driver: MoodleRest
     site: SandboxMoodle

@@ -1,4 +1,4 @@
-"""Reading a report of Moodle: whatever else answers is no reason to believe that nobody completed anything."""
+"""Reading a Moodle report: an unexpected response is never treated as "no completions"."""
 
 import json
 from collections.abc import Callable

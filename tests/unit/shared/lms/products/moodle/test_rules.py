@@ -1,4 +1,4 @@
-"""What the Moodle driver sends, refuses by itself, and counts."""
+"""The Moodle driver's validation of accounts, and its batching within form limits."""
 
 from dataclasses import replace
 from pathlib import Path

@@ -1,4 +1,4 @@
-"""What a trust may say of learning in Moodle, and what is refused before anything starts."""
+"""A trust's settings for learning in Moodle, and which are refused at start-up."""
 
 from datetime import date
 from pathlib import Path

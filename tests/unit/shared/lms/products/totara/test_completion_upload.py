@@ -1,4 +1,4 @@
-"""Driver ``totara-completion-upload`` against the sandbox's Totara: each file goes through the form and its task."""
+"""Driver ``totara-completion-upload`` against the sandbox Totara, using its upload form and task."""
 
 import csv
 import io
@@ -40,7 +40,7 @@ def account(idnumber: str, username: str) -> Account:
 
 
 class Slot(LocalDropFolder):
-    """A folder on a share that can be away."""
+    """A drop folder on a share that can be made unavailable."""
 
     away = False
 
@@ -51,7 +51,7 @@ class Slot(LocalDropFolder):
 
 
 class Site:
-    """A site, the folder between, and somebody who uploads."""
+    """A site, the drop folder and a simulated administrator who uploads the files."""
 
     def __init__(self, folder: Path, **settings: Any) -> None:
         self.folder = folder
@@ -67,7 +67,7 @@ class Site:
         self.driver = self._started(UploadState(DriverState(self.shelf)))
 
     async def start(self) -> CompletionUpload:
-        """A process of the bridge, with what an earlier one left behind."""
+        """Return a new driver, as after a restart, with the state that the previous one saved."""
         return self._started(await UploadState.load(self.shelf, self.folder / "memory.json"))
 
     def _started(self, memory: UploadState) -> CompletionUpload:
@@ -91,7 +91,7 @@ class Site:
         self.clock.set(self.clock.now() + timedelta(seconds=seconds))
 
     def take(self) -> str:
-        """Upload the file that waits, and let the task run; return its name."""
+        """Upload the pending file and run the import task; return the file's name."""
         (file,) = self.files()
         evidence = file.name.startswith("esrbridge-evidence")
         settings = UploadSettings(action=1, create_evidence=evidence, date_format=self.settings.date_format)
@@ -307,7 +307,7 @@ async def test_evidence_is_sent_once_whatever_happens_to_the_process(site: Site)
 
 
 async def test_one_reference_of_two_people_does_not_share_a_file(site: Site) -> None:
-    """An idnumber beside two short names fails in all its rows."""
+    """If an idnumber appears with two short names, Totara fails all of its rows."""
     both = [Evidence(AMY, "E1", "Tea", "2026-06-01", ""), Evidence(BOB, "E1", "Coffee", "2026-06-01", "")]
     assert await site.driver.add_evidence(both) == [ACCEPTED, LATER]
 
@@ -337,7 +337,7 @@ STEPS: Final = ("stage", "publish")
 async def test_a_process_that_dies_as_it_places_a_file_neither_loses_nor_doubles_it(
     site: Site, monkeypatch: pytest.MonkeyPatch, step: str, done: bool, taken: bool
 ) -> None:
-    """``done``: it dies right after the step, else right before; ``taken``: somebody submits the file meanwhile."""
+    """``done``: crash just after the step rather than just before; ``taken``: the file is uploaded meanwhile."""
     one = Evidence(AMY, "E1", "Tea", "2026-06-01", "")
 
     async def die(*given: Any) -> None:
@@ -465,7 +465,7 @@ def test_no_file_holds_two_rows_of_one_person_and_certification(
     rows = [row for row in made if not isinstance(row, str)]
     assert len(rows) == len(batch)
     files = []
-    while rows:  # what is chosen is taken; the rest waits for the next file
+    while rows:  # selected rows are sent; the rest wait for the next file
         chosen = select_rows(rows, limit)
         files.append(list(csv.reader(io.StringIO(render_csv(chosen, settings).decode(), newline=""))))
         rows = [row for row in rows if row.digest not in {one.digest for one in chosen}]
@@ -489,7 +489,7 @@ RELEASED: Final = {
     ],
     "evidence": ["08917d3903851672867d8ccf74b1570b"],
 }
-"""The file in which release 0.1.0 remembered that AMY's fire training lies in the folder and her evidence was taken."""
+"""The state file of release 0.1.0, with AMY's fire training pending and her evidence already uploaded."""
 EARLIER: Final = {"name": RELEASED["files"][0]["name"], "pending": RELEASED["files"][0]["rows"]}  # type: ignore[index]
 
 

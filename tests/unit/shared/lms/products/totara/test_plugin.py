@@ -1,4 +1,4 @@
-"""The driver ``totara-plugin`` before the sandbox's Totara, and accounts that are found by the plugin."""
+"""Driver ``totara-plugin`` against the sandbox Totara, and account lookup through the plugin."""
 
 from dataclasses import replace
 from datetime import datetime

@@ -1,4 +1,4 @@
-"""What Totara can hold, and what its answers mean."""
+"""Validating values that Totara can store, and interpreting its responses."""
 
 from dataclasses import replace
 from typing import Any

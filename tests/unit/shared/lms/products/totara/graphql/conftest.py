@@ -1,4 +1,4 @@
-"""The driver ``totara-graphql`` before the sandbox's Totara."""
+"""Fixtures for driver ``totara-graphql`` against the sandbox Totara."""
 
 import json
 from collections.abc import Callable
@@ -28,7 +28,7 @@ def rejected(code: str) -> OperationResult:
 
 
 class Wire(httpx2.AsyncBaseTransport):
-    """Counts what goes over it, and can break what comes back."""
+    """Records request bodies, and can inject a failure after the site has responded."""
 
     def __init__(self, site: SandboxTotara) -> None:
         self.inner = httpx2.ASGITransport(create_app(site))

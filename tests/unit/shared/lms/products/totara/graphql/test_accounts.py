@@ -1,4 +1,4 @@
-"""Accounts through Totara's API: each trap of it."""
+"""Managing accounts through Totara's GraphQL API, including each of its pitfalls."""
 
 import logging
 from collections.abc import Callable

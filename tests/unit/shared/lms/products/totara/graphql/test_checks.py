@@ -1,4 +1,4 @@
-"""What is found wrong with a Totara site, and with its time zone, before anything is sent."""
+"""Problems with a Totara site and its time zone that are detected before anything is sent."""
 
 from dataclasses import replace
 from typing import Any
@@ -57,7 +57,7 @@ async def test_a_field_that_holds_nothing_is_left_alone_and_one_that_holds_somet
 ) -> None:
     await driver.ensure_account([DATED])
     empty = replace(ZOE, fields=(ProfileField("dob", "", "date"), ProfileField("ninumber", "")))
-    for _ in range(2):  # Totara refuses to empty what is empty, and everything else with it
+    for _ in range(2):  # Totara rejects the whole update if it clears a field that is already empty
         assert await driver.update_account([empty]) == [APPLIED]
     assert site.users()[0]["fields"] == {"esrnumber": "E1"}
 

@@ -1,4 +1,4 @@
-"""People found among the accounts of a Totara site, page by page."""
+"""Finding people among the accounts of a Totara site, page by page."""
 
 import httpx2
 import pytest

@@ -1,4 +1,4 @@
-"""The driver ``totara-hr-import`` before the sandbox's HR Import."""
+"""Fixtures for driver ``totara-hr-import`` against the sandbox's HR Import."""
 
 import csv
 from pathlib import Path
@@ -54,7 +54,7 @@ async def told(driver: HrImport) -> dict[str, OperationResult]:
 
 
 async def heard(driver: HrImport) -> list[DeferredResult]:
-    """What is new, and written down."""
+    """Fetch the new deferred results and acknowledge them."""
     told = await driver.fetch_deferred_results()
     await driver.acknowledge_results()
     return told

@@ -1,4 +1,4 @@
-"""Accounts as files for HR Import: each trap of them."""
+"""Managing accounts through HR Import files, including each of their pitfalls."""
 
 from dataclasses import replace
 from datetime import timedelta

@@ -1,4 +1,4 @@
-"""The folder HR Import takes its files from: one pending file, never one over another."""
+"""HR Import's drop folder: one pending file at a time, which is never overwritten."""
 
 import json
 from contextlib import AbstractAsyncContextManager

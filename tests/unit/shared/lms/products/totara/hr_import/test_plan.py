@@ -1,4 +1,4 @@
-"""What goes into one file of HR Import, and what its log tells."""
+"""Planning the content of an HR Import file, and interpreting the import log."""
 
 import csv
 import io

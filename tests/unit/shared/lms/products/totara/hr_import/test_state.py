@@ -1,4 +1,4 @@
-"""What the driver of HR Import remembers from one process to the next."""
+"""The state that the HR Import driver keeps across restarts."""
 
 from dataclasses import replace
 from pathlib import Path
@@ -29,7 +29,7 @@ RELEASED: Final = (
     ', "rows": {"org:W1": ["97bc6dfcf7769a37017c90dc46998cab", 1795327200], '
     '"user:999-1": ["af7b992d923fb605290a51faee9bd02a", 1795328100]}, "items": {"org:W1": true}, "heard": []}'
 )
-"""The file in which release 0.1.0 remembered that it had sent ZOE and a ward."""
+"""The state file of release 0.1.0 after sending ZOE and a ward."""
 
 
 async def test_news_of_an_earlier_process_come_to_the_next(place: ImportSite, driver: HrImport) -> None:
@@ -109,10 +109,10 @@ async def test_a_site_that_deletes_users_is_left_alone_until_somebody_has_mended
     await driver.suspend(["999-1"])
     place.run()
     await driver.fetch_deferred_results()
-    assert [one.code for one in await (await place.start()).check()] == ["delete-mode"]  # another replica's, too
+    assert [one.code for one in await (await place.start()).check()] == ["delete-mode"]  # other replicas see it too
     kept = await memory.ImportState.load(place.shelf, Path("none"))
     keeping = HrImport(settings(delete_mode="keep"), place.slot, place.clock, state=kept)
-    assert await keeping.check() == []  # it suspends without asking for a deletion
+    assert await keeping.check() == []  # this mode suspends without requesting a deletion
     monkeypatch.setattr(memory, "STARTED", memory.time.time())
     assert await (await place.start()).check() == []
 
