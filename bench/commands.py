@@ -17,7 +17,7 @@ PROGRAM = shutil.which("esrbridge", path=str(Path(sys.executable).parent)) or "e
 LIBRARY = "import typer alone"
 
 
-def cost(*command: str) -> float:
+def measure_cpu_seconds(*command: str) -> float:
     """Return the CPU seconds used by a command and the child processes it waited for."""
     before = os.times()
     subprocess.run(command, check=False, capture_output=True)
@@ -26,8 +26,8 @@ def cost(*command: str) -> float:
 
 
 def main() -> None:
-    with TemporaryDirectory() as place:
-        folder = str(Path(place) / "demo")
+    with TemporaryDirectory() as temp_dir:
+        folder = str(Path(temp_dir) / "demo")
         subprocess.run([PROGRAM, "demo", folder, "--people", "200"], check=True, capture_output=True)
         commands = {
             LIBRARY: (sys.executable, "-c", "import typer"),
@@ -39,12 +39,12 @@ def main() -> None:
         costs: dict[str, list[float]] = {name: [] for name in commands}
         for _ in range(ROUNDS):
             for name, command in commands.items():
-                costs[name].append(cost(*command))
+                costs[name].append(measure_cpu_seconds(*command))
     library = statistics.median(costs[LIBRARY])
     print(f"CPU seconds: median of {ROUNDS} rounds (minimum), and ratio to importing typer")
-    for name, found in costs.items():
-        median = statistics.median(found)
-        print(f"  {name:40} {median:6.2f} ({min(found):.2f})  {median / library:5.1f}x")
+    for name, samples in costs.items():
+        median = statistics.median(samples)
+        print(f"  {name:40} {median:6.2f} ({min(samples):.2f})  {median / library:5.1f}x")
 
 
 if __name__ == "__main__":

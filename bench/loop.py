@@ -21,12 +21,14 @@ async def run(folder: Path) -> None:
     async with open_bridge(config, folder, FixedClock(datetime.fromisoformat("2026-03-02T06:00"))) as bridge:
         start = time.perf_counter()
         await bridge.until_idle()
-        taken = time.perf_counter() - start
+        elapsed = time.perf_counter() - start
         report = await collect_report(bridge)
     (file,) = report["trusts"]["901"]["files"]
     if sum(file["accounted"].values()) != file["records"]:
         raise SystemExit("some records of the file are not accounted for")
-    print(f"{file['records']:,} records in {taken:.1f} s: {file['records'] / taken:,.0f} records/s, all accounted for")
+    print(
+        f"{file['records']:,} records in {elapsed:.1f} s: {file['records'] / elapsed:,.0f} records/s, all accounted for"
+    )
 
 
 def main() -> None:

@@ -39,9 +39,9 @@ def upgrade() -> None:
 
 
 @asynccontextmanager
-async def others(engine: AsyncEngine) -> AsyncIterator[list[float]]:
+async def background_queries(engine: AsyncEngine) -> AsyncIterator[list[float]]:
     """Read a person's facts and update one in a loop; yield the list that collects the durations."""
-    took: list[float] = []
+    durations: list[float] = []
     read = text("SELECT count(*) FROM people.facts WHERE vpd = '999' AND owner = :owner")
     change = text(
         "UPDATE people.facts SET file_no = file_no + 1 WHERE vpd = '999' AND entity = 'assignment' AND key = :key"
@@ -51,46 +51,46 @@ async def others(engine: AsyncEngine) -> AsyncIterator[list[float]]:
         number = 0
         while True:
             number = (number + 7919) % FACTS
-            since = time.perf_counter()
+            started = time.perf_counter()
             async with engine.begin() as connection:
                 await connection.execute(read, {"owner": str(number // 8)})
                 await connection.execute(change, {"key": str(number)})
-            took.append(time.perf_counter() - since)
+            durations.append(time.perf_counter() - started)
 
-    running = asyncio.create_task(work())
+    task = asyncio.create_task(work())
     await asyncio.sleep(1)
-    took.clear()
+    durations.clear()
     try:
-        yield took
+        yield durations
     finally:
-        running.cancel()
-        await asyncio.gather(running, return_exceptions=True)
+        task.cancel()
+        await asyncio.gather(task, return_exceptions=True)
 
 
-async def measure(engine: AsyncEngine, what: str, work: Awaitable[object]) -> None:
-    async with others(engine) as took:
-        since = time.perf_counter()
+async def measure(engine: AsyncEngine, label: str, work: Awaitable[object]) -> None:
+    async with background_queries(engine) as durations:
+        started = time.perf_counter()
         await work
-        seconds = time.perf_counter() - since
-    took.sort()
-    longest, median = took[-1] * 1000, took[len(took) // 2] * 1000
-    print(f"| {what} | {seconds:.1f} s | {longest:.0f} ms | {median:.1f} ms |", flush=True)
+        seconds = time.perf_counter() - started
+    durations.sort()
+    longest, median = durations[-1] * 1000, durations[len(durations) // 2] * 1000
+    print(f"| {label} | {seconds:.1f} s | {longest:.0f} ms | {median:.1f} ms |", flush=True)
 
 
-def with_one_migration_more(folder: Path) -> None:
+def add_index_migration(folder: Path) -> None:
     (folder / "9999_facts_by_file.py").write_text(_MIGRATION.format(newest=get_head_revision("people")))
-    inner = migrating.build_alembic_config
+    original = migrating.build_alembic_config
 
     def config_for(service, connection=None):  # noqa: ANN001, ANN202
-        config = inner(service, connection)
-        own = Path(migrating.__file__).parents[2] / "services" / service / "migrations" / "versions"
-        config.set_main_option("version_locations", f"{own}:{folder}")
+        config = original(service, connection)
+        versions_dir = Path(migrating.__file__).parents[2] / "services" / service / "migrations" / "versions"
+        config.set_main_option("version_locations", f"{versions_dir}:{folder}")
         return config
 
     migrating.build_alembic_config = config_for
 
 
-async def later(report: AsyncConnection) -> None:
+async def roll_back_after_delay(report: AsyncConnection) -> None:
     """End a transaction after twenty seconds."""
     await asyncio.sleep(20)
     await report.rollback()
@@ -113,14 +113,14 @@ async def run(url: str, folder: Path) -> None:
         await connection.execute(text("DROP POLICY one_trust ON people.facts"))
     async with engine.connect() as report:
         await report.execute(text("SELECT FROM people.facts LIMIT 1"))
-        ends = asyncio.create_task(later(report))
+        rollback_task = asyncio.create_task(roll_back_after_delay(report))
         await measure(engine, "a change of the table, which a report holds", migrating.migrate(engine, PASSWORDS))
-        await ends
-    with_one_migration_more(folder)
+        await rollback_task
+    add_index_migration(folder)
     await measure(engine, "a new index of the table", migrating.migrate(engine, PASSWORDS, ["people"]))
     await engine.dispose()
 
 
 if __name__ == "__main__":
-    with tempfile.TemporaryDirectory() as place, postgres(Path(place) / "postgres", prefer_wheel=True) as server:
-        asyncio.run(run(server.url, Path(place)))
+    with tempfile.TemporaryDirectory() as temp_dir, postgres(Path(temp_dir) / "postgres", prefer_wheel=True) as server:
+        asyncio.run(run(server.url, Path(temp_dir)))

@@ -27,7 +27,7 @@ from pathlib import Path
 from pamqp import commands
 from sqlalchemy.ext.asyncio import AsyncEngine
 
-from bench.raw import RawClient, plain_message
+from bench.raw import RawClient, encode_plain_message
 from esrbridge.local import LocalRabbitMQ, postgres, rabbitmq
 from sandbox.esr.system import SandboxEsr
 from services.ingest import main as ingest
@@ -51,12 +51,12 @@ PEOPLE = int(os.environ.get("ESRBRIDGE_BENCH_PEOPLE", "10000"))
 ROUNDS = int(os.environ.get("ESRBRIDGE_BENCH_ROUNDS", "5"))
 WINDOW = 500
 DAY = date(2026, 3, 2)
-FOREVER = 100_000_000
+UNLIMITED = 100_000_000
 
 Run = Callable[[], Awaitable[float]]
 
 
-class Capture(MemoryBroker):
+class CapturingBroker(MemoryBroker):
     """A broker that records the messages published to it."""
 
     def __init__(self) -> None:
@@ -74,7 +74,7 @@ class Bench:
     broker: RabbitBroker
     component: Component
 
-    async def take_files(self) -> None:
+    async def admit_files(self) -> None:
         """Scan the inbox folders and admit the files in them."""
         for job in self.component.jobs:
             if job.name in ("door", "judge"):
@@ -91,9 +91,9 @@ class Bench:
 
     def purge(self) -> None:
         for queue in ("raw", *(queue.name for queue in self.broker.topology.queues)):
-            self.raw.ask(commands.Queue.Purge(queue=queue), commands.Queue.PurgeOk)
+            self.raw.call(commands.Queue.Purge(queue=queue), commands.Queue.PurgeOk)
 
-    def broker_seconds(self) -> float:
+    def read_broker_cpu_seconds(self) -> float:
         """CPU seconds the broker has used."""
         assert self.server.node is not None
         pid = int((self.server.node.folder / "server.pid").read_text())
@@ -102,32 +102,32 @@ class Bench:
 
 
 @asynccontextmanager
-async def prepared(folder: Path) -> AsyncIterator[tuple[Bench, list[Message]]]:
+async def prepare_bench(folder: Path) -> AsyncIterator[tuple[Bench, list[Message]]]:
     """Start the servers, admit a full file and capture the messages that it produces."""
     esr = SandboxEsr(folder / "esr.sqlite", VPD)
     esr.populate(PEOPLE, DAY)
     esr.write_full(folder / VPD / "from-esr", DAY)
-    topology = Topology(queue_length=FOREVER)
-    splitter.MAX_IN_FLIGHT = splitter.MAX_IN_FLIGHT_SHARED = FOREVER  # type: ignore[misc]
+    topology = Topology(queue_length=UNLIMITED)
+    splitter.MAX_IN_FLIGHT = splitter.MAX_IN_FLIGHT_SHARED = UNLIMITED  # type: ignore[misc]
     with postgres(folder / "postgres", prefer_wheel=True) as database, rabbitmq(folder / "rabbitmq") as server:
         engine = make_engine(database.url, name="bench")
         await migrate(engine, dict.fromkeys(SERVICES, "bench"))
         broker = RabbitBroker(server.url, topology)
         await broker.start()
-        capture = Capture()
+        capture = CapturingBroker()
         raw = RawClient(server.url)
         raw.declare("raw")
-        rehearsal = Bench(server, raw, broker, _component(engine, capture, folder))
-        await rehearsal.take_files()
+        rehearsal = Bench(server, raw, broker, _build_component(engine, capture, folder))
+        await rehearsal.admit_files()
         await rehearsal.split()
-        bench = Bench(server, raw, broker, _component(engine, broker, folder))
+        bench = Bench(server, raw, broker, _build_component(engine, broker, folder))
         yield bench, [message for message in capture.messages if message.file_no and message.line]
         raw.close()
         await broker.stop()
         await engine.dispose()
 
 
-def _component(engine: AsyncEngine, broker: Broker, folder: Path) -> Component:
+def _build_component(engine: AsyncEngine, broker: Broker, folder: Path) -> Component:
     clock = FixedClock(datetime(2026, 3, 2, 6))
     work = UnitOfWorkFactory("ingest", engine, broker, clock)
     config = BridgeConfig(trusts=(TrustConfig(vpd=VPD),))
@@ -140,7 +140,7 @@ async def measure(bench: Bench, messages: list[Message]) -> None:
     frames = FrameEncoder(1, 131_072, lambda *_: True)
     windows = [messages[start : start + WINDOW] for start in range(0, len(messages), WINDOW)]
     shaped = [b"".join(map(frames.encode, window)) for window in windows]
-    plain = [plain_message("", "raw", b"x" * 300) * len(window) for window in windows]
+    plain = [encode_plain_message("", "raw", b"x" * 300) * len(window) for window in windows]
     sizes = [len(window) for window in windows]
 
     async def broker() -> float:
@@ -151,39 +151,43 @@ async def measure(bench: Bench, messages: list[Message]) -> None:
     async def raw() -> float:
         return bench.raw.publish(plain, sizes)
 
-    async def through() -> float:
+    async def publish_shaped() -> float:
         return bench.raw.publish(shaped, sizes)
 
-    ways: dict[str, Run] = {"raw": raw, "shaped": through, "broker": broker, "file": bench.split}
-    taken: dict[str, list[tuple[float, float, float]]] = {name: [] for name in ways}
+    methods: dict[str, Run] = {"raw": raw, "shaped": publish_shaped, "broker": broker, "file": bench.split}
+    timings: dict[str, list[tuple[float, float, float]]] = {name: [] for name in methods}
     for _ in range(ROUNDS):
-        for name, way in ways.items():
-            ours, theirs = time.process_time(), bench.broker_seconds()
-            seconds = await way()
-            taken[name].append((seconds, time.process_time() - ours, bench.broker_seconds() - theirs))
+        for name, method in methods.items():
+            client_cpu, broker_cpu = time.process_time(), bench.read_broker_cpu_seconds()
+            seconds = await method()
+            timings[name].append(
+                (seconds, time.process_time() - client_cpu, bench.read_broker_cpu_seconds() - broker_cpu)
+            )
             bench.purge()
-    _print(messages, taken)
+    _report(messages, timings)
 
 
-def _print(messages: list[Message], taken: dict[str, list[tuple[float, float, float]]]) -> None:
+def _report(messages: list[Message], timings: dict[str, list[tuple[float, float, float]]]) -> None:
     count = len(messages)
     size = sum(len(message.body) for message in messages) / count
     print(f"{count:,} messages with bodies of {size:.0f} bytes (raw: 300), {ROUNDS} rounds in turn, medians")
-    medians = {name: [statistics.median(column) for column in zip(*rows, strict=True)] for name, rows in taken.items()}
-    for name, (seconds, ours, theirs) in medians.items():
+    medians = {
+        name: [statistics.median(column) for column in zip(*rows, strict=True)] for name, rows in timings.items()
+    }
+    for name, (seconds, client_cpu, broker_cpu) in medians.items():
         print(
             f"  {name:8} {count / seconds:8,.0f}/s   {medians['raw'][0] / seconds:5.2f} of raw"
             f"   {medians['shaped'][0] / seconds:5.2f} of shaped"
-            f"   CPU a message: client {1e6 * ours / count:5.1f} us, broker {1e6 * theirs / count:5.1f} us"
+            f"   CPU a message: client {1e6 * client_cpu / count:5.1f} us, broker {1e6 * broker_cpu / count:5.1f} us"
         )
     results = Path(__file__).parent / "results"
     results.mkdir(exist_ok=True)
-    figures = {"python": sys.version, "messages": count, "seconds, client CPU, broker CPU": taken}
+    figures = {"python": sys.version, "messages": count, "seconds, client CPU, broker CPU": timings}
     (results / "publish.json").write_text(json.dumps(figures, indent=2))
 
 
 async def run(folder: Path) -> None:
-    async with prepared(folder) as (bench, messages):
+    async with prepare_bench(folder) as (bench, messages):
         await measure(bench, messages)
 
 

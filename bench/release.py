@@ -19,12 +19,12 @@ from statistics import median
 from typing import Any, Final
 
 from bench import sizing
-from bench.national.report import DOCUMENT, machine
+from bench.national.report import DOCUMENT, format_machine
 from bench.national.sizes import RESULTS
 from bench.sizing import Cost
 
-HERE: Final = Path(__file__).parents[1]
-FIRST: Final = "efb387d"
+REPO_ROOT: Final = Path(__file__).parents[1]
+FIRST_RELEASE: Final = "efb387d"
 """The first commit that was released."""
 
 BEGIN: Final = "<!-- compared: written by `make bench-release`, not by hand -->"
@@ -38,12 +38,12 @@ class Figure:
     """A figure to compare. ``extract`` reads it from the results of a run."""
 
     stage: str
-    what: str
-    of: Callable[[Results], float]
+    label: str
+    extract: Callable[[Results], float]
     less_is_better: bool = False
 
 
-def _cost(results: Results, *names: str) -> float:
+def _cpu_per_record(results: Results, *names: str) -> float:
     """Return the CPU microseconds per record of the named processes, or of all of them."""
     run = results["alone"]
     used = run["cpu seconds"]
@@ -51,60 +51,80 @@ def _cost(results: Results, *names: str) -> float:
 
 
 FIGURES: Final = (
-    Figure("alone", "records a second, the whole", lambda said: said["alone"]["per second"]),
-    Figure("alone", "µs of processor time a record", _cost, less_is_better=True),
-    Figure("alone", "of that, RabbitMQ", lambda said: _cost(said, "rabbitmq"), less_is_better=True),
-    Figure("alone", "of that, PostgreSQL", lambda said: _cost(said, "postgres"), less_is_better=True),
+    Figure("alone", "records a second, the whole", lambda results: results["alone"]["per second"]),
+    Figure("alone", "µs of processor time a record", _cpu_per_record, less_is_better=True),
+    Figure("alone", "of that, RabbitMQ", lambda results: _cpu_per_record(results, "rabbitmq"), less_is_better=True),
+    Figure("alone", "of that, PostgreSQL", lambda results: _cpu_per_record(results, "postgres"), less_is_better=True),
     *(
-        Figure("alone", f"of that, `{name}`", lambda said, name=name: _cost(said, name), less_is_better=True)
+        Figure(
+            "alone",
+            f"of that, `{name}`",
+            lambda results, name=name: _cpu_per_record(results, name),
+            less_is_better=True,
+        )
         for name in ("ingest", "people", "competency", "outbound", "console")
     ),
-    Figure("alone", "MiB of the largest process", lambda said: _largest(said["alone"]), less_is_better=True),
-    Figure("latency", "ms for a changes file, median", lambda said: said["latency"]["quiet"]["p50 ms"], True),
-    Figure("latency", "ms for a changes file, 99th percentile", lambda said: said["latency"]["quiet"]["p99 ms"], True),
-    Figure("dead", "replay, of first processing", lambda said: said["dead letters"]["of first"]),
+    Figure(
+        "alone",
+        "MiB of the largest process",
+        lambda results: _largest_process_mib(results["alone"]),
+        less_is_better=True,
+    ),
+    Figure("latency", "ms for a changes file, median", lambda results: results["latency"]["quiet"]["p50 ms"], True),
+    Figure(
+        "latency", "ms for a changes file, 99th percentile", lambda results: results["latency"]["quiet"]["p99 ms"], True
+    ),
+    Figure("dead", "replay, of first processing", lambda results: results["dead letters"]["of first"]),
 )
 
 
-def _largest(run: Results) -> float:
+def _largest_process_mib(run: Results) -> float:
     servers = ("postgres", "rabbitmq")
     return float(max(mib for name, mib in run["peak MiB"].items() if name not in servers))
 
 
 def main(arguments: Sequence[str] | None = None) -> None:
     parser = argparse.ArgumentParser(prog="python -m bench.release", description="Compare with a former release.")
-    parser.add_argument("--release", default=FIRST, help="commit or tag to compare with (%(default)s)")
+    parser.add_argument("--release", default=FIRST_RELEASE, help="commit or tag to compare with (%(default)s)")
     parser.add_argument("--rounds", type=int, default=3, help="runs of each side (%(default)s)")
     parser.add_argument("--records", type=int, default=30_000, help="records in the end-to-end run (%(default)s)")
     parser.add_argument("--only", default="alone", help="stages to run, from alone,latency,dead (%(default)s)")
     parser.add_argument("--brief", action="store_true", help="skip the stages that earlier releases do not have")
     options = parser.parse_args(arguments)
-    sides = {options.release: release(options.release), "now": HERE}
+    sides = {options.release: prepare_release(options.release), "now": REPO_ROOT}
     runs: dict[str, list[Results]] = {name: [] for name in sides}
     for _ in range(options.rounds):
         for name, tree in sides.items():
             runs[name].append(measure(tree, options.only, options.records))
             print(".", end="", file=sys.stderr, flush=True)
-    by_itself = measure(HERE, "again,idle", options.records) if not options.brief else {}
+    current_only = measure(REPO_ROOT, "again,idle", options.records) if not options.brief else {}
     print(file=sys.stderr)
     RESULTS.mkdir(parents=True, exist_ok=True)
-    (RESULTS / "release.json").write_text(json.dumps(runs | {"by itself": by_itself}, indent=1) + "\n")
-    told = [table(runs, options.release, options.only.split(","))]
-    if by_itself:
-        cost = cost_of([run["alone"] for run in runs["now"]], by_itself["again"])
-        told = [machine(by_itself), *told, new_figures(by_itself), sizing.carries(cost), sizing.nights(cost)]
-        document("\n\n".join(told))
-    print("\n\n".join(told))
+    (RESULTS / "release.json").write_text(json.dumps(runs | {"by itself": current_only}, indent=1) + "\n")
+    sections = [format_comparison(runs, options.release, options.only.split(","))]
+    if current_only:
+        cost = compute_cost([run["alone"] for run in runs["now"]], current_only["again"])
+        sections = [
+            format_machine(current_only),
+            *sections,
+            format_new_figures(current_only),
+            sizing.format_capacity_table(cost),
+            sizing.format_duration_table(cost),
+        ]
+        update_document("\n\n".join(sections))
+    print("\n\n".join(sections))
 
 
-def release(commit: str) -> Path:
+def prepare_release(commit: str) -> Path:
     """Return a folder with a release and its environment, creating it if necessary."""
-    sha = subprocess.check_output(["git", "rev-parse", "--short", f"{commit}^{{commit}}"], cwd=HERE, text=True).strip()
-    tree = HERE / ".cache" / "releases" / sha
+    sha = subprocess.check_output(
+        ["git", "rev-parse", "--short", f"{commit}^{{commit}}"], cwd=REPO_ROOT, text=True
+    ).strip()
+    tree = REPO_ROOT / ".cache" / "releases" / sha
     if not (tree / ".ready").exists():
         shutil.rmtree(tree, ignore_errors=True)
         tree.mkdir(parents=True)
-        archive = subprocess.check_output(["git", "archive", sha], cwd=HERE)
+        archive = subprocess.check_output(["git", "archive", sha], cwd=REPO_ROOT)
         subprocess.run(["tar", "-x", "-C", str(tree)], input=archive, check=True)
         subprocess.run(["make", "--silent", "install"], cwd=tree, check=True)
         (tree / ".ready").touch()
@@ -125,16 +145,16 @@ def measure(tree: Path, stages: str, records: int) -> Results:
         return dict(json.loads((Path(folder) / "national.json").read_text()))
 
 
-def cost_of(runs: Sequence[Results], again: Results) -> Cost:
+def compute_cost(runs: Sequence[Results], again: Results) -> Cost:
     """Return each process's cost per record: for new records (median of the runs) and for unchanged ones."""
     names = runs[0]["cpu seconds"]
     first = {name: median(run["cpu seconds"][name] / run["records"] * 1e6 for run in runs) for name in names}
     return Cost(first, {name: used / again["records"] * 1e6 for name, used in again["cpu seconds"][1].items()})
 
 
-def new_figures(said: Results) -> str:
+def format_new_figures(results: Results) -> str:
     """Format the figures that earlier releases do not measure."""
-    again, idle = said["again"], said["idle"]
+    again, idle = results["again"], results["idle"]
     return (
         f"* A full file of {again['records']:,} records, 99 % of them known, takes 1/{again['times as fast']:.1f} of "
         f"the time of the first, and 1/{again['times less cpu']:.1f} of its processor time.\n"
@@ -144,7 +164,7 @@ def new_figures(said: Results) -> str:
     )
 
 
-def document(text: str) -> None:
+def update_document(text: str) -> None:
     """Write the figures between the markers in the document."""
     before, begin, rest = DOCUMENT.read_text().partition(BEGIN)
     _, end, after = rest.partition(END)
@@ -153,16 +173,16 @@ def document(text: str) -> None:
     DOCUMENT.write_text(f"{before}{BEGIN}\n\n{text}\n\n{END}{after}")
 
 
-def table(runs: Mapping[str, Sequence[Results]], former: str, stages: Sequence[str]) -> str:
+def format_comparison(runs: Mapping[str, Sequence[Results]], baseline: str, stages: Sequence[str]) -> str:
     """Return a table of both sides' medians and the working tree's improvement factor per round."""
-    rows = [f"| | {former} | now | times better | from round to round |", "|---|---:|---:|---:|---:|"]
-    for figure in (one for one in FIGURES if one.stage in stages):
-        before, now = ([figure.of(run) for run in runs[side]] for side in (former, "now"))
-        better = sorted(
-            then / this if figure.less_is_better else this / then for then, this in zip(before, now, strict=True)
+    rows = [f"| | {baseline} | now | times better | from round to round |", "|---|---:|---:|---:|---:|"]
+    for figure in (candidate for candidate in FIGURES if candidate.stage in stages):
+        before, now = ([figure.extract(run) for run in runs[side]] for side in (baseline, "now"))
+        ratios = sorted(old / new if figure.less_is_better else new / old for old, new in zip(before, now, strict=True))
+        spread = f"{ratios[0]:.2f} to {ratios[-1]:.2f}"
+        rows.append(
+            f"| {figure.label} | {median(before):,.4g} | {median(now):,.4g} | {median(ratios):.2f} | {spread} |"
         )
-        spread = f"{better[0]:.2f} to {better[-1]:.2f}"
-        rows.append(f"| {figure.what} | {median(before):,.4g} | {median(now):,.4g} | {median(better):.2f} | {spread} |")
     return "\n".join(rows)
 
 

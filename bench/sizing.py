@@ -19,10 +19,10 @@ CHANGES: Final = 300
 
 TRUSTS: Final = (30, 300)
 CORES: Final = (2, 8, 16)
-USED: Final = 0.8
+CPU_UTILISATION: Final = 0.8
 """Fraction of the cores in use: the components sometimes wait for each other."""
 
-ONE_AT_A_TIME: Final = ("ingest", "people", "competency", "outbound")
+SINGLE_CORE_SERVICES: Final = ("ingest", "people", "competency", "outbound")
 """Processes that use at most one core each and are scaled with replicas."""
 
 
@@ -36,37 +36,37 @@ class Cost:
     """For an unchanged record."""
 
 
-def carries(cost: Cost) -> str:
+def format_capacity_table(cost: Cost) -> str:
     """Return a table of the maximum throughput of each component on one core."""
     rows = ["| One core of | carries at most, records a second |", "|---|---:|"]
-    names = {name: f"`{name}`, one replica" for name in ONE_AT_A_TIME}
+    names = {name: f"`{name}`, one replica" for name in SINGLE_CORE_SERVICES}
     names |= {"rabbitmq": "RabbitMQ, which takes several", "postgres": "PostgreSQL, which takes several"}
-    for name, shown in names.items():
-        rows.append(f"| {shown} | {_rounded(1e6 / cost.first[name]):,} |")
+    for name, label in names.items():
+        rows.append(f"| {label} | {_round_to_hundreds(1e6 / cost.first[name]):,} |")
     return "\n".join(rows)
 
 
-def nights(cost: Cost) -> str:
+def format_duration_table(cost: Cost) -> str:
     """Return a table of nightly run times by number of trusts and cores."""
-    heads = " | ".join(f"{cores} cores" for cores in CORES)
-    rows = [f"| Trusts | What comes for each | Records | {heads} |", "|---:|---|---:|" + "---:|" * len(CORES)]
+    headings = " | ".join(f"{cores} cores" for cores in CORES)
+    rows = [f"| Trusts | What comes for each | Records | {headings} |", "|---:|---|---:|" + "---:|" * len(CORES)]
     for trusts in TRUSTS:
-        for what, records, one in (
+        for scenario, records, costs in (
             (f"a changes file of {CHANGES}", CHANGES, cost.first),
             ("a full file that is known but for 1 %", RECORDS, cost.again),
             ("its first full file", RECORDS, cost.first),
         ):
-            seconds = trusts * records * sum(one.values()) / 1e6
-            times = " | ".join(_time(seconds / cores / USED) for cores in CORES)
-            rows.append(f"| {trusts} | {what} | {trusts * records:,} | {times} |")
+            seconds = trusts * records * sum(costs.values()) / 1e6
+            times = " | ".join(_format_duration(seconds / cores / CPU_UTILISATION) for cores in CORES)
+            rows.append(f"| {trusts} | {scenario} | {trusts * records:,} | {times} |")
     return "\n".join(rows)
 
 
-def _rounded(number: float) -> int:
+def _round_to_hundreds(number: float) -> int:
     return round(number / 100) * 100
 
 
-def _time(seconds: float) -> str:
+def _format_duration(seconds: float) -> str:
     """Format a duration in seconds, minutes or hours."""
     if seconds < 60:
         return f"{max(1, round(seconds))} s"

@@ -36,17 +36,17 @@ server.serve_forever()
 """
 
 
-async def seconds(folder: Path, share: float) -> float:
+async def measure_cpu_seconds(folder: Path, sample_rate: float) -> float:
     """Return the processor time of one run."""
     write_simulation(folder, trusts=1, people=PEOPLE, days=0, seed=1, start=date(2026, 3, 2))
     clock = FixedClock(datetime.fromisoformat("2026-03-02T06:00"))
     async with open_bridge(load_config(folder / "bridge.yaml"), folder, clock) as bridge:
-        TRACER.start("bench", share)
-        began = time.process_time()
+        TRACER.start("bench", sample_rate)
+        started = time.process_time()
         await bridge.until_idle()
-        taken = time.process_time() - began
+        cpu_seconds = time.process_time() - started
         TRACER.stop()
-    return taken
+    return cpu_seconds
 
 
 def main() -> None:
@@ -55,12 +55,12 @@ def main() -> None:
     ratios = []
     try:
         for number in range(ROUNDS + 1):
-            taken = {}
-            for share in (0.0, SHARE) if number % 2 else (SHARE, 0.0):
+            cpu_seconds = {}
+            for sample_rate in (0.0, SHARE) if number % 2 else (SHARE, 0.0):
                 with tempfile.TemporaryDirectory() as folder:
-                    taken[share] = asyncio.run(seconds(Path(folder), share))
+                    cpu_seconds[sample_rate] = asyncio.run(measure_cpu_seconds(Path(folder), sample_rate))
             if number:  # the first round warms up
-                ratios.append(taken[SHARE] / taken[0.0])
+                ratios.append(cpu_seconds[SHARE] / cpu_seconds[0.0])
     finally:
         collector.kill()
         collector.wait()

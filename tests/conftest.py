@@ -36,13 +36,13 @@ settings.register_profile(
 settings.load_profile("esrbridge")
 
 
-LOGS: Final = structlog.get_config()
+DEFAULT_LOG_CONFIG: Final = structlog.get_config()
 
 
 @pytest.fixture(autouse=True, scope="module")
 def _logs_as_at_first() -> None:
     """Restore the default logging configuration, which other modules' fixtures change by running commands."""
-    structlog.configure(**LOGS)
+    structlog.configure(**DEFAULT_LOG_CONFIG)
 
 
 @pytest.fixture(autouse=True)

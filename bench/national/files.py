@@ -14,34 +14,34 @@ from typing import Any, Final
 from sandbox.catalogue import NATIONAL
 from sandbox.esr.format import END_OF_TIME, NEVER, format_record
 
-HELD: Final = 8
+COMPETENCES_PER_PERSON: Final = 8
 """Competences a person holds, of the eleven subjects."""
 
-PER_PERSON: Final = 2 + HELD
+RECORDS_PER_PERSON: Final = 2 + COMPETENCES_PER_PERSON
 SUBJECTS: Final = NATIONAL[2:13]
 """Eleven subjects. The last maps to no certification, so that evidence is produced too."""
 
-MAPPED: Final = [one for one in SUBJECTS if one.certification]
+MAPPED: Final = [subject for subject in SUBJECTS if subject.certification]
 DAY: Final = date(2026, 3, 2)
 NOW: Final = "2026-03-02T06:00"
 """The fixed time of the business clock."""
 
 ORGANISATIONS: Final = 20
 POSITIONS: Final = 60
-PLACES: Final = 1 + ORGANISATIONS + POSITIONS + len(SUBJECTS)
+REFERENCE_RECORDS: Final = 1 + ORGANISATIONS + POSITIONS + len(SUBJECTS)
 """Number of records in a full file that are not about a person."""
 
-SAME: Final = 100
+CHANGED_ONE_IN: Final = 100
 """One in this many people differs from the previous full file."""
 
-_FIRST_PERSON: Final = 1_000_000
-_BORN: Final = [f"{date(1958, 1, 1) + timedelta(days=day):%Y%m%d}" for day in range(16_000)]
-_ACHIEVED: Final = [f"{DAY - timedelta(days=day):%Y%m%d}" for day in range(30, 330)]
+_FIRST_PERSON_ID: Final = 1_000_000
+_BIRTH_DATES: Final = [f"{date(1958, 1, 1) + timedelta(days=day):%Y%m%d}" for day in range(16_000)]
+_ACHIEVED_DATES: Final = [f"{DAY - timedelta(days=day):%Y%m%d}" for day in range(30, 330)]
 _CHUNK: Final = 2_000
 
 
 @dataclass(frozen=True, slots=True)
-class Written:
+class GeneratedFile:
     """A generated file and the counts that processing it must produce."""
 
     vpd: str
@@ -52,47 +52,62 @@ class Written:
     evidence: int
 
 
-def people_for(records: int) -> int:
+def count_people_for(records: int) -> int:
     """Return the number of people in a full file of about ``records`` records."""
-    return max(1, (records - PLACES) // PER_PERSON)
+    return max(1, (records - REFERENCE_RECORDS) // RECORDS_PER_PERSON)
 
 
-def trust_section(vpd: str, lms: dict[str, Any]) -> dict[str, Any]:
+def build_trust_section(vpd: str, lms: dict[str, Any]) -> dict[str, Any]:
     """Return a trust's section of ``bridge.yaml``."""
-    mappings = [{"competence": one.name, "certification": one.certification} for one in MAPPED]
+    mappings = [{"competence": subject.name, "certification": subject.certification} for subject in MAPPED]
     calendar = {"full_files_a_week": "0"}
     return {"vpd": vpd, "name": f"Invented Trust {vpd}", "mappings": mappings, "lms": lms, "calendar": calendar}
 
 
-def write_full(folder: Path, vpd: str, people: int, number: int = 1) -> Written:
+def write_full(folder: Path, vpd: str, people: int, number: int = 1) -> GeneratedFile:
     """Write a trust's full file atomically and return it.
 
     From number 2 on it repeats the first, except that one person in a hundred has new details and renewed competences.
     """
-    count = PLACES + people * PER_PERSON
-    previous = NEVER if number == 1 else _moment(number - 2)
-    path = _put(folder, vpd, "CSF", number, previous, _moment(number - 1), _full(vpd, people, number), count)
-    evidence = sum(not SUBJECTS[(n + k) % len(SUBJECTS)].certification for n in range(people) for k in range(HELD))
-    return Written(vpd, path, count, people, people * HELD - evidence, evidence)
+    count = REFERENCE_RECORDS + people * RECORDS_PER_PERSON
+    previous = NEVER if number == 1 else _format_window_end(number - 2)
+    path = _write_file(
+        folder,
+        vpd,
+        "CSF",
+        number,
+        previous,
+        _format_window_end(number - 1),
+        _generate_full_body(vpd, people, number),
+        count,
+    )
+    evidence = sum(
+        not SUBJECTS[(n + k) % len(SUBJECTS)].certification
+        for n in range(people)
+        for k in range(COMPETENCES_PER_PERSON)
+    )
+    return GeneratedFile(vpd, path, count, people, people * COMPETENCES_PER_PERSON - evidence, evidence)
 
 
-def write_changes(folder: Path, vpd: str, number: int, people: int, records: int) -> Written:
+def write_changes(folder: Path, vpd: str, number: int, people: int, records: int) -> GeneratedFile:
     """Write changes file ``number`` (2 or more): 10 % people, 10 % assignments, the rest renewals."""
-    some = records // 10
-    chosen = [(number * some + one) % people for one in range(some)]
-    learning = [(n, k) for k in range(HELD) for n in chosen]
+    changed_count = records // 10
+    chosen = [(number * changed_count + offset) % people for offset in range(changed_count)]
+    learning = [(n, k) for k in range(COMPETENCES_PER_PERSON) for n in chosen]
     texts = [
-        *(_PERSON % (_person(vpd, n) | {"version": number}) for n in chosen),
-        *(_ASSIGNMENT % (_person(vpd, n) | {"fte": "%.2f" % (0.1 + number % 90 / 100)}) for n in chosen),
-        *(_learnt(n, k, number) for n, k in learning),
+        *(_PERSON % (_build_person_values(vpd, n) | {"version": number}) for n in chosen),
+        *(_ASSIGNMENT % (_build_person_values(vpd, n) | {"fte": "%.2f" % (0.1 + number % 90 / 100)}) for n in chosen),
+        *(_format_competence(n, k, number) for n, k in learning),
     ]
     body = iter(["".join(texts).encode("iso-8859-1")])
-    path = _put(folder, vpd, "CSC", number, _moment(number - 2), _moment(number - 1), body, len(texts))
+    path = _write_file(
+        folder, vpd, "CSC", number, _format_window_end(number - 2), _format_window_end(number - 1), body, len(texts)
+    )
     evidence = sum(not SUBJECTS[(n + k) % len(SUBJECTS)].certification for n, k in learning)
-    return Written(vpd, path, len(texts), some, len(learning) - evidence, evidence)
+    return GeneratedFile(vpd, path, len(texts), changed_count, len(learning) - evidence, evidence)
 
 
-def _put(
+def _write_file(
     folder: Path, vpd: str, kind: str, number: int, previous: str, current: str, body: Iterator[bytes], count: int
 ) -> Path:
     path = folder / vpd / "from-esr" / f"CS_{vpd}_CST_{kind}_{DAY:%Y%m%d}_{number:08d}.DAT"
@@ -106,34 +121,36 @@ def _put(
     return path
 
 
-def _moment(minutes: int) -> str:
+def _format_window_end(minutes: int) -> str:
     """Return the end of a window: each file's is a minute after the one before."""
     return f"{datetime(2026, 3, 2) + timedelta(minutes=minutes):%Y%m%d %H%M%S}"
 
 
-def _full(vpd: str, people: int, number: int) -> Iterator[bytes]:
+def _generate_full_body(vpd: str, people: int, number: int) -> Iterator[bytes]:
     def version(n: int) -> int:
-        return number - 1 if n % SAME == 0 else 0
+        return number - 1 if n % CHANGED_ONE_IN == 0 else 0
 
-    yield "".join(_places()).encode()
+    yield "".join(_generate_reference_records()).encode()
     for template in (_PERSON, _ASSIGNMENT):
         for start in range(0, people, _CHUNK):
             numbers = range(start, min(start + _CHUNK, people))
-            texts = [template % _person(vpd, n, 1 + version(n)) for n in numbers]
+            texts = [template % _build_person_values(vpd, n, 1 + version(n)) for n in numbers]
             yield "".join(texts).encode("iso-8859-1")
     for start in range(0, people, _CHUNK):
         numbers = range(start, min(start + _CHUNK, people))
-        yield "".join([_learnt(n, k, version(n)) for n in numbers for k in range(HELD)]).encode("iso-8859-1")
+        yield "".join(
+            [_format_competence(n, k, version(n)) for n in numbers for k in range(COMPETENCES_PER_PERSON)]
+        ).encode("iso-8859-1")
 
 
-def _person(vpd: str, n: int, version: int = 1) -> dict[str, Any]:
+def _build_person_values(vpd: str, n: int, version: int = 1) -> dict[str, Any]:
     """Return the template values for person ``n``; NI number and name with birth date are unique."""
-    family, given = divmod(n, len(_BORN))
+    family, birth_index = divmod(n, len(_BIRTH_DATES))
     return {
-        "id": _FIRST_PERSON + n,
+        "id": _FIRST_PERSON_ID + n,
         "n": n,
         "vpd": vpd,
-        "born": _BORN[given],
+        "born": _BIRTH_DATES[birth_index],
         "name": "Sample" + chr(97 + family // 26 % 26) + chr(97 + family % 26),
         "ni": f"QQ{n % 1_000_000:06d}{'ABCD'[n // 1_000_000 % 4]}",
         "position": 600_000 + n % POSITIONS,
@@ -143,34 +160,39 @@ def _person(vpd: str, n: int, version: int = 1) -> dict[str, Any]:
     }
 
 
-def _learnt(n: int, k: int, version: int = 0) -> str:
+def _format_competence(n: int, k: int, version: int = 0) -> str:
     """Return the ``k``-th competence record of person ``n``; a higher version is a later renewal."""
     subject = (n + k) % len(SUBJECTS)
-    achieved = _ACHIEVED[-1 - (n + version) % len(_ACHIEVED)]
-    return _ELEMENTS[subject] % (_FIRST_PERSON + n, 10_000_000 + n * HELD + k, achieved, version % 60)
+    achieved = _ACHIEVED_DATES[-1 - (n + version) % len(_ACHIEVED_DATES)]
+    return _ELEMENTS[subject] % (
+        _FIRST_PERSON_ID + n,
+        10_000_000 + n * COMPETENCES_PER_PERSON + k,
+        achieved,
+        version % 60,
+    )
 
 
-def _places() -> Iterator[str]:
-    since = {"effective_from": "20200401", "last_update": "20200401 091200"}
+def _generate_reference_records() -> Iterator[str]:
+    dates = {"effective_from": "20200401", "last_update": "20200401 091200"}
     for n in range(ORGANISATIONS):
-        yield _line("ORA", organisation_id=500_000 + n, organisation_name=f"Invented Ward {n}", **since)
-    yield _line("LCA", location_id=700_000, location_code="Invented Site", last_update=since["last_update"])
+        yield _format_line("ORA", organisation_id=500_000 + n, organisation_name=f"Invented Ward {n}", **dates)
+    yield _format_line("LCA", location_id=700_000, location_code="Invented Site", last_update=dates["last_update"])
     for n in range(POSITIONS):
-        at = {"organisation_id": 500_000 + n % ORGANISATIONS, "hiring_status": "Active"}
-        yield _line("POA", position_id=600_000 + n, position_name=f"{n}|Staff Nurse|001|", **since, **at)
-    for one in SUBJECTS:
-        period = {"renewal_period_frequency": one.months // 12, "renewal_period_units": "Year"}
-        yield _line(
-            "CDA", competence_id=one.competence_id, competence_name=one.name, date_from="20200101", **period,
-            last_update=since["last_update"],
+        placement = {"organisation_id": 500_000 + n % ORGANISATIONS, "hiring_status": "Active"}
+        yield _format_line("POA", position_id=600_000 + n, position_name=f"{n}|Staff Nurse|001|", **dates, **placement)
+    for subject in SUBJECTS:
+        period = {"renewal_period_frequency": subject.months // 12, "renewal_period_units": "Year"}
+        yield _format_line(
+            "CDA", competence_id=subject.competence_id, competence_name=subject.name, date_from="20200101", **period,
+            last_update=dates["last_update"],
         )  # fmt: skip
 
 
-def _line(code: str, **values: object) -> str:
+def _format_line(code: str, **values: object) -> str:
     return format_record(code, {name: str(value) for name, value in values.items()}) + "\r\n"
 
 
-_PERSON: Final = _line(
+_PERSON: Final = _format_line(
     "PRA", person_id="%(id)d", effective_start="20200401", effective_end=END_OF_TIME, employee_number="2%(id)d",
     title="Dr.", last_name="%(name)s", first_name="Alder", date_of_birth="%(born)s", ni_number="%(ni)s",
     hire_date="20200401", employee_status_flag="E", system_person_type="EMP", user_person_type="Employee",
@@ -178,7 +200,7 @@ _PERSON: Final = _line(
     last_update="20260301 091200",
 )  # fmt: skip
 
-_ASSIGNMENT: Final = _line(
+_ASSIGNMENT: Final = _format_line(
     "ASA", person_id="%(id)d", assignment_id="8%(id)d", effective_start="20200401", effective_end=END_OF_TIME,
     earliest_assignment_start="20200401", assignment_type="E", assignment_number="2%(id)d",
     system_assignment_status="ACTIVE_ASSIGN", user_assignment_status="Active Assignment", primary_assignment="Y",
@@ -187,9 +209,16 @@ _ASSIGNMENT: Final = _line(
 )  # fmt: skip
 
 _ELEMENTS: Final = [
-    _line(
-        "CMA", person_id="%d", competency_element_id="%d", competency_type="PERSONAL", competency_status="ACHIEVED",
-        competency_name=one.name, date_from="%s", competence_id=one.competence_id, last_update="20260301 0912%02d",
+    _format_line(
+        "CMA",
+        person_id="%d",
+        competency_element_id="%d",
+        competency_type="PERSONAL",
+        competency_status="ACHIEVED",
+        competency_name=subject.name,
+        date_from="%s",
+        competence_id=subject.competence_id,
+        last_update="20260301 0912%02d",
     )
-    for one in SUBJECTS
-]  # fmt: skip
+    for subject in SUBJECTS
+]

@@ -11,9 +11,9 @@ from typing import Any, Final
 
 import msgspec
 
-from bench.national.files import Written
-from bench.national.servers.database import connected
-from bench.national.servers.world import World
+from bench.national.files import GeneratedFile
+from bench.national.servers.database import open_connection
+from bench.national.servers.world import Deployment
 from shared.accounting import Fate
 
 _Event = tuple[str, str, str, str, int]
@@ -24,7 +24,7 @@ class _Person(msgspec.Struct):
     revision: int = 0
 
 
-class _Said(msgspec.Struct):
+class _EventIdentity(msgspec.Struct):
     """The fields that identify an event of any type."""
 
     vpd: str = ""
@@ -35,62 +35,64 @@ class _Said(msgspec.Struct):
     revision: int = 0
 
 
-def prove(world: World, written: Sequence[Written], *, tapped: bool = True, again: bool = False) -> dict[str, int]:
+def verify_run(
+    world: Deployment, written: Sequence[GeneratedFile], *, tapped: bool = True, allow_duplicates: bool = False
+) -> dict[str, int]:
     """Return the counts, or raise SystemExit naming each one that is wrong.
 
     ``allow_duplicates``: there was an outage, so a message may have been delivered twice with the same id.
     """
-    counted = asyncio.run(_count(world, written, tapped))
-    counted["dead letters queued"] = sum(world.queues.depth(f"{name}.dead-letters") for name in _QUEUES)
-    wrong = {name: value for name, value in counted.items() if name in _MUST_BE_ZERO and value}
-    if again:
+    counts = asyncio.run(_collect_counts(world, written, tapped))
+    counts["dead letters queued"] = sum(world.queues.depth(f"{name}.dead-letters") for name in _QUEUES)
+    wrong = {name: value for name, value in counts.items() if name in _MUST_BE_ZERO and value}
+    if allow_duplicates:
         wrong.pop("events said twice", None)
     if wrong:
-        raise SystemExit(f"verification failed: {wrong} of {counted}")
-    return counted
+        raise SystemExit(f"verification failed: {wrong} of {counts}")
+    return counts
 
 
-async def _count(world: World, written: Sequence[Written], tapped: bool) -> dict[str, int]:
-    async with connected(world.url) as connection:
-        counted = {name: await connection.fetchval(query) for name, query in _ASKED.items()}
-        counted |= await _files(connection, written)
+async def _collect_counts(world: Deployment, written: Sequence[GeneratedFile], tapped: bool) -> dict[str, int]:
+    async with open_connection(world.url) as connection:
+        counts = {name: await connection.fetchval(query) for name, query in _STATE_QUERIES.items()}
+        counts |= await _check_files(connection, written)
         if tapped:
-            await connection.execute(_TABLE)
-            for some in _some(_events(world), 20_000):
-                await connection.copy_records_to_table("heard", schema_name="bench", records=some)
+            await connection.execute(_CREATE_TAP_TABLE)
+            for batch in _batch_events(_read_events(world), 20_000):
+                await connection.copy_records_to_table("heard", schema_name="bench", records=batch)
             await connection.execute("CREATE INDEX ON bench.heard (vpd, subject, key, revision); ANALYZE bench.heard")
-            counted |= {name: await connection.fetchval(query) for name, query in _HEARD.items()}
-        return counted
+            counts |= {name: await connection.fetchval(query) for name, query in _EVENT_QUERIES.items()}
+        return counts
 
 
-async def _files(connection: Any, written: Sequence[Written]) -> dict[str, int]:  # noqa: ANN401
+async def _check_files(connection: Any, written: Sequence[GeneratedFile]) -> dict[str, int]:  # noqa: ANN401
     """Compare each file's outcome counts, and its trust's desired rows, with what was generated."""
-    found = {"lines": 0, "lines not applied": 0, "accounts off": 0, "certifications off": 0, "evidence off": 0}
-    for one in written:
-        row = await connection.fetchrow(_FILE, one.vpd, one.path.name)
-        fates = msgspec.json.decode(row["fates"], type=dict[str, int])
-        found["lines"] += sum(fates.values())
-        found["lines not applied"] += one.records - fates.get(str(int(Fate.APPLIED)), 0)
-        accounts, certifications, evidence = await connection.fetchrow(_DESIRED, one.vpd)
-        found["accounts off"] += abs(accounts - one.people)
-        found["certifications off"] += abs(certifications - one.certifications)
-        found["evidence off"] += abs(evidence - one.evidence)
-    return found
+    counts = {"lines": 0, "lines not applied": 0, "accounts off": 0, "certifications off": 0, "evidence off": 0}
+    for file in written:
+        row = await connection.fetchrow(_FILE_QUERY, file.vpd, file.path.name)
+        outcomes = msgspec.json.decode(row["fates"], type=dict[str, int])
+        counts["lines"] += sum(outcomes.values())
+        counts["lines not applied"] += file.records - outcomes.get(str(int(Fate.APPLIED)), 0)
+        accounts, certifications, evidence = await connection.fetchrow(_DESIRED_QUERY, file.vpd)
+        counts["accounts off"] += abs(accounts - file.people)
+        counts["certifications off"] += abs(certifications - file.certifications)
+        counts["evidence off"] += abs(evidence - file.evidence)
+    return counts
 
 
-def _events(world: World) -> Iterator[_Event]:
-    decoder = msgspec.json.Decoder(_Said)
-    for message_id, body in world.queues.heard():
-        said = decoder.decode(body)
-        if said.person is not None:
-            yield message_id, said.vpd, said.person.person_id, "", said.person.revision
-        elif said.person_id:
-            yield message_id, said.vpd, said.person_id, said.key, said.revision
-        elif said.key:
-            yield message_id, said.vpd, said.kind, said.key, said.revision
+def _read_events(world: Deployment) -> Iterator[_Event]:
+    decoder = msgspec.json.Decoder(_EventIdentity)
+    for message_id, body in world.queues.read_tap():
+        event = decoder.decode(body)
+        if event.person is not None:
+            yield message_id, event.vpd, event.person.person_id, "", event.person.revision
+        elif event.person_id:
+            yield message_id, event.vpd, event.person_id, event.key, event.revision
+        elif event.key:
+            yield message_id, event.vpd, event.kind, event.key, event.revision
 
 
-def _some(events: Iterable[_Event], limit: int) -> Iterator[list[_Event]]:
+def _batch_events(events: Iterable[_Event], limit: int) -> Iterator[list[_Event]]:
     batch: list[_Event] = []
     for event in events:
         batch.append(event)
@@ -106,23 +108,23 @@ _QUEUES: Final = (
     "ingest.outcomes", "console.outcomes",
 )  # fmt: skip
 
-_TOLD: Final = "verdict IN ('certification', 'evidence')"
+_PUBLISHED_VERDICTS: Final = "verdict IN ('certification', 'evidence')"
 
-_TABLE: Final = """
+_CREATE_TAP_TABLE: Final = """
 CREATE SCHEMA IF NOT EXISTS bench;
 DROP TABLE IF EXISTS bench.heard;
 CREATE UNLOGGED TABLE bench.heard (id text, vpd text, subject text, key text, revision bigint)
 """
 
-_FILE: Final = "SELECT fates FROM ingest.files WHERE vpd = $1 AND name = $2"
+_FILE_QUERY: Final = "SELECT fates FROM ingest.files WHERE vpd = $1 AND name = $2"
 
-_DESIRED: Final = """
+_DESIRED_QUERY: Final = """
 SELECT (SELECT count(*) FROM outbound.accounts WHERE vpd = $1),
     count(*) FILTER (WHERE kind = 'certification'), count(*) FILTER (WHERE kind = 'evidence')
 FROM outbound.deliveries WHERE vpd = $1
 """
 
-_ASKED: Final = {
+_STATE_QUERIES: Final = {
     "dead letters": "SELECT count(*) FROM console.dead_letters",
     "events unpublished": "SELECT (SELECT count(*) FROM people.outbox) + (SELECT count(*) FROM competency.outbox)",
     "people whose newest word outbound has not": """
@@ -130,22 +132,23 @@ _ASKED: Final = {
         WHERE p.state <> 'unknown' AND a.revision IS DISTINCT FROM p.revision""",
     "decisions whose newest word outbound has not": f"""
         SELECT count(*) FROM competency.decisions d LEFT JOIN outbound.deliveries o USING (vpd, person_id, key)
-        WHERE d.{_TOLD} AND o.revision IS DISTINCT FROM d.revision""",
+        WHERE d.{_PUBLISHED_VERDICTS} AND o.revision IS DISTINCT FROM d.revision""",
 }
 
-_HEARD: Final = {
+_EVENT_QUERIES: Final = {
     "events": "SELECT count(DISTINCT id) FROM bench.heard",
     "events expected": f"""
         SELECT (SELECT coalesce(sum(revision), 0)::bigint FROM people.people)
             + (SELECT coalesce(sum(revision), 0)::bigint FROM people.hierarchy)
-            + (SELECT count(*) FROM competency.decisions WHERE {_TOLD})""",
+            + (SELECT count(*) FROM competency.decisions WHERE {_PUBLISHED_VERDICTS})""",
     "events said twice": "SELECT count(*) - count(DISTINCT id) FROM bench.heard",
     "events of people missing": """
         SELECT count(*) FROM people.people p CROSS JOIN generate_series(1, p.revision) AS r
         WHERE NOT EXISTS (SELECT 1 FROM bench.heard h
             WHERE (h.vpd, h.subject, h.key, h.revision) = (p.vpd, p.person_id, '', r))""",
     "events of decisions missing": f"""
-        SELECT count(*) FROM competency.decisions d WHERE {_TOLD} AND NOT EXISTS (SELECT 1 FROM bench.heard h
+        SELECT count(*) FROM competency.decisions d WHERE {_PUBLISHED_VERDICTS} AND NOT EXISTS (SELECT 1 FROM
+            bench.heard h
             WHERE (h.vpd, h.subject, h.key, h.revision) = (d.vpd, d.person_id, d.key, d.revision))""",
     "events of nothing": """
         SELECT count(*) FROM bench.heard h WHERE NOT (
@@ -157,6 +160,6 @@ _HEARD: Final = {
                 = (h.vpd, h.subject, h.key) AND h.revision <= d.revision))""",
 }
 
-_MUST_BE_ZERO: Final = frozenset(_ASKED) | frozenset(_HEARD) - {"events", "events expected"} | {
+_MUST_BE_ZERO: Final = frozenset(_STATE_QUERIES) | frozenset(_EVENT_QUERIES) - {"events", "events expected"} | {
     "lines not applied", "accounts off", "certifications off", "evidence off", "dead letters queued",
 }  # fmt: skip

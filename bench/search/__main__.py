@@ -13,7 +13,7 @@ from sqlalchemy import text
 from sqlalchemy.ext.asyncio import AsyncEngine
 
 from bench.search import filling, letters, lines, pages, report
-from bench.search.asking import Asked, Question, asked
+from bench.search.asking import Query, QueryTiming, time_query
 from esrbridge.embedded import STATE, open_bridge
 from esrbridge.local import postgres
 from shared.common.clock import FixedClock
@@ -28,51 +28,53 @@ TABLES = (
 )
 
 
-async def fill(admin: AsyncEngine, many: int, accounted: int) -> None:
+async def seed_database(admin: AsyncEngine, letter_count: int, line_count: int) -> None:
     """Seed the data to query, unless an earlier run has left it."""
     await migrate(admin, {service: secrets.token_urlsafe(24) for service in SERVICES})
     async with admin.connect() as connection:
         if await connection.scalar(text("SELECT 1 FROM console.dead_letters LIMIT 1")):
             return
-    await filling.fill(admin, many)
-    await lines.fill(admin, accounted)
+    await filling.seed_dead_letters(admin, letter_count)
+    await lines.seed_files(admin, line_count)
     async with admin.connect() as connection:
         raw = await connection.execution_options(isolation_level="AUTOCOMMIT")
         await raw.execute(text(f"VACUUM (FREEZE, ANALYZE) {TABLES}"))
         await raw.execute(text("CHECKPOINT"))
 
 
-async def ask(questions: Sequence[Question], only: str) -> list[Asked]:
+async def time_queries(queries: Sequence[Query], only: str) -> list[QueryTiming]:
     """Time every query whose name contains ``only``, and print each result."""
-    found = []
-    for question in questions:
-        if only in f"{question.group}/{question.name}":
-            found.append(await asked(question))
-            print(f"{found[-1].p95:>9.1f} {found[-1].slowest:>9.1f} ms  {question.group}: {question.name}", flush=True)
-    return found
+    timings = []
+    for query in queries:
+        if only in f"{query.group}/{query.name}":
+            timings.append(await time_query(query))
+            print(f"{timings[-1].p95:>9.1f} {timings[-1].slowest:>9.1f} ms  {query.group}: {query.name}", flush=True)
+    return timings
 
 
-async def measure(folder: Path, said: argparse.Namespace) -> None:
+async def measure(folder: Path, options: argparse.Namespace) -> None:
     """Seed a database in a folder, run the queries and record the timings."""
-    trusts = tuple(TrustConfig(vpd=vpd, name=f"Trust {vpd}") for vpd in (filling.VPD, *filling.OTHERS))
+    trusts = tuple(TrustConfig(vpd=vpd, name=f"Trust {vpd}") for vpd in (filling.VPD, *filling.OTHER_VPDS))
     clock = FixedClock(datetime.now(UTC) + timedelta(minutes=1))
     with postgres(folder / STATE / "postgres", prefer_wheel=True) as server:
         admin = make_engine(server.url, name="bench", statement_seconds=None)
-        begun = clock.now()
-        await fill(admin, said.letters, said.lines)
-        print(f"filled in {(datetime.now(UTC) - begun).total_seconds() + 60:.0f} s", flush=True)
+        started = clock.now()
+        await seed_database(admin, options.letters, options.lines)
+        print(f"filled in {(datetime.now(UTC) - started).total_seconds() + 60:.0f} s", flush=True)
         async with admin.connect() as connection:
             version = await connection.scalar(text("SHOW server_version"))
         load = os.getloadavg()[0]
         await admin.dispose()
         async with open_bridge(BridgeConfig(trusts=trusts), folder, clock) as bridge:
-            found = await ask(await letters.questions(bridge.readers["console"], said.letters), said.only)
-            async with pages.routes(bridge, said.lines) as questions:
-                found += await ask(questions, said.only)
-            async with pages.pages(bridge, clock, said.letters) as questions:
-                found += await ask(questions, said.only)
-    if not said.only:
-        report.write(report.Results(said.letters, said.lines, str(version), load, found))
+            timings = await time_queries(
+                await letters.build_queries(bridge.readers["console"], options.letters), options.only
+            )
+            async with pages.route_queries(bridge, options.lines) as queries:
+                timings += await time_queries(queries, options.only)
+            async with pages.page_queries(bridge, clock, options.letters) as queries:
+                timings += await time_queries(queries, options.only)
+    if not options.only:
+        report.save_results(report.Results(options.letters, options.lines, str(version), load, timings))
 
 
 def main() -> None:
@@ -82,13 +84,13 @@ def main() -> None:
     parser.add_argument("--lines", type=int, default=5_000_000, help="accounted lines of the trust")
     parser.add_argument("--folder", type=Path, help="keep the seeded database here, and reuse it if it exists")
     parser.add_argument("--only", default="", help="run only queries whose name contains this; no results are saved")
-    said = parser.parse_args()
-    if said.folder:
-        said.folder.mkdir(parents=True, exist_ok=True)
-        asyncio.run(measure(said.folder, said))
+    options = parser.parse_args()
+    if options.folder:
+        options.folder.mkdir(parents=True, exist_ok=True)
+        asyncio.run(measure(options.folder, options))
         return
     with tempfile.TemporaryDirectory() as folder:
-        asyncio.run(measure(Path(folder), said))
+        asyncio.run(measure(Path(folder), options))
 
 
 if __name__ == "__main__":

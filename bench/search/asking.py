@@ -5,24 +5,24 @@ from collections.abc import Awaitable, Callable, Sequence
 from dataclasses import dataclass
 from typing import Any, Final
 
-TIMES: Final = 40
-GOAL: Final = 300.0
+REPETITIONS: Final = 40
+GOAL_MS: Final = 300.0
 """The goal for the 95th percentile of every list and search."""
 
-Ask = Callable[[], Awaitable[Any]]
+RunQuery = Callable[[], Awaitable[Any]]
 
 
 @dataclass(frozen=True, slots=True)
-class Question:
+class Query:
     """A query to time. Each call of ``run`` uses different values where possible."""
 
     group: str
     name: str
-    ask: Ask
+    run: RunQuery
 
 
 @dataclass(frozen=True, slots=True)
-class Asked:
+class QueryTiming:
     """How long a query took, in milliseconds."""
 
     group: str
@@ -33,20 +33,20 @@ class Asked:
     @property
     def met(self) -> bool:
         """Whether the 95th percentile is within the goal."""
-        return self.p95 < GOAL
+        return self.p95 < GOAL_MS
 
 
-async def asked(question: Question, times: int = TIMES) -> Asked:
+async def time_query(query: Query, times: int = REPETITIONS) -> QueryTiming:
     """Run a query many times and return its timing."""
-    took = []
+    durations = []
     for _ in range(times):
-        begin = time.perf_counter()
-        await question.ask()
-        took.append(1000 * (time.perf_counter() - begin))
-    return Asked(question.group, question.name, round(percentile(took), 1), round(max(took), 1))
+        started = time.perf_counter()
+        await query.run()
+        durations.append(1000 * (time.perf_counter() - started))
+    return QueryTiming(query.group, query.name, round(percentile(durations), 1), round(max(durations), 1))
 
 
-def percentile(took: Sequence[float], share: float = 0.95) -> float:
+def percentile(durations: Sequence[float], share: float = 0.95) -> float:
     """Return the nearest-rank percentile of the values."""
-    place = -(-round(share * len(took) * 1000) // 1000)
-    return sorted(took)[max(0, min(len(took), place) - 1)]
+    rank = -(-round(share * len(durations) * 1000) // 1000)
+    return sorted(durations)[max(0, min(len(durations), rank) - 1)]

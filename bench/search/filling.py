@@ -17,7 +17,7 @@ from services.console import store
 from shared.messaging.message import Message
 
 VPD: Final = "991"
-OTHERS: Final = ("992", "993")
+OTHER_VPDS: Final = ("992", "993")
 START: Final = datetime(2026, 1, 1, tzinfo=UTC)
 """When the first dead letter failed; one more failed every four seconds after that."""
 PER_FILE: Final = 5_000
@@ -82,37 +82,39 @@ FROM generate_series(1, CAST(:letters AS int)) AS n
 """
 
 
-async def fill(admin: AsyncEngine, letters: int) -> None:
+async def seed_dead_letters(admin: AsyncEngine, letters: int) -> None:
     """Seed one trust's dead letters, and a twentieth as many for each of two other trusts."""
     async with admin.begin() as connection:
         indexes = await _drop_indexes(connection)
-        for vpd, number in ((VPD, letters), *((other, letters // 20) for other in OTHERS)):
+        for vpd, number in ((VPD, letters), *((other, letters // 20) for other in OTHER_VPDS)):
             await store.get_or_create_staff_key(connection, vpd)
-            await _fill(connection, vpd, number)
+            await _seed_trust(connection, vpd, number)
         for index in indexes:
             await connection.execute(text(index))
-        said = {"vpd": VPD, "letters": letters, "start": START, "selection": json.dumps({"code": "R103"})}
+        params = {"vpd": VPD, "letters": letters, "start": START, "selection": json.dumps({"code": "R103"})}
         for statement in (_PLANS, _ITEMS, _ACTIONS):
-            await connection.execute(text(statement), {key: said[key] for key in said if f":{key}" in statement})
+            await connection.execute(text(statement), {key: params[key] for key in params if f":{key}" in statement})
 
 
-async def _fill(connection: AsyncConnection, vpd: str, letters: int) -> None:
-    body = msgspec.json.encode({"person_id": "1000001", "last_name": "Placeholder", "date_from": "no date"} | _WIDE)
+async def _seed_trust(connection: AsyncConnection, vpd: str, letters: int) -> None:
+    body = msgspec.json.encode(
+        {"person_id": "1000001", "last_name": "Placeholder", "date_from": "no date"} | _PADDING_COLUMNS
+    )
     message = Message(exchange="", type="person.upsert", message_id="1" * 32, vpd=vpd, body=body, code="R103")
-    said: dict[str, Any] = {"vpd": vpd, "people": PEOPLE, "first": 0, "last": letters - 1}
-    await connection.execute(text(_STAFF), said)
-    said |= {"start": START, "message": msgspec.msgpack.encode(message)}
-    said |= {"held": letters // 10, "large": letters // 10, "per_file": PER_FILE}
-    await connection.execute(text(_FILL), said)
+    params: dict[str, Any] = {"vpd": vpd, "people": PEOPLE, "first": 0, "last": letters - 1}
+    await connection.execute(text(_STAFF), params)
+    params |= {"start": START, "message": msgspec.msgpack.encode(message)}
+    params |= {"held": letters // 10, "large": letters // 10, "per_file": PER_FILE}
+    await connection.execute(text(_FILL), params)
 
 
-_WIDE: Final = {f"column_{number}": "value" for number in range(20)}
+_PADDING_COLUMNS: Final = {f"column_{number}": "value" for number in range(20)}
 
 
 async def _drop_indexes(connection: AsyncConnection) -> list[str]:
     """Drop the dead-letter indexes and return their definitions; rebuilding is faster than maintaining them."""
-    found = "SELECT indexname, indexdef FROM pg_indexes WHERE schemaname = 'console' AND tablename = 'dead_letters'"
-    rows = (await connection.execute(text(f"{found} AND indexname <> 'dead_letters_pkey'"))).all()
+    query = "SELECT indexname, indexdef FROM pg_indexes WHERE schemaname = 'console' AND tablename = 'dead_letters'"
+    rows = (await connection.execute(text(f"{query} AND indexname <> 'dead_letters_pkey'"))).all()
     for row in rows:
         await connection.execute(text(f"DROP INDEX console.{row.indexname}"))
     return [row.indexdef for row in rows]

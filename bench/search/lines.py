@@ -13,12 +13,12 @@ from typing import Any, Final
 from sqlalchemy import text
 from sqlalchemy.ext.asyncio import AsyncConnection, AsyncEngine
 
-from bench.search.filling import OTHERS, VPD
+from bench.search.filling import OTHER_VPDS, VPD
 from services.ingest.domain import HTTP_BATCH_PREFIX
 from shared.accounting import BLOCK, Fate
 
 FILES: Final = 1_500
-SMALL: Final = 50_000
+SMALL_FILES: Final = 50_000
 """Number of one-line files, which an LMS sent over HTTP."""
 PEOPLE: Final = 25_000
 TEMPLATES: Final = 40
@@ -92,73 +92,77 @@ SELECT :vpd, now() - n * interval '1 day', 'request-' || n, now(), 'person-1', '
 
 
 @dataclass(frozen=True, slots=True)
-class Template:
+class BlockTemplate:
     """A block of outcomes, and the 1-based positions of its dead letters."""
 
     cells: bytes
-    fates: Counter[Fate]
+    outcomes: Counter[Fate]
     dead: list[int]
 
 
-async def fill(admin: AsyncEngine, lines: int) -> None:
+async def seed_files(admin: AsyncEngine, lines: int) -> None:
     """Seed one trust's files, and a twentieth as many lines for each of two other trusts."""
-    made = templates()
+    templates = build_templates()
     async with admin.begin() as connection:
-        cells = {"number": list(range(TEMPLATES)), "cells": [one.cells for one in made]}
-        dead = [",".join(map(str, one.dead)) for one in made]
+        cells = {"number": list(range(TEMPLATES)), "cells": [template.cells for template in templates]}
+        dead = [",".join(map(str, template.dead)) for template in templates]
         await connection.execute(text(_TEMPLATES), cells | {"dead": dead})
-        await _fill(connection, VPD, lines, FILES, made)
-        for other in OTHERS:
-            await _fill(connection, other, lines // 20, FILES // 10, made)
+        await _seed_trust(connection, VPD, lines, FILES, templates)
+        for other in OTHER_VPDS:
+            await _seed_trust(connection, other, lines // 20, FILES // 10, templates)
 
 
-def templates() -> list[Template]:
+def build_templates() -> list[BlockTemplate]:
     """Return the block templates, which are the same in every run."""
-    return [_template(random.Random(number), half=bool(number % 2)) for number in range(TEMPLATES)]
+    return [_build_template(random.Random(number), half=bool(number % 2)) for number in range(TEMPLATES)]
 
 
-def name_of(number: int, vpd: str = VPD) -> str:
+def get_file_name(number: int, vpd: str = VPD) -> str:
     """Return the name of a trust's file; the first is the large one."""
     return f"CS_{vpd}_CST_CSC_{20200101 + number}_{number:08}.DAT"
 
 
-def _template(dice: random.Random, *, half: bool) -> Template:
-    fates = dice.choices(list(_SHARES), list(_SHARES.values()), k=BLOCK)
+def _build_template(rng: random.Random, *, half: bool) -> BlockTemplate:
+    outcomes = rng.choices(list(_SHARES), list(_SHARES.values()), k=BLOCK)
     if half:
-        fates[BLOCK // 2 :] = [Fate.PENDING] * (BLOCK // 2)
-    fates[3] = Fate.DEAD_LETTERED
-    cells = bytes(value for fate in fates for value in (fate, 1 if fate else 0))
-    dead = [place for place, fate in enumerate(fates, 1) if fate is Fate.DEAD_LETTERED]
-    return Template(cells, Counter(fates), dead)
+        outcomes[BLOCK // 2 :] = [Fate.PENDING] * (BLOCK // 2)
+    outcomes[3] = Fate.DEAD_LETTERED
+    cells = bytes(value for outcome in outcomes for value in (outcome, 1 if outcome else 0))
+    dead = [position for position, outcome in enumerate(outcomes, 1) if outcome is Fate.DEAD_LETTERED]
+    return BlockTemplate(cells, Counter(outcomes), dead)
 
 
-async def _fill(connection: AsyncConnection, vpd: str, lines: int, files: int, made: list[Template]) -> None:
+async def _seed_trust(
+    connection: AsyncConnection, vpd: str, lines: int, files: int, templates: list[BlockTemplate]
+) -> None:
     blocks = lines // BLOCK
     large = blocks // 5
-    sizes = [large] + [(blocks - large) // (files - 1) + (one % 3 - 1) for one in range(1, files)]
-    states = ["split" if one % 25 == 24 else "quarantined" if one % 50 == 7 else "complete" for one in range(files)]
-    said: dict[str, Any] = {
+    sizes = [large] + [(blocks - large) // (files - 1) + (index % 3 - 1) for index in range(1, files)]
+    states = [
+        "split" if index % 25 == 24 else "quarantined" if index % 50 == 7 else "complete" for index in range(files)
+    ]
+    params: dict[str, Any] = {
         "vpd": vpd,
         "files": files,
-        "name": [name_of(one, vpd) for one in range(files)],
+        "name": [get_file_name(index, vpd) for index in range(files)],
         "number": list(range(1, files + 1)),
         "records": [size * BLOCK for size in sizes],
         "status": states,
-        "fates": [_account(size, state, made) for size, state in zip(sizes, states, strict=True)],
+        "fates": [_sum_outcomes(size, state, templates) for size, state in zip(sizes, states, strict=True)],
         "faults": json.dumps([{"code": "F005", "line": n, "column": "", "text": "no trailer"} for n in range(20)]),
     }
-    await connection.execute(text(_FILES), said)
+    await connection.execute(text(_FILES), params)
     for statement in (_BLOCKS, _CODES):
         await connection.execute(text(statement), {"vpd": vpd, "whole": TEMPLATES // 2})
-    await connection.execute(text(_SMALL), {"vpd": vpd, "begins": HTTP_BATCH_PREFIX, "small": SMALL})
+    await connection.execute(text(_SMALL), {"vpd": vpd, "begins": HTTP_BATCH_PREFIX, "small": SMALL_FILES})
     await connection.execute(text(_ROSTER), {"vpd": vpd, "people": PEOPLE})
     for statement in (_ANSWERS, _ALARMS, _REQUESTS):
         await connection.execute(text(statement), {"vpd": vpd})
 
 
-def _account(size: int, state: str, made: list[Template]) -> str:
+def _sum_outcomes(size: int, state: str, templates: list[BlockTemplate]) -> str:
     """Return a file's outcome counts, summed over its blocks; a quarantined file has none."""
-    counted: Counter[Fate] = Counter()
+    counts: Counter[Fate] = Counter()
     for block in range(size if state != "quarantined" else 0):
-        counted += made[2 * (block % (TEMPLATES // 2)) + (state == "split")].fates
-    return json.dumps({str(int(fate)): number for fate, number in counted.items() if fate})
+        counts += templates[2 * (block % (TEMPLATES // 2)) + (state == "split")].outcomes
+    return json.dumps({str(int(outcome)): number for outcome, number in counts.items() if outcome})

@@ -15,10 +15,10 @@ ROOT = Path(__file__).resolve().parents[2]
 SERVICES = ("ingest", "people", "competency", "outbound", "confirmations", "console")
 IMAGE = "esrbridge:prove"
 API_TOKEN = "/run/secrets/esrbridge_api_token"
-PATIENCE = 900
+TIMEOUT_SECONDS = 900
 """How long to wait for an expected condition before failing."""
 
-ASK = """
+REQUEST_SCRIPT = """
 import json, sys
 from pathlib import Path
 from urllib.error import HTTPError
@@ -36,7 +36,7 @@ except HTTPError as error:
 """Makes an HTTP request inside a container, where the token is and no port has to be published."""
 
 
-class UnprovedError(Exception):
+class VerificationError(Exception):
     """A deployment check failed."""
 
 
@@ -57,14 +57,14 @@ class Stack:
 
     def run(self, *command: str | Path, check: bool = True) -> str:
         """Run a command in the project's folder and return what it printed."""
-        done = subprocess.run(
+        result = subprocess.run(
             [str(part) for part in command], cwd=ROOT, env=self.environment, text=True, capture_output=True, check=False
         )
-        if check and done.returncode:
-            raise UnprovedError(
-                f"{' '.join(map(str, command[:6]))} ended with {done.returncode}:\n{done.stdout}{done.stderr}"
+        if check and result.returncode:
+            raise VerificationError(
+                f"{' '.join(map(str, command[:6]))} ended with {result.returncode}:\n{result.stdout}{result.stderr}"
             )
-        return done.stdout
+        return result.stdout
 
     def compose(self, *arguments: str, check: bool = True) -> str:
         """Run compose."""
@@ -74,51 +74,53 @@ class Stack:
         """Run Python in a service's container."""
         return self.compose("exec", "-T", service, "python", "-c", code, *arguments)
 
-    def ask(self, service: str, path: str, method: str = "GET") -> Any:  # noqa: ANN401 - JSON
+    def call_api(self, service: str, path: str, method: str = "GET") -> Any:  # noqa: ANN401 - JSON
         """Return the response of a service's API. Raises VerificationError on an error status."""
-        status, answer = json.loads(self.python(service, ASK, method, f"http://127.0.0.1:8000{path}", API_TOKEN))
+        status, body = json.loads(
+            self.python(service, REQUEST_SCRIPT, method, f"http://127.0.0.1:8000{path}", API_TOKEN)
+        )
         if status >= 300:
-            raise UnprovedError(f"{service} answers {path} with {status}")
-        return answer
+            raise VerificationError(f"{service} answers {path} with {status}")
+        return body
 
     def containers(self) -> dict[str, dict[str, Any]]:
         """Return ``docker inspect`` data for each container, by service name and number."""
         ids = self.run("docker", "ps", "-aq", "--filter", "label=com.docker.compose.project=esrbridge-prove").split()
-        found = json.loads(self.run("docker", "inspect", *ids)) if ids else []
+        inspected = json.loads(self.run("docker", "inspect", *ids)) if ids else []
         names = ("com.docker.compose.service", "com.docker.compose.container-number")
-        return {"-".join(one["Config"]["Labels"][name] for name in names): one for one in found}
+        return {"-".join(container["Config"]["Labels"][name] for name in names): container for container in inspected}
 
 
-def say(text: str) -> None:
+def log(text: str) -> None:
     """Print a timestamped progress line."""
     sys.stdout.write(f"{time.strftime('%H:%M:%S')} {text}\n")
     sys.stdout.flush()
 
 
-def demand(holds: bool, what: str) -> None:
+def require(condition: bool, description: str) -> None:
     """Log that a condition holds, or raise VerificationError."""
-    if not holds:
-        raise UnprovedError(f"NOT SEEN: {what}")
-    say(f"seen: {what}")
+    if not condition:
+        raise VerificationError(f"NOT SEEN: {description}")
+    log(f"seen: {description}")
 
 
-def wait(what: str, look: Callable[[], Any]) -> Any:  # noqa: ANN401 - whatever is looked at
+def wait_for(description: str, probe: Callable[[], Any]) -> Any:  # noqa: ANN401 - whatever is looked at
     """Poll until ``probe`` returns a truthy value, and return that value."""
-    end = time.monotonic() + PATIENCE
+    deadline = time.monotonic() + TIMEOUT_SECONDS
     while True:
-        seen = look()
-        if seen:
-            say(f"seen: {what}")
-            return seen
-        if time.monotonic() > end:
-            raise UnprovedError(f"NOT SEEN within {PATIENCE} s: {what}")
+        value = probe()
+        if value:
+            log(f"seen: {description}")
+            return value
+        if time.monotonic() > deadline:
+            raise VerificationError(f"NOT SEEN within {TIMEOUT_SECONDS} s: {description}")
         time.sleep(1)
 
 
-def healthy(stack: Stack) -> bool:
+def is_healthy(stack: Stack) -> bool:
     """Whether every container that has a health check passes it and every other one runs."""
-    for name, one in stack.containers().items():
-        state = one["State"]
+    for name, container in stack.containers().items():
+        state = container["State"]
         if name == "migrate-1":
             if state["Status"] != "exited" or state["ExitCode"]:
                 return False
@@ -132,18 +134,18 @@ def build() -> None:
     stack = Stack(Path())
     options = shlex.split(os.environ.get("BUILD_OPTIONS", ""))
     stack.run("docker", "build", *options, "-f", "deploy/image/Dockerfile", "-t", IMAGE, ".")
-    say("built the image: " + stack.run("docker", "image", "inspect", "-f", "{{.Size}} bytes", IMAGE).strip())
-    say(stack.compose("version").split("\n")[0])
+    log("built the image: " + stack.run("docker", "image", "inspect", "-f", "{{.Size}} bytes", IMAGE).strip())
+    log(stack.compose("version").split("\n")[0])
 
 
 @contextmanager
-def running(stack: Stack, *options: str) -> Iterator[Stack]:
+def run_stack(stack: Stack, *options: str) -> Iterator[Stack]:
     """Start the stack and always tear it down afterwards. ``options`` are passed to ``compose up``."""
     stack.run(ROOT / "deploy/compose/make-secrets", stack.secrets)
     stack.compose("down", "--volumes", "--remove-orphans", check=False)  # left over from a killed run
     try:
         stack.compose("up", "-d", "--no-build", *options)
-        wait("every container healthy", lambda: healthy(stack))
+        wait_for("every container healthy", lambda: is_healthy(stack))
         yield stack
     except BaseException:
         sys.stderr.write(stack.compose("ps", "-a", check=False))
@@ -151,4 +153,4 @@ def running(stack: Stack, *options: str) -> Iterator[Stack]:
         raise
     finally:
         stack.compose("down", "--volumes", "--remove-orphans", check=False)
-        say("brought everything down")
+        log("brought everything down")

@@ -19,14 +19,14 @@ ADDED = "931"
 BROKEN, CHANGED = "905", "907"
 DAYS = 4
 """Number of changes files after the full file."""
-STILL = 20
+QUIET_SECONDS = 20
 """Seconds without a change after which the trusts count as stable."""
 
 Settings = dict[str, Any]
 
-SPLIT = "import json, yaml; print(json.dumps(yaml.safe_load(open('/invented/bridge.yaml'))['trusts']))"
+READ_TRUSTS_SCRIPT = "import json, yaml; print(json.dumps(yaml.safe_load(open('/invented/bridge.yaml'))['trusts']))"
 
-LOOK = """
+SUMMARY_SCRIPT = """
 import json, sys
 from pathlib import Path
 from urllib.request import Request, urlopen
@@ -43,7 +43,7 @@ print(json.dumps(found))
 """
 """Queries many trusts at once from inside a container."""
 
-LEARNT = """
+LATEST_TRAINING_QUERY = """
 SELECT json_object_agg(vpd, said) FROM (
     SELECT vpd, json_object_agg(person_id || ' ' || name, newest ORDER BY person_id, name) AS said FROM (
         SELECT vpd, person_id, content->>'certification' AS name, max(content->>'achieved_on') AS newest
@@ -63,20 +63,20 @@ Both are correct. Achievements that expire around today are excluded because a r
 TOMORROW = (datetime.now(UTC) + timedelta(days=1)).date()
 
 
-class Trusts:
+class TrustFixtures:
     """The settings and the files of all trusts, as the containers see them."""
 
-    def __init__(self, folder: Path, invented: Path, settings: Mapping[str, Settings]) -> None:
+    def __init__(self, folder: Path, generated: Path, settings: Mapping[str, Settings]) -> None:
         self.settings = settings
-        self._invented = invented
+        self._generated = generated
         self._config = folder / "trusts"
         self._files = folder / "files"
         self._config.mkdir(parents=True)
         (folder / "bridge.yaml").write_text("trusts_from: trusts.d\n")
         for vpd in settings:
             for name in ("", "from-esr", "to-esr", "to-lms"):
-                _open_to_all(self._files / vpd / name)
-        _open_to_all(self._files)
+                _make_world_writable(self._files / vpd / name)
+        _make_world_writable(self._files)
         self.environment = {
             "ESRBRIDGE_CONFIG_FILE": str(folder / "bridge.yaml"),
             "ESRBRIDGE_TRUSTS": str(self._config),
@@ -84,16 +84,16 @@ class Trusts:
             "ESRBRIDGE_CONSOLE_PORT": "8106-8107",
         }
 
-    def say(self, vpd: str, **other: Any) -> None:  # noqa: ANN401 - JSON, which is YAML
+    def write_settings(self, vpd: str, **overrides: Any) -> None:  # noqa: ANN401 - JSON, which is YAML
         """Write a trust's settings atomically; ``overrides`` replace its own."""
-        new = self._config / f".{vpd}"
-        new.write_text(json.dumps(self.settings[vpd] | other, indent=1))
-        new.rename(self._config / f"{vpd}.yaml")
+        staged = self._config / f".{vpd}"
+        staged.write_text(json.dumps(self.settings[vpd] | overrides, indent=1))
+        staged.rename(self._config / f"{vpd}.yaml")
 
-    def bring(self, day: int, vpds: Iterable[str]) -> None:
+    def deliver(self, day: int, vpds: Iterable[str]) -> None:
         """Deliver the files of a day; 0 brings the full files."""
         for vpd in vpds:
-            file = sorted((self._invented / vpd / "from-esr").iterdir(), key=lambda one: one.name[-12:])[day]
+            file = sorted((self._generated / vpd / "from-esr").iterdir(), key=lambda path: path.name[-12:])[day]
             inbox = self._files / vpd / "from-esr"
             shutil.copyfile(file, inbox / f".{file.name}")
             (inbox / f".{file.name}").rename(inbox / file.name)
@@ -101,122 +101,137 @@ class Trusts:
 
 def prove(folder: Path) -> None:
     """Run thirty trusts twice: undisturbed to get the expected state, then with disturbances."""
-    invented = folder / "invented"
-    settings = invent(invented)
-    calm = Trusts(folder / "calm", invented, settings)
-    with up(calm, folder, settings) as stack:
+    generated = folder / "invented"
+    settings = generate_trusts(generated)
+    baseline = TrustFixtures(folder / "calm", generated, settings)
+    with start_stack(baseline, folder, settings) as stack:
         for day in range(DAYS + 1):  # one day at a time, as in the disturbed run: what has reached the LMS stays there
-            calm.bring(day, settings)
-            wait(f"files of day {day} complete", lambda day=day: complete(stack, list(settings), day + 1))
-        right = wait("all trusts stable in the undisturbed run", at_rest(stack, settings))
-    busy = Trusts(folder / "busy", invented, settings)
-    busy.say(CHANGED, mappings=settings[CHANGED]["mappings"][:5])
-    with up(busy, folder, [vpd for vpd in TRUSTS if vpd != CHANGED]) as stack:
-        disturb(stack, busy)
-        rest = at_rest(stack, settings)
-        wait("every trust matches the undisturbed run", lambda: same(rest(), right))
-        crashed = [name for name, one in stack.containers().items() if one["RestartCount"]]
+            baseline.deliver(day, settings)
+            wait(f"files of day {day} complete", lambda day=day: are_files_complete(stack, list(settings), day + 1))
+        expected = wait("all trusts stable in the undisturbed run", make_stable_state_probe(stack, settings))
+    disturbed = TrustFixtures(folder / "busy", generated, settings)
+    disturbed.write_settings(CHANGED, mappings=settings[CHANGED]["mappings"][:5])
+    with start_stack(disturbed, folder, [vpd for vpd in TRUSTS if vpd != CHANGED]) as stack:
+        disturb(stack, disturbed)
+        stable_state = make_stable_state_probe(stack, settings)
+        wait("every trust matches the undisturbed run", lambda: matches_expected(stable_state(), expected))
+        crashed = [name for name, container in stack.containers().items() if container["RestartCount"]]
         demand(not crashed, "no container crashed")
 
 
-def invent(folder: Path) -> dict[str, Settings]:
+def generate_trusts(folder: Path) -> dict[str, Settings]:
     """Generate files for fictitious trusts; return each trust's settings."""
-    _open_to_all(folder)
+    _make_world_writable(folder)
     stack = Stack(folder)
     command = ["docker", "run", "--rm", "--volume", f"{folder}:/invented"]
     start = (datetime.now(UTC) - timedelta(days=DAYS)).date().isoformat()
-    said = ["--trusts", str(len(TRUSTS) + 1), "--people", "40", "--days", str(DAYS), "--start", start]
-    stack.run(*command, IMAGE, "simulate", "/invented", *said)
+    trust_settings = ["--trusts", str(len(TRUSTS) + 1), "--people", "40", "--days", str(DAYS), "--start", start]
+    stack.run(*command, IMAGE, "simulate", "/invented", *trust_settings)
     settings = {
-        one["vpd"]: one for one in json.loads(stack.run(*command, "--entrypoint", "python", IMAGE, "-c", SPLIT))
+        trust["vpd"]: trust
+        for trust in json.loads(stack.run(*command, "--entrypoint", "python", IMAGE, "-c", READ_TRUSTS_SCRIPT))
     }
-    for said in settings.values():  # all days run within one real day, so the daily limit would hold back suspensions
-        said["accounts"] = said.get("accounts", {}) | {"max_suspensions_always": 40}
+    for (
+        trust_settings
+    ) in settings.values():  # all days run within one real day, so the daily limit would hold back suspensions
+        trust_settings["accounts"] = trust_settings.get("accounts", {}) | {"max_suspensions_always": 40}
     settings[ADDED]["people"] = {"include": {"organisations": ["500002"]}}
     return settings
 
 
-def up(trusts: Trusts, folder: Path, served: Iterable[str]) -> Any:  # noqa: ANN401 - a context manager
+def start_stack(trusts: TrustFixtures, folder: Path, served: Iterable[str]) -> Any:  # noqa: ANN401 - a context manager
     """Bring up two replicas of everything."""
     for vpd in served:
-        trusts.say(vpd)
+        trusts.write_settings(vpd)
     twice = [option for service in SERVICES for option in ("--scale", f"{service}=2")]
     return running(Stack(folder / "secrets", **trusts.environment), *twice)
 
 
-def disturb(stack: Stack, trusts: Trusts) -> None:
+def disturb(stack: Stack, trusts: TrustFixtures) -> None:
     """Apply a year's worth of disruptions to the trusts, one per simulated day."""
-    trusts.bring(0, [*TRUSTS, ADDED])
-    wait("thirty full files complete", lambda: complete(stack, TRUSTS, 1))
+    trusts.deliver(0, [*TRUSTS, ADDED])
+    wait("thirty full files complete", lambda: are_files_complete(stack, TRUSTS, 1))
 
-    trusts.say(ADDED)
-    trusts.bring(1, [*TRUSTS, ADDED])
-    wait("one trust added, and every trust's next file complete", lambda: complete(stack, [*TRUSTS, ADDED], 2))
-    people = look(stack, [ADDED])[ADDED]
+    trusts.write_settings(ADDED)
+    trusts.deliver(1, [*TRUSTS, ADDED])
+    wait(
+        "one trust added, and every trust's next file complete", lambda: are_files_complete(stack, [*TRUSTS, ADDED], 2)
+    )
+    people = get_summaries(stack, [ADDED])[ADDED]
     accounts = people["outbound/summary"]["accounts"].get("permanent", 0)
     demand(
         0 < accounts <= people["people/summary"]["employee"] < people["people/summary"]["out_of_scope"],
         f"the new trust's accounts are those of the ward it wants: {accounts}",
     )
 
-    trusts.say(BROKEN, lms={"drivr": "files"})
-    trusts.bring(2, [*TRUSTS, ADDED])
-    wait("an error in one trust's settings reported by every service", lambda: faults(stack) == {f"settings {BROKEN}"})
-    wait("every trust's next file complete, including that trust's", lambda: complete(stack, [*TRUSTS, ADDED], 3))
-    trusts.say(BROKEN)
-    wait("no configuration error once it is fixed", lambda: faults(stack) == set())
+    trusts.write_settings(BROKEN, lms={"drivr": "files"})
+    trusts.deliver(2, [*TRUSTS, ADDED])
+    wait(
+        "an error in one trust's settings reported by every service",
+        lambda: get_config_errors(stack) == {f"settings {BROKEN}"},
+    )
+    wait(
+        "every trust's next file complete, including that trust's",
+        lambda: are_files_complete(stack, [*TRUSTS, ADDED], 3),
+    )
+    trusts.write_settings(BROKEN)
+    wait("no configuration error once it is fixed", lambda: get_config_errors(stack) == set())
 
-    trusts.bring(3, [*TRUSTS, ADDED])
-    trusts.say(CHANGED)
-    wait("one trust's mappings changed while files came", lambda: complete(stack, [*TRUSTS, ADDED], 4))
+    trusts.deliver(3, [*TRUSTS, ADDED])
+    trusts.write_settings(CHANGED)
+    wait("one trust's mappings changed while files came", lambda: are_files_complete(stack, [*TRUSTS, ADDED], 4))
 
-    trusts.bring(4, [*TRUSTS, ADDED])
-    replicas = {name: one["Id"] for name, one in stack.containers().items() if name.rpartition("-")[0] in SERVICES}
+    trusts.deliver(4, [*TRUSTS, ADDED])
+    replicas = {
+        name: container["Id"] for name, container in stack.containers().items() if name.rpartition("-")[0] in SERVICES
+    }
     for number in ("1", "2"):
-        restarted = [identity for name, identity in replicas.items() if name.endswith(number)]
+        restarted = [container_id for name, container_id in replicas.items() if name.endswith(number)]
         stack.run("docker", "restart", "--time", "40", *restarted)
         wait(
             f"replica {number} of every service restarted and ready",
-            lambda restarted=restarted: all(ready(stack, identity) is not None for identity in restarted),
+            lambda restarted=restarted: all(
+                get_readiness(stack, container_id) is not None for container_id in restarted
+            ),
         )
-    wait("every trust's last file complete", lambda: complete(stack, [*TRUSTS, ADDED], 5))
+    wait("every trust's last file complete", lambda: are_files_complete(stack, [*TRUSTS, ADDED], 5))
 
 
-def learnt(stack: Stack) -> dict[str, Any]:
+def get_latest_training(stack: Stack) -> dict[str, Any]:
     """Return the latest training of each trust's people."""
     psql = ("exec", "-T", "postgres", "psql", "-U", "postgres", "-d", "esrbridge", "-tAc")
-    return dict(json.loads(stack.compose(*psql, LEARNT % TOMORROW)))
+    return dict(json.loads(stack.compose(*psql, LATEST_TRAINING_QUERY % TOMORROW)))
 
 
-def look(stack: Stack, vpds: Iterable[str]) -> dict[str, Any]:
+def get_summaries(stack: Stack, vpds: Iterable[str]) -> dict[str, Any]:
     """Return the services' summaries of the trusts; empty while a service does not respond."""
     try:
-        return dict(json.loads(stack.python("console", LOOK, *vpds)))
+        return dict(json.loads(stack.python("console", SUMMARY_SCRIPT, *vpds)))
     except UnprovedError:
         return {}
 
 
-def complete(stack: Stack, vpds: Sequence[str], number: int) -> bool:
+def are_files_complete(stack: Stack, vpds: Sequence[str], number: int) -> bool:
     """Whether ``number`` files of each trust are fully accounted for."""
-    seen = look(stack, vpds)
-    return bool(seen) and all(sum(file["adds_up"] for file in seen[vpd]["files"]) == number for vpd in vpds)
+    summaries = get_summaries(stack, vpds)
+    return bool(summaries) and all(sum(file["adds_up"] for file in summaries[vpd]["files"]) == number for vpd in vpds)
 
 
-def at_rest(stack: Stack, vpds: Iterable[str]) -> Callable[[], dict[str, Any]]:
+def make_stable_state_probe(stack: Stack, vpds: Iterable[str]) -> Callable[[], dict[str, Any]]:
     """Return a probe that gives the trusts' final state once all files are complete and nothing changes."""
     since, last = time.monotonic(), dict[str, Any]()
 
-    def seen() -> dict[str, Any]:
+    def probe() -> dict[str, Any]:
         nonlocal since, last
-        found = look(stack, vpds)
-        learning = learnt(stack) if found else {}
-        for vpd, said in found.items():
+        summaries = get_summaries(stack, vpds)
+        learning = get_latest_training(stack) if summaries else {}
+        for vpd, said in summaries.items():
             said["learning"] = learning[vpd]
             said["files"] = sorted((file["name"], file["status"]) for file in said["files"])
             for group in said["dead-letters/groups"]:
                 del group["first_at"], group["last_at"]
             decided = said["decisions/summary"]
-            decided["achieved"] = sum(decided.pop(one, 0) for one in ("certification", "evidence", "older"))
+            decided["achieved"] = sum(decided.pop(verdict, 0) for verdict in ("certification", "evidence", "older"))
             # What was sent to the LMS and later withdrawn depends on how quickly the files followed each other.
             summary = said["outbound/summary"]
             for state in ("none", "suspended", "withdrawn"):
@@ -224,55 +239,58 @@ def at_rest(stack: Stack, vpds: Iterable[str]) -> Callable[[], dict[str, Any]]:
             for kind in ("certification", "evidence"):
                 for state in ("wanted", "delivered", "withdrawn"):
                     summary.get(kind, {}).pop(state, None)
-        if found != last:
-            since, last = time.monotonic(), found
-        complete = all(
-            len(said["files"]) > DAYS and {status for _, status in said["files"]} == {"complete"}
-            for said in found.values()
+        if summaries != last:
+            since, last = time.monotonic(), summaries
+        all_complete = all(
+            len(state["files"]) > DAYS and {status for _, status in state["files"]} == {"complete"}
+            for state in summaries.values()
         )
-        return found if complete and time.monotonic() - since > STILL else {}
+        return summaries if all_complete and time.monotonic() - since > QUIET_SECONDS else {}
 
-    return seen
+    return probe
 
 
-def same(seen: dict[str, Any], right: dict[str, Any]) -> bool:
+def matches_expected(actual: dict[str, Any], expected: dict[str, Any]) -> bool:
     """Whether every trust ended as it should."""
-    other = [vpd for vpd in right if seen and seen[vpd] != right[vpd]]
-    for vpd in other[:3]:
-        for about in right[vpd]:
-            here, there = (_flat(one[vpd][about]) for one in (seen, right))
-            if here != there:
-                say(f"not yet: {vpd}, {about}: {here - there} instead of {there - here}")
-    return bool(seen) and not other
+    differing = [vpd for vpd in expected if actual and actual[vpd] != expected[vpd]]
+    for vpd in differing[:3]:
+        for section in expected[vpd]:
+            actual_items, expected_items = (_to_string_set(states[vpd][section]) for states in (actual, expected))
+            if actual_items != expected_items:
+                say(
+                    f"not yet: {vpd}, {section}: {actual_items - expected_items} instead of "
+                    f"{expected_items - actual_items}"
+                )
+    return bool(actual) and not differing
 
 
-def _flat(said: Any) -> set[str]:  # noqa: ANN401 - JSON
-    return set(map(str, said.items() if isinstance(said, dict) else said))
+def _to_string_set(value: Any) -> set[str]:  # noqa: ANN401 - JSON
+    return set(map(str, value.items() if isinstance(value, dict) else value))
 
 
-def ready(stack: Stack, container: str) -> dict[str, Any] | None:
+def get_readiness(stack: Stack, container: str) -> dict[str, Any] | None:
     """Return the ``waiting`` part of a replica's readiness response, or None while it is not ready."""
     command = ["docker", "exec", container, "python", "-c", ASK, "GET", "http://127.0.0.1:8000/health/ready", ""]
     try:
-        status, said = json.loads(stack.run(*command))
+        status, body = json.loads(stack.run(*command))
     except (UnprovedError, ValueError):
         return None
-    return dict(said["waiting"]) if status == 200 else None
+    return dict(body["waiting"]) if status == 200 else None
 
 
-def faults(stack: Stack) -> set[str] | None:
+def get_config_errors(stack: Stack) -> set[str] | None:
     """Return the configuration errors that all replicas report, or None while they disagree."""
-    found = set()
-    for name, one in stack.containers().items():
+    reports = set()
+    for name, container in stack.containers().items():
         if name.rpartition("-")[0] in SERVICES:
-            said = ready(stack, one["Id"])
-            if said is None:
+            waiting = get_readiness(stack, container["Id"])
+            if waiting is None:
                 return None
-            found.add(frozenset(key for key in said if key.startswith("settings")))
-    return set(found.pop()) if len(found) == 1 else None
+            reports.add(frozenset(key for key in waiting if key.startswith("settings")))
+    return set(reports.pop()) if len(reports) == 1 else None
 
 
-def _open_to_all(folder: Path) -> None:
+def _make_world_writable(folder: Path) -> None:
     """Make a folder that the containers' account may write to."""
     folder.mkdir(parents=True, exist_ok=True)
     folder.chmod(0o777)

@@ -38,9 +38,9 @@ def create_target(address: str, trust: str, now: datetime | None = None) -> "Tar
     return Target(address, trust, now)
 
 
-def print_json(said: Any) -> None:  # noqa: ANN401 - JSON
+def print_json(value: Any) -> None:  # noqa: ANN401 - JSON
     """Print JSON."""
-    typer.echo(json.dumps(said, indent=2, default=str))
+    typer.echo(json.dumps(value, indent=2, default=str))
 
 
 def run_and_print(work: Coroutine[Any, Any, Any]) -> None:

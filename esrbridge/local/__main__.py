@@ -45,8 +45,8 @@ def main(arguments: list[str] | None = None) -> int:
 
 def _serve(folder: Path) -> None:
     with (
-        postgres(folder / "postgres", given=os.environ.get(DATABASE)) as database,
-        rabbitmq(folder / "rabbitmq", given=os.environ.get(BROKER)) as broker,
+        postgres(folder / "postgres", external_url=os.environ.get(DATABASE)) as database,
+        rabbitmq(folder / "rabbitmq", external_url=os.environ.get(BROKER)) as broker,
     ):
         for name, url in ((DATABASE, database.url), (BROKER, broker.url)):
             sys.stdout.write(f"export {name}={shlex.quote(url)}\n")

@@ -35,10 +35,10 @@ class LocalPostgres:
 
 
 @contextmanager
-def postgres(data_dir: Path, *, given: str | None = None, prefer_wheel: bool = False) -> Iterator[LocalPostgres]:
+def postgres(data_dir: Path, *, external_url: str | None = None, prefer_wheel: bool = False) -> Iterator[LocalPostgres]:
     """Give a PostgreSQL while inside, and stop what was started here at the end.
 
-    The URL ``given`` wins; else a running Docker engine, unless ``prefer_wheel``; else the PostgreSQL from the
+    The URL ``external_url`` wins; else a running Docker engine, unless ``prefer_wheel``; else the PostgreSQL from the
     wheel with its data in ``data_dir``, which is made when missing. Several processes may use one ``data_dir`` at
     once: they share one server, and the last to leave stops it. A server whose users were all killed is stopped and
     started afresh.
@@ -46,12 +46,12 @@ def postgres(data_dir: Path, *, given: str | None = None, prefer_wheel: bool = F
     Raises ``BackendUnavailableError`` when none of these can be started.
     """
     with ExitStack() as stack:
-        yield _open(stack, data_dir, given, prefer_wheel)
+        yield _open(stack, data_dir, external_url, prefer_wheel)
 
 
-def _open(stack: ExitStack, data_dir: Path, given: str | None, prefer_wheel: bool) -> LocalPostgres:
-    if given:
-        return LocalPostgres(given, "given")
+def _open(stack: ExitStack, data_dir: Path, external_url: str | None, prefer_wheel: bool) -> LocalPostgres:
+    if external_url:
+        return LocalPostgres(external_url, "given")
     if not prefer_wheel and is_docker_available():
         password = secrets.token_urlsafe(18)
         try:

@@ -65,24 +65,26 @@ class LocalRabbitMQ:
 
 
 @contextmanager
-def rabbitmq(work_dir: Path, *, given: str | None = None, prefer_installed: bool = False) -> Iterator[LocalRabbitMQ]:
+def rabbitmq(
+    work_dir: Path, *, external_url: str | None = None, prefer_installed: bool = False
+) -> Iterator[LocalRabbitMQ]:
     """Give a RabbitMQ while inside, and stop what was started here at the end.
 
-    The URL ``given`` wins; else a running Docker engine; else a private node of the installed ``rabbitmq-server``,
-    with all its files in ``work_dir``, which is made when missing; as root on Debian and Ubuntu the package is
-    installed first when it is not there. A node whose owner was killed is ended before the new one starts.
-    ``prefer_installed`` puts a server that is already installed before Docker.
+    The URL ``external_url`` wins; else a running Docker engine; else a private node of the installed
+    ``rabbitmq-server``, with all its files in ``work_dir``, which is made when missing; as root on Debian and Ubuntu
+    the package is installed first when it is not there. A node whose owner was killed is ended before the new one
+    starts. ``prefer_installed`` puts a server that is already installed before Docker.
 
     Raises ``BackendUnavailableError`` when none of these can be started, or when a living process already runs a
     node in ``work_dir``.
     """
     with ExitStack() as stack:
-        yield _open(stack, work_dir, given, prefer_installed)
+        yield _open(stack, work_dir, external_url, prefer_installed)
 
 
-def _open(stack: ExitStack, work_dir: Path, given: str | None, prefer_installed: bool) -> LocalRabbitMQ:
-    if given:
-        return LocalRabbitMQ(given, "given")
+def _open(stack: ExitStack, work_dir: Path, external_url: str | None, prefer_installed: bool) -> LocalRabbitMQ:
+    if external_url:
+        return LocalRabbitMQ(external_url, "given")
     if not (prefer_installed and find_server()) and is_docker_available():
         password = secrets.token_urlsafe(18)
         env = {"RABBITMQ_DEFAULT_USER": "esrbridge", "RABBITMQ_DEFAULT_PASS": password}

@@ -23,7 +23,7 @@ def make_full_resync_router(client: ServiceClient) -> APIRouter:
         return await _call_all_services(vpd, lambda service: client.call(common.GET_RESYNC.on(service).at(vpd)))
 
     @handle(router, contract.START_FULL_RESYNC)
-    async def start_full_resync(vpd: Vpd, said: Reason) -> contract.ResyncStatus:
+    async def start_full_resync(vpd: Vpd, body: Reason) -> contract.ResyncStatus:
         """Bring a trust to the state that its facts imply, after the broker has lost messages.
 
         Every service republishes its state, and the records of incomplete files are sent again. Nothing is done twice
@@ -31,7 +31,7 @@ def make_full_resync_router(client: ServiceClient) -> APIRouter:
         request.
         """
         start = common.START_RESYNC.at(vpd)
-        return await _call_all_services(vpd, lambda service: client.call(start.on(service), who=said.who, why=said.why))
+        return await _call_all_services(vpd, lambda service: client.call(start.on(service), who=body.who, why=body.why))
 
     return router
 

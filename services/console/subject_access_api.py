@@ -19,7 +19,7 @@ def make_person_router(reader: TrustReader, work: UnitOfWorkFactory, client: Ser
     router = APIRouter(tags=["subject access export"], dependencies=[Depends(reject_nul_characters)])
 
     @handle(router, contract.EXPORT_PERSON)
-    async def export_person(vpd: Vpd, said: contract.ExportRequest) -> dict[str, Any]:
+    async def export_person(vpd: Vpd, body: contract.ExportRequest) -> dict[str, Any]:
         """Export all data that the services store about one person, unmasked. The requester and reason are audited.
 
         It is a POST, so that the person ID never appears in a URL. Returns 503 if a service is unavailable, because an
@@ -28,11 +28,11 @@ def make_person_router(reader: TrustReader, work: UnitOfWorkFactory, client: Ser
 
         async def fetch_sections(service: str) -> list[dict[str, Any]]:
             try:
-                data = await client.call(common.GET_PERSONAL_DATA.on(service).at(vpd, said.person_id))
+                data = await client.call(common.GET_PERSONAL_DATA.on(service).at(vpd, body.person_id))
             except ServiceError:
                 raise HTTPException(503, f"{service} did not respond, so the export would be incomplete") from None
             return [section.to_json() for section in data.sections]
 
-        return await export_and_audit(work, reader, fetch_sections, vpd, said.person_id, said.who, said.why)
+        return await export_and_audit(work, reader, fetch_sections, vpd, body.person_id, body.who, body.why)
 
     return router

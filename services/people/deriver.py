@@ -104,7 +104,7 @@ class PersonDeriver:
         _mark_duplicates(derived, groups)
         identities = {key: build_identity(facts.get(key, ()), day) for key in stored}
         rows = [_publish_person(uow, key, stored[key].person, derived[key], identities[key]) for key in stored]
-        await store.save_people(uow.connection, [row for row in rows if row.said != stored[row.key]])
+        await store.save_people(uow.connection, [row for row in rows if row.as_stored != stored[row.key]])
         changed = {key: identity for key, identity in identities.items() if identity.digest != stored[key].identity}
         await detect_duplicates(uow, self._facts, changed, {key: result.cause for key, result in derived.items()}, day)
 

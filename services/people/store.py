@@ -42,7 +42,7 @@ class PersonRow(msgspec.Struct, frozen=True, gc=False):
     identity: str
 
     @property
-    def said(self) -> StoredPerson:
+    def as_stored(self) -> StoredPerson:
         """The row as it will be loaded once stored."""
         return StoredPerson(self.person, self.identity, self.file_no, self.due)
 

@@ -120,7 +120,7 @@ class MappingRow(_Section):
         return self
 
     @property
-    def said(self) -> str:
+    def competence_reference(self) -> str:
         """The competence as the row names it."""
         return self.competence_id or self.competence
 
@@ -231,7 +231,9 @@ class MappingCode(Code):
 def mappings_from_config(mappings: Sequence[Mapping]) -> MappingSet:
     """Convert the simple form in ``bridge.yaml``: no date limits, and every competence is sent to ESR."""
     rows = tuple(MappingRow.model_validate(mapping.model_dump()) for mapping in mappings)
-    others = dict.fromkeys(row.said for row in rows if row.competence_id or not parse_core_skill(row.competence))
+    others = dict.fromkeys(
+        row.competence_reference for row in rows if row.competence_id or not parse_core_skill(row.competence)
+    )
     return MappingSet(mappings=rows, for_esr=tuple(others))
 
 

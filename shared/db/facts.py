@@ -122,7 +122,7 @@ class FactStore:
     async def delete(self, connection: AsyncConnection, deletions: Sequence[Deletion]) -> None:
         """Store tombstones, keeping the newest version per key."""
         newest: dict[tuple[str, str, str], Deletion] = {}
-        for deletion in sorted(deletions, key=lambda one: one.version.order):
+        for deletion in sorted(deletions, key=lambda deletion: deletion.version.order):
             newest[deletion.vpd, deletion.entity, deletion.key] = deletion
         if newest:
             await connection.execute(self._delete, _deletion_columns([newest[key] for key in sorted(newest)]))

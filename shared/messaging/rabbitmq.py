@@ -74,22 +74,22 @@ class RabbitBroker:
             await self._publish_on_least_busy(messages)
 
     async def _publish_on_least_busy(self, messages: Sequence[Message]) -> None:
-        lane = self._busy.index(min(self._busy))
-        self._busy[lane] += 1
+        index = self._busy.index(min(self._busy))
+        self._busy[index] += 1
         try:
-            await self._publish(lane, messages)
+            await self._publish(index, messages)
         finally:
-            self._busy[lane] -= 1
+            self._busy[index] -= 1
 
-    async def _publish(self, lane: int, messages: Sequence[Message]) -> None:
-        publisher = await self._get_publisher(lane)
+    async def _publish(self, index: int, messages: Sequence[Message]) -> None:
+        publisher = await self._get_publisher(index)
         try:
             with broker_operation("publishing"):
                 await publisher.publish(messages, rabbit_link.TIMEOUT_SECONDS)
         except BrokerUnavailableError:
             # The outcome of the writes is unknown: abandon the channel, so that late confirms are ignored.
-            if self._publishers[lane] is publisher:
-                self._publishers[lane] = None
+            if self._publishers[index] is publisher:
+                self._publishers[index] = None
             await rabbit_link.close(publisher.channel)
             raise
 
@@ -132,12 +132,12 @@ class RabbitBroker:
                 async with asyncio.timeout(rabbit_link.TIMEOUT_SECONDS):
                     await channel.declare_exchange(mark, "fanout", durable=True, internal=True)
 
-    async def _get_publisher(self, lane: int) -> Publisher:
+    async def _get_publisher(self, index: int) -> Publisher:
         async with _lock_with_timeout(self._opening):
-            publisher = self._publishers[lane]
+            publisher = self._publishers[index]
             if publisher is None or publisher.channel.is_closed:
                 channel = await self._links.open_channel("publish", confirms=True)
-                publisher = self._publishers[lane] = Publisher(channel, self.topology)
+                publisher = self._publishers[index] = Publisher(channel, self.topology)
             return publisher
 
     @asynccontextmanager

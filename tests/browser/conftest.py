@@ -23,7 +23,7 @@ from esrbridge.local.processes import free_ports
 from services.console.web.app import create_identity_provider
 from shared.config import BridgeConfig, TrustConfig
 from shared.config.console import ConsoleSettings
-from tests.service.console.web.rig import Web, web
+from tests.service.console.web.rig import ConsoleRig, open_console_rig
 from tests.support.prerequisites import require_program
 from tests.support.waiting import TIMEOUT_SECONDS, wait_for_port
 
@@ -42,8 +42,8 @@ def chromium() -> str:
 @pytest.fixture(scope="session")
 def node_modules() -> Path:
     folder = HERE / "node_modules"
-    wanted = ("axe-core/axe.min.js", "oidc-provider/package.json")
-    if not all((folder / name).exists() for name in wanted):
+    required_files = ("axe-core/axe.min.js", "oidc-provider/package.json")
+    if not all((folder / name).exists() for name in required_files):
         npm = require_program("npm", "npm")
         command = [npm, "ci", "--ignore-scripts", "--no-audit", "--no-fund"]
         subprocess.run(command, cwd=HERE, check=True, capture_output=True, timeout=600)
@@ -61,63 +61,63 @@ def browser(chromium: str) -> Iterator[Browser]:
     """A browser scoped to one module, because Playwright's event loop conflicts with asynchronous tests."""
     sandbox = [] if os.geteuid() else ["--no-sandbox"]  # Chromium's sandbox does not run as root
     with sync_playwright() as playwright:
-        started = playwright.chromium.launch(
+        instance = playwright.chromium.launch(
             executable_path=chromium, args=[*sandbox, "--disable-dev-shm-usage", "--disable-gpu"]
         )
-        yield started
-        started.close()
+        yield instance
+        instance.close()
 
 
 @dataclass(slots=True)
-class Served:
+class RunningConsole:
     """A console served on a local port from its own thread."""
 
-    site: Web
+    site: ConsoleRig
     url: str
     loop: asyncio.AbstractEventLoop
 
-    def do(self, work: Coroutine[Any, Any, Any]) -> Any:
+    def run(self, coroutine: Coroutine[Any, Any, Any]) -> Any:
         """Run a coroutine on the console's event loop and return its result."""
-        return asyncio.run_coroutine_threadsafe(work, self.loop).result(TIMEOUT_SECONDS)
+        return asyncio.run_coroutine_threadsafe(coroutine, self.loop).result(TIMEOUT_SECONDS)
 
 
-Serve = Callable[[Callable[[str], ConsoleSettings] | None], Served]
+Serve = Callable[[Callable[[str], ConsoleSettings] | None], RunningConsole]
 
 
 @pytest.fixture
-def console(module_database: str, passwords: Mapping[str, str]) -> Iterator[Served]:
+def console(module_database: str, passwords: Mapping[str, str]) -> Iterator[RunningConsole]:
     """A console configured as in production."""
-    with serving(module_database, passwords["console"], lambda url: ConsoleSettings(address=url)) as served:
+    with serve_console(module_database, passwords["console"], lambda url: ConsoleSettings(address=url)) as served:
         yield served
 
 
 @pytest.fixture
-def demo(module_database: str, passwords: Mapping[str, str]) -> Iterator[Served]:
+def demo(module_database: str, passwords: Mapping[str, str]) -> Iterator[RunningConsole]:
     """A console with the demo's local accounts."""
-    with serving(module_database, passwords["console"], lambda _: ConsoleSettings(), demo=True) as served:
+    with serve_console(module_database, passwords["console"], lambda _: ConsoleSettings(), demo=True) as served:
         yield served
 
 
 @contextmanager
-def serving(
+def serve_console(
     database: str, password: str, settings: Callable[[str], ConsoleSettings], *, demo: bool = False, port: int = 0
-) -> Iterator[Served]:
+) -> Iterator[RunningConsole]:
     """Serve a console until the block ends. ``settings`` builds its settings from its URL."""
     port = port or free_port()
     url = f"http://127.0.0.1:{port}"
     ready = threading.Event()
-    made: list[Served] = []
-    failed: list[BaseException] = []
+    consoles: list[RunningConsole] = []
+    errors: list[BaseException] = []
     server: list[uvicorn.Server] = []
 
     async def serve() -> None:
         console = settings(url)
         trusts = (TrustConfig(vpd="991"), TrustConfig(vpd="992"))
         provider = create_identity_provider(BridgeConfig(trusts=trusts, console=console))
-        async with web(database, password, demo=demo, console=console, provider=provider) as site:
+        async with open_console_rig(database, password, demo=demo, console=console, provider=provider) as site:
             config = uvicorn.Config(site.pages, host="127.0.0.1", port=port, log_config=None, lifespan="off")
             server.append(uvicorn.Server(config))
-            made.append(Served(site, url, asyncio.get_running_loop()))
+            consoles.append(RunningConsole(site, url, asyncio.get_running_loop()))
             ready.set()
             await server[0].serve()
 
@@ -125,7 +125,7 @@ def serving(
         try:
             asyncio.run(serve())
         except BaseException as error:
-            failed.append(error)
+            errors.append(error)
             raise
         finally:
             ready.set()
@@ -134,9 +134,9 @@ def serving(
     thread.start()
     ready.wait(TIMEOUT_SECONDS)
     try:
-        assert not failed
+        assert not errors
         wait_for_port(port)
-        yield made[0]
+        yield consoles[0]
     finally:
         if server:
             server[0].should_exit = True

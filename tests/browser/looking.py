@@ -12,14 +12,14 @@ from playwright.sync_api import Error as PlaywrightError
 
 from services.console.web.access.rights import Caller
 from shared.config.console import RoleName
-from tests.browser.conftest import Served
+from tests.browser.conftest import RunningConsole
 from tests.support.waiting import TIMEOUT_SECONDS
 
 OUTPUT: Final = Path(__file__).parent / ".output"
-RULES: Final = ["wcag2a", "wcag2aa", "wcag21a", "wcag21aa", "wcag22aa", "best-practice"]
+AXE_TAGS: Final = ["wcag2a", "wcag2aa", "wcag21a", "wcag21aa", "wcag22aa", "best-practice"]
 PHONE: Final = {"width": 320, "height": 640}
-DESK: Final = {"width": 1280, "height": 900}
-_REFUSED: Final = re.compile(
+DESKTOP: Final = {"width": 1280, "height": 900}
+_EXPECTED_HTTP_ERROR: Final = re.compile(
     r"Failed to load resource: the server responded with a status of (401|403|404|409|422|429|503)"
 )
 _WATCH_NAVIGATION: Final = """([width, timeout]) => ({rearranged: new Promise((resolve, reject) => {
@@ -30,35 +30,35 @@ _WATCH_NAVIGATION: Final = """([width, timeout]) => ({rearranged: new Promise((r
 })})"""
 
 
-class Look:
+class PageChecker:
     """Wraps a page, collects its browser errors and checks its accessibility and layout."""
 
     def __init__(self, page: Page, axe: str, url: str) -> None:
         self.page = page
         self._axe = axe
         self._url = url
-        self.troubles: list[str] = []
-        page.on("console", self._said)
-        page.on("pageerror", lambda error: self.troubles.append(str(error)))
-        page.on("request", self._asked)
+        self.errors: list[str] = []
+        page.on("console", self._on_console_message)
+        page.on("pageerror", lambda error: self.errors.append(str(error)))
+        page.on("request", self._on_request)
 
-    def _said(self, message: ConsoleMessage) -> None:
-        if message.type in ("error", "warning") and not _REFUSED.search(message.text):
-            self.troubles.append(message.text)
+    def _on_console_message(self, message: ConsoleMessage) -> None:
+        if message.type in ("error", "warning") and not _EXPECTED_HTTP_ERROR.search(message.text):
+            self.errors.append(message.text)
 
-    def _asked(self, request: Request) -> None:
+    def _on_request(self, request: Request) -> None:
         if not request.url.startswith(self._url):
-            self.troubles.append(f"asked another host: {request.url}")
+            self.errors.append(f"asked another host: {request.url}")
 
-    def at(self, name: str) -> None:
+    def check(self, name: str) -> None:
         """Check the page in its current state, at desktop and phone size."""
-        for width, size in (("desk", DESK), ("phone", PHONE)):
+        for device, size in (("desk", DESKTOP), ("phone", PHONE)):
             self._resize(size)
             assert (name, self.violations()) == (name, [])
-            wide = self.page.evaluate("document.documentElement.scrollWidth")
-            assert (name, width, wide <= size["width"]) == (name, width, True)
-        self._resize(DESK)
-        assert (name, self.troubles) == (name, [])
+            scroll_width = self.page.evaluate("document.documentElement.scrollWidth")
+            assert (name, device, scroll_width <= size["width"]) == (name, device, True)
+        self._resize(DESKTOP)
+        assert (name, self.errors) == (name, [])
 
     def _resize(self, size: dict[str, int]) -> None:
         """Resize the window and wait for the header to rearrange its links, which it does after a delay.
@@ -74,23 +74,28 @@ class Look:
         """Return each axe violation as its rule ID and the offending elements."""
         if not self.page.evaluate("'axe' in window"):
             self.page.evaluate(self._axe)
-        found: dict[str, Any] = self.page.evaluate(
-            "tags => axe.run(document, {runOnly: {type: 'tag', values: tags}})", RULES
+        results: dict[str, Any] = self.page.evaluate(
+            "tags => axe.run(document, {runOnly: {type: 'tag', values: tags}})", AXE_TAGS
         )
-        return [(one["id"], [node["html"][:200] for node in one["nodes"]]) for one in found["violations"]]
+        return [
+            (violation["id"], [node["html"][:200] for node in violation["nodes"]])
+            for violation in results["violations"]
+        ]
 
 
-def looking(browser: Browser, axe: str, served: Served, **options: Any) -> AbstractContextManager[Look]:
+def open_console_page(
+    browser: Browser, axe: str, served: RunningConsole, **options: Any
+) -> AbstractContextManager[PageChecker]:
     return open_page(browser, axe, served.url, **options)
 
 
 @contextmanager
-def open_page(browser: Browser, axe: str, url: str, **options: Any) -> Iterator[Look]:
+def open_page(browser: Browser, axe: str, url: str, **options: Any) -> Iterator[PageChecker]:
     """Open a page in an empty browser context. If the test fails, save a screenshot of each open tab."""
     context = browser.new_context(base_url=url, **options)
     context.set_default_timeout(1000 * TIMEOUT_SECONDS)
     try:
-        yield Look(context.new_page(), axe, url)
+        yield PageChecker(context.new_page(), axe, url)
     except Exception as error:
         test_name = re.sub(r"\W+", "-", os.environ["PYTEST_CURRENT_TEST"])[:200]
         for number, page in enumerate(context.pages, 1):
@@ -104,12 +109,12 @@ def open_page(browser: Browser, axe: str, url: str, **options: Any) -> Iterator[
 
 
 def sign_in(
-    served: Served, context: BrowserContext, *roles: RoleName, who: str = "person-1", both: bool = False
+    served: RunningConsole, context: BrowserContext, *roles: RoleName, who: str = "person-1", both_trusts: bool = False
 ) -> None:
     """Sign a user in by setting the session cookie. The sign-in pages are tested separately."""
-    trusts = ("991", "992") if both else ("991",)
+    trusts = ("991", "992") if both_trusts else ("991",)
     caller = Caller(who, "A Person", {vpd: frozenset(roles) for vpd in trusts})
-    cookie = served.do(served.site.site.sessions.open(caller))
+    cookie = served.run(served.site.site.sessions.open(caller))
     context.add_cookies(
         [
             {

@@ -6,18 +6,18 @@ from playwright.sync_api import Browser, expect
 
 from services.console.dead_letters.actions import DeadLetterCommands
 from services.console.dead_letters.search import Search, Selection
-from tests.browser.conftest import Served
-from tests.browser.looking import looking, sign_in
+from tests.browser.conftest import RunningConsole
+from tests.browser.looking import open_console_page, sign_in
 from tests.browser.test_journeys import press, tab_to, type_in
-from tests.service.console.web.rig import Web
+from tests.service.console.web.rig import ConsoleRig
 
 AUDIT = "/trusts/991/audit"
 
 
-async def busy(site: Web) -> None:
+async def seed_audit_events(site: ConsoleRig) -> None:
     """Record more than a page of audit events, including one reveal."""
     for number in range(1, 61):
-        await site.letter(number)
+        await site.add_dead_letter(number)
     operator = DeadLetterCommands(site.site.work, "busy-operator")
     await operator.assign("991", Selection(search=Search()), "person-2", "his ward")
     await operator.edit("991", "letter-1", {"last_name": "Mended"}, "typing error")
@@ -26,32 +26,32 @@ async def busy(site: Web) -> None:
     )
 
 
-def test_deeds_are_looked_at_found_and_taken_home_with_the_keyboard(
-    browser: Browser, axe: str, console: Served, tmp_path: Path
+def test_audit_is_browsed_searched_and_downloaded_by_keyboard(
+    browser: Browser, axe: str, console: RunningConsole, tmp_path: Path
 ) -> None:
-    with looking(browser, axe, console) as seen:
-        sign_in(console, seen.page.context, "auditor", who="auditor-1")
-        page = seen.page
+    with open_console_page(browser, axe, console) as checker:
+        sign_in(console, checker.page.context, "auditor", who="auditor-1")
+        page = checker.page
         page.goto(AUDIT)
         press(page, "main summary")
         type_in(page, "#person", " ")
         page.keyboard.press("Enter")
         expect(page.locator(".nhsuk-error-summary")).to_be_focused()
-        seen.at("audit-person-problem")
+        checker.check("audit-person-problem")
         page.goto(f"{AUDIT}?who=nobody")
-        seen.at("audit-none")
-        console.do(busy(console.site))
+        checker.check("audit-none")
+        console.run(seed_audit_events(console.site))
         page.goto(AUDIT)
-        seen.at("audit")
+        checker.check("audit")
         press(page, "a[rel=next]")
         page.wait_for_url("**before=**")
-        seen.at("audit-older")
+        checker.check("audit-older")
         page.goto(AUDIT)
         press(page, "main summary")
         type_in(page, "#since", "soon")
         page.keyboard.press("Enter")
         expect(page.locator(".nhsuk-error-summary")).to_be_focused()
-        seen.at("audit-problem")
+        checker.check("audit-problem")
         press(page, "a[href='#since']")
         expect(page.locator("#since")).to_be_focused()
         page.keyboard.press("Control+A")
@@ -62,9 +62,9 @@ def test_deeds_are_looked_at_found_and_taken_home_with_the_keyboard(
         page.keyboard.press("Enter")
         expect(page.get_by_text("Revealed (last_name)")).to_be_visible()
         expect(page.get_by_text("his ward")).to_have_count(0)
-        seen.at("audit-found")
+        checker.check("audit-found")
         tab_to(page, "a[download]")
-        with page.expect_download() as taken:
+        with page.expect_download() as download:
             page.keyboard.press("Enter")
-        taken.value.save_as(tmp_path / "audit.csv")
+        download.value.save_as(tmp_path / "audit.csv")
     assert "looks-at-things,revealed,letter-1" in (tmp_path / "audit.csv").read_text(encoding="utf-8")

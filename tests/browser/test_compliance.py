@@ -7,96 +7,102 @@ from typing import Any
 from playwright.sync_api import Browser, expect
 
 from shared.formats.parsing.workbooks import read_sheets
-from tests.browser.conftest import Served
-from tests.browser.looking import looking, sign_in
+from tests.browser.conftest import RunningConsole
+from tests.browser.looking import open_console_page, sign_in
 from tests.browser.test_journeys import press, tab_to, type_in
-from tests.service.console.web.test_compliance import FIGURES, MONTHS, NAME, ROW, listed
+from tests.service.console.web.test_compliance import FIGURES, MONTHS, NAME, ROW, people_list
 
 PAGE = "/trusts/991/compliance"
 SUBJECTS = ("Fire safety", "Resuscitation", "Infection prevention and control", "Moving and handling")
-SHARES = ((10, 0, 0, 0, 0, 0), (0, 0, 0, 0, 4, 6), (5, 1, 1, 1, 1, 1), (0, 5, 5, 0, 0, 0))
-NAMES = ("compliant", "due_30", "due_60", "due_90", "expired", "never")
+COUNTS = ((10, 0, 0, 0, 0, 0), (0, 0, 0, 0, 4, 6), (5, 1, 1, 1, 1, 1), (0, 5, 5, 0, 0, 0))
+COUNT_KEYS = ("compliant", "due_30", "due_60", "due_90", "expired", "never")
 
 
-def told(console: Served) -> None:
+def stub_compliance(console: RunningConsole) -> None:
     rows: list[dict[str, Any]] = [
-        ROW | {"key": name.lower().replace(" ", "_"), "name": name} | dict(zip(NAMES, shares, strict=True))
-        for name, shares in zip(SUBJECTS, SHARES, strict=True)
+        ROW | {"key": name.lower().replace(" ", "_"), "name": name} | dict(zip(COUNT_KEYS, counts, strict=True))
+        for name, counts in zip(SUBJECTS, COUNTS, strict=True)
     ]
     for row, percent in zip(rows, (100.0, 0.0, 90.0, 100.0), strict=True):
         row["percent"] = percent
-    console.site.said["competency/compliance"] = FIGURES | {"rows": rows}
-    console.site.said["competency/compliance/trend"] = {"day": "2026-03-04", "target_percent": 85, "months": MONTHS}
-    console.site.said["competency/compliance/people"] = listed(120) | {"rows": listed(50)["rows"]}
-    console.site.said["competency/compliance/people?reveal=true"] = listed(50, name=NAME)
+    console.site.responses["competency/compliance"] = FIGURES | {"rows": rows}
+    console.site.responses["competency/compliance/trend"] = {
+        "day": "2026-03-04",
+        "target_percent": 85,
+        "months": MONTHS,
+    }
+    console.site.responses["competency/compliance/people"] = people_list(120) | {"rows": people_list(50)["rows"]}
+    console.site.responses["competency/compliance/people?reveal=true"] = people_list(50, name=NAME)
 
 
-def test_from_the_chart_to_the_names_with_the_keyboard(
-    browser: Browser, axe: str, console: Served, tmp_path: Path
+def test_drill_down_from_chart_to_names_by_keyboard(
+    browser: Browser, axe: str, console: RunningConsole, tmp_path: Path
 ) -> None:
-    told(console)
-    with looking(browser, axe, console) as seen:
-        sign_in(console, seen.page.context, "learning manager")
-        page = seen.page
+    stub_compliance(console)
+    with open_console_page(browser, axe, console) as checker:
+        sign_in(console, checker.page.context, "learning manager")
+        page = checker.page
         page.goto(PAGE)
         expect(page.get_by_role("img", name="90.0% valid").first).to_be_visible()
         expect(page.get_by_role("img", name="Valid training by month")).to_be_visible()
-        seen.at("compliance")
+        checker.check("compliance")
         type_in(page, "#day", "soon")
         page.keyboard.press("Enter")
         expect(page.locator(".nhsuk-error-summary")).to_be_focused()
-        seen.at("compliance-problem")
+        checker.check("compliance-problem")
         press(page, "a[href='#day']")
         expect(page.locator("#day")).to_be_focused()
         page.goto(PAGE)
         tab_to(page, "a[download]")
-        with page.expect_download() as taken:
+        with page.expect_download() as download:
             page.keyboard.press("Enter")
-        taken.value.save_as(tmp_path / "figures.xlsx")
+        download.value.save_as(tmp_path / "figures.xlsx")
         press(page, "main a[href$='subject=resuscitation']")
         page.wait_for_url("**/compliance/people**")
         expect(page.get_by_text("Names are hidden.")).to_be_visible()
-        seen.at("compliance-people")
+        checker.check("compliance-people")
         press(page, "button[name=as][value=page]")
         expect(page.locator(".nhsuk-error-summary")).to_be_focused()
-        seen.at("compliance-people-problem")
+        checker.check("compliance-people-problem")
         type_in(page, "#why", "a round of reminders")
         page.keyboard.press("Enter")
         expect(page.get_by_text(NAME).first).to_be_visible()
-        seen.at("compliance-people-named")
+        checker.check("compliance-people-named")
     with (tmp_path / "figures.xlsx").open("rb") as file:
         assert "Resuscitation" in [cell for row in read_sheets(file)[0].rows() for cell in row.cells]
 
 
-def test_the_page_prints_on_one_sheet(browser: Browser, axe: str, console: Served) -> None:
-    told(console)
-    row = console.site.said["competency/compliance"]["rows"][1]
+def test_the_page_prints_on_one_sheet(browser: Browser, axe: str, console: RunningConsole) -> None:
+    stub_compliance(console)
+    row = console.site.responses["competency/compliance"]["rows"][1]
     wards = [row | {"key": str(n), "name": f"Ward {n} of the North Wing, Surgical Division"} for n in range(60)]
-    console.site.said["competency/compliance"] = FIGURES | {"rows": wards}
-    with looking(browser, axe, console) as seen:
-        sign_in(console, seen.page.context, "viewer")
-        seen.page.goto(f"{PAGE}?by=organisation")
-        printed = seen.page.pdf(format="A4", prefer_css_page_size=True, print_background=True)
+    console.site.responses["competency/compliance"] = FIGURES | {"rows": wards}
+    with open_console_page(browser, axe, console) as checker:
+        sign_in(console, checker.page.context, "viewer")
+        checker.page.goto(f"{PAGE}?by=organisation")
+        printed = checker.page.pdf(format="A4", prefer_css_page_size=True, print_background=True)
         assert len(re.findall(rb"/Type\s*/Page\b", printed)) == 1
 
 
-def test_where_nothing_is_required_and_where_nobody_answers(browser: Browser, axe: str, console: Served) -> None:
-    with looking(browser, axe, console) as seen:
-        sign_in(console, seen.page.context, "viewer")
-        seen.page.goto(PAGE)
-        seen.at("compliance-none")
-        seen.page.goto(f"{PAGE}/people")
-        seen.at("compliance-people-none")
-        console.site.said["competency/compliance"] = 503
-        seen.page.goto(PAGE)
-        seen.at("compliance-away")
+def test_pages_without_requirements_and_with_service_unavailable(
+    browser: Browser, axe: str, console: RunningConsole
+) -> None:
+    with open_console_page(browser, axe, console) as checker:
+        sign_in(console, checker.page.context, "viewer")
+        checker.page.goto(PAGE)
+        checker.check("compliance-none")
+        checker.page.goto(f"{PAGE}/people")
+        checker.check("compliance-people-none")
+        console.site.responses["competency/compliance"] = 503
+        checker.page.goto(PAGE)
+        checker.check("compliance-away")
 
 
-def test_figures_and_names_without_javascript(browser: Browser, axe: str, console: Served) -> None:
-    told(console)
-    with looking(browser, axe, console, java_script_enabled=False) as seen:
-        sign_in(console, seen.page.context, "learning manager")
-        page = seen.page
+def test_figures_and_names_without_javascript(browser: Browser, axe: str, console: RunningConsole) -> None:
+    stub_compliance(console)
+    with open_console_page(browser, axe, console, java_script_enabled=False) as checker:
+        sign_in(console, checker.page.context, "learning manager")
+        page = checker.page
         page.goto(PAGE)
         page.get_by_role("link", name="By organisation").click()
         page.get_by_role("link", name="people need training").first.click()

@@ -8,57 +8,57 @@ import httpx2
 import pytest
 from playwright.sync_api import Browser, expect
 
-from tests.browser.demonstration import demonstrated, enter
+from tests.browser.demonstration import running_demo, sign_in_to_demo
 from tests.browser.looking import open_page
 from tests.support.waiting import TIMEOUT_SECONDS, eventually_sync
 
-VALUE = re.compile(r"(?<=/)[^/?]*\d[^/?]*|(?<==)[^&]*")
+URL_VARIABLE_PART = re.compile(r"(?<=/)[^/?]*\d[^/?]*|(?<==)[^&]*")
 """Matches the parts that differ between URLs of the same kind of page: IDs, numbers and query values."""
-SOME = 2
+MAX_CHECKS_PER_KIND = 2
 
 
 @pytest.fixture(scope="module")
 def demonstration(tmp_path_factory: pytest.TempPathFactory) -> Iterator[tuple[str, str]]:
-    with demonstrated(tmp_path_factory.mktemp("demo")) as served:
+    with running_demo(tmp_path_factory.mktemp("demo")) as served:
         yield served
 
 
-def test_every_link_of_the_demonstration_leads_somewhere_and_no_page_has_a_fault(
+def test_every_demo_link_works_and_no_page_has_errors(
     browser: Browser, axe: str, demonstration: tuple[str, str]
 ) -> None:
     url, password = demonstration
-    with open_page(browser, axe, url) as seen:
-        enter(seen.page, "everything", password)
-        waiting, visited, kinds = ["/trusts/999/tonight"], set[str](), Counter[str]()
-        while waiting:
-            path = waiting.pop()
+    with open_page(browser, axe, url) as checker:
+        sign_in_to_demo(checker.page, "everything", password)
+        pending, visited, kinds = ["/trusts/999/tonight"], set[str](), Counter[str]()
+        while pending:
+            path = pending.pop()
             if path in visited:
                 continue
             visited.add(path)
-            kind = VALUE.sub("", path)
+            kind = URL_VARIABLE_PART.sub("", path)
             kinds[kind] += 1
-            if kinds[kind] > SOME:  # for further pages of the same kind, only check that they load
-                assert (path, seen.page.request.get(path).status) == (path, 200)
+            if kinds[kind] > MAX_CHECKS_PER_KIND:  # for further pages of the same kind, only check that they load
+                assert (path, checker.page.request.get(path).status) == (path, 200)
                 continue
-            answer = seen.page.goto(path)
-            assert answer is not None
-            assert (path, answer.status) == (path, 200)
-            assert (path, seen.violations(), seen.troubles) == (path, [], [])
-            links = seen.page.eval_on_selector_all(
+            response = checker.page.goto(path)
+            assert response is not None
+            assert (path, response.status) == (path, 200)
+            assert (path, checker.violations(), checker.errors) == (path, [], [])
+            links = checker.page.eval_on_selector_all(
                 "a[href]:not([download])", "all => all.map(one => one.getAttribute('href'))"
             )
-            waiting += [link for link in links if link.startswith("/") and link not in visited]
+            pending += [link for link in links if link.startswith("/") and link not in visited]
         assert len(visited) > 12
         assert any("/dead-letters/" in path for path in visited)
 
 
-def test_a_record_that_is_mended_on_a_page_is_applied_and_its_case_closes(
+def test_record_corrected_in_the_console_is_applied_and_resolved(
     browser: Browser, axe: str, demonstration: tuple[str, str]
 ) -> None:
     url, password = demonstration
-    with open_page(browser, axe, url) as seen:
-        page = seen.page
-        enter(page, "operator", password)
+    with open_page(browser, axe, url) as checker:
+        page = checker.page
+        sign_in_to_demo(page, "operator", password)
         page.goto("/trusts/999/dead-letters")
         page.locator("td a[href*='/dead-letters/']").first.click()
         page.select_option("#edit-column", "date_from")

@@ -3,54 +3,54 @@
 import pytest
 from playwright.sync_api import Browser, expect
 
-from tests.browser.conftest import Served
-from tests.browser.looking import looking, sign_in
+from tests.browser.conftest import RunningConsole
+from tests.browser.looking import open_console_page, sign_in
 from tests.browser.test_journeys import press, tab_to, type_in
-from tests.browser.test_pages import look
-from tests.service.console.web.test_duplicates import HERE, PAIR, PAIRS
+from tests.browser.test_pages import check_page
+from tests.service.console.web.test_duplicates import PAGE, PAIR, RESPONSES
 
 
 @pytest.fixture
-def suspecting(console: Served) -> Served:
+def suspecting(console: RunningConsole) -> RunningConsole:
     """A console whose services report a suspected duplicate."""
-    console.site.said |= PAIRS
+    console.site.responses |= RESPONSES
     return console
 
 
-def test_duplicates_where_there_are_none_and_where_they_go_on(browser: Browser, axe: str, console: Served) -> None:
-    look(browser, axe, console, HERE, "duplicates-none", "operator")
-    console.site.said["people/duplicates"] = [PAIR | {"person_id": f"{number:07}"} for number in range(51)]
-    look(browser, axe, console, f"{HERE}?done=same", "duplicates-many", "operator")
+def test_empty_and_paginated_duplicates_list(browser: Browser, axe: str, console: RunningConsole) -> None:
+    check_page(browser, axe, console, PAGE, "duplicates-none", "operator")
+    console.site.responses["people/duplicates"] = [PAIR | {"person_id": f"{number:07}"} for number in range(51)]
+    check_page(browser, axe, console, f"{PAGE}?done=same", "duplicates-many", "operator")
 
 
-def test_duplicates_and_their_forms(browser: Browser, axe: str, suspecting: Served) -> None:
-    with looking(browser, axe, suspecting) as seen:
-        sign_in(suspecting, seen.page.context, "operator")
-        page = seen.page
-        page.goto(f"{HERE}?state=same")
-        seen.at("duplicates-decided")
-        page.goto(HERE)
-        seen.at("duplicates")
+def test_duplicates_and_their_forms(browser: Browser, axe: str, suspecting: RunningConsole) -> None:
+    with open_console_page(browser, axe, suspecting) as checker:
+        sign_in(suspecting, checker.page.context, "operator")
+        page = checker.page
+        page.goto(f"{PAGE}?state=same")
+        checker.check("duplicates-decided")
+        page.goto(PAGE)
+        checker.check("duplicates")
         page.get_by_role("button", name="Compare").click()
-        seen.at("duplicate")
+        checker.check("duplicate")
         page.get_by_role("button", name="Show field").click()
-        seen.at("duplicate-reveal-problem")
+        checker.check("duplicate-reveal-problem")
         page.select_option("#reveal-field", "last_name")
         page.fill("#reveal-why", "compares the names")
         page.get_by_role("button", name="Show field").click()
         expect(page.get_by_role("cell", name="Different")).to_be_visible()
-        seen.at("duplicate-revealed")
+        checker.check("duplicate-revealed")
         page.get_by_role("button", name="Confirm decision").click()
         expect(page.locator(".nhsuk-error-summary")).to_be_focused()
-        seen.at("duplicate-decide-problem")
+        checker.check("duplicate-decide-problem")
 
 
-def test_comparing_and_deciding_with_the_keyboard_alone(browser: Browser, axe: str, suspecting: Served) -> None:
-    with looking(browser, axe, suspecting) as seen:
-        sign_in(suspecting, seen.page.context, "operator")
-        page = seen.page
-        page.goto(HERE)
-        press(page, f"form[action='{HERE}/pair'] button")
+def test_compare_and_decide_by_keyboard(browser: Browser, axe: str, suspecting: RunningConsole) -> None:
+    with open_console_page(browser, axe, suspecting) as checker:
+        sign_in(suspecting, checker.page.context, "operator")
+        page = checker.page
+        page.goto(PAGE)
+        press(page, f"form[action='{PAGE}/pair'] button")
         page.wait_for_url("**/pair")
         tab_to(page, "input[name=decision]")
         page.keyboard.press("Space")
@@ -60,13 +60,13 @@ def test_comparing_and_deciding_with_the_keyboard_alone(browser: Browser, axe: s
         assert suspecting.site.posted[0][1]["decision"] == "same"
 
 
-def test_two_records_are_said_to_be_different_without_javascript(
-    browser: Browser, axe: str, suspecting: Served
+def test_records_are_marked_as_different_without_javascript(
+    browser: Browser, axe: str, suspecting: RunningConsole
 ) -> None:
-    with looking(browser, axe, suspecting, java_script_enabled=False) as seen:
-        sign_in(suspecting, seen.page.context, "operator")
-        page = seen.page
-        page.goto(HERE)
+    with open_console_page(browser, axe, suspecting, java_script_enabled=False) as checker:
+        sign_in(suspecting, checker.page.context, "operator")
+        page = checker.page
+        page.goto(PAGE)
         page.get_by_role("button", name="Compare").click()
         page.get_by_role("radio", name="They are different people").check()
         page.fill("#decide-why", "twins")

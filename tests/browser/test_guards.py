@@ -3,49 +3,51 @@
 import pytest
 from playwright.sync_api import Browser, expect
 
-from tests.browser.conftest import Served
-from tests.browser.looking import looking, sign_in
+from tests.browser.conftest import RunningConsole
+from tests.browser.looking import open_console_page, sign_in
 from tests.browser.test_journeys import tab_to, type_in
-from tests.browser.test_pages import look
-from tests.service.console.web.test_guards import HELD, HERE, NOTHING
+from tests.browser.test_pages import check_page
+from tests.service.console.web.test_guards import NO_SUSPENSIONS, PAGE, RESPONSES
 
 
 @pytest.fixture
-def holding(console: Served) -> Served:
+def holding(console: RunningConsole) -> RunningConsole:
     """A console whose services have a file and suspensions on hold."""
-    console.site.said |= HELD
+    console.site.responses |= RESPONSES
     return console
 
 
-def test_guards_that_hold_nothing_and_guards_that_cannot_be_asked(browser: Browser, axe: str, console: Served) -> None:
-    console.site.said["outbound/guards/suspensions"] = NOTHING
-    look(browser, axe, console, HERE, "guards-none", "operator")
-    console.site.said |= {"outbound/guards/suspensions": 503, "ingest/files": 503}
-    look(browser, axe, console, HERE, "guards-away", "operator")
+def test_guards_page_with_nothing_held_and_with_services_unavailable(
+    browser: Browser, axe: str, console: RunningConsole
+) -> None:
+    console.site.responses["outbound/guards/suspensions"] = NO_SUSPENSIONS
+    check_page(browser, axe, console, PAGE, "guards-none", "operator")
+    console.site.responses |= {"outbound/guards/suspensions": 503, "ingest/files": 503}
+    check_page(browser, axe, console, PAGE, "guards-away", "operator")
 
 
-def test_guards_and_their_forms(browser: Browser, axe: str, holding: Served) -> None:
-    look(browser, axe, holding, HERE, "guards-viewer", "viewer")
-    with looking(browser, axe, holding) as seen:
-        sign_in(holding, seen.page.context, "operator")
-        page = seen.page
-        page.goto(HERE)
-        seen.at("guards")
+def test_guards_and_their_forms(browser: Browser, axe: str, holding: RunningConsole) -> None:
+    check_page(browser, axe, holding, PAGE, "guards-viewer", "viewer")
+    with open_console_page(browser, axe, holding) as checker:
+        sign_in(holding, checker.page.context, "operator")
+        page = checker.page
+        page.goto(PAGE)
+        checker.check("guards")
         page.get_by_role("button", name="Confirm decision", exact=True).click()
         expect(page.locator(".nhsuk-error-summary")).to_be_focused()
-        seen.at("guards-problem")
+        checker.check("guards-problem")
         page.get_by_role("radio", name="Discard it: none of the file will be applied").check()
         page.fill("#file-1-why", "half a file")
         page.get_by_role("button", name="Confirm decision for").click()
         expect(page.get_by_text("The file has been discarded. None of it will be applied.")).to_be_visible()
-        seen.at("guards-done")
+        checker.check("guards-done")
 
 
-def test_releasing_what_is_held_with_the_keyboard_alone(browser: Browser, axe: str, holding: Served) -> None:
-    with looking(browser, axe, holding) as seen:
-        sign_in(holding, seen.page.context, "operator")
-        page = seen.page
-        page.goto(HERE)
+def test_held_suspensions_are_released_by_keyboard(browser: Browser, axe: str, holding: RunningConsole) -> None:
+    with open_console_page(browser, axe, holding) as checker:
+        sign_in(holding, checker.page.context, "operator")
+        page = checker.page
+        page.goto(PAGE)
         tab_to(page, "#suspensions-decision")
         page.keyboard.press("Space")
         type_in(page, "#suspensions-why", "agreed with workforce")
@@ -54,11 +56,11 @@ def test_releasing_what_is_held_with_the_keyboard_alone(browser: Browser, axe: s
         assert holding.site.posted[0][0] == "outbound/guards/suspensions/release"
 
 
-def test_refusing_what_is_held_without_javascript(browser: Browser, axe: str, holding: Served) -> None:
-    with looking(browser, axe, holding, java_script_enabled=False) as seen:
-        sign_in(holding, seen.page.context, "operator")
-        page = seen.page
-        page.goto(HERE)
+def test_held_suspensions_are_rejected_without_javascript(browser: Browser, axe: str, holding: RunningConsole) -> None:
+    with open_console_page(browser, axe, holding, java_script_enabled=False) as checker:
+        sign_in(holding, checker.page.context, "operator")
+        page = checker.page
+        page.goto(PAGE)
         page.get_by_role("radio", name="Reject: the suspensions will stay on hold").check()
         page.fill("#suspensions-why", "half a file")
         page.get_by_role("button", name="Confirm decision", exact=True).click()

@@ -2,26 +2,26 @@
 
 from playwright.sync_api import Browser, Page, expect
 
-from tests.browser.conftest import Served
-from tests.browser.looking import looking, sign_in
-from tests.service.console.web.rig import FIELDS, FILE, FINE
+from tests.browser.conftest import RunningConsole
+from tests.browser.looking import open_console_page, sign_in
+from tests.service.console.web.rig import FIELDS, FILE, HEALTHY_RESPONSES
 
-FURTHEST = 120
+MAX_TAB_PRESSES = 120
 """An element counts as unreachable after this many presses of Tab."""
 
 
 def tab_to(page: Page, selector: str) -> None:
     """Press Tab until the element has the focus, and assert that the focus is visible."""
-    for _ in range(FURTHEST):
+    for _ in range(MAX_TAB_PRESSES):
         page.keyboard.press("Tab")
         if page.evaluate(
             "wanted => document.activeElement !== null && document.activeElement.matches(wanted)", selector
         ):
-            shown = page.evaluate(
+            focus_visible = page.evaluate(
                 "() => { const s = getComputedStyle(document.activeElement);"
                 " return s.outlineStyle !== 'none' || s.boxShadow !== 'none'; }"
             )
-            assert (selector, shown) == (selector, True)
+            assert (selector, focus_visible) == (selector, True)
             return
     raise AssertionError(f"{selector} cannot be reached with the Tab key")
 
@@ -36,16 +36,16 @@ def press(page: Page, selector: str, key: str = "Enter") -> None:
     page.keyboard.press(key)
 
 
-def test_signing_in_to_the_night_and_out_again(browser: Browser, axe: str, demo: Served) -> None:
+def test_sign_in_open_tonight_and_sign_out(browser: Browser, axe: str, demo: RunningConsole) -> None:
     assert demo.site.site.demo is not None
-    with looking(browser, axe, demo) as seen:
-        page = seen.page
+    with open_console_page(browser, axe, demo) as checker:
+        page = checker.page
         page.goto("/trusts/991/files")
         type_in(page, "#account", "operator")
         type_in(page, "#password", "wrong")
         page.keyboard.press("Enter")
         expect(page.get_by_text("The account name or password is incorrect.")).to_be_visible()
-        seen.at("sign-in-problem")
+        checker.check("sign-in-problem")
         page.goto("/trusts/991/files")
         type_in(page, "#account", "operator")
         type_in(page, "#password", demo.site.site.demo.password)
@@ -57,22 +57,24 @@ def test_signing_in_to_the_night_and_out_again(browser: Browser, axe: str, demo:
         page.wait_for_url("**/signed-out")
 
 
-def test_the_skip_link_leads_past_the_menu(browser: Browser, axe: str, console: Served) -> None:
-    with looking(browser, axe, console) as seen:
-        sign_in(console, seen.page.context, "viewer")
-        seen.page.goto("/trusts/991/files")
-        seen.page.keyboard.press("Tab")
-        expect(seen.page.locator(".nhsuk-skip-link")).to_be_focused()
-        seen.page.keyboard.press("Enter")
-        seen.page.keyboard.press("Tab")
-        expect(seen.page.locator("#status")).to_be_focused()
+def test_the_skip_link_leads_past_the_menu(browser: Browser, axe: str, console: RunningConsole) -> None:
+    with open_console_page(browser, axe, console) as checker:
+        sign_in(console, checker.page.context, "viewer")
+        checker.page.goto("/trusts/991/files")
+        checker.page.keyboard.press("Tab")
+        expect(checker.page.locator(".nhsuk-skip-link")).to_be_focused()
+        checker.page.keyboard.press("Enter")
+        checker.page.keyboard.press("Tab")
+        expect(checker.page.locator("#status")).to_be_focused()
 
 
-def test_from_a_red_night_to_the_record_and_its_value(browser: Browser, axe: str, console: Served) -> None:
-    console.do(console.site.letter())
-    with looking(browser, axe, console) as seen:
-        sign_in(console, seen.page.context, "operator")
-        page = seen.page
+def test_navigate_from_an_issue_to_its_record_and_reveal_a_value(
+    browser: Browser, axe: str, console: RunningConsole
+) -> None:
+    console.run(console.site.add_dead_letter())
+    with open_console_page(browser, axe, console) as checker:
+        sign_in(console, checker.page.context, "operator")
+        page = checker.page
         page.goto("/trusts/991/tonight")
         press(page, "main a[href='/trusts/991/dead-letters']")
         page.wait_for_url("**/dead-letters")
@@ -85,11 +87,11 @@ def test_from_a_red_night_to_the_record_and_its_value(browser: Browser, axe: str
         expect(page.locator("#shown")).to_have_text(FIELDS["last_name"])
 
 
-def test_editing_replaying_and_reading_what_was_done(browser: Browser, axe: str, console: Served) -> None:
-    console.do(console.site.letter())
-    with looking(browser, axe, console) as seen:
-        sign_in(console, seen.page.context, "operator")
-        page = seen.page
+def test_edit_replay_and_read_the_history(browser: Browser, axe: str, console: RunningConsole) -> None:
+    console.run(console.site.add_dead_letter())
+    with open_console_page(browser, axe, console) as checker:
+        sign_in(console, checker.page.context, "operator")
+        page = checker.page
         page.goto("/trusts/991/dead-letters/letter-1")
         type_in(page, "#edit-column", "date_from")
         type_in(page, "#edit-value", "2026-02-28")
@@ -102,13 +104,11 @@ def test_editing_replaying_and_reading_what_was_done(browser: Browser, axe: str,
         expect(page.get_by_text("person-1: edit (date_from). typing error")).to_be_visible()
 
 
-def test_discarding_after_being_told_what_is_missing_and_taking_it_back(
-    browser: Browser, axe: str, console: Served
-) -> None:
-    console.do(console.site.letter())
-    with looking(browser, axe, console) as seen:
-        sign_in(console, seen.page.context, "operator")
-        page = seen.page
+def test_discard_after_a_validation_error_and_reopen(browser: Browser, axe: str, console: RunningConsole) -> None:
+    console.run(console.site.add_dead_letter())
+    with open_console_page(browser, axe, console) as checker:
+        sign_in(console, checker.page.context, "operator")
+        page = checker.page
         page.goto("/trusts/991/dead-letters/letter-1")
         press(page, "#discard-task summary")
         press(page, "button.nhsuk-button--warning")
@@ -123,11 +123,11 @@ def test_discarding_after_being_told_what_is_missing_and_taking_it_back(
         expect(page.get_by_text("The record has been reopened.")).to_be_visible()
 
 
-def test_assigning_a_record_and_finding_it_by_staff_number(browser: Browser, axe: str, console: Served) -> None:
-    console.do(console.site.letter())
-    with looking(browser, axe, console) as seen:
-        sign_in(console, seen.page.context, "operator")
-        page = seen.page
+def test_assigning_a_record_and_finding_it_by_staff_number(browser: Browser, axe: str, console: RunningConsole) -> None:
+    console.run(console.site.add_dead_letter())
+    with open_console_page(browser, axe, console) as checker:
+        sign_in(console, checker.page.context, "operator")
+        page = checker.page
         page.goto("/trusts/991/dead-letters/letter-1")
         press(page, "#look-after-task summary")
         type_in(page, "#look-after-kind", "Assign")
@@ -143,14 +143,14 @@ def test_assigning_a_record_and_finding_it_by_staff_number(browser: Browser, axe
         assert FIELDS["person_id"] not in page.url
 
 
-def test_the_fate_of_a_line(browser: Browser, axe: str, console: Served) -> None:
-    (file,) = FINE["ingest/files"]
-    console.site.said[f"ingest/files/{FILE}"] = [file | {"offers": [], "confirmations": []}]
-    fate = {"file": FILE, "line": 2, "fate": "applied", "rule": "applied", "reason": ""}
-    console.site.said[f"ingest/files/{FILE}/lines/2"] = fate
-    with looking(browser, axe, console) as seen:
-        sign_in(console, seen.page.context, "viewer")
-        page = seen.page
+def test_look_up_the_outcome_of_a_line(browser: Browser, axe: str, console: RunningConsole) -> None:
+    (file,) = HEALTHY_RESPONSES["ingest/files"]
+    console.site.responses[f"ingest/files/{FILE}"] = [file | {"offers": [], "confirmations": []}]
+    outcome = {"file": FILE, "line": 2, "fate": "applied", "rule": "applied", "reason": ""}
+    console.site.responses[f"ingest/files/{FILE}/lines/2"] = outcome
+    with open_console_page(browser, axe, console) as checker:
+        sign_in(console, checker.page.context, "viewer")
+        page = checker.page
         page.goto("/trusts/991/files")
         press(page, f"a[href='/trusts/991/files/{FILE}']")
         page.wait_for_url(f"**/{FILE}")
@@ -159,21 +159,21 @@ def test_the_fate_of_a_line(browser: Browser, axe: str, console: Served) -> None
         expect(page.get_by_text("Line 2: applied.")).to_be_visible()
 
 
-def test_going_to_another_trust(browser: Browser, axe: str, console: Served) -> None:
-    with looking(browser, axe, console) as seen:
-        sign_in(console, seen.page.context, "viewer", both=True)
-        page = seen.page
+def test_switch_to_another_trust(browser: Browser, axe: str, console: RunningConsole) -> None:
+    with open_console_page(browser, axe, console) as checker:
+        sign_in(console, checker.page.context, "viewer", both_trusts=True)
+        page = checker.page
         page.goto("/trusts/991/tonight")
         type_in(page, "#trust", "Other")
         press(page, "form[action='/switch'] button")
         page.wait_for_url("**/trusts/992/tonight")
 
 
-def test_everything_works_without_javascript(browser: Browser, axe: str, console: Served) -> None:
-    console.do(console.site.letter())
-    with looking(browser, axe, console, java_script_enabled=False) as seen:
-        sign_in(console, seen.page.context, "operator", both=True)
-        page = seen.page
+def test_everything_works_without_javascript(browser: Browser, axe: str, console: RunningConsole) -> None:
+    console.run(console.site.add_dead_letter())
+    with open_console_page(browser, axe, console, java_script_enabled=False) as checker:
+        sign_in(console, checker.page.context, "operator", both_trusts=True)
+        page = checker.page
         page.goto("/trusts/992/tonight")
         page.select_option("#trust", "991")
         page.get_by_role("button", name="Go to trust").click()

@@ -3,67 +3,67 @@
 import pytest
 from playwright.sync_api import Browser, expect
 
-from tests.browser.conftest import Served
-from tests.browser.looking import looking, sign_in
+from tests.browser.conftest import RunningConsole
+from tests.browser.looking import open_console_page, sign_in
 from tests.browser.test_journeys import press, tab_to, type_in
-from tests.browser.test_pages import look
-from tests.service.console.web.test_matches import HERE, QUESTIONS
+from tests.browser.test_pages import check_page
+from tests.service.console.web.test_matches import PAGE, RESPONSES
 
 
 @pytest.fixture
-def asking(console: Served) -> Served:
+def asking(console: RunningConsole) -> RunningConsole:
     """A console whose services have an account match that needs a decision."""
-    console.site.said |= QUESTIONS
+    console.site.responses |= RESPONSES
     return console
 
 
-def test_matches_where_there_are_none_and_where_they_cannot_be_told(
-    browser: Browser, axe: str, console: Served
+def test_matches_page_when_empty_and_with_decisions_unavailable(
+    browser: Browser, axe: str, console: RunningConsole
 ) -> None:
-    look(browser, axe, console, HERE, "matches-none", "viewer")
-    console.site.said["outbound/decisions"] = 503
-    look(browser, axe, console, f"{HERE}?done=new", "matches-done", "viewer")
+    check_page(browser, axe, console, PAGE, "matches-none", "viewer")
+    console.site.responses["outbound/decisions"] = 503
+    check_page(browser, axe, console, f"{PAGE}?done=new", "matches-done", "viewer")
 
 
-def test_matches_and_their_forms(browser: Browser, axe: str, asking: Served) -> None:
-    with looking(browser, axe, asking) as seen:
-        sign_in(asking, seen.page.context, "learning manager")
-        page = seen.page
-        page.goto(HERE)
-        seen.at("matches")
+def test_matches_and_their_forms(browser: Browser, axe: str, asking: RunningConsole) -> None:
+    with open_console_page(browser, axe, asking) as checker:
+        sign_in(asking, checker.page.context, "learning manager")
+        page = checker.page
+        page.goto(PAGE)
+        checker.check("matches")
         page.get_by_role("link", name="9000001").click()
-        seen.at("match")
+        checker.check("match")
         page.get_by_role("button", name="Show field").click()
-        seen.at("match-reveal-problem")
+        checker.check("match-reveal-problem")
         page.select_option("#reveal-field", "last_name")
         page.fill("#reveal-why", "compares the names")
         page.get_by_role("button", name="Show field").click()
         expect(page.get_by_role("cell", name="Placeholder")).to_be_visible()
-        seen.at("match-revealed")
+        checker.check("match-revealed")
         page.get_by_role("button", name="Confirm decision").click()
         expect(page.locator(".nhsuk-error-summary")).to_be_focused()
-        seen.at("match-decide-problem")
-        page.goto(HERE)
+        checker.check("match-decide-problem")
+        page.goto(PAGE)
         page.get_by_role("button", name="Find").click()
         expect(page.locator(".nhsuk-error-summary")).to_be_focused()
-        seen.at("matches-find-problem")
+        checker.check("matches-find-problem")
         page.fill("#staff", "9000002")
         page.get_by_role("button", name="Find").click()
         expect(page.get_by_role("heading", name="Decisions about person 9000002")).to_be_visible()
-        seen.at("matches-found")
+        checker.check("matches-found")
         page.get_by_role("link", name="Unlink the account").click()
-        seen.at("match-undo")
+        checker.check("match-undo")
         page.get_by_role("button", name="Unlink account").click()
-        seen.at("match-undo-problem")
+        checker.check("match-undo-problem")
 
 
-def test_revealing_a_field_and_deciding_with_the_keyboard_alone(browser: Browser, axe: str, asking: Served) -> None:
-    with looking(browser, axe, asking) as seen:
-        sign_in(asking, seen.page.context, "operator")
-        page = seen.page
-        page.goto(HERE)
-        press(page, f"main a[href^='{HERE}/']")
-        page.wait_for_url(f"**{HERE}/*")
+def test_reveal_a_field_and_decide_by_keyboard(browser: Browser, axe: str, asking: RunningConsole) -> None:
+    with open_console_page(browser, axe, asking) as checker:
+        sign_in(asking, checker.page.context, "operator")
+        page = checker.page
+        page.goto(PAGE)
+        press(page, f"main a[href^='{PAGE}/']")
+        page.wait_for_url(f"**{PAGE}/*")
         type_in(page, "#reveal-field", "Last")
         type_in(page, "#reveal-why", "compares the names")
         page.keyboard.press("Enter")
@@ -77,11 +77,11 @@ def test_revealing_a_field_and_deciding_with_the_keyboard_alone(browser: Browser
         assert asking.site.posted[0][1]["lms_id"] == "18"
 
 
-def test_a_link_is_taken_back_without_javascript(browser: Browser, axe: str, asking: Served) -> None:
-    with looking(browser, axe, asking, java_script_enabled=False) as seen:
-        sign_in(asking, seen.page.context, "operator")
-        page = seen.page
-        page.goto(HERE)
+def test_account_is_unlinked_without_javascript(browser: Browser, axe: str, asking: RunningConsole) -> None:
+    with open_console_page(browser, axe, asking, java_script_enabled=False) as checker:
+        sign_in(asking, checker.page.context, "operator")
+        page = checker.page
+        page.goto(PAGE)
         page.get_by_role("link", name="Unlink the account").click()
         page.fill("#undo-why", "it was her twin")
         page.get_by_role("button", name="Unlink account").click()

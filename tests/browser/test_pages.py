@@ -6,18 +6,19 @@ import pytest
 from playwright.sync_api import Browser, Page, expect
 
 from shared.config.console import RoleName
-from tests.browser.conftest import Served
-from tests.browser.looking import Look, looking, sign_in
-from tests.service.console.web.rig import FILE, FINE
+from tests.browser.conftest import RunningConsole
+from tests.browser.looking import PageChecker, open_console_page, sign_in
+from tests.service.console.web.rig import FILE, HEALTHY_RESPONSES
 
-(SOUND,) = FINE["ingest/files"]
+(VALID_FILE,) = HEALTHY_RESPONSES["ingest/files"]
 NIGHT = {"day": "2026-03-03", "sent": 5, "confirmed": 1, "refused": 1, "open": 3, "overdue": 2}
-WRONG: dict[str, Any] = {
+FAILING_NIGHT: dict[str, Any] = {
     "ingest/files": [
-        SOUND
+        VALID_FILE
         | {"name": "CS_991_CST_CSC_20260303_00000002.DAT", "status": "quarantined", "code": "F001", "accounted": {}},
-        SOUND | {"name": "CS_991_CST_CSF_20260304_00000004.DAT", "status": "held", "code": "F018", "accounted": {}},
-        SOUND | {"status": "splitting", "accounted": {"applied": 1, "pending": 2}, "adds_up": False},
+        VALID_FILE
+        | {"name": "CS_991_CST_CSF_20260304_00000004.DAT", "status": "held", "code": "F018", "accounted": {}},
+        VALID_FILE | {"status": "splitting", "accounted": {"applied": 1, "pending": 2}, "adds_up": False},
     ],
     "ingest/attention": [
         {"vpd": "991", "what": "feed-silent", "code": "", "number": 1, "since": "2026-03-02T06:00:00+00:00"},
@@ -43,11 +44,11 @@ WRONG: dict[str, Any] = {
 }
 """The services' responses on a night with every kind of problem."""
 
-RUNNING = {
-    "ingest/files": [SOUND | {"status": "splitting", "accounted": {"applied": 1, "pending": 2}, "adds_up": False}],
+RUNNING_NIGHT = {
+    "ingest/files": [VALID_FILE | {"status": "splitting", "accounted": {"applied": 1, "pending": 2}, "adds_up": False}],
     "outbound/site": {"waits": True, "code": "LMS_UNAVAILABLE", "failures": 3, "findings": []},
 }
-SHUT: dict[str, Any] = {
+LMS_MISCONFIGURED: dict[str, Any] = {
     "outbound/site": {
         "waits": True, "code": "LMS_MISCONFIGURED token-refused", "failures": 1,
         "findings": [{"code": "token-refused", "sentence": "the site refuses the token"}],
@@ -57,56 +58,60 @@ SHUT: dict[str, Any] = {
 
 
 @pytest.fixture
-def busy(console: Served) -> Served:
+def busy(console: RunningConsole) -> RunningConsole:
     """A console with dead letters in each state, and a file with line outcomes."""
     for number in range(1, 56):
-        console.do(console.site.letter(number, code="R103" if number % 2 else "R104"))
-    refused = SOUND | {
+        console.run(console.site.add_dead_letter(number, code="R103" if number % 2 else "R104"))
+    quarantined = VALID_FILE | {
         "status": "quarantined", "code": "F001", "reason": "the trailer is missing", "accounted": {},
         "offers": ["recheck"], "confirmations": [],
         "faults": [{"line": 3, "column": "", "code": "F001", "text": "the trailer is missing"}],
     }  # fmt: skip
-    held = SOUND | {"offers": [], "confirmations": [], "reasons": {"person_unknown": 2}, "released": True}
-    console.site.said[f"ingest/files/{FILE}"] = [refused, held]
-    fate = {"file": FILE, "line": 2, "fate": "dead_lettered", "rule": "dead_lettered", "reason": "", "code": "R103"}
-    console.site.said[f"ingest/files/{FILE}/lines/2"] = fate
-    many = [SOUND | {"name": f"file-{n:03}.csv"} for n in range(60)]
-    console.site.said |= {"ingest/files": many[:51], "ingest/files?after=x": many[50:], "ingest/files?status=held": []}
+    released = VALID_FILE | {"offers": [], "confirmations": [], "reasons": {"person_unknown": 2}, "released": True}
+    console.site.responses[f"ingest/files/{FILE}"] = [quarantined, released]
+    outcome = {"file": FILE, "line": 2, "fate": "dead_lettered", "rule": "dead_lettered", "reason": "", "code": "R103"}
+    console.site.responses[f"ingest/files/{FILE}/lines/2"] = outcome
+    files = [VALID_FILE | {"name": f"file-{n:03}.csv"} for n in range(60)]
+    console.site.responses |= {
+        "ingest/files": files[:51],
+        "ingest/files?after=x": files[50:],
+        "ingest/files?status=held": [],
+    }
     return console
 
 
-def look(browser: Browser, axe: str, served: Served, path: str, name: str, *roles: RoleName) -> None:
-    with looking(browser, axe, served) as seen:
+def check_page(browser: Browser, axe: str, served: RunningConsole, path: str, name: str, *roles: RoleName) -> None:
+    with open_console_page(browser, axe, served) as checker:
         if roles:
-            sign_in(served, seen.page.context, *roles)
-        seen.page.goto(path)
-        seen.at(name)
+            sign_in(served, checker.page.context, *roles)
+        checker.page.goto(path)
+        checker.check(name)
 
 
 @pytest.mark.parametrize(
-    ("name", "said"), [("tonight-good", {}), ("tonight-running", RUNNING), ("tonight-wrong", WRONG)]
+    ("name", "said"), [("tonight-good", {}), ("tonight-running", RUNNING_NIGHT), ("tonight-wrong", FAILING_NIGHT)]
 )
-def test_tonight(browser: Browser, axe: str, console: Served, name: str, said: dict[str, Any]) -> None:
-    console.site.said |= said
-    look(browser, axe, console, "/trusts/991/tonight", name, "operator")
+def test_tonight(browser: Browser, axe: str, console: RunningConsole, name: str, said: dict[str, Any]) -> None:
+    console.site.responses |= said
+    check_page(browser, axe, console, "/trusts/991/tonight", name, "operator")
 
 
-def test_pages_that_need_no_sign_in(browser: Browser, axe: str, console: Served, demo: Served) -> None:
+def test_pages_that_need_no_sign_in(browser: Browser, axe: str, console: RunningConsole, demo: RunningConsole) -> None:
     for name, path in (
         ("sign-in-nobody", "/sign-in"),
         ("signed-out", "/signed-out"),
         ("accessibility", "/accessibility"),
     ):
-        look(browser, axe, console, path, name)
-    look(browser, axe, console, "/nothing-here", "not-found")
-    look(browser, axe, demo, "/sign-in", "sign-in-demo")
+        check_page(browser, axe, console, path, name)
+    check_page(browser, axe, console, "/nothing-here", "not-found")
+    check_page(browser, axe, demo, "/sign-in", "sign-in-demo")
 
 
-def test_pages_that_say_no(browser: Browser, axe: str, console: Served) -> None:
-    look(browser, axe, console, "/trusts/991/settings", "forbidden", "viewer")
-    look(browser, axe, console, "/trusts/992/tonight", "no-such-trust", "viewer")
-    console.site.said["ingest/files"] = 503
-    look(browser, axe, console, "/trusts/991/files", "service-away", "viewer")
+def test_error_pages(browser: Browser, axe: str, console: RunningConsole) -> None:
+    check_page(browser, axe, console, "/trusts/991/settings", "forbidden", "viewer")
+    check_page(browser, axe, console, "/trusts/992/tonight", "no-such-trust", "viewer")
+    console.site.responses["ingest/files"] = 503
+    check_page(browser, axe, console, "/trusts/991/files", "service-away", "viewer")
 
 
 @pytest.mark.parametrize(
@@ -130,100 +135,104 @@ def test_pages_that_say_no(browser: Browser, axe: str, console: Served) -> None:
         ("settings", "/trusts/991/settings"),
     ],
 )
-def test_pages_of_a_trust(browser: Browser, axe: str, busy: Served, name: str, path: str) -> None:
-    look(browser, axe, busy, path, name, "operator")
+def test_pages_of_a_trust(browser: Browser, axe: str, busy: RunningConsole, name: str, path: str) -> None:
+    check_page(browser, axe, busy, path, name, "operator")
 
 
-def test_a_viewer_sees_a_letter_without_any_form(browser: Browser, axe: str, busy: Served) -> None:
-    with looking(browser, axe, busy) as seen:
-        sign_in(busy, seen.page.context, "viewer")
-        seen.page.goto("/trusts/991/dead-letters/letter-1")
-        seen.at("letter-viewer")
-        expect(seen.page.locator("main form")).to_have_count(0)
+def test_viewer_sees_a_dead_letter_without_forms(browser: Browser, axe: str, busy: RunningConsole) -> None:
+    with open_console_page(browser, axe, busy) as checker:
+        sign_in(busy, checker.page.context, "viewer")
+        checker.page.goto("/trusts/991/dead-letters/letter-1")
+        checker.check("letter-viewer")
+        expect(checker.page.locator("main form")).to_have_count(0)
 
 
-def test_a_list_of_trusts_and_the_switcher(browser: Browser, axe: str, console: Served) -> None:
-    with looking(browser, axe, console) as seen:
-        sign_in(console, seen.page.context, "viewer", both=True)
-        seen.page.goto("/")
-        expect(seen.page.locator("#night-state")).to_have_text("No issues at 2 trusts. You do not need to do anything.")
-        seen.at("trusts")
-        console.site.said |= WRONG
-        seen.page.goto("/")
-        expect(seen.page.locator("#night-state")).to_have_text("1 trust needs attention.")
-        first = seen.page.locator(".app-trust").first
+def test_a_list_of_trusts_and_the_switcher(browser: Browser, axe: str, console: RunningConsole) -> None:
+    with open_console_page(browser, axe, console) as checker:
+        sign_in(console, checker.page.context, "viewer", both_trusts=True)
+        checker.page.goto("/")
+        expect(checker.page.locator("#night-state")).to_have_text(
+            "No issues at 2 trusts. You do not need to do anything."
+        )
+        checker.check("trusts")
+        console.site.responses |= FAILING_NIGHT
+        checker.page.goto("/")
+        expect(checker.page.locator("#night-state")).to_have_text("1 trust needs attention.")
+        first = checker.page.locator(".app-trust").first
         expect(first).to_contain_text(
             "No files have arrived from ESR for several days at Example Hospital, and 2 other issues"
         )
-        seen.at("trusts-wrong")
-        seen.page.goto("/trusts/991/tonight")
-        seen.at("tonight-switcher")
+        checker.check("trusts-wrong")
+        checker.page.goto("/trusts/991/tonight")
+        checker.check("tonight-switcher")
 
 
-@pytest.mark.parametrize(("name", "said"), [("lms-good", {}), ("lms-away", RUNNING), ("lms-shut", SHUT)])
-def test_the_page_of_the_lms(browser: Browser, axe: str, console: Served, name: str, said: dict[str, Any]) -> None:
-    console.site.said |= said
-    look(browser, axe, console, "/trusts/991/lms", name, "operator")
+@pytest.mark.parametrize(
+    ("name", "said"), [("lms-good", {}), ("lms-away", RUNNING_NIGHT), ("lms-shut", LMS_MISCONFIGURED)]
+)
+def test_lms_page(browser: Browser, axe: str, console: RunningConsole, name: str, said: dict[str, Any]) -> None:
+    console.site.responses |= said
+    check_page(browser, axe, console, "/trusts/991/lms", name, "operator")
 
 
-def unfold(page: Page, task: str) -> None:
+def expand_task(page: Page, task: str) -> None:
     """Expand a task's form unless it is already open."""
     if page.locator(f"#{task}-task:not([open])").count():
         page.locator(f"#{task}-task summary").click()
 
 
-def forms(seen: Look) -> None:
-    page = seen.page
+def check_dead_letter_forms(checker: PageChecker) -> None:
+    page = checker.page
     page.goto("/trusts/991/dead-letters/letter-1")
     for button, name in (("Show value", "reveal"), ("Save change", "edit"), ("Replay", "replay")):
-        unfold(page, name)
+        expand_task(page, name)
         page.get_by_role("button", name=button, exact=True).click()
-        seen.at(f"letter-{name}-problem")
-    unfold(page, "reveal")
+        checker.check(f"letter-{name}-problem")
+    expand_task(page, "reveal")
     page.select_option("#reveal-column", "last_name")
     page.fill("#reveal-why", "a test")
     page.get_by_role("button", name="Show value").click()
     expect(page.locator("#shown")).to_have_text("Placeholder")
-    seen.at("letter-revealed")
-    unfold(page, "discard")
+    checker.check("letter-revealed")
+    expand_task(page, "discard")
     page.fill("#discard-why", "of a test")
     page.get_by_role("button", name="Discard").click()
     expect(page.get_by_role("heading", name="Reopen this record")).to_be_visible()
-    seen.at("letter-discarded")
+    checker.check("letter-discarded")
 
 
-def test_a_letters_forms_in_each_of_their_states(browser: Browser, axe: str, busy: Served) -> None:
-    with looking(browser, axe, busy) as seen:
-        sign_in(busy, seen.page.context, "operator")
-        forms(seen)
+def test_dead_letter_forms_in_each_state(browser: Browser, axe: str, busy: RunningConsole) -> None:
+    with open_console_page(browser, axe, busy) as checker:
+        sign_in(busy, checker.page.context, "operator")
+        check_dead_letter_forms(checker)
 
 
-def test_the_night_renews_itself_in_place_and_stops_when_asked(browser: Browser, axe: str, console: Served) -> None:
-    with looking(browser, axe, console) as seen:
-        sign_in(console, seen.page.context, "viewer")
-        page = seen.page
+def test_tonight_page_refreshes_in_place_until_stopped(browser: Browser, axe: str, console: RunningConsole) -> None:
+    with open_console_page(browser, axe, console) as checker:
+        sign_in(console, checker.page.context, "viewer")
+        page = checker.page
         page.clock.install()
         page.goto("/trusts/991/tonight")
         expect(page.locator("#night-state")).to_have_text("There are no issues. You do not need to do anything.")
         page.get_by_role("link", name="Settings").or_(page.get_by_role("link", name="Files", exact=True)).first.focus()
-        console.do(console.site.letter())
+        console.run(console.site.add_dead_letter())
         page.clock.fast_forward(16_000)
         expect(page.locator("#night-state")).to_have_text("1 issue needs attention.")
         expect(page.get_by_role("link", name="Files", exact=True)).to_be_focused()
-        seen.at("tonight-renewed")
+        checker.check("tonight-renewed")
         page.get_by_role("link", name="Stop updating this page").click()
-        console.do(console.site.letter(2))
+        console.run(console.site.add_dead_letter(2))
         page.clock.fast_forward(60_000)
         expect(page.get_by_text("A record could not be applied.").first).to_be_visible()
 
 
-def test_a_session_that_ends_while_a_page_renews_itself_leads_to_the_sign_in(
-    browser: Browser, axe: str, console: Served
+def test_session_expiry_during_auto_refresh_redirects_to_sign_in(
+    browser: Browser, axe: str, console: RunningConsole
 ) -> None:
-    with looking(browser, axe, console) as seen:
-        sign_in(console, seen.page.context, "viewer")
-        seen.page.clock.install()
-        seen.page.goto("/trusts/991/tonight")
-        console.site.moments.later(minutes=31)
-        seen.page.clock.fast_forward(16_000)
-        seen.page.wait_for_url("**/sign-in")
+    with open_console_page(browser, axe, console) as checker:
+        sign_in(console, checker.page.context, "viewer")
+        checker.page.clock.install()
+        checker.page.goto("/trusts/991/tonight")
+        console.site.session_clock.advance(minutes=31)
+        checker.page.clock.fast_forward(16_000)
+        checker.page.wait_for_url("**/sign-in")

@@ -3,13 +3,13 @@
 import pytest
 from playwright.sync_api import Browser, Page, expect
 
-from tests.browser.conftest import Served
-from tests.browser.looking import looking
+from tests.browser.conftest import RunningConsole
+from tests.browser.looking import open_console_page
 
 LETTER = "/trusts/991/dead-letters/letter-1"
 
 
-def sign_in(page: Page, demo: Served, account: str) -> None:
+def sign_in(page: Page, demo: RunningConsole, account: str) -> None:
     assert demo.site.site.demo is not None
     page.fill("#account", account)
     page.fill("#password", demo.site.site.demo.password)
@@ -17,12 +17,12 @@ def sign_in(page: Page, demo: Served, account: str) -> None:
 
 
 @pytest.mark.parametrize(("account", "typed"), [("operator", "date corrected"), ("everything", "")])
-def test_what_was_typed_is_there_again_for_whoever_typed_it(
-    browser: Browser, axe: str, demo: Served, account: str, typed: str
+def test_form_input_is_restored_only_for_the_same_user(
+    browser: Browser, axe: str, demo: RunningConsole, account: str, typed: str
 ) -> None:
-    demo.do(demo.site.letter())
-    with looking(browser, axe, demo) as seen:
-        page = seen.page
+    demo.run(demo.site.add_dead_letter())
+    with open_console_page(browser, axe, demo) as checker:
+        page = checker.page
         page.goto(LETTER)
         sign_in(page, demo, "operator")
         page.wait_for_url(f"**{LETTER}")
@@ -36,4 +36,4 @@ def test_what_was_typed_is_there_again_for_whoever_typed_it(
         expect(page.locator("#edit-why")).to_have_value(typed)
         expect(page.locator("#edit-value")).to_have_value("2026-02-28" if typed else "")
         expect(page.get_by_text("We saved what you entered")).to_have_count(1 if typed else 0)
-        seen.at(f"typed-again-{account}")
+        checker.check(f"typed-again-{account}")

@@ -8,8 +8,8 @@ import pytest
 from playwright.sync_api import Browser, Page, expect
 
 from shared.config.console import ConsoleSettings, Grant, SignIn
-from tests.browser.conftest import HERE, Served, free_port, serving
-from tests.browser.looking import looking
+from tests.browser.conftest import HERE, RunningConsole, free_port, serve_console
+from tests.browser.looking import open_console_page
 from tests.support.prerequisites import require_program
 from tests.support.waiting import TIMEOUT_SECONDS, wait_for_port
 
@@ -22,8 +22,8 @@ def provider(node_modules: Path) -> Iterator[tuple[str, int]]:
     del node_modules
     node = require_program("node", "nodejs")
     port, console = free_port(), free_port()
-    back = f"http://127.0.0.1:{console}"
-    command = [node, "provider.mjs", str(port), f"{back}/sign-in/callback", f"{back}/signed-out"]
+    console_url = f"http://127.0.0.1:{console}"
+    command = [node, "provider.mjs", str(port), f"{console_url}/sign-in/callback", f"{console_url}/signed-out"]
     process = subprocess.Popen(command, cwd=HERE, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
     try:
         wait_for_port(port)
@@ -36,7 +36,7 @@ def provider(node_modules: Path) -> Iterator[tuple[str, int]]:
 @pytest.fixture
 def signed(
     provider: tuple[str, int], module_database: str, passwords: Mapping[str, str], tmp_path: Path
-) -> Iterator[Served]:
+) -> Iterator[RunningConsole]:
     """A console that delegates sign-in to the provider."""
     issuer, port = provider
     secret = tmp_path / "client-secret"
@@ -52,7 +52,7 @@ def signed(
             ),
         )
 
-    with serving(module_database, passwords["console"], settings, port=port) as served:
+    with serve_console(module_database, passwords["console"], settings, port=port) as served:
         yield served
 
 
@@ -65,13 +65,13 @@ def sign_in(page: Page, name: str) -> None:
     page.get_by_role("button", name="Continue").click()
 
 
-def test_somebody_with_a_role_signs_in_with_the_provider_and_out_of_both(
-    browser: Browser, axe: str, signed: Served
+def test_user_with_a_role_signs_in_and_out_of_console_and_provider(
+    browser: Browser, axe: str, signed: RunningConsole
 ) -> None:
-    with looking(browser, axe, signed) as seen:
-        page = seen.page
+    with open_console_page(browser, axe, signed) as checker:
+        page = checker.page
         page.goto("/trusts/991/files")
-        seen.at("sign-in-provider")
+        checker.check("sign-in-provider")
         sign_in(page, "ann")
         page.wait_for_url("**/trusts/991/files")
         expect(page.get_by_text("ann of the tests")).to_be_visible()
@@ -86,14 +86,14 @@ def test_somebody_with_a_role_signs_in_with_the_provider_and_out_of_both(
         page.goto("/trusts/991/files")
         page.get_by_role("button", name="Sign in with your organisation").click()
         expect(page.locator("input[name=login]")).to_be_visible()
-    deeds = [(who, deed) for _, who, deed, _, _ in signed.do(signed.site.deeds())]
-    assert ("ann", "signed in") in deeds
-    assert ("ann", "signed out") in deeds
+    audit_events = [(who, action) for _, who, action, _, _ in signed.run(signed.site.audit_events())]
+    assert ("ann", "signed in") in audit_events
+    assert ("ann", "signed out") in audit_events
 
 
-def test_somebody_without_a_role_is_told_so_and_stays_outside(browser: Browser, axe: str, signed: Served) -> None:
-    with looking(browser, axe, signed) as seen:
-        page = seen.page
+def test_user_without_a_role_is_refused_with_an_explanation(browser: Browser, axe: str, signed: RunningConsole) -> None:
+    with open_console_page(browser, axe, signed) as checker:
+        page = checker.page
         page.goto("/")
         sign_in(page, "bob")
         expect(
@@ -106,25 +106,27 @@ def test_somebody_without_a_role_is_told_so_and_stays_outside(browser: Browser, 
         page.wait_for_url("**/sign-in**")
 
 
-def test_a_role_at_every_trust_is_one_at_each(browser: Browser, axe: str, signed: Served) -> None:
-    with looking(browser, axe, signed) as seen:
-        page = seen.page
+def test_wildcard_grant_gives_a_role_at_each_trust(browser: Browser, axe: str, signed: RunningConsole) -> None:
+    with open_console_page(browser, axe, signed) as checker:
+        page = checker.page
         page.goto("/")
         sign_in(page, "eve")
         expect(page.get_by_role("link", name="Example Hospital (991)")).to_be_visible()
         expect(page.get_by_role("link", name="Other Hospital (992)")).to_be_visible()
 
 
-def test_an_answer_can_be_used_once_and_only_in_the_browser_that_asked(
-    browser: Browser, axe: str, signed: Served
+def test_callback_works_once_and_only_in_the_original_browser(
+    browser: Browser, axe: str, signed: RunningConsole
 ) -> None:
-    with looking(browser, axe, signed) as seen, looking(browser, axe, signed) as other:
-        answers: list[str] = []
-        seen.page.on("request", lambda asked: answers.append(asked.url) if "/sign-in/callback" in asked.url else None)
-        seen.page.goto("/trusts/991/files")
-        sign_in(seen.page, "ann")
-        seen.page.wait_for_url("**/trusts/991/files")
-        (answer,) = set(answers)
-        for page in (seen.page, other.page):
-            page.goto(answer)
+    with open_console_page(browser, axe, signed) as checker, open_console_page(browser, axe, signed) as other:
+        callbacks: list[str] = []
+        checker.page.on(
+            "request", lambda request: callbacks.append(request.url) if "/sign-in/callback" in request.url else None
+        )
+        checker.page.goto("/trusts/991/files")
+        sign_in(checker.page, "ann")
+        checker.page.wait_for_url("**/trusts/991/files")
+        (callback,) = set(callbacks)
+        for page in (checker.page, other.page):
+            page.goto(callback)
             expect(page.get_by_text("This sign-in has expired or was started in another browser.")).to_be_visible()

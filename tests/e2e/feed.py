@@ -48,7 +48,7 @@ def assignment(person_id: int, **columns: str) -> tuple[str, dict[str, str]]:
 
 def staff(people: Iterable[int]) -> list[tuple[str, dict[str, str]]]:
     """Return the records of employees."""
-    return [record for one in people for record in (person(one), assignment(one))]
+    return [record for person_id in people for record in (person(person_id), assignment(person_id))]
 
 
 def feed(

@@ -28,7 +28,7 @@ from tests.support.databases import tune_for_tests
 from tests.support.waiting import TIMEOUT_SECONDS, eventually
 
 TOKEN = "a-token-of-this-test-only"
-DEADLINE = 90.0
+STEP_TIMEOUT_SECONDS = 90.0
 """The time limit for each step of the story, including kills and restarts."""
 
 
@@ -60,7 +60,7 @@ class Stack:
         self.processes[name].wait()
 
     @contextmanager
-    def hanging(self, name: str) -> Iterator[None]:
+    def frozen(self, name: str) -> Iterator[None]:
         """Freeze a process with its work in flight, and resume it when the block ends."""
         self.processes[name].send_signal(signal.SIGSTOP)
         try:
@@ -106,7 +106,7 @@ class Stack:
                 process.kill()
                 process.wait()
 
-    async def ask(self, service: str, path: str, method: str = "GET", **options: Any) -> Any:
+    async def request_json(self, service: str, path: str, method: str = "GET", **options: Any) -> Any:
         """Call a service and return the JSON response, or None if the request fails."""
         url = f"http://127.0.0.1:{self.ports[service]}{path}"
         try:
@@ -115,9 +115,11 @@ class Stack:
             return None
         return response.json() if response.is_success else None
 
-    async def until(self, what: str, condition: Callable[[], Awaitable[bool]]) -> None:
+    async def wait_until(self, description: str, condition: Callable[[], Awaitable[bool]]) -> None:
         """Wait for a condition. On timeout, fail with the last lines of the logs."""
-        await eventually(condition, timeout_seconds=DEADLINE, explain=lambda: f"{what}\n{self.logs()}")
+        await eventually(
+            condition, timeout_seconds=STEP_TIMEOUT_SECONDS, explain=lambda: f"{description}\n{self.logs()}"
+        )
 
     def logs(self) -> str:
         """Return the last lines of every log."""

@@ -137,7 +137,7 @@ def _achievement(vpd: str, person: str, element: str, name: str, competence: str
 
 
 def _row(code: str, width: int, columns: Mapping[int, str]) -> str:
-    return "~".join([code, *(columns.get(place, "") for place in range(2, width + 1))])
+    return "~".join([code, *(columns.get(position, "") for position in range(2, width + 1))])
 
 
 def _file(vpd: str, name: str, created: str, previous: str, current: str, lines: Iterable[str]) -> bytes:
@@ -149,14 +149,14 @@ def _file(vpd: str, name: str, created: str, previous: str, current: str, lines:
 async def observe(readers: Mapping[str, TrustReader], lms: SandboxLms, vpd: str) -> dict[str, Any]:
     """Return the final state: every person, account, certification, completion and line."""
     async with readers["people"].trust(vpd) as connection:
-        states = {one: await people.get_person(connection, vpd, one) for one in PEOPLE}
+        states = {person_id: await people.get_person(connection, vpd, person_id) for person_id in PEOPLE}
     async with readers["ingest"].trust(vpd) as connection:
         files = {file["name"]: file["status"] for file in await ingest.list_all(connection, vpd)}
         lines = {
-            (name, one.line): one.fate
+            (name, outcome.line): outcome.fate
             for name in files
             for block in await OutcomeLedger("ingest").list_blocks(connection, (vpd, name))
-            for one in block.lines()
+            for outcome in block.lines()
         }
     async with readers["outbound"].trust(vpd) as connection:
         counts = await outbound.count_by_state(connection, vpd)
@@ -171,17 +171,20 @@ async def observe(readers: Mapping[str, TrustReader], lms: SandboxLms, vpd: str)
         letters = {state: len(await console.list_letters(connection, vpd, state=state)) for state in LETTER_STATES}
     certifications = lms.certifications()
     return {
-        "people": {one: state and (state["state"], state.get("email", "")) for one, state in states.items()},
+        "people": {
+            person_id: state and (state["state"], state.get("email", "")) for person_id, state in states.items()
+        },
         "files": files,
         "lines": lines,
         "accounts": {
-            one["idnumber"]: (one["username"], one["account_type"], bool(one["suspended"])) for one in lms.accounts()
+            account["idnumber"]: (account["username"], account["account_type"], bool(account["suspended"]))
+            for account in lms.accounts()
         },
         "certifications": sorted(
-            (one["idnumber"], one["certification"], one["completed_on"]) for one in certifications["current"]
+            (row["idnumber"], row["certification"], row["completed_on"]) for row in certifications["current"]
         ),
         "certification history": certifications["history"],
-        "evidence": sorted((one["idnumber"], one["reference"], one["completed_on"]) for one in lms.evidence()),
+        "evidence": sorted((row["idnumber"], row["reference"], row["completed_on"]) for row in lms.evidence()),
         "outbound": counts,
         "confirmations": items,
         "decisions": verdicts,
@@ -196,8 +199,8 @@ LETTER_STATES = ("open", "replayed", "resolved", "discarded")
 def expected(vpd: str) -> dict[str, Any]:
     """Return the state in which every run of the story must end."""
 
-    def fates(name: str, said: Mapping[int, Fate]) -> dict[tuple[str, int], Fate]:
-        return {(name.format(vpd=vpd), line): fate for line, fate in said.items()}
+    def outcomes(name: str, by_line: Mapping[int, Fate]) -> dict[tuple[str, int], Fate]:
+        return {(name.format(vpd=vpd), line): fate for line, fate in by_line.items()}
 
     applied = Fate.APPLIED
     return {
@@ -211,12 +214,12 @@ def expected(vpd: str) -> dict[str, Any]:
             (name.format(vpd=vpd) for name in (FULL, FIRST_CHANGES, COMPLETED, ANSWERS, LAST_CHANGES)), "complete"
         ),
         "lines": {
-            **fates(FULL, dict.fromkeys(range(2, 21), applied)),
-            **fates(FIRST_CHANGES, dict.fromkeys(range(2, 11), applied)),
-            **fates(COMPLETED, {2: applied, 3: applied, 4: Fate.IGNORED_HELD_BY_ESR,
+            **outcomes(FULL, dict.fromkeys(range(2, 21), applied)),
+            **outcomes(FIRST_CHANGES, dict.fromkeys(range(2, 11), applied)),
+            **outcomes(COMPLETED, {2: applied, 3: applied, 4: Fate.IGNORED_HELD_BY_ESR,
                                 5: Fate.IGNORED_UNMAPPED_CERTIFICATION, 6: Fate.PARKED_PERSON_UNKNOWN}),
-            **fates(ANSWERS, {2: applied, 3: applied, 4: applied, 5: Fate.PARKED_NOTHING_SENT}),
-            **fates(LAST_CHANGES, {2: applied, 3: applied, 4: applied, 5: applied, 6: Fate.IGNORED_LIST_OF_VALUES,
+            **outcomes(ANSWERS, {2: applied, 3: applied, 4: applied, 5: Fate.PARKED_NOTHING_SENT}),
+            **outcomes(LAST_CHANGES, {2: applied, 3: applied, 4: applied, 5: applied, 6: Fate.IGNORED_LIST_OF_VALUES,
                                    7: applied}),
         },
         "accounts": {

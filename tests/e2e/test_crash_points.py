@@ -36,11 +36,11 @@ SAMPLES = int(os.environ.get("ESRBRIDGE_TEST_CRASH_POINTS", "4"))
 """Points of each kind to try; 0 tries all."""
 
 
-class Death(BaseException):
+class SimulatedCrash(BaseException):
     """Stands in for the death of the process."""
 
 
-class Fate:
+class CrashInjector:
     """Counts the crash points passed of each kind, and crashes at the chosen one."""
 
     def __init__(self, kind: str = "", at: int = 0) -> None:
@@ -52,23 +52,23 @@ class Fate:
         """Count a crash point, and crash if it is the chosen one."""
         self.passed[kind] += 1
         if kind == self._kind and self.passed[kind] == self._at:
-            raise Death
+            raise SimulatedCrash
 
 
 @contextmanager
-def _struck_by(fate: Fate) -> Iterator[None]:
+def _injecting_crashes(injector: CrashInjector) -> Iterator[None]:
     publish, ack = MemoryBroker.publish, MemorySubscription.ack
 
     async def fatal_publish(self: MemoryBroker, messages: Sequence[Message]) -> None:
-        fate.reach("publish")
+        injector.reach("publish")
         await publish(self, messages)
 
     async def fatal_ack(self: MemorySubscription) -> None:
-        fate.reach("ack")
+        injector.reach("ack")
         await ack(self)
 
     def fatal_commit(_: Connection) -> None:
-        fate.reach("commit")
+        injector.reach("commit")
 
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(MemoryBroker, "publish", fatal_publish)
@@ -83,14 +83,16 @@ def _struck_by(fate: Fate) -> Iterator[None]:
 @pytest.fixture(scope="module")
 def point_counts(tmp_path_factory: pytest.TempPathFactory) -> Counter[str]:
     """How many points of each kind an undisturbed story passes."""
-    counter = Fate()
-    with _struck_by(counter):
-        assert run_in_thread(_tell(_prepared(tmp_path_factory.mktemp("calm") / "bridge"))) == story.expected(VPD)
+    counter = CrashInjector()
+    with _injecting_crashes(counter):
+        assert run_in_thread(_run_story(_prepare_folder(tmp_path_factory.mktemp("calm") / "bridge"))) == story.expected(
+            VPD
+        )
     return counter.passed
 
 
 @pytest.mark.parametrize("kind", KINDS)
-async def test_a_death_before_any_commit_publish_or_acknowledgement_changes_nothing_of_the_end(
+async def test_crash_before_commit_publish_or_ack_leaves_the_same_final_state(
     tmp_path: Path, kind: str, point_counts: Counter[str]
 ) -> None:
     points = range(1, point_counts[kind] + 1)
@@ -98,7 +100,7 @@ async def test_a_death_before_any_commit_publish_or_acknowledgement_changes_noth
     for point in sorted(random.Random(kind).sample(points, SAMPLES)) if SAMPLES else points:
         folder = tmp_path / str(point)
         await _crash(folder, kind, point)
-        assert await _tell(folder) == story.expected(VPD), f"after a crash before {kind} number {point}"
+        assert await _run_story(folder) == story.expected(VPD), f"after a crash before {kind} number {point}"
         shutil.rmtree(folder)
 
 
@@ -108,20 +110,20 @@ async def _crash(folder: Path, kind: str, point: int) -> None:
     Batch sizes vary, so a run may end before it reaches a late point. The next run then crashes at that run's last.
     """
     while True:
-        fate, crashed = Fate(kind, point), False
-        with _struck_by(fate):
+        injector, crashed = CrashInjector(kind, point), False
+        with _injecting_crashes(injector):
             try:
-                await _tell(_prepared(folder))
-            except* Death:
+                await _run_story(_prepare_folder(folder))
+            except* SimulatedCrash:
                 crashed = True
         if crashed:
             return
-        assert 0 < fate.passed[kind] < point, f"the run did not crash before {kind} number {point}"
-        point = fate.passed[kind]
+        assert 0 < injector.passed[kind] < point, f"the run did not crash before {kind} number {point}"
+        point = injector.passed[kind]
         shutil.rmtree(folder)
 
 
-def _prepared(folder: Path) -> Path:
+def _prepare_folder(folder: Path) -> Path:
     folder.mkdir()
     lms = {"driver": "sandbox", "url": f"{IN_PROCESS}lms.sqlite"}
     (folder / "bridge.yaml").write_text(yaml.safe_dump({"trusts": [story.trust(VPD, lms)]}))
@@ -129,7 +131,7 @@ def _prepared(folder: Path) -> Path:
     return folder
 
 
-async def _tell(folder: Path) -> dict[str, Any]:
+async def _run_story(folder: Path) -> dict[str, Any]:
     """Run or resume the story. Files that already exist are left as they are."""
     clock = FixedClock(datetime.fromisoformat(story.NOW))
     async with open_bridge(load_config(folder / "bridge.yaml"), folder, clock, site=embedded_site) as bridge:
@@ -137,11 +139,11 @@ async def _tell(folder: Path) -> dict[str, Any]:
             if not (folder / VPD / story.inbox(name) / name.format(vpd=VPD)).exists():
                 story.put(folder, VPD, name, content)
             await bridge.until_idle()
-        await _mend(bridge)
+        await _fix_dead_letter(bridge)
         return await story.observe(bridge.readers, story.prepare_lms(folder / "lms.sqlite", VPD), VPD)
 
 
-async def _mend(bridge: Bridge) -> None:
+async def _fix_dead_letter(bridge: Bridge) -> None:
     """Correct and replay the dead letter, unless that was done before the crash."""
     async with bridge.readers["console"].trust(VPD) as connection:
         letters = await console.list_letters(connection, VPD)

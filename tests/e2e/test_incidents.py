@@ -23,7 +23,7 @@ from shared.messaging.consumer import BATCH
 from shared.messaging.memory import MemoryBroker
 from shared.messaging.message import Message
 from tests.e2e import feed, story
-from tests.e2e.trusts import LMS, Trust, act, later, open_trust, put, status
+from tests.e2e.trusts import LMS, Trust, advance_clock, file_status, open_trust, perform_file_action, put
 from tests.support.embedded import keep_database_running
 
 DAY = date(2026, 3, 2)
@@ -49,37 +49,37 @@ async def staffed(folder: Path, vpds: Iterator[str]) -> AsyncIterator[Trust]:
     """A trust of a hundred people, loaded from a full file."""
     async with open_trust(folder, next(vpds)) as trust:
         put(trust, DAY, 1, STAFF, full=True)
-        await trust.night()
+        await trust.run_night()
         yield trust
 
 
 APOSTROPHES = {0x2018: "'", 0x2019: "'"}
 
 
-async def test_incident_5_any_byte_in_any_field_keeps_back_one_record_at_most(staffed: Trust) -> None:
+async def test_incident_5_any_byte_in_a_field_fails_at_most_one_record(staffed: Trust) -> None:
     """A backslash and an over-long field lost a whole batch of 85."""
-    on = DAY + timedelta(days=1)
-    odd = [byte for byte in range(256) if byte != ord("~")]  # the delimiter would start another column
-    marks = {byte: f"<{byte:03d}>" for byte in odd}
-    records = [record for byte in odd for record in _employee(5000 + byte, f"A{marks[byte]}B")]
+    file_day = DAY + timedelta(days=1)
+    byte_values = [byte for byte in range(256) if byte != ord("~")]  # the delimiter would start another column
+    marks = {byte: f"<{byte:03d}>" for byte in byte_values}
+    records = [record for byte in byte_values for record in _employee(5000 + byte, f"A{marks[byte]}B")]
     records += _employee(6000, "y" * 150)
-    content = feed.feed(staffed.vpd, on, 2, records).replace(b"y" * 150, b"y" * 151)
+    content = feed.feed(staffed.vpd, file_day, 2, records).replace(b"y" * 150, b"y" * 151)
     for byte, mark in marks.items():
         content = content.replace(mark.encode(), bytes([byte]))
-    name = feed.name(staffed.vpd, on, 2)
+    name = feed.name(staffed.vpd, file_day, 2)
     staffed.put(name, content)
-    report = await staffed.night()
+    report = await staffed.run_night()
 
-    assert status(report, name) == ("complete", "")
-    (file,) = [one for one in report["files"] if one["name"] == name]
+    assert file_status(report, name) == ("complete", "")
+    (file,) = [entry for entry in report["files"] if entry["name"] == name]
     assert (file["accounted"]["applied"], file["accounted"]["dead_lettered"]) == (len(records) - 9, 9)
     # too long; NUL, CR, LF and five bytes undefined in Windows-1252
     assert report["dead_letters"] == {"R102": 1, "R106": 8}
     lms = story.prepare_lms(staffed.folder / LMS.format(vpd=staffed.vpd), staffed.vpd)
     names = {account["idnumber"]: account["lastname"] for account in lms.accounts()}
-    kept = [byte for byte in odd if byte not in b"\0\r\n\x81\x8d\x8f\x90\x9d"]
-    assert {byte: names[f"{staffed.vpd}-{5000 + byte}"] for byte in kept} == {
-        byte: f"A{bytes([byte]).decode('windows-1252').translate(APOSTROPHES)}B" for byte in kept
+    accepted = [byte for byte in byte_values if byte not in b"\0\r\n\x81\x8d\x8f\x90\x9d"]
+    assert {byte: names[f"{staffed.vpd}-{5000 + byte}"] for byte in accepted} == {
+        byte: f"A{bytes([byte]).decode('windows-1252').translate(APOSTROPHES)}B" for byte in accepted
     }
 
 
@@ -89,10 +89,10 @@ def _employee(person_id: int, last_name: str) -> list[tuple[str, dict[str, str]]
 
 async def test_incident_6_a_record_is_corrected_and_replayed_and_the_change_is_kept(staffed: Trust) -> None:
     """Another backslash, which had to be fixed by editing the file by hand and running it again."""
-    on = DAY + timedelta(days=1)
-    content = feed.feed(staffed.vpd, on, 2, [feed.person(1001, last_name="O!Sample"), feed.person(1002)])
-    staffed.put(feed.name(staffed.vpd, on, 2), content.replace(b"O!Sample", b"O\0Sample"))
-    report = await staffed.night()
+    file_day = DAY + timedelta(days=1)
+    content = feed.feed(staffed.vpd, file_day, 2, [feed.person(1001, last_name="O!Sample"), feed.person(1002)])
+    staffed.put(feed.name(staffed.vpd, file_day, 2), content.replace(b"O!Sample", b"O\0Sample"))
+    report = await staffed.run_night()
     (letter,) = report["dead_letter_list"]
     assert (letter["code"], letter["line"]) == ("R106", 2)
 
@@ -100,48 +100,48 @@ async def test_incident_6_a_record_is_corrected_and_replayed_and_the_change_is_k
     operator = DeadLetterCommands(work, "a.nother")
     await operator.edit(staffed.vpd, letter["id"], {"last_name": "O'Sample"}, "a control character in the name")
     await operator.replay(staffed.vpd, letter["id"], "mended")
-    report = await staffed.night()
+    report = await staffed.run_night()
 
     assert report["dead_letters"] == {}
-    assert (await staffed.fates(feed.name(staffed.vpd, on, 2)))[2] is Fate.APPLIED
+    assert (await staffed.outcomes(feed.name(staffed.vpd, file_day, 2)))[2] is Fate.APPLIED
     async with work.engine.connect() as connection:
         row = await console.find_letter(connection, staffed.vpd, letter["id"])
         actions = (await connection.execute(console.ACTIONS.select().where(console.ACTIONS.c.vpd == staffed.vpd))).all()
     assert row is not None
     assert b"\xef\xbf\xbd" in bytes(row.message)  # the original record, with its invalid character replaced
     assert b"O'Sample" in bytes(row.edited)
-    assert [(one.action, one.who, one.columns) for one in actions] == [
+    assert [(action.action, action.who, action.columns) for action in actions] == [
         ("edit", "a.nother", ["last_name"]),
         ("replay", "a.nother", []),
     ]
 
 
 @dataclass
-class _Loads:
+class _LoadMonitor:
     """Records each consumer's largest batch, the greatest queue depth and the order in which files complete."""
 
-    batches: dict[str, int] = field(default_factory=dict)
-    deepest: int = 0
+    max_batch_sizes: dict[str, int] = field(default_factory=dict)
+    max_queue_depth: int = 0
     completed: list[str] = field(default_factory=list)
 
     def watch(self, trust: Trust) -> None:
         broker: MemoryBroker = trust.bridge.broker
         publish = broker.publish
 
-        async def measured(messages: Sequence[Message]) -> None:
+        async def measured_publish(messages: Sequence[Message]) -> None:
             await publish(messages)
-            self.completed += [one.file for one in messages if one.type == "ingest.FileCompleted"]
-            on_their_way = [len(queue.ready) + queue.unacked for queue in broker._queues.values()]
-            self.deepest = max(self.deepest, *on_their_way)
+            self.completed += [message.file for message in messages if message.type == "ingest.FileCompleted"]
+            queue_depths = [len(queue.ready) + queue.unacked for queue in broker._queues.values()]
+            self.max_queue_depth = max(self.max_queue_depth, *queue_depths)
 
-        broker.publish = measured  # type: ignore[method-assign]
-        for part in trust.bridge.components.values():
-            for consumer in part.consumers:
-                consumer._handle = self._counted(consumer.queue, consumer._handle)
+        broker.publish = measured_publish  # type: ignore[method-assign]
+        for component in trust.bridge.components.values():
+            for consumer in component.consumers:
+                consumer._handle = self._measure_batches(consumer.queue, consumer._handle)
 
-    def _counted(self, queue: str, handle: Any) -> Any:
+    def _measure_batches(self, queue: str, handle: Any) -> Any:
         async def counted(messages: Sequence[Message]) -> None:
-            self.batches[queue] = max(self.batches.get(queue, 0), len(messages))
+            self.max_batch_sizes[queue] = max(self.max_batch_sizes.get(queue, 0), len(messages))
             await handle(messages)
 
         return counted
@@ -152,39 +152,39 @@ async def test_incident_7_batches_stay_bounded_however_many_records_a_file_holds
 ) -> None:
     """More than five hundred records in one call restarted a service."""
     monkeypatch.setattr(splitter, "MAX_IN_FLIGHT", 1_000)
-    loads = _Loads()
-    loads.watch(staffed)
+    monitor = _LoadMonitor()
+    monitor.watch(staffed)
     name = put(staffed, DAY + timedelta(days=1), 2, range(2001, 4501))
-    report = await staffed.night()
+    report = await staffed.run_night()
 
-    assert status(report, name) == ("complete", "")
+    assert file_status(report, name) == ("complete", "")
     assert report["people"] == {"employee": 2_600}
-    assert 0 < max(loads.batches.values()) <= BATCH
-    assert 0 < loads.deepest <= 1_000
+    assert 0 < max(monitor.max_batch_sizes.values()) <= BATCH
+    assert 0 < monitor.max_queue_depth <= 1_000
 
 
-async def test_incident_8_full_files_beyond_the_number_agreed_are_parked_and_reported(staffed: Trust) -> None:
+async def test_incident_8_surplus_full_files_are_held_and_reported(staffed: Trust) -> None:
     """Nine full files came where three a week were agreed, and the database fell over three times."""
     names = [put(staffed, DAY, seq, STAFF, full=True) for seq in range(2, 10)]
-    report = await staffed.night()
+    report = await staffed.run_night()
 
-    assert [status(report, name) for name in names] == [("complete", "")] * 2 + [("held", "F017")] * 6
+    assert [file_status(report, name) for name in names] == [("complete", "")] * 2 + [("held", "F017")] * 6
     assert report["events"]["ingest.FullFilesSurplus"] == 6
     changes = put(staffed, DAY + timedelta(days=1), 10, [2001])
-    report = await staffed.night()
-    assert status(report, changes) == ("complete", "")  # the day's changes do not wait for the surplus
+    report = await staffed.run_night()
+    assert file_status(report, changes) == ("complete", "")  # the day's changes do not wait for the surplus
 
 
-async def test_incident_8_the_newest_surplus_file_can_be_let_in_and_the_others_are_then_too_old(staffed: Trust) -> None:
+async def test_incident_8_releasing_the_newest_surplus_file_obsoletes_the_rest(staffed: Trust) -> None:
     names = [put(staffed, DAY, seq, STAFF, full=True) for seq in range(2, 10)]
-    await staffed.night()
-    await act(staffed, "release", names[-1], "ESR made it after a mend")
-    report = await staffed.night()
+    await staffed.run_night()
+    await perform_file_action(staffed, "release", names[-1], "ESR made it after a mend")
+    report = await staffed.run_night()
 
-    assert [status(report, name) for name in names[2:]] == [("refused", "F015")] * 5 + [("complete", "")]
+    assert [file_status(report, name) for name in names[2:]] == [("refused", "F015")] * 5 + [("complete", "")]
 
 
-async def test_incident_9_a_trust_whose_vpd_does_not_fit_its_profile_is_refused_before_anything_runs(
+async def test_incident_9_vpd_not_matching_the_profile_is_refused_at_start_up(
     folder: Path,
 ) -> None:
     """The specification said three digits, the programs disagreed, and the trust noticed first."""
@@ -193,12 +193,10 @@ async def test_incident_9_a_trust_whose_vpd_does_not_fit_its_profile_is_refused_
             pass
 
 
-async def test_incident_9_a_file_that_breaks_its_contract_does_not_leave(
-    staffed: Trust, monkeypatch: pytest.MonkeyPatch
-) -> None:
+async def test_incident_9_invalid_outgoing_file_is_not_sent(staffed: Trust, monkeypatch: pytest.MonkeyPatch) -> None:
     before = len(staffed.sent("CTC"))
 
-    def forgetful(target: BinaryIO, *parts: Any, **more: Any) -> int:
+    def miscounting_writer(target: BinaryIO, *parts: Any, **more: Any) -> int:
         """A writer with a mistake in it: its trailer counts one record too few."""
         whole = io.BytesIO()
         written = write_records(whole, *parts, **more)
@@ -206,13 +204,13 @@ async def test_incident_9_a_file_that_breaks_its_contract_does_not_leave(
         return written
 
     with monkeypatch.context() as patch:
-        patch.setattr("services.ingest.to_esr.confirmation_writer.write_records", forgetful)
+        patch.setattr("services.ingest.to_esr.confirmation_writer.write_records", miscounting_writer)
         put(staffed, DAY + timedelta(days=1), 2, [2001])
         with pytest.raises(FileRefusedError, match="F005"):
-            await staffed.night()
+            await staffed.run_night()
     assert len(staffed.sent("CTC")) == before
 
-    await staffed.night()  # once the bug is fixed the file is sent, and no number is skipped
+    await staffed.run_night()  # once the bug is fixed the file is sent, and no number is skipped
     assert [sent[0][1][-12:-4] for sent in staffed.sent("CTC")] == ["00000001", "00000002"]
 
 
@@ -228,8 +226,8 @@ async def learning(folder: Path, vpds: Iterator[str]) -> AsyncIterator[Trust]:
         yield trust
 
 
-def _set(trust: Trust, moment: str) -> None:
-    trust.clock.set(datetime.fromisoformat(moment))
+def _set_clock(trust: Trust, timestamp: str) -> None:
+    trust.clock.set(datetime.fromisoformat(timestamp))
 
 
 def _references(trust: Trust) -> list[list[str]]:
@@ -237,48 +235,50 @@ def _references(trust: Trust) -> list[list[str]]:
     return [[line[1] for line in file if line[0] == "TCA"] for file in trust.sent("CMP")]
 
 
-def _both(trust: Trust) -> list[str]:
+def _both_references(trust: Trust) -> list[str]:
     return [f"L{trust.vpd}-000000000{number}" for number in (1, 2)]
 
 
-async def test_incident_10_what_was_not_exported_one_night_is_exported_once_when_the_service_is_back(
+async def test_incident_10_missed_export_runs_once_when_the_service_is_back(
     learning: Trust,
 ) -> None:
     """Records were not exported one night, and commands were put on a queue by hand."""
-    _set(learning, "2026-03-04T07:00")  # nothing ran over the cut-off
+    _set_clock(learning, "2026-03-04T07:00")  # nothing ran over the cut-off
     await learning.bridge.until_idle(at_once=False)
-    assert _references(learning) == [_both(learning)]
+    assert _references(learning) == [_both_references(learning)]
 
     for time in ("08:00", "12:00", "18:00", "19:00"):
-        _set(learning, f"2026-03-04T{time}")
+        _set_clock(learning, f"2026-03-04T{time}")
         await learning.bridge.until_idle(at_once=False)
-    assert _references(learning) == [_both(learning)]
-    nights = learning.bridge.components["outbound"].nights
-    assert nights is not None
+    assert _references(learning) == [_both_references(learning)]
+    scheduler = learning.bridge.components["outbound"].nights
+    assert scheduler is not None
     async with learning.bridge.readers["outbound"].trust(learning.vpd) as connection:
-        (missed,) = (await nights.history.get_overview(connection, learning.vpd, date(2026, 3, 3)))["steps"]
+        (missed,) = (await scheduler.history.get_overview(connection, learning.vpd, date(2026, 3, 3)))["steps"]
     assert (missed["state"], missed["late"], missed["result"]["completions"]) == ("done", True, 2)
 
 
-async def test_incident_10_any_step_can_be_run_again_for_its_night_and_nothing_is_exported_twice(
+async def test_incident_10_any_step_can_be_rerun_without_exporting_twice(
     learning: Trust,
 ) -> None:
-    _set(learning, "2026-03-04T07:00")
-    nights = learning.bridge.components["outbound"].nights
-    assert nights is not None
+    _set_clock(learning, "2026-03-04T07:00")
+    scheduler = learning.bridge.components["outbound"].nights
+    assert scheduler is not None
     night = date(2026, 3, 3)
-    told = [await nights.run_manually(learning.vpd, "completion-file", night, "a.nother", "missed") for _ in range(3)]
+    runs = [
+        await scheduler.run_manually(learning.vpd, "completion-file", night, "a.nother", "missed") for _ in range(3)
+    ]
     await learning.bridge.until_idle(at_once=False)
 
-    assert [one["result"]["completions"] for one in told] == [2, 0, 0]
-    assert _references(learning) == [_both(learning)]
-    assert [one["who"] for one in told[-1]["steps"][0]["asked"]] == ["a.nother"] * 3
-    for name, part in learning.bridge.components.items():
-        for step in part.nights.steps(learning.vpd) if part.nights else ():
-            again = await part.nights.run_manually(learning.vpd, step, night, "a.nother", "an exercise")  # type: ignore[union-attr]
-            assert (name, step, again["code"]) == (name, step, "")
+    assert [run["result"]["completions"] for run in runs] == [2, 0, 0]
+    assert _references(learning) == [_both_references(learning)]
+    assert [request["who"] for request in runs[-1]["steps"][0]["asked"]] == ["a.nother"] * 3
+    for name, component in learning.bridge.components.items():
+        for step in component.nights.steps(learning.vpd) if component.nights else ():
+            rerun = await component.nights.run_manually(learning.vpd, step, night, "a.nother", "an exercise")  # type: ignore[union-attr]
+            assert (name, step, rerun["code"]) == (name, step, "")
     await learning.bridge.until_idle(at_once=False)
-    assert _references(learning) == [_both(learning)]
+    assert _references(learning) == [_both_references(learning)]
 
 
 async def test_incident_13_silence_alerts_and_the_backlog_drains_in_order_with_bounded_load(
@@ -286,32 +286,32 @@ async def test_incident_13_silence_alerts_and_the_backlog_drains_in_order_with_b
 ) -> None:
     """ESR sent nothing for three days, then several days' files within two."""
     monkeypatch.setattr(splitter, "MAX_IN_FLIGHT", 500)
-    later(staffed, days=3)
-    report = await staffed.night()
+    advance_clock(staffed, days=3)
+    report = await staffed.run_night()
     assert report["events"]["ingest.FeedSilent"] == 1
 
-    loads = _Loads()
-    loads.watch(staffed)
+    monitor = _LoadMonitor()
+    monitor.watch(staffed)
     days = range(1, 5)
     names = [put(staffed, DAY + timedelta(days=day), 1 + day, range(2001, 2001 + 200 * day)) for day in reversed(days)]
-    report = await staffed.night()
+    report = await staffed.run_night()
 
-    assert [status(report, name) for name in names] == [("complete", "")] * 4
-    assert loads.completed == names[::-1]
+    assert [file_status(report, name) for name in names] == [("complete", "")] * 4
+    assert monitor.completed == names[::-1]
     assert report["people"] == {"employee": 900}
-    assert 0 < loads.deepest <= 500
+    assert 0 < monitor.max_queue_depth <= 500
 
 
-async def test_incident_13_the_completion_file_leaves_on_time_while_the_backlog_drains(
+async def test_incident_13_completion_file_is_sent_on_time_during_a_backlog(
     learning: Trust, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """No notifications were produced on the night of the backlog."""
     for day in (3, 4, 5, 6):
-        _set(learning, f"2026-03-0{day}T18:00")
+        _set_clock(learning, f"2026-03-0{day}T18:00")
         await learning.bridge.until_idle(at_once=False)
     assert len(learning.sent("CMP")) == 1
     monkeypatch.setattr(splitter, "MAX_IN_FLIGHT", 100)
-    _set(learning, "2026-03-07T17:30")
+    _set_clock(learning, "2026-03-07T17:30")
     rows = ["reference,user_idnumber,certification_idnumber,completed_at,expires_on,course_idnumber,method"]
     rows.append(f"C0000000006,{learning.vpd}-9000001,BLS,2026-03-07T12:00:00+00:00,2027-03-07,BLS-F2F,Course")
     learning.put(f"completions_{learning.vpd}_20260307_00000002.csv", "\r\n".join([*rows, ""]).encode())
@@ -320,21 +320,21 @@ async def test_incident_13_the_completion_file_leaves_on_time_while_the_backlog_
     names = [put(learning, date(2026, 3, day), day - 1, range(2001, 2301)) for day in (4, 5, 6, 7)]
     broker: MemoryBroker = learning.bridge.broker
     publish = broker.publish
-    told: list[str] = []
+    published: list[str] = []
 
     async def publish_and_let_time_pass(messages: Sequence[Message]) -> None:
         await publish(messages)
-        for one in messages:
-            if one.type == "ingest.FileCompleted":
-                told.append(one.file)
-                if len(told) == 1:  # the cut-off arrives in the middle of the backlog
-                    _set(learning, "2026-03-07T18:00")
-            elif one.type == "outbound.CompletionSent":
-                told.append(one.type)
+        for message in messages:
+            if message.type == "ingest.FileCompleted":
+                published.append(message.file)
+                if len(published) == 1:  # the cut-off arrives in the middle of the backlog
+                    _set_clock(learning, "2026-03-07T18:00")
+            elif message.type == "outbound.CompletionSent":
+                published.append(message.type)
 
     broker.publish = publish_and_let_time_pass  # type: ignore[method-assign]
     await learning.bridge.until_idle(at_once=False)
 
-    assert [one for one in told if one in names] == names
-    assert told.index("outbound.CompletionSent") < told.index(names[-1])
+    assert [entry for entry in published if entry in names] == names
+    assert published.index("outbound.CompletionSent") < published.index(names[-1])
     assert _references(learning)[1:] == [[f"L{learning.vpd}-0000000003"]]

@@ -17,7 +17,7 @@ from sandbox.moodle.schema import TOKEN
 from sandbox.products import KNOWN_USER_IDNUMBER, create_moodle_site, create_totara_site
 from sandbox.totara import http as totara_http
 from tests.e2e import feed
-from tests.e2e.trusts import Trust, later, open_trust
+from tests.e2e.trusts import Trust, advance_clock, open_trust
 from tests.support.waiting import TIMEOUT_SECONDS, eventually_sync
 
 VPD = "999"
@@ -27,11 +27,11 @@ FIELDS = [
     {"from": "account_type", "to": "accounttype", "kind": "menu", "options": ["TEMP", "PERM"]},
     {"from": "employee_number", "to": "nino", "applicants": False},
 ]
-Account = Callable[[int], dict[str, Any] | None]
+AccountLookup = Callable[[int], dict[str, Any] | None]
 
 
 @asynccontextmanager
-async def opened(folder: Path, lms: dict[str, Any]) -> AsyncIterator[Trust]:
+async def open_logged_trust(folder: Path, lms: dict[str, Any]) -> AsyncIterator[Trust]:
     """Open a bridge with a log file, so that the log can be searched for data that must not appear in it."""
     with log_file(folder):
         async with open_trust(folder, VPD, lms=lms, accounts={"fields": FIELDS}) as trust:
@@ -39,7 +39,7 @@ async def opened(folder: Path, lms: dict[str, Any]) -> AsyncIterator[Trust]:
 
 
 @contextmanager
-def served(app: Any) -> Iterator[str]:
+def serve_app(app: Any) -> Iterator[str]:
     """Serve an application on a port of this machine, in a thread of its own."""
     listener = socket.socket()
     listener.bind(("127.0.0.1", 0))
@@ -56,7 +56,7 @@ def served(app: Any) -> Iterator[str]:
 
 
 def applicant(person_id: int) -> list[tuple[str, dict[str, str]]]:
-    said = {"system_person_type": "APL", "user_person_type": "Applicant", "hire_date": "", "employee_number": ""}
+    person_type = {"system_person_type": "APL", "user_person_type": "Applicant", "hire_date": "", "employee_number": ""}
     offered = {
         "assignment_type": "A",
         "system_assignment_status": "OFFER",
@@ -65,7 +65,7 @@ def applicant(person_id: int) -> list[tuple[str, dict[str, str]]]:
     }
     details = {"applicant_number": "77", "contact_email": f"p{person_id}@mail.example", "last_name": "Sampleton"}
     return [
-        _without_blanks(feed.person(person_id, **(said | details))),
+        _without_blanks(feed.person(person_id, **(person_type | details))),
         _without_blanks(feed.assignment(person_id, **offered)),
     ]
 
@@ -79,17 +79,17 @@ def _without_blanks(record: tuple[str, dict[str, str]]) -> tuple[str, dict[str, 
     return record[0], {name: value for name, value in record[1].items() if value}
 
 
-async def live(trust: Trust, account: Account, import_: Callable[[], None]) -> None:
+async def run_employment_lifecycle(trust: Trust, account: AccountLookup, run_import: Callable[[], None]) -> None:
     """Fern gets an offer on day 1, is hired on day 2 and leaves on day 3. Rowan is an employee throughout."""
 
     async def night(day: date, seq: int, records: Any, *, full: bool = False) -> None:
         trust.put(feed.name(VPD, day, seq, full=full), feed.feed(VPD, day, seq, records, full=full))
-        report = await trust.night()
-        assert {one["what"] for one in report["needs_somebody"]} <= {"duplicates"}
+        report = await trust.run_night()
+        assert {issue["what"] for issue in report["needs_somebody"]} <= {"duplicates"}
         assert not any(report["accounts"].get(state) for state in ("refused", "waiting"))
         assert not report["dead_letters"]
         assert {file["status"] for file in report["files"]} == {"complete"}
-        import_()
+        run_import()
 
     await night(FIRST, 1, [*applicant(FERN), *employee(ROWAN)], full=True)
     offered, staff = account(FERN), account(ROWAN)
@@ -102,20 +102,20 @@ async def live(trust: Trust, account: Account, import_: Callable[[], None]) -> N
     )
     assert (staff["username"], staff["fields"]["accounttype"]) == (str(ROWAN + 20_000_000), "PERM")
 
-    later(trust, days=1)
+    advance_clock(trust, days=1)
     await night(SECOND, 2, employee(FERN))
     hired = account(FERN)
     assert hired is not None
     assert (hired["id"], hired["username"]) == (offered["id"], str(FERN + 20_000_000))
     assert (hired["fields"]["accounttype"], hired["fields"]["nino"]) == ("PERM", str(FERN + 20_000_000))
 
-    later(trust, days=1)
+    advance_clock(trust, days=1)
     await night(THIRD, 3, employee(FERN, system_person_type="EX_EMP", actual_termination_date="2026-03-04"))
-    gone, staff = account(FERN), account(ROWAN)
-    assert gone is not None
+    leaver, staff = account(FERN), account(ROWAN)
+    assert leaver is not None
     assert staff is not None
-    assert (bool(gone["suspended"]), bool(staff["suspended"])) == (True, False)
-    assert gone["lastname"] == "Sampleton"
+    assert (bool(leaver["suspended"]), bool(staff["suspended"])) == (True, False)
+    assert leaver["lastname"] == "Sampleton"
 
 
 @pytest.fixture
@@ -129,23 +129,23 @@ async def test_a_starter_and_leaver_in_moodle(tmp_path: Path, token: Path) -> No
     site = create_moodle_site(tmp_path / "moodle.sqlite")
 
     def account(person_id: int) -> dict[str, Any] | None:
-        return next((one for one in site.accounts() if one["idnumber"] == f"{VPD}-{person_id}"), None)
+        return next((user for user in site.accounts() if user["idnumber"] == f"{VPD}-{person_id}"), None)
 
-    with served(moodle_http.create_app(site)) as url:
+    with serve_app(moodle_http.create_app(site)) as url:
         lms = {"driver": "moodle-rest", "url": url, "token_file": token, "moodle": {"known_user": KNOWN_USER_IDNUMBER}}
-        async with opened(tmp_path / "bridge", lms) as trust:
-            await live(trust, account, lambda: None)
+        async with open_logged_trust(tmp_path / "bridge", lms) as trust:
+            await run_employment_lifecycle(trust, account, lambda: None)
 
 
 async def test_a_starter_and_leaver_in_totara_by_graphql(tmp_path: Path) -> None:
     site = create_totara_site(tmp_path / "totara.sqlite")
     secret = tmp_path / "secret"
     secret.write_text(site.settings.client_secret)
-    with served(totara_http.create_app(site)) as url:
+    with serve_app(totara_http.create_app(site)) as url:
         client = {"client_id": site.settings.client_id, "client_secret_file": secret}
         lms = {"driver": "totara-graphql", "url": url, "graphql": client}
-        async with opened(tmp_path / "bridge", lms) as trust:
-            await live(trust, lambda person_id: site.user(f"{VPD}-{person_id}"), lambda: None)
+        async with open_logged_trust(tmp_path / "bridge", lms) as trust:
+            await run_employment_lifecycle(trust, lambda person_id: site.user(f"{VPD}-{person_id}"), lambda: None)
 
 
 async def test_a_starter_and_leaver_in_totara_by_hr_import(tmp_path: Path) -> None:
@@ -154,7 +154,7 @@ async def test_a_starter_and_leaver_in_totara_by_hr_import(tmp_path: Path) -> No
     for folder in (ready, reports):
         folder.mkdir(parents=True)
 
-    def import_() -> None:
+    def run_import() -> None:
         site.run_hr_import(tmp_path / "site")
         site.write_log_report(reports / "hr-import-log.csv")
 
@@ -168,5 +168,5 @@ async def test_a_starter_and_leaver_in_totara_by_hr_import(tmp_path: Path) -> No
             "log": "hr-import-log*.csv",
         },
     }
-    async with opened(tmp_path / "bridge", lms) as trust:
-        await live(trust, lambda person_id: site.user(f"{VPD}-{person_id}"), import_)
+    async with open_logged_trust(tmp_path / "bridge", lms) as trust:
+        await run_employment_lifecycle(trust, lambda person_id: site.user(f"{VPD}-{person_id}"), run_import)

@@ -40,38 +40,36 @@ def folder(tmp_path: Path) -> Path:
     return tmp_path
 
 
-async def test_the_sample_story_ends_in_the_expected_state_of_every_person_account_and_line(folder: Path) -> None:
-    assert await _tell(folder, None) == story.expected(VPD)
+async def test_sample_story_ends_in_the_expected_state(folder: Path) -> None:
+    assert await _run_story(folder, None) == story.expected(VPD)
 
 
 @pytest.mark.parametrize("seed", range(3))
-async def test_the_story_ends_the_same_when_messages_are_doubled_reordered_and_acknowledgements_lost(
-    folder: Path, seed: int
-) -> None:
+async def test_story_survives_duplicates_reordering_and_lost_acks(folder: Path, seed: int) -> None:
     chaos = Chaos(seed, duplicate=0.3, reorder=0.5, lose_ack=0.2)
 
-    assert await _tell(folder, chaos) == story.expected(VPD)
+    assert await _run_story(folder, chaos) == story.expected(VPD)
 
 
 @pytest.mark.system
 @pytest.mark.usefixtures("without_template")
 def test_killing_a_one_shot_run_at_any_moment_and_running_again_ends_the_same(folder: Path) -> None:
-    moments = random.Random(7)
+    rng = random.Random(7)
     for name, content in story.files(VPD):
         story.put(folder, VPD, name, content)
-        _run_and_kill(folder, after=moments.uniform(0.6, 3.0))
+        _run_and_kill(folder, after=rng.uniform(0.6, 3.0))
         report = _run("once", str(folder), "--now", story.NOW, "--json", codes=(0, 1))
         assert report["trusts"][VPD]["files"][-1]["status"] == "complete"
     (letter,) = _run("dead", "list", str(folder), "--json")
     _run("dead", "edit", str(folder), letter["id"], "--set", "date_from=2026-02-28", "--why", "typing error")
-    (told,) = _run("dead", "replay", str(folder), letter["id"], "--now", story.NOW, "--json")
+    (replayed,) = _run("dead", "replay", str(folder), letter["id"], "--now", story.NOW, "--json")
 
-    assert told["state"] == "resolved"
-    assert asyncio.run(_look(folder)) == story.expected(VPD)
+    assert replayed["state"] == "resolved"
+    assert asyncio.run(_open_and_observe(folder)) == story.expected(VPD)
 
 
 async def test_a_second_run_finds_nothing_to_do(folder: Path) -> None:
-    await _tell(folder, None)
+    await _run_story(folder, None)
 
     async with _open(folder, None) as bridge:
         await bridge.until_idle()
@@ -80,8 +78,8 @@ async def test_a_second_run_finds_nothing_to_do(folder: Path) -> None:
 
 
 @pytest.mark.parametrize("seed", range(3))
-async def test_whatever_a_broker_forgot_is_made_good_by_telling_everything_again(folder: Path, seed: int) -> None:
-    dice = random.Random(seed)
+async def test_republishing_recovers_messages_lost_by_the_broker(folder: Path, seed: int) -> None:
+    rng = random.Random(seed)
     async with _open(folder, None) as bridge:
         publish = bridge.broker.publish
 
@@ -89,32 +87,34 @@ async def test_whatever_a_broker_forgot_is_made_good_by_telling_everything_again
             # The story's confirmation is for a file with both completions, so they must arrive together.
             spared = ("completion.", "competency.") if name == story.COMPLETED else ()
 
-            async def publish_and_forget(messages: Sequence[Message], spared: tuple[str, ...] = spared) -> None:
-                kept = [one for one in messages if one.exchange == DEAD or one.type.startswith(spared)]
-                await publish([one for one in messages if one in kept or dice.random() > 0.3])
+            async def lossy_publish(messages: Sequence[Message], spared: tuple[str, ...] = spared) -> None:
+                protected = [
+                    message for message in messages if message.exchange == DEAD or message.type.startswith(spared)
+                ]
+                await publish([message for message in messages if message in protected or rng.random() > 0.3])
 
             story.put(folder, VPD, name, content)
             with pytest.MonkeyPatch.context() as patch:
-                patch.setattr(bridge.broker, "publish", publish_and_forget)
+                patch.setattr(bridge.broker, "publish", lossy_publish)
                 await bridge.until_idle()
-            for part in bridge.components.values():
-                if part.retelling:
-                    assert await part.retelling.request(VPD, "test", "the broker was emptied")
+            for component in bridge.components.values():
+                if component.retelling:
+                    assert await component.retelling.request(VPD, "test", "the broker was emptied")
             await bridge.until_idle()
-        await _mend(bridge)
+        await _fix_dead_letter(bridge)
         assert await _observe(folder, bridge) == story.expected(VPD)
-        assert await _still_to_tell(bridge) == []
+        assert await _pending_republishes(bridge) == []
 
 
-async def test_a_run_does_not_end_while_records_are_missing_that_can_still_be_had(folder: Path) -> None:
+async def test_run_continues_until_lost_records_are_resent(folder: Path) -> None:
     lost: set[str] = set()
     async with _open(folder, None) as bridge:
         publish = bridge.broker.publish
 
         async def lose_once(messages: Sequence[Message]) -> None:
-            first = {one.message_id for one in messages if one.exchange == RECORDS} - lost
+            first = {message.message_id for message in messages if message.exchange == RECORDS} - lost
             lost.update(first)
-            await publish([one for one in messages if one.message_id not in first])
+            await publish([message for message in messages if message.message_id not in first])
 
         with pytest.MonkeyPatch.context() as patch:
             patch.setattr(bridge.broker, "publish", lose_once)
@@ -126,25 +126,25 @@ async def test_a_run_does_not_end_while_records_are_missing_that_can_still_be_ha
     assert file["status"] == "complete"
 
 
-async def _still_to_tell(bridge: Bridge) -> list[dict[str, Any]]:
-    found = []
-    for name, part in bridge.components.items():
-        if part.retelling:
+async def _pending_republishes(bridge: Bridge) -> list[dict[str, Any]]:
+    pending = []
+    for name, component in bridge.components.items():
+        if component.retelling:
             async with bridge.readers[name].trust(VPD) as connection:
-                found += await part.retelling.list_pending(connection, VPD)
-    return found
+                pending += await component.retelling.list_pending(connection, VPD)
+    return pending
 
 
-async def _tell(folder: Path, chaos: Chaos | None) -> dict[str, Any]:
+async def _run_story(folder: Path, chaos: Chaos | None) -> dict[str, Any]:
     async with _open(folder, chaos) as bridge:
         for name, content in story.files(VPD):
             story.put(folder, VPD, name, content)
             await bridge.until_idle()
-        await _mend(bridge)
+        await _fix_dead_letter(bridge)
         return await _observe(folder, bridge)
 
 
-async def _mend(bridge: Bridge) -> None:
+async def _fix_dead_letter(bridge: Bridge) -> None:
     """Correct and replay the invalid record, as an operator would."""
     async with bridge.readers["console"].trust(VPD) as connection:
         (letter,) = await console.list_letters(connection, VPD)
@@ -164,7 +164,7 @@ async def _observe(folder: Path, bridge: Bridge) -> dict[str, Any]:
     return await story.observe(bridge.readers, story.prepare_lms(folder / LMS, VPD), VPD)
 
 
-async def _look(folder: Path) -> dict[str, Any]:
+async def _open_and_observe(folder: Path) -> dict[str, Any]:
     async with _open(folder, None) as bridge:
         return await _observe(folder, bridge)
 
@@ -179,9 +179,9 @@ def _run_and_kill(folder: Path, after: float) -> None:
 
 
 def _run(*arguments: str, codes: tuple[int, ...] = (0,)) -> Any:
-    done = run_cli(*arguments, code=None)
-    assert done.exit_code in codes, done.stderr
-    return json.loads(done.stdout)
+    result = run_cli(*arguments, code=None)
+    assert result.exit_code in codes, result.stderr
+    return json.loads(result.stdout)
 
 
 def _command(*arguments: str) -> list[str]:

@@ -9,7 +9,7 @@ import pytest
 from shared.db.releases import SERVICES
 from tests.e2e import story
 from tests.e2e.stack import Stack, running_stack
-from tests.e2e.telling import STEPS, Telling, assert_logs_hold_no_personal_data, observe
+from tests.e2e.telling import STEPS, StoryRunner, assert_no_personal_data_in_logs, observe
 from tests.support.brokers import start_broker
 
 VICTIMS = {name: str(902 + number) for number, name in enumerate((*SERVICES, "lms", "rabbitmq", "emptied", "postgres"))}
@@ -19,33 +19,33 @@ VICTIMS = {name: str(902 + number) for number, name in enumerate((*SERVICES, "lm
 @pytest.fixture(scope="module")
 def stack(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Stack]:
     """A stack with dedicated servers, because the tests kill them."""
-    folder = tmp_path_factory.mktemp
+    make_folder = tmp_path_factory.mktemp
     vpds = list(VICTIMS.values())
     with (
-        start_broker(folder("broker")) as broker,
-        running_stack(folder("stack"), folder("cluster"), broker, vpds) as running,
+        start_broker(make_folder("broker")) as broker,
+        running_stack(make_folder("stack"), make_folder("cluster"), broker, vpds) as running,
     ):
         yield running
 
 
 @pytest.mark.parametrize("victim", VICTIMS)
-async def test_killing_one_process_at_any_moment_and_starting_it_again_ends_the_same(stack: Stack, victim: str) -> None:
+async def test_killing_and_restarting_any_process_gives_the_same_final_state(stack: Stack, victim: str) -> None:
     vpd = VICTIMS[victim]
     name = f"lms-{vpd}" if victim == "lms" else victim
 
-    await Telling(stack, vpd, _killing(stack, name, random.Random(vpd))).tell()
+    await StoryRunner(stack, vpd, _make_killer(stack, name, random.Random(vpd))).run()
 
     assert await observe(stack, vpd) == story.expected(vpd)
-    assert_logs_hold_no_personal_data(stack)
+    assert_no_personal_data_in_logs(stack)
 
 
-def _killing(stack: Stack, victim: str, moments: random.Random) -> Callable[[int], Awaitable[None]]:
+def _make_killer(stack: Stack, victim: str, rng: random.Random) -> Callable[[int], Awaitable[None]]:
     """Return a step hook that kills and restarts the victim shortly after some of the steps begin."""
-    chosen = moments.sample(range(STEPS), 2 if victim in ("rabbitmq", "emptied") else 3)
+    kill_steps = rng.sample(range(STEPS), 2 if victim in ("rabbitmq", "emptied") else 3)
 
     async def disturb(step: int) -> None:
-        if step in chosen:
-            await asyncio.sleep(moments.uniform(0.0, 0.8))
+        if step in kill_steps:
+            await asyncio.sleep(rng.uniform(0.0, 0.8))
             await asyncio.to_thread(stack.kill_and_restart, victim)
 
     return disturb

@@ -5,7 +5,7 @@ import pytest
 from esrbridge.local import LocalRabbitMQ
 from tests.e2e import story
 from tests.e2e.stack import running_stack
-from tests.e2e.telling import Telling, assert_logs_hold_no_personal_data, observe
+from tests.e2e.telling import StoryRunner, assert_no_personal_data_in_logs, observe
 
 VPD = "901"
 
@@ -16,8 +16,8 @@ def stack(tmp_path, rabbitmq_url):
         yield running
 
 
-async def test_the_sample_story_ends_in_the_expected_state_of_every_person_account_and_line(stack):
-    await Telling(stack, VPD).tell()
+async def test_sample_story_ends_in_the_expected_state(stack):
+    await StoryRunner(stack, VPD).run()
 
     assert await observe(stack, VPD) == story.expected(VPD)
-    assert_logs_hold_no_personal_data(stack)
+    assert_no_personal_data_in_logs(stack)

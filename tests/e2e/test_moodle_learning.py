@@ -15,14 +15,14 @@ from sandbox.moodle.schema import TOKEN
 from sandbox.moodle.site import SandboxMoodle
 from sandbox.products import KNOWN_USER_IDNUMBER, create_moodle_site
 from tests.e2e import story
-from tests.e2e.test_lms_products import served
+from tests.e2e.test_lms_products import serve_app
 
 VPD = "999"
 FERN = f"{VPD}-9000001"
-LEARNT = datetime(2026, 3, 4, 9, 30, 17, tzinfo=UTC)
+COMPLETED_AT = datetime(2026, 3, 4, 9, 30, 17, tzinfo=UTC)
 
 
-class Site:
+class MoodleSite:
     """A Moodle whose clock the test sets, with a framework, a course and a report."""
 
     def __init__(self, folder: Path) -> None:
@@ -39,20 +39,20 @@ class Site:
     def clock(self) -> float:
         return self.now.timestamp()
 
-    def account(self, idnumber: str) -> int:
-        (found,) = [one["id"] for one in self.moodle.accounts() if one["idnumber"] == idnumber]
-        return int(found)
+    def account_id(self, idnumber: str) -> int:
+        (user_id,) = [user["id"] for user in self.moodle.accounts() if user["idnumber"] == idnumber]
+        return int(user_id)
 
     def notes(self, competency: int, idnumber: str = FERN) -> list[Any]:
-        return [json.loads(note) for note in self.moodle.competencies.notes(self.account(idnumber), competency)]
+        return [json.loads(note) for note in self.moodle.competencies.notes(self.account_id(idnumber), competency)]
 
 
 @pytest.fixture
-def site(tmp_path: Path) -> Site:
-    return Site(tmp_path)
+def site(tmp_path: Path) -> MoodleSite:
+    return MoodleSite(tmp_path)
 
 
-def configure(folder: Path, url: str, site: Site) -> None:
+def configure(folder: Path, url: str, site: MoodleSite) -> None:
     folder.mkdir()
     (folder / "token").write_text(TOKEN)
     lms = {"driver": "moodle-rest", "url": url, "token_file": "token", "calls_per_minute": 60_000}
@@ -61,7 +61,7 @@ def configure(folder: Path, url: str, site: Site) -> None:
     (folder / "bridge.yaml").write_text(yaml.safe_dump({"trusts": [trust]}))
 
 
-async def night(folder: Path, site: Site, now: datetime) -> dict[str, Any]:
+async def run_night(folder: Path, site: MoodleSite, now: datetime) -> dict[str, Any]:
     """Run the bridge once, as from the command line, and return the trust's part of the report."""
     site.now = now
     report = await run_once(folder, now, Console(quiet=True), bars=False)
@@ -83,30 +83,30 @@ def competences_sent(folder: Path) -> list[tuple[str, str]]:
             for competence in line if competence.startswith("NHS|")]  # fmt: skip
 
 
-async def test_a_competence_goes_out_as_a_rating_and_a_course_comes_in_as_a_competence(
-    tmp_path: Path, site: Site
-) -> None:
+async def test_competence_becomes_a_rating_and_a_course_becomes_a_competence(tmp_path: Path, site: MoodleSite) -> None:
     folder = tmp_path / "bridge"
-    with served(moodle_http.create_app(site.moodle)) as url:
+    with serve_app(moodle_http.create_app(site.moodle)) as url:
         configure(folder, url, site)
         story.put(folder, VPD, story.FULL, story.sample(VPD, story.FULL))
-        first = await night(folder, site, datetime(2026, 3, 3, 18, 30, tzinfo=UTC))
-        assert [(one["completed"], one["expires"]) for one in site.notes(site.fire)] == [("2024-04-10", "2026-04-10")]
-        assert [one["key"] for one in site.notes(site.safeguarding)] == [f"{FERN}|SGA1|2024-04-10"]
+        first = await run_night(folder, site, datetime(2026, 3, 3, 18, 30, tzinfo=UTC))
+        assert [(note["completed"], note["expires"]) for note in site.notes(site.fire)] == [
+            ("2024-04-10", "2026-04-10")
+        ]
+        assert [note["key"] for note in site.notes(site.safeguarding)] == [f"{FERN}|SGA1|2024-04-10"]
         assert first["certifications"]["delivered"] >= 2
 
-        learner = site.account(FERN)
+        learner = site.account_id(FERN)
         site.moodle.courses.enrol(site.course, learner)
-        site.now = LEARNT
+        site.now = COMPLETED_AT
         site.moodle.courses.complete_activity(site.course, learner)
-        second = await night(folder, site, datetime(2026, 3, 4, 18, 30, tzinfo=UTC))
-        (file,) = [one for one in second["files"] if one["name"].startswith("moodle-")]
+        second = await run_night(folder, site, datetime(2026, 3, 4, 18, 30, tzinfo=UTC))
+        (file,) = [entry for entry in second["files"] if entry["name"].startswith("moodle-")]
         assert (file["status"], file["records"]) == ("complete", 1)
         assert competences_sent(folder) == [(FERN.partition("-")[2], story.RESUSCITATION)]
 
-        third = await night(folder, site, datetime(2026, 3, 5, 18, 30, tzinfo=UTC))
+        third = await run_night(folder, site, datetime(2026, 3, 5, 18, 30, tzinfo=UTC))
         assert len(competences_sent(folder)) == 1
-        assert len([one for one in third["files"] if one["name"].startswith("moodle-")]) == 1
+        assert len([entry for entry in third["files"] if entry["name"].startswith("moodle-")]) == 1
         # A completion from Moodle is not sent back to Moodle as a rating, and nothing is sent twice.
         assert site.notes(site.life_support) == []
-        assert [len(site.notes(one)) for one in (site.fire, site.safeguarding)] == [1, 1]
+        assert [len(site.notes(competency)) for competency in (site.fire, site.safeguarding)] == [1, 1]

@@ -24,21 +24,21 @@ from tests.e2e.stack import Stack, running_stack
 VPD = "901"
 FILES = int(os.environ.get("ESRBRIDGE_TEST_REPLICA_FILES", "3"))
 STAFF = range(1001, 1041)
-SITES = 1500
+FILLER_RECORDS = 1500
 """The number of filler records between names and assignments: more than a service consumes in one batch."""
 COMPETENCE = "3100001"
 FIRST_DAY = date(2026, 3, 1)
 
 OUTBOUND = ("outbound", "outbound.2", "outbound.3")
-DECIDING = ("people", "people.2", "competency", "competency.2")
+UPSTREAM_REPLICAS = ("people", "people.2", "competency", "competency.2")
 FIELDS = [{"from": "assignment_number", "to": "assignment"}]
 
-WHOLE = "substr(lastname, 10) = substr(json_extract(fields, '$.assignment'), 6)"
-RECORDER = [
+IS_CONSISTENT = "substr(lastname, 10) = substr(json_extract(fields, '$.assignment'), 6)"
+RECORDING_TRIGGERS = [
     "create table written (idnumber text, lastname text, fields text, whole integer)",
     *(
         f"create trigger {change}_recorded after {change} on account begin insert into written "
-        f"select idnumber, lastname, fields, {WHOLE} from account where idnumber = new.idnumber; end"
+        f"select idnumber, lastname, fields, {IS_CONSISTENT} from account where idnumber = new.idnumber; end"
         for change in ("insert", "update")
     ),
 ]
@@ -47,47 +47,55 @@ RECORDER = [
 
 @pytest.fixture
 def stack(tmp_path_factory: pytest.TempPathFactory, rabbitmq_url: str) -> Iterator[Stack]:
-    folder = tmp_path_factory.mktemp
+    make_folder = tmp_path_factory.mktemp
     broker = LocalRabbitMQ(rabbitmq_url, "given")
     with (
         running_stack(
-            folder("stack"), folder("cluster"), broker, [VPD], ["ingest", *OUTBOUND, *DECIDING], {"fields": FIELDS}
+            make_folder("stack"),
+            make_folder("cluster"),
+            broker,
+            [VPD],
+            ["ingest", *OUTBOUND, *UPSTREAM_REPLICAS],
+            {"fields": FIELDS},
         ) as running,
     ):
         yield running
 
 
-async def test_no_account_is_made_or_changed_on_half_a_person_while_replicas_die_and_hang(stack: Stack) -> None:
+async def test_accounts_stay_consistent_while_replicas_die_and_hang(stack: Stack) -> None:
     lms = stack.folder / f"lms-{VPD}.sqlite"
     with database.transaction(lms) as db:
-        for statement in RECORDER:
+        for statement in RECORDING_TRIGGERS:
             db.execute(statement)
     stack.start(f"lms-{VPD}")
-    dice = random.Random(FILES)
+    rng = random.Random(FILES)
     for number in range(1, FILES + 1):
-        await stack.until("every replica is at work", partial(all_ready, stack))
-        name, content = file(number)
-        hangs, *others = dice.sample(OUTBOUND, len(OUTBOUND))
-        with stack.hanging(hangs):
+        await stack.wait_until("every replica is at work", partial(all_ready, stack))
+        name, content = build_file(number)
+        frozen_replica, *others = rng.sample(OUTBOUND, len(OUTBOUND))
+        with stack.frozen(frozen_replica):
             story.put(stack.folder, VPD, name, content)
-            await asyncio.sleep(dice.uniform(0.0, 1.0))
-            await asyncio.to_thread(stack.kill_and_restart, dice.choice([*others, *DECIDING]))
-            await stack.until(f"file {number} is complete", partial(complete, stack, name))
-            await asyncio.sleep(dice.uniform(0.5, 2.0))  # time for a replica to act too early, if it would
-        await stack.until(f"everybody is in the LMS as file {number} says", partial(all_are, lms, number))
-        assert halves(lms) == []
+            await asyncio.sleep(rng.uniform(0.0, 1.0))
+            await asyncio.to_thread(stack.kill_and_restart, rng.choice([*others, *UPSTREAM_REPLICAS]))
+            await stack.wait_until(f"file {number} is complete", partial(is_complete, stack, name))
+            await asyncio.sleep(rng.uniform(0.5, 2.0))  # time for a replica to act too early, if it would
+        await stack.wait_until(f"everybody is in the LMS as file {number} says", partial(lms_matches_file, lms, number))
+        assert inconsistent_writes(lms) == []
 
 
-def file(number: int) -> tuple[str, bytes]:
+def build_file(number: int) -> tuple[str, bytes]:
     """Return a file in which every last name and assignment number ends in the file's number."""
     competence = {"competence_id": COMPETENCE, "competence_name": story.FIRE, "date_from": "2020-01-01"}
-    people = [feed.person(one, last_name=f"Invented {number}") for one in STAFF]
-    learning = [achievement(one, number) for one in STAFF]
-    between = [("LCA", {"location_id": str(one), "location_code": f"Site {one}"}) for one in range(SITES)]
-    posts = [feed.assignment(one, assignment_number=f"{one} {number}") for one in STAFF]
+    people = [feed.person(person_id, last_name=f"Invented {number}") for person_id in STAFF]
+    learning = [achievement(person_id, number) for person_id in STAFF]
+    filler = [
+        ("LCA", {"location_id": str(location_id), "location_code": f"Site {location_id}"})
+        for location_id in range(FILLER_RECORDS)
+    ]
+    posts = [feed.assignment(person_id, assignment_number=f"{person_id} {number}") for person_id in STAFF]
     day, full = FIRST_DAY + timedelta(days=number), number == 1
     return feed.name(VPD, day, number, full=full), feed.feed(
-        VPD, day, number, [("CDA", competence), *people, *learning, *between, *posts], full=full
+        VPD, day, number, [("CDA", competence), *people, *learning, *filler, *posts], full=full
     )
 
 
@@ -110,23 +118,27 @@ def achieved_on(number: int) -> str:
 
 
 async def all_ready(stack: Stack) -> bool:
-    return all([await stack.ask(name, "/health/ready") is not None for name in (*OUTBOUND, *DECIDING)])
+    return all(
+        [await stack.request_json(name, "/health/ready") is not None for name in (*OUTBOUND, *UPSTREAM_REPLICAS)]
+    )
 
 
-async def complete(stack: Stack, name: str) -> bool:
-    found = await stack.ask("ingest", f"/v1/trusts/{VPD}/files") or []
-    return any((one["name"], one["status"]) == (name, "complete") for one in found)
+async def is_complete(stack: Stack, name: str) -> bool:
+    files = await stack.request_json("ingest", f"/v1/trusts/{VPD}/files") or []
+    return any((entry["name"], entry["status"]) == (name, "complete") for entry in files)
 
 
-async def all_are(lms: Path, number: int) -> bool:
+async def lms_matches_file(lms: Path, number: int) -> bool:
     """Whether every account and certification in the LMS matches the file with this number."""
     with database.transaction(lms) as db:
-        accounts = db.execute(f"select count(*) from account where {WHOLE} and lastname like ?", (f"% {number}",))
-        held = db.execute("select count(*) from held where completed_on = ?", (achieved_on(number),))
-        return (accounts.fetchone()[0], held.fetchone()[0]) == (len(STAFF), len(STAFF))
+        accounts = db.execute(
+            f"select count(*) from account where {IS_CONSISTENT} and lastname like ?", (f"% {number}",)
+        )
+        certifications = db.execute("select count(*) from held where completed_on = ?", (achieved_on(number),))
+        return (accounts.fetchone()[0], certifications.fetchone()[0]) == (len(STAFF), len(STAFF))
 
 
-def halves(lms: Path) -> list[tuple[Any, ...]]:
+def inconsistent_writes(lms: Path) -> list[tuple[Any, ...]]:
     """Return every recorded account version whose name and assignment come from different files."""
     with database.transaction(lms) as db:
         return [tuple(row) for row in db.execute("select * from written where not whole")]

@@ -30,56 +30,56 @@ def stack(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Stack]:
         yield running
 
 
-def rabbitmqctl(stack: Stack, said: str) -> None:
+def rabbitmqctl(stack: Stack, commands: str) -> None:
     """Run the manual's commands on the test's node, whose user may have another name."""
-    for line in said.splitlines():
+    for line in commands.splitlines():
         program, *arguments = shlex.split(line.replace("esrbridge", URL(stack.broker.url).user))
         assert program == "rabbitmqctl"
         stack.broker.control(*arguments)
 
 
-async def files(stack: Stack) -> Mapping[str, str]:
-    found = await stack.ask("ingest", f"/v1/trusts/{VPD}/files") or []
-    return {file["name"]: file["status"] for file in found}
+async def file_statuses(stack: Stack) -> Mapping[str, str]:
+    entries = await stack.request_json("ingest", f"/v1/trusts/{VPD}/files") or []
+    return {file["name"]: file["status"] for file in entries}
 
 
-def complete(stack: Stack, *names: str) -> Callable[[], Awaitable[bool]]:
-    async def all_are() -> bool:
-        found = await files(stack)
-        return all(found.get(name.format(vpd=VPD)) == "complete" for name in names)
+def files_complete(stack: Stack, *names: str) -> Callable[[], Awaitable[bool]]:
+    async def all_complete() -> bool:
+        statuses = await file_statuses(stack)
+        return all(statuses.get(name.format(vpd=VPD)) == "complete" for name in names)
 
-    return all_are
+    return all_complete
 
 
-async def ready(stack: Stack, service: str) -> bool:
-    return await stack.ask(service, "/health/ready") == {"waiting": {}}
+async def is_ready(stack: Stack, service: str) -> bool:
+    return await stack.request_json(service, "/health/ready") == {"waiting": {}}
 
 
 async def test_a_dump_is_restored_on_a_new_server_and_no_number_is_used_twice(stack: Stack, tmp_path: Path) -> None:
     async def up_to_date() -> bool:
-        counts = await stack.ask("outbound", f"/v1/trusts/{VPD}/outbound/summary") or {}
-        certifications = {"delivered": 2 - await mirrored(stack.database), "withdrawn": 1}
+        counts = await stack.request_json("outbound", f"/v1/trusts/{VPD}/outbound/summary") or {}
+        certifications = {"delivered": 2 - await is_mirrored(stack.database), "withdrawn": 1}
         return bool(counts) and counts["accounts"].get("permanent") == 2 and counts["certification"] == certifications
 
     stack.start(f"lms-{VPD}")
     story.put(stack.folder, VPD, story.FULL, story.sample(VPD, story.FULL))
-    await stack.until("the full file is complete", complete(stack, story.FULL))
+    await stack.wait_until("the full file is complete", files_complete(stack, story.FULL))
     run_shell(read_commands("postgresql.md", "### Back up"), tmp_path, ESRBRIDGE_ADMIN_DATABASE_URL=stack.database)
 
     for name, content in story.files(VPD)[1:3]:
         story.put(stack.folder, VPD, name, content)
-        await stack.until(f"{name} is complete", complete(stack, name))
-        await stack.until("the LMS is up to date", up_to_date)
-    assert not await mirrored(stack.database)
-    await sent(stack, 1)
-    lms = in_the_lms(stack)
+        await stack.wait_until(f"{name} is complete", files_complete(stack, name))
+        await stack.wait_until("the LMS is up to date", up_to_date)
+    assert not await is_mirrored(stack.database)
+    await send_completions(stack, 1)
+    lms = lms_contents(stack)
 
     for service in SERVICES:
         await asyncio.to_thread(stack.kill, service)
-    empty = read_commands("operating.md", "### After a restored database")
-    await asyncio.to_thread(rabbitmqctl, stack, empty)
+    purge_commands = read_commands("operating.md", "### After a restored database")
+    await asyncio.to_thread(rabbitmqctl, stack, purge_commands)
     with postgres(tmp_path / "new", prefer_wheel=True) as new:
-        passwords = {f"ESRBRIDGE_{name.upper()}_PASSWORD": word for name, word in stack.passwords.items()}
+        passwords = {f"ESRBRIDGE_{name.upper()}_PASSWORD": password for name, password in stack.passwords.items()}
         admin = create_owned_database(new.url, "esrbridge")
         run_shell(
             read_commands("postgresql.md", "### Restore"), tmp_path, ESRBRIDGE_ADMIN_DATABASE_URL=admin, **passwords
@@ -88,21 +88,21 @@ async def test_a_dump_is_restored_on_a_new_server_and_no_number_is_used_twice(st
         for service in SERVICES:
             stack.start(service)
 
-        await stack.until(
-            "all files are there again", complete(stack, story.FULL, story.FIRST_CHANGES, story.COMPLETED)
+        await stack.wait_until(
+            "all files are there again", files_complete(stack, story.FULL, story.FIRST_CHANGES, story.COMPLETED)
         )
-        await sent(stack, 2)
+        await send_completions(stack, 2)
         # Both files now arrive together. If the LMS's comes first, one achievement is known to be in the LMS and is not
         # sent.
-        await stack.until("the LMS is up to date again", up_to_date)
-        assert in_the_lms(stack) == lms
+        await stack.wait_until("the LMS is up to date again", up_to_date)
+        assert lms_contents(stack) == lms
         for service in SERVICES:
-            await stack.until(f"{service} is ready", lambda one=service: ready(stack, one))
+            await stack.wait_until(f"{service} is ready", lambda service_name=service: is_ready(stack, service_name))
         for service in SERVICES:
             await asyncio.to_thread(stack.kill, service)
 
 
-async def mirrored(database: str) -> bool:
+async def is_mirrored(database: str) -> bool:
     """Whether the achievement that is in both later files was found to be in the LMS already."""
     connection = await asyncpg.connect(database)
     try:
@@ -111,18 +111,18 @@ async def mirrored(database: str) -> bool:
         await connection.close()
 
 
-def in_the_lms(stack: Stack) -> Any:
+def lms_contents(stack: Stack) -> Any:
     """Return the trust's accounts, certifications and evidence in the LMS."""
     site = story.prepare_lms(stack.folder / f"lms-{VPD}.sqlite", VPD)
     return site.accounts(), site.certifications(), site.evidence()
 
 
-async def sent(stack: Stack, number: int) -> None:
+async def send_completions(stack: Stack, number: int) -> None:
     """Request a completion file and wait until it is delivered with this number."""
     name = f"CS_{VPD}_CST_CMP_20260303_{number:08d}.DAT"
 
-    async def is_there() -> bool:
-        await stack.ask("outbound", f"/v1/trusts/{VPD}/completion-files", "POST")
+    async def is_delivered() -> bool:
+        await stack.request_json("outbound", f"/v1/trusts/{VPD}/completion-files", "POST")
         return (stack.folder / VPD / "to-esr" / name).exists()
 
-    await stack.until(f"{name} leaves", is_there)
+    await stack.wait_until(f"{name} leaves", is_delivered)

@@ -21,11 +21,11 @@ from tests.e2e.trusts import Trust, open_trust
 
 VPD = "999"
 HEADER = "reference,user_idnumber,certification_idnumber,completed_at,expires_on,course_idnumber,method"
-ROWANS = f"C0000000009,{VPD}-9000002,BLS,2026-03-03T15:15:02+00:00,2027-03-03,BLS-F2F,Course Attendance"
+ROWANS_COMPLETION = f"C0000000009,{VPD}-9000002,BLS,2026-03-03T15:15:02+00:00,2027-03-03,BLS-F2F,Course Attendance"
 
 
 @contextmanager
-def restored(folder: Path) -> Iterator[None]:
+def restore_afterwards(folder: Path) -> Iterator[None]:
     """Back up the stopped database and restore it when the block ends. The folders keep their changes."""
     database, backup = folder / STATE / "postgres", folder / "backup"
     subprocess.run(["cp", "-a", database, backup], check=True)
@@ -41,12 +41,12 @@ async def test_after_a_restore_no_number_and_no_reference_is_used_twice(tmp_path
     with log_file(tmp_path):
         async with open_trust(tmp_path, VPD) as trust:
             trust.put(story.FULL, story.sample(VPD, story.FULL))
-            await trust.night()
-        with restored(tmp_path):
+            await trust.run_night()
+        with restore_afterwards(tmp_path):
             async with open_trust(tmp_path, VPD) as trust:
                 trust.put(story.FIRST_CHANGES, story.sample(VPD, story.FIRST_CHANGES))
                 lms = trust.put(story.COMPLETED, story.completions(VPD))
-                await trust.night()
+                await trust.run_night()
                 (first,) = trust.sent("CMP")
                 assert len(trust.sent("CTC")) == 2
         before = {path.name: path.read_bytes() for path in outbox.iterdir()}
@@ -54,9 +54,9 @@ async def test_after_a_restore_no_number_and_no_reference_is_used_twice(tmp_path
         for name in before if collected else ():
             (outbox / name).unlink()
         async with open_trust(tmp_path, VPD) as trust:
-            trust.put("completions_{vpd}_20260303_00000002.csv", f"{HEADER}\r\n{ROWANS}\r\n".encode())
+            trust.put("completions_{vpd}_20260303_00000002.csv", f"{HEADER}\r\n{ROWANS_COMPLETION}\r\n".encode())
             trust.put(story.ANSWERS, story.answers(VPD))
-            report = await trust.night()
+            report = await trust.run_night()
             new = {path.name: path.read_bytes() for path in outbox.iterdir()}
             assert before.items() <= new.items() or collected
 
@@ -78,16 +78,16 @@ async def call_ingest(trust: Trust, method: str, path: str, **options: Any) -> h
 
 
 async def list_volunteers(trust: Trust) -> list[str]:
-    accounts = (await trust.held())["accounts"]
+    accounts = (await trust.snapshot())["accounts"]
     return sorted(name for name in ("Thistledown", "Older", "Newer") if name in repr(accounts))
 
 
 @pytest.mark.parametrize("with_records", [True, False], ids=["archived by this release", "by an earlier release"])
-async def test_batches_that_had_a_receipt_reach_esr_and_the_lms_after_a_restore(
+async def test_acknowledged_batches_reach_esr_and_the_lms_after_a_restore(
     tmp_path: Path, *, with_records: bool
 ) -> None:
     (tmp_path / STATE).mkdir()
-    completion = dict(zip(HEADER.split(","), ROWANS.split(","), strict=True))
+    completion = dict(zip(HEADER.split(","), ROWANS_COMPLETION.split(","), strict=True))
     volunteer = {
         "reference": "V-1",
         "kind": "volunteer",
@@ -99,8 +99,8 @@ async def test_batches_that_had_a_receipt_reach_esr_and_the_lms_after_a_restore(
         async with open_trust(tmp_path, VPD) as trust:
             trust.put(story.FULL, story.sample(VPD, story.FULL))
             trust.put(story.FIRST_CHANGES, story.sample(VPD, story.FIRST_CHANGES))
-            await trust.night()
-        with restored(tmp_path):
+            await trust.run_night()
+        with restore_afterwards(tmp_path):
             async with open_trust(tmp_path, VPD) as trust:
                 responses = [
                     await call_ingest(trust, "POST", "completions", json={"completions": [completion]}),
@@ -111,7 +111,7 @@ async def test_batches_that_had_a_receipt_reach_esr_and_the_lms_after_a_restore(
             shutil.rmtree(archive_of(tmp_path) / VPD / "arrivals", ignore_errors=True)
 
         async with open_trust(tmp_path, VPD) as trust:
-            await trust.night()
+            await trust.run_night()
             for response in responses:
                 receipt = await call_ingest(trust, "GET", f"receipts/{response.json()['receipt']}")
                 assert (receipt.status_code, receipt.json().get("accounted", {}).get("applied")) == (200, 1)
@@ -127,8 +127,8 @@ async def test_files_that_left_their_folder_are_ingested_again_in_their_order(tm
     with log_file(tmp_path):
         async with open_trust(tmp_path, VPD) as trust:
             trust.put(story.FULL, story.sample(VPD, story.FULL))
-            await trust.night()
-        with restored(tmp_path):
+            await trust.run_night()
+        with restore_afterwards(tmp_path):
             async with open_trust(tmp_path, VPD) as trust:
                 changes = trust.put(story.FIRST_CHANGES, story.sample(VPD, story.FIRST_CHANGES))
                 for second, name in enumerate(("Older", "Newer"), start=1000):
@@ -136,11 +136,11 @@ async def test_files_that_left_their_folder_are_ingested_again_in_their_order(tm
                         f"reference,kind,start,first_name,last_name\nV-1,volunteer,2026-01-05,Ash,Thistledown {name}\n"
                     )
                     os.utime(staff, (second, second))
-                    before = await trust.night()
+                    before = await trust.run_night()
         changes.unlink()
 
         async with open_trust(tmp_path, VPD) as trust:
-            after = await trust.night()
+            after = await trust.run_night()
             assert await list_volunteers(trust) == ["Newer", "Thistledown"]
     keys = ("name", "status", "repeats", "received_at", "accounted")
     assert [[file[key] for key in keys] for file in after["files"]] == [
@@ -153,14 +153,14 @@ async def test_a_purged_file_leaves_no_record_of_its_name_in_the_archive(tmp_pat
     with log_file(tmp_path):
         async with open_trust(tmp_path, VPD, archive_days=1) as trust:
             trust.put(story.FULL, story.sample(VPD, story.FULL))
-            await trust.night()
+            await trust.run_night()
             assert len(list(archive_of(tmp_path).glob("*/arrivals/*"))) == 1
             trust.clock.set(trust.clock.now() + timedelta(days=3))
-            await trust.night()
+            await trust.run_night()
     assert list(archive_of(tmp_path).glob("*/arrivals/*")) == []
 
 
-async def test_a_file_that_a_crash_left_in_the_archive_alone_is_ingested_once_under_its_own_name(
+async def test_file_archived_before_a_crash_is_ingested_once_under_its_name(
     tmp_path: Path,
 ) -> None:
     (tmp_path / STATE).mkdir()
@@ -168,4 +168,4 @@ async def test_a_file_that_a_crash_left_in_the_archive_alone_is_ingested_once_un
     Archive(archive_of(tmp_path)).store_file(VPD, completions)
     with log_file(tmp_path):
         async with open_trust(tmp_path, VPD) as trust:
-            assert [file["name"] for file in (await trust.night())["files"]] == [completions.name]
+            assert [file["name"] for file in (await trust.run_night())["files"]] == [completions.name]

@@ -38,55 +38,55 @@ from tests.service.test_service_apis import api_routes
 
 ATTEMPTS = int(os.environ.get("ESRBRIDGE_TEST_ATTEMPTS", "1500"))
 OURS, THEIRS = "991", "739"
-ITS_OWN = {b"Sampleton": b"Otherton", b"Mockford": b"Elseford", b"Placeholder": b"Strangerson",
+THEIR_VALUES = {b"Sampleton": b"Otherton", b"Mockford": b"Elseford", b"Placeholder": b"Strangerson",
            b"Specimen": b"Foreigner", b"Fern": b"Wilma", b"Rowan": b"Tamsin", b"Orla": b"Petra", b"90000": b"77300",
            b"QQ123456": b"QQ765432", b"31000": b"38200", b"12000": b"13900"}  # fmt: skip
 """Replacements that make the other trust's files differ from the story's."""
 WORD = re.compile(r"[\w.@|-]{5,}")
-MOMENT = re.compile(r"[\d.TZ-]*\d\d-\d\d[\d.TZ-]*|\d\d\.\d+")
+TIMESTAMP = re.compile(r"[\d.TZ-]*\d\d-\d\d[\d.TZ-]*|\d\d\.\d+")
 PUBLIC = {form for title in SUBJECTS for word in WORD.findall(title) for form in (word, word.capitalize())}
 """The words in the national framework's subject names, which pages show to any user."""
 CALLER = Caller("robot", "A Robot", {OURS: frozenset(ALL_ROLES)})
-ODD = (THEIRS, f"{OURS}%2F..%2F{THEIRS}", f"{OURS}/../{THEIRS}", f" {THEIRS}", f"{OURS},{THEIRS}", "*", "%25")
+FOREIGN_VPDS = (THEIRS, f"{OURS}%2F..%2F{THEIRS}", f"{OURS}/../{THEIRS}", f" {THEIRS}", f"{OURS},{THEIRS}", "*", "%25")
 
 
 def words(text: str) -> set[str]:
-    return {word for word in WORD.findall(text) if not MOMENT.fullmatch(word)}
+    return {word for word in WORD.findall(text) if not TIMESTAMP.fullmatch(word)}
 
 
 @dataclass
-class Known:
+class SeenValues:
     """The values seen in responses, by JSON key."""
 
     values: dict[str, set[str]] = field(default_factory=lambda: defaultdict(set))
     words: set[str] = field(default_factory=set)
 
-    def learn(self, answer: httpx2.Response) -> None:
-        self.words |= words(answer.text)
-        if answer.headers.get("content-type", "").startswith("application/json"):
-            for name, value in leaves(answer.json()):
+    def record(self, response: httpx2.Response) -> None:
+        self.words |= words(response.text)
+        if response.headers.get("content-type", "").startswith("application/json"):
+            for name, value in leaves(response.json()):
                 self.values[name].add(value)
 
-    def of(self, parameter: str) -> list[str]:
+    def for_parameter(self, parameter: str) -> list[str]:
         """Return candidate values for a path parameter, whose name may differ from the JSON key."""
         names = {"letter": ("id",), "one": ("person_id",), "other": ("person_id",), "person": ("person_id",)}
-        found = {value for name in names.get(parameter, (parameter,)) for value in self.values[name]}
-        return sorted(found | ({"1", "2", "3"} if parameter in ("number", "line", "version") else set()))
+        candidates = {value for name in names.get(parameter, (parameter,)) for value in self.values[name]}
+        return sorted(candidates | ({"1", "2", "3"} if parameter in ("number", "line", "version") else set()))
 
 
 def leaves(value: Any, name: str = "") -> Iterator[tuple[str, str]]:
     if isinstance(value, Mapping):
-        for key, below in value.items():
-            yield from leaves(below, str(key))
+        for key, child in value.items():
+            yield from leaves(child, str(key))
     elif isinstance(value, list):
-        for below in value:
-            yield from leaves(below, name)
+        for child in value:
+            yield from leaves(child, name)
     elif isinstance(value, str | int) and not isinstance(value, bool) and value != "":
         yield name, str(value)
 
 
 @dataclass(frozen=True)
-class Door:
+class Endpoint:
     """A service route, a route of the console's API, or a page."""
 
     client: httpx2.AsyncClient
@@ -97,46 +97,50 @@ class Door:
     guarded: bool = True
     """Whether it checks rights at the trust. The services' own routes are open only to the bridge itself."""
 
-    async def open(self, vpd: str, values: Mapping[str, str], asked: Mapping[str, str], said: Mapping[str, str]) -> Any:
+    async def call(
+        self, vpd: str, values: Mapping[str, str], params: Mapping[str, str], body: Mapping[str, str]
+    ) -> Any:
         path = self.path.replace("{vpd}", vpd)
         for name, value in values.items():
             path = re.sub(rf"{{{name}(:path)?}}", quote(value, safe=""), path)
-        form = {"data": said} if "csrf" in said else {"json": said}
-        return await self.client.request(self.method, path, params=asked, **({} if self.method == "GET" else form))
+        form = {"data": body} if "csrf" in body else {"json": body}
+        return await self.client.request(self.method, path, params=params, **({} if self.method == "GET" else form))
 
     @property
     def parameters(self) -> list[str]:
         return [name for name in re.findall(r"{(\w+)(?::path)?}", self.path) if name != "vpd"]
 
 
-def fields_of(route: APIRoute) -> tuple[str, ...]:
+def body_fields(route: APIRoute) -> tuple[str, ...]:
     """Return the fields of a JSON body."""
-    models = [one.field_info.annotation for one in route.dependant.body_params]
+    models = [param.field_info.annotation for param in route.dependant.body_params]
     return tuple(name for model in models for name in getattr(model, "model_fields", ()))
 
 
 @dataclass
-class Building:
+class TwoTrustBridge:
     """Two trusts on one bridge, and all its endpoints."""
 
     bridge: Bridge
-    doors: list[Door]
+    endpoints: list[Endpoint]
     csrf: str
 
-    async def tour(self, vpd: str, doors: Iterable[Door]) -> Known:
+    async def crawl(self, vpd: str, endpoints: Iterable[Endpoint]) -> SeenValues:
         """Call every read endpoint as one of the trust's own users, with the values from earlier responses."""
-        known = Known()
+        seen_values = SeenValues()
         for _ in range(2):
-            for door in doors:
-                chosen = [known.of(name)[:40] for name in door.parameters]
+            for endpoint in endpoints:
+                chosen = [seen_values.for_parameter(name)[:40] for name in endpoint.parameters]
                 for values in zip(*chosen, strict=False) if chosen else [()]:
-                    asked = {"reveal": "true"} if "reveal" in door.queries else {}
-                    known.learn(await door.open(vpd, dict(zip(door.parameters, values, strict=True)), asked, {}))
-        return known
+                    params = {"reveal": "true"} if "reveal" in endpoint.queries else {}
+                    seen_values.record(
+                        await endpoint.call(vpd, dict(zip(endpoint.parameters, values, strict=True)), params, {})
+                    )
+        return seen_values
 
 
 @pytest.fixture
-async def building(tmp_path: Path) -> AsyncIterator[Building]:
+async def building(tmp_path: Path) -> AsyncIterator[TwoTrustBridge]:
     trusts = []
     for vpd in (OURS, THEIRS):
         trusts.append(story.trust(vpd, {"driver": "sandbox", "url": f"{IN_PROCESS}{vpd}.sqlite"}))
@@ -147,13 +151,15 @@ async def building(tmp_path: Path) -> AsyncIterator[Building]:
     async with open_bridge(config, tmp_path, clock, site=embedded_site) as bridge:
         for (name, ours), (_, theirs) in zip(story.files(OURS), story.files(THEIRS), strict=True):
             story.put(tmp_path, OURS, name, ours)
-            story.put(tmp_path, THEIRS, name, re.sub(b"|".join(ITS_OWN), lambda found: ITS_OWN[found[0]], theirs))
+            story.put(
+                tmp_path, THEIRS, name, re.sub(b"|".join(THEIR_VALUES), lambda match: THEIR_VALUES[match[0]], theirs)
+            )
             await bridge.until_idle()
-        yield await opened(bridge, clock)
+        yield await discover_endpoints(bridge, clock)
 
 
-async def opened(bridge: Bridge, clock: FixedClock) -> Building:
-    doors = []
+async def discover_endpoints(bridge: Bridge, clock: FixedClock) -> TwoTrustBridge:
+    endpoints = []
     for name, component in bridge.components.items():
         app = FastAPI()
         check = api_guard("", [ApiClient("a robot's token", CALLER)])
@@ -162,9 +168,9 @@ async def opened(bridge: Bridge, clock: FixedClock) -> Building:
             transport=httpx2.ASGITransport(app), base_url=f"http://{name}", headers=bearer("a robot's token")
         )
         for route in api_routes(component.router.routes):
-            queries = tuple(one.name for one in route.dependant.query_params)
-            doors += [
-                Door(client, method, route.path, queries, fields_of(route), guarded=name == "console")
+            queries = tuple(param.name for param in route.dependant.query_params)
+            endpoints += [
+                Endpoint(client, method, route.path, queries, body_fields(route), guarded=name == "console")
                 for method in sorted(route.methods)
             ]
     pages = create_console_app(bridge, clock, DemoAccounts(bridge.config))
@@ -173,38 +179,40 @@ async def opened(bridge: Bridge, clock: FixedClock) -> Building:
     browser.cookies.set("esrbridge-session", await sessions.open(CALLER))
     texts = [(await browser.get(path.replace("{vpd}", OURS))).text for (method, path) in PAGES if method == "GET"]
     names = re.findall(r'name="(\w+)"|[?&;](\w+)=', "".join(texts))
-    asked = tuple(sorted({one or other for one, other in names} - {"csrf"}))
-    doors += [
-        Door(browser, method, path, asked, asked) for (method, path), right in PAGES.items() if isinstance(right, Right)
+    field_names = tuple(sorted({form_name or query_name for form_name, query_name in names} - {"csrf"}))
+    endpoints += [
+        Endpoint(browser, method, path, field_names, field_names)
+        for (method, path), right in PAGES.items()
+        if isinstance(right, Right)
     ]
-    [csrf] = {found for text in texts for found in re.findall(r'name="csrf" value="([^"]+)"', text)}
-    return Building(bridge, doors, csrf)
+    [csrf] = {token for text in texts for token in re.findall(r'name="csrf" value="([^"]+)"', text)}
+    return TwoTrustBridge(bridge, endpoints, csrf)
 
 
-async def test_nobody_sees_or_touches_anything_of_a_trust_where_they_have_no_rights(building: Building) -> None:
-    services = [door for door in building.doors if door.method == "GET" and not door.guarded]
-    ours, theirs = await building.tour(OURS, services), await building.tour(THEIRS, services)
+async def test_user_cannot_read_or_change_data_of_another_trust(building: TwoTrustBridge) -> None:
+    services = [endpoint for endpoint in building.endpoints if endpoint.method == "GET" and not endpoint.guarded]
+    ours, theirs = await building.crawl(OURS, services), await building.crawl(THEIRS, services)
     secrets = theirs.words - ours.words - PUBLIC
     assert {"Otherton", "7730001", story.FULL.format(vpd=THEIRS)} <= secrets
     foreign = sorted({value for values in theirs.values.values() for value in values if words(value) & secrets})
 
-    dice = random.Random(ATTEMPTS)
-    seen = set()
+    rng = random.Random(ATTEMPTS)
+    status_codes = set()
     for number in range(ATTEMPTS):
-        door = building.doors[number % len(building.doors)]
-        vpd = dice.choice(ODD) if door.guarded and dice.random() < 0.3 else OURS
-        values = {name: dice.choice(theirs.of(name) or foreign) for name in door.parameters}
-        asked = {name: dice.choice(foreign) for name in door.queries if dice.random() < 2 / len(door.queries)}
-        said = {name: dice.choice(foreign) for name in door.fields} | {"who": CALLER.who, "why": "a test"}
-        if (door.method, door.path) in PAGES and door.method == "POST":
-            said["csrf"] = building.csrf
-        answer = await door.open(vpd, values, asked, said)
-        told = words(unquote_plus(str(answer.request.url))) | words(json.dumps(said))
-        leaked = (words(answer.text) & secrets) - told
-        assert not leaked, (door.method, str(answer.request.url), said, sorted(leaked)[:5])
+        endpoint = building.endpoints[number % len(building.endpoints)]
+        vpd = rng.choice(FOREIGN_VPDS) if endpoint.guarded and rng.random() < 0.3 else OURS
+        values = {name: rng.choice(theirs.for_parameter(name) or foreign) for name in endpoint.parameters}
+        params = {name: rng.choice(foreign) for name in endpoint.queries if rng.random() < 2 / len(endpoint.queries)}
+        body = {name: rng.choice(foreign) for name in endpoint.fields} | {"who": CALLER.who, "why": "a test"}
+        if (endpoint.method, endpoint.path) in PAGES and endpoint.method == "POST":
+            body["csrf"] = building.csrf
+        response = await endpoint.call(vpd, values, params, body)
+        sent_words = words(unquote_plus(str(response.request.url))) | words(json.dumps(body))
+        leaked = (words(response.text) & secrets) - sent_words
+        assert not leaked, (endpoint.method, str(response.request.url), body, sorted(leaked)[:5])
         # 503: the console's API calls other services over HTTP, and none are running here.
-        assert answer.status_code in (503, *range(500)), (door.method, str(answer.request.url), said)
-        seen.add(answer.status_code)
+        assert response.status_code in (503, *range(500)), (endpoint.method, str(response.request.url), body)
+        status_codes.add(response.status_code)
 
-    assert {200, 403, 404} <= seen
-    assert (await building.tour(THEIRS, services)).words == theirs.words
+    assert {200, 403, 404} <= status_codes
+    assert (await building.crawl(THEIRS, services)).words == theirs.words

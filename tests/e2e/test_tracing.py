@@ -28,16 +28,16 @@ class Collector(ThreadingHTTPServer):
     """Receives spans over OTLP, as Jaeger and Tempo do."""
 
     def __init__(self) -> None:
-        super().__init__(("127.0.0.1", 0), Door)
+        super().__init__(("127.0.0.1", 0), OtlpHandler)
         self.traces: dict[bytes, list[Span]] = defaultdict(list)
 
 
-class Door(BaseHTTPRequestHandler):
+class OtlpHandler(BaseHTTPRequestHandler):
     server: Collector
 
     def do_POST(self) -> None:
-        said = ExportTraceServiceRequest.FromString(self.rfile.read(int(self.headers["Content-Length"])))
-        for resource in said.resource_spans:
+        request = ExportTraceServiceRequest.FromString(self.rfile.read(int(self.headers["Content-Length"])))
+        for resource in request.resource_spans:
             for scope in resource.scope_spans:
                 for span in scope.spans:
                     self.server.traces[span.trace_id].append(span)
@@ -59,9 +59,7 @@ def collector(monkeypatch: pytest.MonkeyPatch) -> Iterator[Collector]:
         thread.join()
 
 
-async def test_a_trace_leads_from_a_line_to_the_account_and_from_a_completion_to_the_answer(
-    collector: Collector, tmp_path: Path
-) -> None:
+async def test_traces_link_line_to_account_and_completion_to_confirmation(collector: Collector, tmp_path: Path) -> None:
     (tmp_path / "bridge.yaml").write_text(
         yaml.safe_dump({"trusts": [story.trust(VPD, {"driver": "sandbox", "url": f"{IN_PROCESS}lms.sqlite"})]})
     )
@@ -79,22 +77,22 @@ async def test_a_trace_leads_from_a_line_to_the_account_and_from_a_completion_to
         TRACER.stop()
 
     traces = collector.traces.values()
-    told = [{span.name for span in trace} for trace in traces]
-    assert any({"person.upsert", "people.EmployeeHired", "lms ensure_account"} <= names for names in told)
-    learnt = {"competency_element.upsert", "competency.CompetenceAchieved", "lms deliver certification"}
-    assert any(learnt <= names for names in told)
+    span_names = [{span.name for span in trace} for trace in traces]
+    assert any({"person.upsert", "people.EmployeeHired", "lms ensure_account"} <= names for names in span_names)
+    achieved = {"competency_element.upsert", "competency.CompetenceAchieved", "lms deliver certification"}
+    assert any(achieved <= names for names in span_names)
     completed = {"completion.upsert", "competency.CertificationCompleted", "outbound.CompletionSent"}
-    assert any(completed | {"confirmations.CompletionConfirmed"} <= names for names in told)
-    assert any(completed | {"confirmations.CompletionRejected"} <= names for names in told)
+    assert any(completed | {"confirmations.CompletionConfirmed"} <= names for names in span_names)
+    assert any(completed | {"confirmations.CompletionRejected"} <= names for names in span_names)
     assert indirect_trace_id in collector.traces
     for trace_id, spans in collector.traces.items():
         roots = {span.span_id for span in spans if not span.parent_span_id}
         (parent,) = {span.parent_span_id for span in spans if span.parent_span_id}
         assert roots == (set() if trace_id == indirect_trace_id else {parent}), [span.name for span in spans]
-    said = {value.value.string_value for trace in traces for span in trace for value in span.attributes}
-    assert not said & {"Sampleton", "Mockford", "Fern", "9000001", "QQ123456A", "19900115"}
+    attribute_values = {value.value.string_value for trace in traces for span in trace for value in span.attributes}
+    assert not attribute_values & {"Sampleton", "Mockford", "Fern", "9000001", "QQ123456A", "19900115"}
 
 
-def test_nothing_of_opentelemetry_is_read_while_no_trace_is_kept() -> None:
+def test_opentelemetry_is_not_imported_when_tracing_is_off() -> None:
     code = "import sys, services.people.main; sys.exit('opentelemetry.sdk' in sys.modules)"
     assert subprocess.run([sys.executable, "-c", code], check=False).returncode == 0

@@ -26,7 +26,7 @@ from shared.db.ledger import OutcomeLedger
 from tests.e2e import feed, story
 
 LMS = "lms-{vpd}.sqlite"
-STATES = {"people": people, "competency": competency, "outbound": outbound, "confirmations": confirmations}
+STORES = {"people": people, "competency": competency, "outbound": outbound, "confirmations": confirmations}
 PERSONAL = (
     "Sampleton", "Fern", "Mockford", "Rowan", "Placeholder", "Zo\u00eb", "Specimen", "Orla", "Loosestrife",
     "QQ1234", "19900115", "1990-01-15", "@trust", "@mail",
@@ -46,31 +46,31 @@ class Trust:
     def put(self, name: str, content: bytes) -> Path:
         return story.put(self.folder, self.vpd, name, content)
 
-    async def night(self) -> dict[str, Any]:
+    async def run_night(self) -> dict[str, Any]:
         """Run the bridge until idle and return this trust's report.
 
         Assert that it and the log have no personal data.
         """
         await self.bridge.until_idle()
         report = await collect_report(self.bridge)
-        told = json.dumps(report, ensure_ascii=False) + (self.folder / STATE / "bridge.log").read_text("utf-8")
-        assert [secret for secret in PERSONAL if secret in told] == []
+        output = json.dumps(report, ensure_ascii=False) + (self.folder / STATE / "bridge.log").read_text("utf-8")
+        assert [secret for secret in PERSONAL if secret in output] == []
         trust: dict[str, Any] = report["trusts"][self.vpd]
         return trust | {"exit": report["exit"]}
 
-    async def held(self) -> dict[str, Any]:
+    async def snapshot(self) -> dict[str, Any]:
         """Return all the trust's data in the bridge and the LMS, except the list of files."""
         rows: dict[str, Any] = {}
-        for service, store in STATES.items():
+        for service, store in STORES.items():
             async with self.bridge.components[service].work.engine.connect() as connection:
                 for table in store.METADATA.sorted_tables:
                     if table.name not in ("outbox", "sites"):
-                        found = await connection.execute(select(table).where(table.c.vpd == self.vpd))
-                        rows[table.fullname] = sorted(map(repr, found))
+                        result = await connection.execute(select(table).where(table.c.vpd == self.vpd))
+                        rows[table.fullname] = sorted(map(repr, result))
         lms = story.prepare_lms(self.folder / LMS.format(vpd=self.vpd), self.vpd)
         return rows | {"accounts": lms.accounts(), "lms": lms.certifications(), "evidence": lms.evidence()}
 
-    async def fates(self, name: str) -> dict[int, Fate]:
+    async def outcomes(self, name: str) -> dict[int, Fate]:
         async with self.bridge.readers["ingest"].trust(self.vpd) as connection:
             blocks = await OutcomeLedger("ingest").list_blocks(connection, (self.vpd, name.format(vpd=self.vpd)))
         return {line.line: line.fate for block in blocks for line in block.lines()}
@@ -79,7 +79,9 @@ class Trust:
         """Return the files of a kind in ``to-esr`` in the order of their numbers, each as its lines' columns."""
         return [
             [line.split("~") for line in path.read_bytes().decode("iso-8859-1").split("\r\n")[:-1]]
-            for path in sorted((self.folder / self.vpd / "to-esr").glob(f"*_{kind}_*"), key=lambda one: one.name[-12:])
+            for path in sorted(
+                (self.folder / self.vpd / "to-esr").glob(f"*_{kind}_*"), key=lambda file: file.name[-12:]
+            )
         ]
 
 
@@ -100,13 +102,15 @@ def put(trust: Trust, day: date, seq: int, people: Any, *, full: bool = False, s
     return trust.put(feed.name(trust.vpd, day, seq, full=full), content).name
 
 
-def status(report: dict[str, Any], name: str) -> tuple[str, str]:
+def file_status(report: dict[str, Any], name: str) -> tuple[str, str]:
     """Return status and code of a file in a report."""
-    (found,) = [file for file in report["files"] if file["name"] == name.format(vpd=report["files"][0]["vpd"])]
-    return found["status"], found["code"]
+    (entry,) = [file for file in report["files"] if file["name"] == name.format(vpd=report["files"][0]["vpd"])]
+    return entry["status"], entry["code"]
 
 
-async def act(trust: Trust, action: FileAction, name: str, why: str = "agreed with ESR") -> dict[str, Any]:
+async def perform_file_action(
+    trust: Trust, action: FileAction, name: str, why: str = "agreed with ESR"
+) -> dict[str, Any]:
     """Perform an operator's action on a file."""
     archive = Archive(archive_of(trust.folder))
     return await FileCommands(trust.bridge.components["ingest"].work, archive.path, "a.nother").perform(
@@ -114,6 +118,6 @@ async def act(trust: Trust, action: FileAction, name: str, why: str = "agreed wi
     )
 
 
-def later(trust: Trust, **time: int) -> None:
+def advance_clock(trust: Trust, **time: int) -> None:
     """Advance the business clock."""
     trust.clock.set(trust.clock.now() + timedelta(**time))

@@ -15,7 +15,7 @@ from tests.support.waiting import TIMEOUT_SECONDS, wait_for_port
 BASE = "ou=people,dc=trust,dc=example"
 BIND = "cn=reader,dc=trust,dc=example"
 PASSWORD = "canary-directory-4711"
-ELSEWHERE = "127.0.0.2"
+NON_LOCAL_ADDRESS = "127.0.0.2"
 """A loopback address that the bridge treats as remote, so the plain port requires StartTLS."""
 
 _CONFIG = """
@@ -62,9 +62,9 @@ class DirectoryServer:
     certificate: Path
     password_file: Path
 
-    def settings(self, **more: object) -> DirectorySettings:
+    def settings(self, **overrides: object) -> DirectorySettings:
         """Settings that reach it over TLS."""
-        said = {
+        defaults = {
             "url": f"ldaps://localhost:{self.secured_port}",
             "base": BASE,
             "bind": BIND,
@@ -72,7 +72,7 @@ class DirectoryServer:
             "ca_file": self.certificate,
             "timeout_seconds": 5,
         }
-        return DirectorySettings.model_validate(said | more)
+        return DirectorySettings.model_validate(defaults | overrides)
 
 
 @contextmanager
@@ -92,7 +92,7 @@ def directory_server(
     secret = folder / "password"
     secret.write_text(PASSWORD)
     plain, secured = free_ports(2)
-    addresses = f"ldap://127.0.0.1:{plain} ldap://{ELSEWHERE}:{plain} ldaps://127.0.0.1:{secured}"
+    addresses = f"ldap://127.0.0.1:{plain} ldap://{NON_LOCAL_ADDRESS}:{plain} ldaps://127.0.0.1:{secured}"
     with (folder / "log").open("wb") as log:
         process = subprocess.Popen([slapd, "-d", "0", "-f", config, "-h", addresses], stdout=log, stderr=log)
     server = DirectoryServer(process, plain, secured, certificate, secret)

@@ -8,7 +8,7 @@ from typing import Self
 from sqlalchemy.engine import make_url
 
 
-class Network:
+class FaultyNetwork:
     """Forwards TCP from its own port to the server of ``url``.
 
     ``cut`` resets every connection and refuses new ones, like a stopped server. ``freeze`` keeps them open but forwards
@@ -17,8 +17,8 @@ class Network:
 
     def __init__(self, url: str) -> None:
         self._target = make_url(url)
-        self._flows = asyncio.Event()
-        self._flows.set()
+        self._flowing = asyncio.Event()
+        self._flowing.set()
         self._refusing = False
         self._links: set[asyncio.Task[None]] = set()
         self._server: asyncio.Server | None = None
@@ -48,42 +48,45 @@ class Network:
         await asyncio.gather(*self._links, return_exceptions=True)
 
     def freeze(self) -> None:
-        self._flows.clear()
+        self._flowing.clear()
 
-    def mend(self) -> None:
+    def restore(self) -> None:
         self._refusing = False
-        self._flows.set()
+        self._flowing.set()
 
     async def _accept(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         if self._refusing:
             writer.transport.abort()
             return
-        link = asyncio.create_task(self._join(reader, writer))
+        link = asyncio.create_task(self._forward(reader, writer))
         self._links.add(link)
         link.add_done_callback(self._links.discard)
         link.add_done_callback(
             lambda _: writer.transport.abort()
         )  # a task cancelled before it starts does not close its connection
 
-    async def _join(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
-        away: asyncio.StreamWriter | None = None
+    async def _forward(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+        upstream_writer: asyncio.StreamWriter | None = None
         try:
-            answers, away = await asyncio.open_connection(self._target.host, self._target.port)
-            ways = [asyncio.create_task(self._pass_on(*way)) for way in ((reader, away), (answers, writer))]
+            upstream_reader, upstream_writer = await asyncio.open_connection(self._target.host, self._target.port)
+            pipes = [
+                asyncio.create_task(self._pipe(*streams))
+                for streams in ((reader, upstream_writer), (upstream_reader, writer))
+            ]
             try:
-                await asyncio.wait(ways, return_when=asyncio.FIRST_COMPLETED)
+                await asyncio.wait(pipes, return_when=asyncio.FIRST_COMPLETED)
             finally:
-                for way in ways:
-                    way.cancel()
-                await asyncio.gather(*ways, return_exceptions=True)
+                for pipe in pipes:
+                    pipe.cancel()
+                await asyncio.gather(*pipes, return_exceptions=True)
         finally:
-            for end in (writer, away):
-                if end is not None:
-                    end.transport.abort()
+            for stream in (writer, upstream_writer):
+                if stream is not None:
+                    stream.transport.abort()
 
-    async def _pass_on(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+    async def _pipe(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         with suppress(OSError):
             while data := await reader.read(65536):
-                await self._flows.wait()
+                await self._flowing.wait()
                 writer.write(data)
                 await writer.drain()

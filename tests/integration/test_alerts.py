@@ -15,11 +15,11 @@ CASES = Path(__file__).with_name("alerts.test.yml")
 
 def promtool(*arguments: str | Path) -> None:
     program = require_program("promtool", "prometheus")
-    ended = subprocess.run([program, *arguments], capture_output=True, text=True, timeout=300, check=False)
-    assert ended.returncode == 0, ended.stdout + ended.stderr
+    result = subprocess.run([program, *arguments], capture_output=True, text=True, timeout=300, check=False)
+    assert result.returncode == 0, result.stdout + result.stderr
 
 
-def test_alerts_are_raised_for_what_needs_somebody_and_not_for_what_passes(tmp_path: Path) -> None:
+def test_alerts_fire_for_lasting_issues_and_not_for_transient_ones(tmp_path: Path) -> None:
     for path in (*MONITORING.glob("*.rules.yml"), CASES):
         shutil.copy(path, tmp_path)
     assert set(yaml.safe_load(CASES.read_text("utf-8"))["rule_files"]) == {
@@ -29,14 +29,14 @@ def test_alerts_are_raised_for_what_needs_somebody_and_not_for_what_passes(tmp_p
 
 
 def test_prometheus_understands_every_panel(tmp_path: Path) -> None:
-    asked = [
+    queries = [
         target["expr"].replace("$vpd", "991")
         for path in MONITORING.glob("*.dashboard.json")
         for panel in json.loads(path.read_text("utf-8"))["panels"]
         for target in panel["targets"]
     ]
     # promtool checks only rules, so each query becomes a recording rule.
-    rules = [{"record": f"panel:{number}", "expr": expression} for number, expression in enumerate(asked)]
-    written = tmp_path / "panels.yml"
-    written.write_text(yaml.safe_dump({"groups": [{"name": "panels", "rules": rules}]}), "utf-8")
-    promtool("check", "rules", written)
+    rules = [{"record": f"panel:{number}", "expr": expression} for number, expression in enumerate(queries)]
+    rules_file = tmp_path / "panels.yml"
+    rules_file.write_text(yaml.safe_dump({"groups": [{"name": "panels", "rules": rules}]}), "utf-8")
+    promtool("check", "rules", rules_file)

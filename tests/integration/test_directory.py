@@ -14,7 +14,7 @@ from shared.errors import ConfigurationError, DirectoryUnavailableError
 from tests.integration.directory_server import (
     ACTIVE_DIRECTORY_SCHEMA,
     BASE,
-    ELSEWHERE,
+    NON_LOCAL_ADDRESS,
     PASSWORD,
     TIME_LIMIT_BASE,
     DirectoryServer,
@@ -35,14 +35,14 @@ PEOPLE = {
 def server(tmp_path_factory: pytest.TempPathFactory) -> Iterator[DirectoryServer]:
     folder = tmp_path_factory.mktemp("directory")
     authority = make_authority(folder)
-    names = x509.DNSName("localhost"), x509.IPAddress(ipaddress.ip_address(ELSEWHERE))
+    names = x509.DNSName("localhost"), x509.IPAddress(ipaddress.ip_address(NON_LOCAL_ADDRESS))
     certificate = authority.certify(folder / "server.pem", *names)
     with directory_server(folder / "slapd", certificate, PEOPLE) as running:
         running.certificate = authority.file
         yield running
 
 
-def reader(settings: DirectorySettings) -> Directory:
+def make_directory(settings: DirectorySettings) -> Directory:
     def password() -> str:
         assert settings.password_file is not None
         return settings.password_file.read_text()
@@ -51,65 +51,67 @@ def reader(settings: DirectorySettings) -> Directory:
 
 
 async def test_user_names_are_found_by_employee_number(server: DirectoryServer) -> None:
-    found = await reader(server.settings()).find_usernames(["29000001", "29000002", "29999999"])
-    assert found == {"29000001": "fplaceholder", "29000002": "rmockford"}
+    usernames = await make_directory(server.settings()).find_usernames(["29000001", "29000002", "29999999"])
+    assert usernames == {"29000001": "fplaceholder", "29000002": "rmockford"}
 
 
 async def test_another_attribute_can_be_the_user_name(server: DirectoryServer) -> None:
-    found = await reader(server.settings(attribute="mail")).find_usernames(["29000001"])
-    assert found == {"29000001": "fplaceholder@trust.example"}
+    usernames = await make_directory(server.settings(attribute="mail")).find_usernames(["29000001"])
+    assert usernames == {"29000001": "fplaceholder@trust.example"}
 
 
-async def test_a_number_that_two_people_have_names_nobody(server: DirectoryServer) -> None:
-    assert await reader(server.settings()).find_usernames(["29000003"]) == {}
+async def test_ambiguous_employee_number_matches_nobody(server: DirectoryServer) -> None:
+    assert await make_directory(server.settings()).find_usernames(["29000003"]) == {}
 
 
-async def test_signs_with_a_meaning_in_searches_are_only_signs(server: DirectoryServer) -> None:
-    assert await reader(server.settings()).find_usernames(["29*(00)4", "*", "2900000*"]) == {"29*(00)4": "odd"}
+async def test_filter_metacharacters_are_escaped(server: DirectoryServer) -> None:
+    assert await make_directory(server.settings()).find_usernames(["29*(00)4", "*", "2900000*"]) == {"29*(00)4": "odd"}
 
 
-async def test_more_people_than_fit_one_search_are_found_in_several(server: DirectoryServer) -> None:
+async def test_large_lookup_is_split_into_several_searches(server: DirectoryServer) -> None:
     numbers = [f"3{n:07}" for n in range(120)]
     assert len(numbers) > 2 * SEARCH_BATCH_SIZE
-    assert await reader(server.settings()).find_usernames(numbers) == {
+    assert await make_directory(server.settings()).find_usernames(numbers) == {
         number: f"user{n}" for n, number in enumerate(numbers)
     }
 
 
-async def test_nobody_is_asked_about_nobody(server: DirectoryServer) -> None:
-    assert await reader(server.settings(url="ldaps://127.0.0.1:9")).find_usernames(["", ""]) == {}
+async def test_empty_numbers_make_no_request(server: DirectoryServer) -> None:
+    assert await make_directory(server.settings(url="ldaps://127.0.0.1:9")).find_usernames(["", ""]) == {}
 
 
-async def test_on_this_machine_a_directory_can_be_reached_without_tls(server: DirectoryServer) -> None:
+async def test_local_directory_needs_no_tls(server: DirectoryServer) -> None:
     settings = server.settings(url=f"ldap://127.0.0.1:{server.plain_port}", ca_file=None)
-    assert await reader(settings).find_usernames(["29000001"]) == {"29000001": "fplaceholder"}
+    assert await make_directory(settings).find_usernames(["29000001"]) == {"29000001": "fplaceholder"}
 
 
-async def test_elsewhere_the_plain_port_is_secured_before_anything_is_said(server: DirectoryServer) -> None:
-    settings = server.settings(url=f"ldap://{ELSEWHERE}:{server.plain_port}")
-    assert await reader(settings).find_usernames(["29000001"]) == {"29000001": "fplaceholder"}
+async def test_remote_plain_port_uses_starttls(server: DirectoryServer) -> None:
+    settings = server.settings(url=f"ldap://{NON_LOCAL_ADDRESS}:{server.plain_port}")
+    assert await make_directory(settings).find_usernames(["29000001"]) == {"29000001": "fplaceholder"}
     with pytest.raises(DirectoryUnavailableError):
-        await reader(settings.model_copy(update={"ca_file": None})).find_usernames(["29000001"])
+        await make_directory(settings.model_copy(update={"ca_file": None})).find_usernames(["29000001"])
 
 
-async def test_a_certificate_has_to_be_that_of_the_address(server: DirectoryServer) -> None:
+async def test_certificate_must_match_the_host(server: DirectoryServer) -> None:
     with pytest.raises(DirectoryUnavailableError):
-        await reader(server.settings(url=f"ldaps://127.0.0.1:{server.secured_port}")).find_usernames(["29000001"])
+        await make_directory(server.settings(url=f"ldaps://127.0.0.1:{server.secured_port}")).find_usernames(
+            ["29000001"]
+        )
 
 
 @pytest.mark.parametrize("scheme", ["ldap", "ldaps"])
-async def test_a_directory_that_takes_calls_and_says_nothing_is_given_up(scheme: str, server: DirectoryServer) -> None:
+async def test_unresponsive_directory_times_out(scheme: str, server: DirectoryServer) -> None:
     with socket.create_server(("127.0.0.1", 0)) as silent:
         settings = server.settings(url=f"{scheme}://127.0.0.1:{silent.getsockname()[1]}", timeout_seconds=1)
         with pytest.raises(DirectoryUnavailableError):
-            await reader(settings).find_usernames(["29000001"])
+            await make_directory(settings).find_usernames(["29000001"])
 
 
 @pytest.mark.parametrize(
     "wrong",
     [
         lambda _: {"url": "ldaps://127.0.0.1:9"},
-        lambda folder: {"password_file": written(folder, "wrong")},
+        lambda folder: {"password_file": write_secret(folder, "wrong")},
         lambda _: {"bind": f"uid=nobody,{BASE}"},
         lambda _: {"base": "dc=elsewhere,dc=example"},
         lambda folder: {"ca_file": make_authority(folder / "other").file},
@@ -124,32 +126,32 @@ async def test_a_directory_that_takes_calls_and_says_nothing_is_given_up(scheme:
         "no authority",
     ],
 )
-async def test_whatever_is_wrong_the_look_up_waits_and_nothing_of_it_is_repeated(
+async def test_every_failure_is_retryable_and_leaks_no_number_or_password(
     server: DirectoryServer, tmp_path: Path, wrong: Callable[[Path], dict[str, object]]
 ) -> None:
-    with pytest.raises(DirectoryUnavailableError) as refused:
-        await reader(server.settings(**wrong(tmp_path))).find_usernames(["29000001"])
-    assert "29000001" not in str(refused.value)
-    assert PASSWORD not in str(refused.value)
-    assert refused.value.retryable
+    with pytest.raises(DirectoryUnavailableError) as caught:
+        await make_directory(server.settings(**wrong(tmp_path))).find_usernames(["29000001"])
+    assert "29000001" not in str(caught.value)
+    assert PASSWORD not in str(caught.value)
+    assert caught.value.retryable
 
 
-def written(folder: Path, secret: str) -> Path:
+def write_secret(folder: Path, secret: str) -> Path:
     path = folder / "secret"
     path.write_text(secret)
     return path
 
 
 @pytest.mark.parametrize("url", ["https://directory.example", "directory.example", "ldaps://"])
-def test_an_address_that_is_none_is_refused_at_once(url: str) -> None:
+def test_invalid_url_is_refused_at_once(url: str) -> None:
     with pytest.raises(ConfigurationError, match=r"ldaps://directory\.example"):
         Directory(DirectorySettings(url=url, base=BASE), str)
 
 
 def test_a_file_without_certificates_is_refused_at_once(server: DirectoryServer, tmp_path: Path) -> None:
-    for file in (tmp_path / "missing", written(tmp_path, "no certificate")):
+    for file in (tmp_path / "missing", write_secret(tmp_path, "no certificate")):
         with pytest.raises(ConfigurationError, match="no readable PEM certificates"):
-            reader(server.settings(ca_file=file))
+            make_directory(server.settings(ca_file=file))
 
 
 @pytest.fixture(scope="module")
@@ -182,9 +184,9 @@ def forest(tmp_path_factory: pytest.TempPathFactory, referral_target: socket.soc
 
 async def test_a_referral_is_not_followed(forest: DirectoryServer, referral_target: socket.socket) -> None:
     with pytest.raises(DirectoryUnavailableError, match="returned a referral to another server"):
-        await reader(forest.settings(base=f"ou=moved,{BASE}", timeout_seconds=1)).find_usernames(["3"])
+        await make_directory(forest.settings(base=f"ou=moved,{BASE}", timeout_seconds=1)).find_usernames(["3"])
     # A reference beside the entries is no failure: Active Directory adds some to every search from a domain's root.
-    assert await reader(forest.settings()).find_usernames(["3"]) == {"3": "other"}
+    assert await make_directory(forest.settings()).find_usernames(["3"]) == {"3": "other"}
     with pytest.raises(BlockingIOError):
         referral_target.accept()
 
@@ -194,7 +196,7 @@ async def test_a_referral_is_not_followed(forest: DirectoryServer, referral_targ
 )
 async def test_a_partial_result_means_unavailable(forest: DirectoryServer, change: dict, cause: str) -> None:
     with pytest.raises(DirectoryUnavailableError, match=cause):
-        await reader(forest.settings(**change)).find_usernames(["1", "3"])
+        await make_directory(forest.settings(**change)).find_usernames(["1", "3"])
 
 
 @pytest.mark.parametrize(
@@ -206,7 +208,7 @@ async def test_a_partial_result_means_unavailable(forest: DirectoryServer, chang
     ],
 )
 async def test_disabled_accounts_are_left_out_unless_a_filter_is_set(forest, change: dict, expected: dict) -> None:
-    assert await reader(forest.settings(**change)).find_usernames(["1", "2", "3"]) == expected
+    assert await make_directory(forest.settings(**change)).find_usernames(["1", "2", "3"]) == expected
 
 
 @pytest.mark.parametrize("text", ["uid=a", "(uid=a", "(uid=a)(uid=b)", "(uid=a))(|(uid=b)"])
@@ -215,9 +217,9 @@ def test_a_filter_that_is_not_one_expression_is_refused(text: str) -> None:
         DirectorySettings(filter=text)
 
 
-async def test_the_installations_authorities_are_trusted_and_an_unknown_one_is_named(server, monkeypatch) -> None:
-    for url in (f"ldaps://localhost:{server.secured_port}", f"ldap://{ELSEWHERE}:{server.plain_port}"):
-        directory = reader(server.settings(url=url, ca_file=None))
+async def test_installation_cas_are_trusted_and_an_unknown_ca_is_reported(server, monkeypatch) -> None:
+    for url in (f"ldaps://localhost:{server.secured_port}", f"ldap://{NON_LOCAL_ADDRESS}:{server.plain_port}"):
+        directory = make_directory(server.settings(url=url, ca_file=None))
         monkeypatch.delenv("ESRBRIDGE_CA_FILE", raising=False)
         with pytest.raises(DirectoryUnavailableError, match="certificate not trusted"):
             await directory.find_usernames(["29000001"])

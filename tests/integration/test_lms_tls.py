@@ -29,57 +29,59 @@ TOKEN = "canary-token-4711"
 
 
 @asynccontextmanager
-async def lms(certificate: Path) -> AsyncIterator[tuple[str, list[bytes]]]:
+async def serve_tls_site(certificate: Path) -> AsyncIterator[tuple[str, list[bytes]]]:
     """Serve a site that responds ``7`` to everything. Yield its URL and the requests received."""
-    heard: list[bytes] = []
+    received: list[bytes] = []
 
-    async def answer(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
-        heard.append(await reader.readuntil(b"json"))
+    async def respond(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+        received.append(await reader.readuntil(b"json"))
         writer.write(b"HTTP/1.1 200 OK\r\nContent-Length: 1\r\nConnection: close\r\n\r\n7")
         await writer.drain()
         writer.close()
 
     context = ssl.create_default_context(ssl.Purpose.CLIENT_AUTH)
     context.load_cert_chain(certificate)
-    async with await asyncio.start_server(answer, "127.0.0.1", 0, ssl=context) as server:
-        yield f"https://127.0.0.1:{server.sockets[0].getsockname()[1]}", heard
+    async with await asyncio.start_server(respond, "127.0.0.1", 0, ssl=context) as server:
+        yield f"https://127.0.0.1:{server.sockets[0].getsockname()[1]}", received
 
 
-async def ask(url: str) -> object:
-    call = MoodleClient(url, lambda: TOKEN, timeout=TIMEOUT_SECONDS, variables=50)
+async def query_site_info(url: str) -> object:
+    client = MoodleClient(url, lambda: TOKEN, timeout=TIMEOUT_SECONDS, variables=50)
     try:
-        return await call.query("core_webservice_get_site_info")
+        return await client.query("core_webservice_get_site_info")
     finally:
-        await call.close()
+        await client.close()
 
 
 @pytest.fixture
 def authority(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Authority:
     """A certificate authority that this process trusts."""
-    made = make_authority(tmp_path / "trusted")
-    monkeypatch.setenv("SSL_CERT_FILE", str(made.file))
-    return made
+    trusted = make_authority(tmp_path / "trusted")
+    monkeypatch.setenv("SSL_CERT_FILE", str(trusted.file))
+    return trusted
 
 
-async def test_an_lms_that_a_trusted_authority_vouches_for_is_spoken_to(authority: Authority, tmp_path: Path) -> None:
-    async with lms(authority.certify(tmp_path / "lms.pem", LOOPBACK)) as (url, heard):
-        assert await ask(url) == 7
-    assert TOKEN.encode() in heard[0]
+async def test_lms_with_a_trusted_certificate_is_called(authority: Authority, tmp_path: Path) -> None:
+    async with serve_tls_site(authority.certify(tmp_path / "lms.pem", LOOPBACK)) as (url, received):
+        assert await query_site_info(url) == 7
+    assert TOKEN.encode() in received[0]
 
 
-async def test_an_lms_with_the_certificate_of_another_is_told_nothing(authority: Authority, tmp_path: Path) -> None:
-    stranger = make_authority(tmp_path / "stranger").certify(tmp_path / "stranger.pem", LOOPBACK)
-    elsewhere = authority.certify(tmp_path / "elsewhere.pem", x509.DNSName("lms.elsewhere.example"))
-    for certificate in (stranger, elsewhere):
-        async with lms(certificate) as (url, heard):
+async def test_lms_with_an_untrusted_or_wrong_certificate_receives_nothing(
+    authority: Authority, tmp_path: Path
+) -> None:
+    untrusted = make_authority(tmp_path / "stranger").certify(tmp_path / "stranger.pem", LOOPBACK)
+    wrong_host = authority.certify(tmp_path / "elsewhere.pem", x509.DNSName("lms.elsewhere.example"))
+    for certificate in (untrusted, wrong_host):
+        async with serve_tls_site(certificate) as (url, received):
             with pytest.raises(LmsUnavailableError, match="certificate not trusted"):
-                await ask(url)
-        assert heard == []
+                await query_site_info(url)
+        assert received == []
 
 
 async def test_the_console_verifies_the_certificate_of_a_service_on_https(authority: Authority, tmp_path: Path) -> None:
     async def call_service(signer: Authority) -> int:
-        async with lms(signer.certify(tmp_path / "service.pem", LOOPBACK)) as (url, _):
+        async with serve_tls_site(signer.certify(tmp_path / "service.pem", LOOPBACK)) as (url, _):
             client = ServiceClient.over_http(url, TOKEN)._connect("people")
             return (await client.get("/json")).json()
 
@@ -88,9 +90,12 @@ async def test_the_console_verifies_the_certificate_of_a_service_on_https(author
         await call_service(make_authority(tmp_path / "stranger"))
 
 
-async def test_every_http_client_says_that_a_certificate_is_not_trusted(authority, tmp_path, monkeypatch) -> None:
+async def test_every_http_client_reports_an_untrusted_certificate(authority, tmp_path, monkeypatch) -> None:
     monkeypatch.setenv("ESRBRIDGE_API_TOKEN", TOKEN)
-    async with lms(make_authority(tmp_path / "stranger").certify(tmp_path / "lms.pem", LOOPBACK)) as (url, _):
+    async with serve_tls_site(make_authority(tmp_path / "stranger").certify(tmp_path / "lms.pem", LOOPBACK)) as (
+        url,
+        _,
+    ):
         totara = TotaraClient(LmsSettings(url=url), lambda: TOKEN)
         for call in (
             lambda: totara.request({"query": "{}"}),
@@ -110,13 +115,13 @@ async def test_own_authorities_are_trusted_beside_the_public_ones(variable, tmp_
     for signer in (public, own, renewed):
         if signer is renewed:  # without a restart
             renewed.file.replace(own.file)
-        async with lms(signer.certify(tmp_path / "lms.pem", LOOPBACK)) as (url, _):
-            assert await ask(url) == 7
+        async with serve_tls_site(signer.certify(tmp_path / "lms.pem", LOOPBACK)) as (url, _):
+            assert await query_site_info(url) == 7
 
 
 async def test_the_identity_provider_is_checked_against_the_same_authorities(tmp_path, monkeypatch) -> None:
     own = make_authority(tmp_path / "own")
-    async with lms(own.certify(tmp_path / "provider.pem", LOOPBACK)) as (url, received):
+    async with serve_tls_site(own.certify(tmp_path / "provider.pem", LOOPBACK)) as (url, received):
         console = ConsoleSettings(address="https://bridge.example", sign_in=SignIn(issuer=url, client_id="bridge"))
         provider = IdentityProvider(console, str, [])
         with pytest.raises(BridgeError, match="certificate not trusted"):
@@ -131,7 +136,7 @@ async def test_traces_reach_a_collector_with_a_certificate_of_our_own_authority(
     own = make_authority(tmp_path / "own")
     monkeypatch.setenv("ESRBRIDGE_CA_FILE", str(own.file))
     monkeypatch.setenv("REQUESTS_CA_BUNDLE", str(make_authority(tmp_path / "other").file))
-    async with lms(own.certify(tmp_path / "collector.pem", LOOPBACK)) as (url, received):
+    async with serve_tls_site(own.certify(tmp_path / "collector.pem", LOOPBACK)) as (url, received):
         monkeypatch.setenv("OTEL_EXPORTER_OTLP_ENDPOINT", url)
         spans = Spans("people")
         spans.record("json", f"00-{'1' * 32}-{'1' * 16}-01", 0, {}, first=True)

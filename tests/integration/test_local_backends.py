@@ -68,15 +68,15 @@ def broker(tmp_path_factory: pytest.TempPathFactory) -> Iterator[tuple[LocalRabb
             yield running, folder
 
 
-async def ask(url: str, question: str) -> object:
+async def fetch_value(url: str, query: str) -> object:
     connection = await asyncpg.connect(url)  # type: ignore[no-untyped-call]
     try:
-        return await connection.fetchval(question)
+        return await connection.fetchval(query)
     finally:
         await connection.close()
 
 
-def owner_killed_once_ready(script: str, folder: Path) -> None:
+def start_and_kill_owner(script: str, folder: Path) -> None:
     with subprocess.Popen([sys.executable, "-c", script, str(folder)], stdout=subprocess.PIPE, text=True) as owner:
         try:
             assert owner.stdout is not None
@@ -85,7 +85,7 @@ def owner_killed_once_ready(script: str, folder: Path) -> None:
             owner.kill()
 
 
-def postmaster(folder: Path) -> int:
+def postmaster_pid(folder: Path) -> int:
     pid = read_pid(folder / "pgdata" / "postmaster.pid")
     assert pid is not None
     assert "postgres" in command_line(pid)
@@ -102,73 +102,75 @@ def node_pids(folder: Path) -> list[int]:
 # --- PostgreSQL -------------------------------------------------------------------------------------------------
 
 
-async def test_the_wheels_postgres_keeps_its_rows_over_a_restart_in_a_folder_too_deep_for_a_socket(
+async def test_rows_survive_a_restart_in_a_folder_too_deep_for_a_socket(
     tmp_path: Path,
 ) -> None:
     folder = tmp_path / "deep folder".ljust(120, "x") / "postgres"
     with postgres(folder, prefer_wheel=True) as database:
         assert database.origin == "wheel"
-        await ask(database.url, "create table kept (line integer)")
-        await ask(database.url, "insert into kept values (7)")
-        first = postmaster(folder)
+        await fetch_value(database.url, "create table kept (line integer)")
+        await fetch_value(database.url, "insert into kept values (7)")
+        first = postmaster_pid(folder)
     assert not command_line(first)
     with postgres(folder, prefer_wheel=True) as database:
-        assert await ask(database.url, "select line from kept") == 7
-        second = postmaster(folder)
+        assert await fetch_value(database.url, "select line from kept") == 7
+        second = postmaster_pid(folder)
     assert not command_line(second)
 
 
-async def test_a_folder_closed_to_others_serves_and_stays_closed(tmp_path: Path) -> None:
+async def test_private_folder_works_and_stays_private(tmp_path: Path) -> None:
     closed = tmp_path / "closed"
     closed.mkdir(mode=0o700)
     with postgres(closed / "postgres", prefer_wheel=True) as database:
-        await ask(database.url, "checkpoint")
+        await fetch_value(database.url, "checkpoint")
     assert closed.stat().st_mode & 0o777 == 0o700
 
 
 async def test_rows_survive_the_killing_of_the_process_that_owned_postgres(tmp_path: Path) -> None:
-    await asyncio.to_thread(owner_killed_once_ready, POSTGRES_OWNER, tmp_path)
-    orphan = postmaster(tmp_path)
+    await asyncio.to_thread(start_and_kill_owner, POSTGRES_OWNER, tmp_path)
+    orphan = postmaster_pid(tmp_path)
     with postgres(tmp_path, prefer_wheel=True) as database:
-        assert await ask(database.url, "select line from kept") == 7
-        ours = postmaster(tmp_path)
+        assert await fetch_value(database.url, "select line from kept") == 7
+        ours = postmaster_pid(tmp_path)
         assert not command_line(orphan)
     assert not command_line(ours)
 
 
 async def test_rows_survive_the_killing_of_postgres_itself_in_the_middle_of_a_query(tmp_path: Path) -> None:
     with postgres(tmp_path, prefer_wheel=True) as database:
-        await ask(database.url, "create table kept (line integer)")
-        await ask(database.url, "insert into kept values (7)")
+        await fetch_value(database.url, "create table kept (line integer)")
+        await fetch_value(database.url, "insert into kept values (7)")
         query = "select count(*) from generate_series(1, 10000000)"
-        running = asyncio.create_task(ask(database.url, query))
-        seen = f"select count(*) from pg_stat_activity where state = 'active' and query = '{query}'"
-        while await ask(database.url, seen) == 0:
+        running = asyncio.create_task(fetch_value(database.url, query))
+        count_active = f"select count(*) from pg_stat_activity where state = 'active' and query = '{query}'"
+        while await fetch_value(database.url, count_active) == 0:
             assert not running.done()
-        os.kill(postmaster(tmp_path), signal.SIGKILL)
+        os.kill(postmaster_pid(tmp_path), signal.SIGKILL)
     # The active session outlives its server, and nothing else may use the data until it ends.
     with postgres(tmp_path, prefer_wheel=True) as database:
-        assert await ask(database.url, "select line from kept") == 7
+        assert await fetch_value(database.url, "select line from kept") == 7
     await asyncio.gather(running, return_exceptions=True)
 
 
 async def test_a_service_role_logs_in_with_its_password_only(tmp_path: Path) -> None:
     with postgres(tmp_path, prefer_wheel=True) as database:
-        await ask(database.url, "create role people login password 'right'")
+        await fetch_value(database.url, "create role people login password 'right'")
         superuser = database.url.split("@")[0]
-        assert await ask(database.url.replace(superuser, "postgresql://people:right"), "select user") == "people"
+        assert (
+            await fetch_value(database.url.replace(superuser, "postgresql://people:right"), "select user") == "people"
+        )
         with pytest.raises(asyncpg.InvalidPasswordError):
-            await ask(database.url.replace(superuser, "postgresql://people:wrong"), "select user")
+            await fetch_value(database.url.replace(superuser, "postgresql://people:wrong"), "select user")
         with pytest.raises(asyncpg.InvalidPasswordError):
-            await ask(database.url.replace(superuser, "postgresql://postgres:wrong"), "select user")
+            await fetch_value(database.url.replace(superuser, "postgresql://postgres:wrong"), "select user")
 
 
-async def test_two_users_of_one_folder_share_a_server_which_the_last_to_leave_stops(tmp_path: Path) -> None:
+async def test_users_of_one_folder_share_a_server_and_the_last_stops_it(tmp_path: Path) -> None:
     with postgres(tmp_path, prefer_wheel=True) as first:
-        server = postmaster(tmp_path)
+        server = postmaster_pid(tmp_path)
         with postgres(tmp_path, prefer_wheel=True) as second:
             assert second.url == first.url
-        assert await ask(first.url, "select 1") == 1
+        assert await fetch_value(first.url, "select 1") == 1
     assert not command_line(server)
 
 
@@ -178,41 +180,41 @@ def test_postgres_stops_when_the_work_on_it_fails(tmp_path: Path) -> None:
 
     servers: list[int] = []
 
-    def fail_at_work() -> None:
+    def fail_while_running() -> None:
         with postgres(tmp_path, prefer_wheel=True):
-            servers.append(postmaster(tmp_path))
+            servers.append(postmaster_pid(tmp_path))
             raise WorkFailedError
 
     with pytest.raises(WorkFailedError):
-        fail_at_work()
+        fail_while_running()
     assert not command_line(servers[0])
 
 
-def test_a_pid_file_that_names_a_stranger_neither_bars_the_start_nor_harms_the_stranger(tmp_path: Path) -> None:
+def test_stale_pid_file_neither_blocks_start_up_nor_kills_its_process(tmp_path: Path) -> None:
     with postgres(tmp_path, prefer_wheel=True):
         pass
-    with subprocess.Popen(["/bin/sleep", "600"]) as stranger:
+    with subprocess.Popen(["/bin/sleep", "600"]) as unrelated:
         try:
-            (tmp_path / "pgdata" / "postmaster.pid").write_text(f"{stranger.pid}\n")
+            (tmp_path / "pgdata" / "postmaster.pid").write_text(f"{unrelated.pid}\n")
             with postgres(tmp_path, prefer_wheel=True) as database:
-                assert asyncio.run(ask(database.url, "select 1")) == 1
-            assert stranger.poll() is None
+                assert asyncio.run(fetch_value(database.url, "select 1")) == 1
+            assert unrelated.poll() is None
         finally:
-            stranger.kill()
+            unrelated.kill()
 
 
 async def test_names_in_a_refused_row_do_not_reach_the_servers_log(tmp_path: Path) -> None:
     with postgres(tmp_path, prefer_wheel=True) as database:
-        await ask(database.url, "create table people (name text primary key)")
-        await ask(database.url, "insert into people values ('Canary')")
+        await fetch_value(database.url, "create table people (name text primary key)")
+        await fetch_value(database.url, "insert into people values ('Canary')")
         with pytest.raises(asyncpg.UniqueViolationError):
-            await ask(database.url, "insert into people values ('Canary')")
+            await fetch_value(database.url, "insert into people values ('Canary')")
         log = (tmp_path / "pgdata" / "postgres.log").read_text()
     assert "duplicate key" in log
     assert "Canary" not in log
 
 
-def test_data_of_a_postgres_we_do_not_have_is_refused_with_both_versions(tmp_path: Path) -> None:
+def test_data_of_an_unavailable_version_is_refused_naming_both(tmp_path: Path) -> None:
     (tmp_path / "pgdata").mkdir()
     (tmp_path / "pgdata" / "PG_VERSION").write_text("9\n")
     with pytest.raises(BackendUnavailableError, match=r"created by PostgreSQL 9\. Available versions: .*18"):
@@ -238,9 +240,9 @@ async def test_a_persistent_message_in_a_quorum_queue_survives_the_killing_of_th
     await asyncio.to_thread(running.restart)
     async with await aio_pika.connect(running.url) as connection:
         queue = await (await connection.channel()).get_queue("kept")
-        found = await queue.get(timeout=TIMEOUT_SECONDS)
-        assert found.body == b"line 7"
-        await found.ack()
+        received = await queue.get(timeout=TIMEOUT_SECONDS)
+        assert received.body == b"line 7"
+        await received.ack()
 
 
 def test_a_private_node_listens_on_the_loopback_address_only(broker: tuple[LocalRabbitMQ, Path]) -> None:
@@ -271,9 +273,9 @@ def test_a_folder_whose_node_is_in_use_is_refused(broker: tuple[LocalRabbitMQ, P
 
 
 @pytest.mark.usefixtures("without_docker")
-def test_a_node_whose_owner_was_killed_is_ended_before_the_next_and_none_stays_behind(tmp_path: Path) -> None:
+def test_orphaned_node_is_stopped_before_the_next_one_starts(tmp_path: Path) -> None:
     require_installed_rabbitmq()
-    owner_killed_once_ready(RABBITMQ_OWNER, tmp_path)
+    start_and_kill_owner(RABBITMQ_OWNER, tmp_path)
     orphans = node_pids(tmp_path)
     with rabbitmq(tmp_path):
         ours = node_pids(tmp_path)
@@ -281,9 +283,7 @@ def test_a_node_whose_owner_was_killed_is_ended_before_the_next_and_none_stays_b
     assert not [pid for pid in ours if command_line(pid)]
 
 
-def test_a_server_that_does_not_start_is_reported_with_its_last_words_and_its_epmd_is_ended(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_failed_start_reports_the_output_and_stops_epmd(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     server = tmp_path / "rabbitmq-server"
     server.write_text("#!/bin/sh\n/bin/cp epmd.pid seen.pid\necho no room on the disk\nexit 1\n")
     server.chmod(0o755)
@@ -300,7 +300,7 @@ def test_a_server_that_does_not_start_is_reported_with_its_last_words_and_its_ep
 
 def test_a_broker_that_is_not_ours_cannot_be_killed(tmp_path: Path) -> None:
     with (
-        rabbitmq(tmp_path, given="amqp://broker.example/") as running,
+        rabbitmq(tmp_path, external_url="amqp://broker.example/") as running,
         pytest.raises(BackendUnavailableError, match="this one is given"),
     ):
         running.kill()
@@ -325,8 +325,8 @@ def test_the_debian_wrapper_in_path_is_the_last_place_looked_for(
 def test_given_urls_are_passed_through_and_nothing_is_started(tmp_path: Path) -> None:
     folder = tmp_path / "untouched"
     with (
-        postgres(folder, given="postgresql://db.example/bridge") as database,
-        rabbitmq(folder, given="amqp://broker.example/") as running,
+        postgres(folder, external_url="postgresql://db.example/bridge") as database,
+        rabbitmq(folder, external_url="amqp://broker.example/") as running,
     ):
         assert (database.url, database.origin) == ("postgresql://db.example/bridge", "given")
         assert (running.url, running.origin) == ("amqp://broker.example/", "given")
@@ -334,7 +334,7 @@ def test_given_urls_are_passed_through_and_nothing_is_started(tmp_path: Path) ->
 
 
 @pytest.mark.usefixtures("without_docker")
-def test_the_foreground_command_prints_exports_and_stops_postgres_when_told_to(tmp_path: Path) -> None:
+def test_foreground_command_prints_exports_and_stops_on_sigterm(tmp_path: Path) -> None:
     environment = {name: value for name, value in os.environ.items() if not name.startswith("ESRBRIDGE_")}
     command = [sys.executable, "-m", "esrbridge.local", "--dir", str(tmp_path)]
     with subprocess.Popen(
@@ -343,7 +343,7 @@ def test_the_foreground_command_prints_exports_and_stops_postgres_when_told_to(t
         try:
             assert process.stdout is not None
             database, broker_line = process.stdout.readline(), process.stdout.readline()
-            server = postmaster(tmp_path / "postgres")
+            server = postmaster_pid(tmp_path / "postgres")
             process.terminate()
             assert process.wait(TIMEOUT_SECONDS) == 0
         finally:
@@ -362,13 +362,13 @@ def test_a_docker_engine_counts_as_running_when_it_answers_a_ping(
         engine.bind(f"{folder}/engine.sock")
         engine.listen()
         monkeypatch.setenv("DOCKER_HOST", f"unix://{folder}/engine.sock")
-        answering = threading.Thread(target=answer_once, args=(engine, status))
-        answering.start()
+        responder = threading.Thread(target=respond_once, args=(engine, status))
+        responder.start()
         assert is_docker_available() is running
-        answering.join()
+        responder.join()
 
 
-def answer_once(engine: socket.socket, status: str) -> None:
+def respond_once(engine: socket.socket, status: str) -> None:
     connection, _ = engine.accept()
     with connection:
         assert connection.recv(1024).startswith(b"GET /_ping")
@@ -396,7 +396,7 @@ def test_a_container_without_an_engine_is_an_error_of_its_own() -> None:
         (ConnectionMode.gateway_ip, "localhost", ""),
     ],
 )
-def test_a_container_is_published_on_loopback_unless_its_engine_is_elsewhere(mode, host, interface) -> None:
+def test_container_is_published_on_loopback_unless_the_engine_is_remote(mode, host, interface) -> None:
     assert choose_interface(SimpleNamespace(get_connection_mode=lambda: mode, host=lambda: host)) == interface
 
 

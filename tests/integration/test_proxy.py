@@ -17,7 +17,7 @@ from shared.contracts.people import LIST_DUE_PEOPLE
 from shared.errors import BridgeError
 from shared.network.service_client import ServiceClient
 from tests.integration.network.transport.servers import make_authority
-from tests.integration.test_lms_tls import TOKEN, lms
+from tests.integration.test_lms_tls import TOKEN, serve_tls_site
 
 
 @pytest.fixture(autouse=True)
@@ -68,7 +68,7 @@ async def test_throttled_lms_calls_follow_the_proxy_variables(tmp_path, monkeypa
     monkeypatch.setenv("NO_PROXY", no_proxy)
     (tmp_path / "token").write_text(TOKEN)
     certificate = authority.certify(tmp_path / "lms.pem", x509.DNSName("lms.example"))
-    async with lms(certificate) as (local_url, received), proxy(monkeypatch) as (requests, _):
+    async with serve_tls_site(certificate) as (local_url, received), proxy(monkeypatch) as (requests, _):
         url = local_url.replace("127.0.0.1", "lms.example")
         settings = {"driver": "moodle-rest", "url": url, "token_file": tmp_path / "token"}
         trust = TrustConfig.model_validate({"vpd": "999", "lms": settings})

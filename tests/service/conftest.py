@@ -7,9 +7,9 @@ from pathlib import Path
 
 import pytest
 
-from tests.service.harness import TOKEN, Running, running
+from tests.service.harness import TOKEN, RunningService, running
 
-Serve = Callable[..., AbstractAsyncContextManager[Running]]
+Serve = Callable[..., AbstractAsyncContextManager[RunningService]]
 
 
 @pytest.fixture(autouse=True)
@@ -24,7 +24,7 @@ def serve(module_database: str, passwords: Mapping[str, str], rabbitmq_url: str,
 
     def start(
         service: str, *, database: str = module_database, broker: str = rabbitmq_url, token: str = TOKEN
-    ) -> AbstractAsyncContextManager[Running]:
+    ) -> AbstractAsyncContextManager[RunningService]:
         return running(
             service, database=database, password=passwords[service], broker=broker, files=tmp_path, token=token
         )

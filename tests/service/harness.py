@@ -26,12 +26,12 @@ TRUSTS = ("991", "992")
 
 
 @dataclass(frozen=True, slots=True)
-class Running:
+class RunningService:
     """A running service. ``client`` sends the token and ``anonymous`` sends none."""
 
     app: FastAPI
     client: httpx2.AsyncClient
-    stranger: httpx2.AsyncClient
+    anonymous: httpx2.AsyncClient
 
     async def wait_for_json(self, path: str, accept: Callable[[Any], object]) -> Any:
         """Poll a route until ``accept`` is true of its body. Health routes have a body with status 503 too."""
@@ -60,7 +60,7 @@ async def running(
     claim_seconds: float = 15.0,
     every_record: bool = False,
     public_port: int | None = None,
-) -> AsyncIterator[Running]:
+) -> AsyncIterator[RunningService]:
     """Run a service. With ``follows``, it reads ``bridge.yaml`` in ``files`` and reloads it when it changes."""
     settings = Settings(
         database_url=make_url(database)
@@ -80,13 +80,13 @@ async def running(
     if not follows:
         config = config or BridgeConfig(trusts=tuple(TrustConfig(vpd=vpd) for vpd in TRUSTS))
     app = make_app(service, import_module(f"services.{service}.main").build, settings, config)
-    way = httpx2.ASGITransport(app, raise_app_exceptions=False)
+    transport = httpx2.ASGITransport(app, raise_app_exceptions=False)
     async with (
         app.router.lifespan_context(app),
-        httpx2.AsyncClient(transport=way, base_url="http://service", headers=bearer(token)) as client,
-        httpx2.AsyncClient(transport=way, base_url="http://service") as stranger,
+        httpx2.AsyncClient(transport=transport, base_url="http://service", headers=bearer(token)) as client,
+        httpx2.AsyncClient(transport=transport, base_url="http://service") as anonymous,
     ):
-        yield Running(app, client, stranger)
+        yield RunningService(app, client, anonymous)
 
 
 def bearer(token: str) -> dict[str, str]:
@@ -94,7 +94,7 @@ def bearer(token: str) -> dict[str, str]:
 
 
 @dataclass(frozen=True, slots=True)
-class Address:
+class ServiceAddress:
     """The URL of a listening service, for running commands against it."""
 
     url: str
@@ -106,14 +106,14 @@ class Address:
 
 
 @asynccontextmanager
-async def listening(service: Running) -> AsyncIterator[Address]:
+async def listening(service: RunningService) -> AsyncIterator[ServiceAddress]:
     """Expose a running service on a port, for other processes."""
-    with socket.socket() as opened:
-        opened.bind(("127.0.0.1", 0))
+    with socket.socket() as listener:
+        listener.bind(("127.0.0.1", 0))
         server = uvicorn.Server(uvicorn.Config(service.app, lifespan="off", log_config=None))
-        serving = asyncio.create_task(server.serve([opened]))
+        serving = asyncio.create_task(server.serve([listener]))
         try:
-            yield Address(f"http://127.0.0.1:{opened.getsockname()[1]}")
+            yield ServiceAddress(f"http://127.0.0.1:{listener.getsockname()[1]}")
         finally:
             server.should_exit = True
             await serving

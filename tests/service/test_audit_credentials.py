@@ -10,7 +10,7 @@ from shared.common.credentials import SHARED_TOKEN, SIGN_IN, use_credential
 from shared.config import BridgeConfig
 from shared.contracts.ingest import REQUEST_FULL_FILE
 from shared.network.service_client import ServiceClient
-from tests.service.console.web.rig import web
+from tests.service.console.web.rig import open_console_rig
 from tests.service.harness import TOKEN, bearer, running
 from tests.support.cli import run_cli
 
@@ -20,14 +20,14 @@ MACHINE_TOKEN = "a-machine-token-for-tests"
 async def test_the_console_records_which_token_was_used(module_database, passwords, rabbitmq_url, tmp_path):
     (tmp_path / "token").write_text(MACHINE_TOKEN)
     machine = {"name": "anna", "token_file": tmp_path / "token", "grants": [{"trust": "*", "roles": ["operator"]}]}
-    nowhere = dict.fromkeys(("ingest", "people", "competency", "outbound", "confirmations"), "http://127.0.0.1:9")
-    settings = {"trusts": [{"vpd": "991"}], "console": {"tokens": [machine], "services": nowhere}}
+    unreachable = dict.fromkeys(("ingest", "people", "competency", "outbound", "confirmations"), "http://127.0.0.1:9")
+    settings = {"trusts": [{"vpd": "991"}], "console": {"tokens": [machine], "services": unreachable}}
     login = {"database": module_database, "password": passwords["console"], "broker": rabbitmq_url}
     async with running("console", **login, files=tmp_path, config=BridgeConfig.model_validate(settings)) as console:
         for token in (TOKEN, MACHINE_TOKEN):
             body = {"who": "anna", "why": "a test"}
-            await console.stranger.post("/v1/trusts/991/retelling", json=body, headers=bearer(token))
-    async with web(module_database, passwords["console"]) as site:
+            await console.anonymous.post("/v1/trusts/991/retelling", json=body, headers=bearer(token))
+    async with open_console_rig(module_database, passwords["console"]) as site:
         await site.sign_in("auditor", who="auditor-1")
         download = await site.browser.get("/trusts/991/audit/download")
         page = await site.browser.get("/trusts/991/audit")

@@ -25,29 +25,29 @@ from shared.messaging.message import Message
 from tests.integration.db.pgbouncer import pgbouncer
 from tests.service.conftest import Serve
 from tests.service.console.dead_letters.rig import NOON, QUEUE, VPD, record
-from tests.service.test_service_apis import series
+from tests.service.test_service_apis import parse_metrics
 from tests.support.waiting import TIMEOUT_SECONDS, eventually
 
 
 @dataclass(slots=True)
-class People:
+class PeopleService:
     """The ``people`` service consuming its queue, and an administrator's engine."""
 
     consumer: Consumer
     broker: MemoryBroker
     admin: AsyncEngine
 
-    async def does(self, statement: str) -> None:
+    async def execute_as_admin(self, statement: str) -> None:
         async with self.admin.begin() as connection:
             await connection.execute(text(statement))
 
-    async def takes(self, *lines: int) -> None:
+    async def publish_records(self, *lines: int) -> None:
         await self.broker.publish([record(line, "Sample") for line in lines])
 
-    async def waits_for(self, code: str) -> None:
+    async def wait_until_blocked_by(self, code: str) -> None:
         await eventually(lambda: self.consumer.lanes[0].waiting_for == code)
 
-    async def is_done(self, number: int) -> None:
+    async def wait_until_stored(self, number: int) -> None:
         """Wait until this many records are stored, and assert that none was dead-lettered."""
         await eventually(lambda: self.consumer.handled == number)
         assert await self.broker.depth(f"{QUEUE}.dead-letters") == 0
@@ -56,18 +56,20 @@ class People:
 
 
 @asynccontextmanager
-async def people_at_work(database: str, passwords: Mapping[str, str], *, way: str = "") -> AsyncIterator[People]:
+async def running_people(
+    database: str, passwords: Mapping[str, str], *, service_url: str = ""
+) -> AsyncIterator[PeopleService]:
     """Run ``people``. ``service_url`` overrides the database URL that the service uses."""
     broker = MemoryBroker()
     await broker.start()
     admin = make_engine(database, name="admin", pool=2)
-    engine = make_engine(way or as_role(database, "people", passwords["people"]), name="test")
+    engine = make_engine(service_url or as_role(database, "people", passwords["people"]), name="test")
     work = UnitOfWorkFactory("people", engine, broker, FixedClock(NOON))
     handlers = PeopleHandlers(work, BridgeConfig.model_validate({"trusts": [{"vpd": VPD}]}))
     consumer = Consumer(broker, QUEUE, handlers.on_records, work.dead_letter)
     running = asyncio.create_task(consumer.run())
     try:
-        yield People(consumer, broker, admin)
+        yield PeopleService(consumer, broker, admin)
     finally:
         running.cancel()
         await asyncio.gather(running, return_exceptions=True)
@@ -76,9 +78,9 @@ async def people_at_work(database: str, passwords: Mapping[str, str], *, way: st
 
 
 @pytest.fixture
-async def people(database: str, passwords: Mapping[str, str]) -> AsyncIterator[People]:
-    async with people_at_work(database, passwords) as made:
-        yield made
+async def people(database: str, passwords: Mapping[str, str]) -> AsyncIterator[PeopleService]:
+    async with running_people(database, passwords) as service:
+        yield service
 
 
 @pytest.mark.parametrize(
@@ -102,22 +104,24 @@ async def people(database: str, passwords: Mapping[str, str]) -> AsyncIterator[P
     ],
     ids=["column", "table", "right"],
 )
-async def test_records_wait_for_what_the_database_lacks(people: People, before: str, after: str, code: str) -> None:
-    await people.does(before)
-    await people.takes(2, 3, 4)
-    await people.waits_for(code)
-    await people.does(after)
-    await people.is_done(3)
+async def test_records_wait_for_a_missing_column_table_or_privilege(
+    people: PeopleService, before: str, after: str, code: str
+) -> None:
+    await people.execute_as_admin(before)
+    await people.publish_records(2, 3, 4)
+    await people.wait_until_blocked_by(code)
+    await people.execute_as_admin(after)
+    await people.wait_until_stored(3)
 
 
-async def test_a_migration_beside_a_running_service_costs_no_record(people: People) -> None:
+async def test_migration_under_a_running_service_loses_no_record(people: PeopleService) -> None:
     """The migration invalidates prepared statements, and a record that arrives alone has no others to compare with."""
-    await people.takes(2)
-    await people.is_done(1)
-    await people.does("ALTER TABLE people.facts ALTER COLUMN line TYPE bigint")
-    await people.does("ALTER TABLE people.people ALTER COLUMN file_no TYPE numeric")
-    await people.takes(3)
-    await people.is_done(2)
+    await people.publish_records(2)
+    await people.wait_until_stored(1)
+    await people.execute_as_admin("ALTER TABLE people.facts ALTER COLUMN line TYPE bigint")
+    await people.execute_as_admin("ALTER TABLE people.people ALTER COLUMN file_no TYPE numeric")
+    await people.publish_records(3)
+    await people.wait_until_stored(2)
 
 
 async def test_after_a_failover_records_wait_until_a_new_connection_reaches_the_new_primary(
@@ -128,66 +132,68 @@ async def test_after_a_failover_records_wait_until_a_new_connection_reaches_the_
     admin = make_engine(database, name="admin", pool=2)
     async with admin.begin() as connection:
         await connection.execute(text(f"ALTER DATABASE {name} SET default_transaction_read_only = on"))
-    async with people_at_work(database, passwords) as people:
-        await people.takes(2, 3)
-        await people.waits_for("DATABASE_READ_ONLY")
+    async with running_people(database, passwords) as people:
+        await people.publish_records(2, 3)
+        await people.wait_until_blocked_by("DATABASE_READ_ONLY")
         async with admin.begin() as connection:
             await connection.execute(text("SET TRANSACTION READ WRITE"))
             await connection.execute(text(f"ALTER DATABASE {name} RESET default_transaction_read_only"))
-        await people.is_done(2)
+        await people.wait_until_stored(2)
     await admin.dispose()
 
 
 @pytest.mark.system
-async def test_records_are_stored_through_a_pooler_of_sessions(
+async def test_records_are_stored_through_a_session_pooler(
     database: str, passwords: Mapping[str, str], tmp_path: Path
 ) -> None:
-    with pgbouncer(tmp_path / "pgbouncer", as_role(database, "people", passwords["people"])) as way:
-        async with people_at_work(database, passwords, way=f"{way}?sslmode=require") as people:
-            await people.takes(*range(2, 42))
-            await people.is_done(40)
+    with pgbouncer(tmp_path / "pgbouncer", as_role(database, "people", passwords["people"])) as pooler_url:
+        async with running_people(database, passwords, service_url=f"{pooler_url}?sslmode=require") as people:
+            await people.publish_records(*range(2, 42))
+            await people.wait_until_stored(40)
 
 
-async def test_a_key_too_long_for_any_index_is_the_fault_of_its_record_alone(people: People) -> None:
+async def test_key_too_long_for_an_index_dead_letters_only_its_record(people: PeopleService) -> None:
     long = "".join(chr(0x4E00 + number % 20_000) for number in range(0, 20_011 * 9, 9))
     await people.broker.publish([record(2, "Sample"), record(3, "Sample", person_id=long), record(4, "Sample")])
     await eventually(lambda: people.consumer.handled == 3)
     async with people.broker.subscribe(f"{QUEUE}.dead-letters", prefetch=9) as subscription:
-        assert [one.line for one in await subscription.next(9, 0.0)] == [3]
+        assert [item.line for item in await subscription.next(9, 0.0)] == [3]
 
 
-async def test_health_and_metrics_tell_what_a_service_waits_for(serve: Serve, database: str) -> None:
+async def test_health_and_metrics_report_what_a_service_waits_for(serve: Serve, database: str) -> None:
     """Even an idle service sweeps its outbox."""
     admin = make_engine(database, name="admin", pool=2)
     async with serve("people", database=database) as running:
         async with admin.begin() as connection:
             await connection.execute(text("ALTER TABLE people.outbox RENAME TO missing"))
-        answer = await running.wait_for_status("/health/ready", 503)
-        found = series(await running.client.get("/metrics"))
-        assert answer.json()["waiting"]["sweep"] == "DATABASE_NOT_MIGRATED"
+        response = await running.wait_for_status("/health/ready", 503)
+        metrics = parse_metrics(await running.client.get("/metrics"))
+        assert response.json()["waiting"]["sweep"] == "DATABASE_NOT_MIGRATED"
         name = 'esrbridge_loops_waiting_for{code="DATABASE_NOT_MIGRATED",service="people"}'
-        assert found[name] >= 1
+        assert metrics[name] >= 1
         async with admin.begin() as connection:
             await connection.execute(text("ALTER TABLE people.missing RENAME TO outbox"))
         await running.wait_for_status("/health/ready", 200)
-        assert series(await running.client.get("/metrics"))[name] == 0
+        assert parse_metrics(await running.client.get("/metrics"))[name] == 0
     await admin.dispose()
 
 
-def test_a_command_says_in_a_sentence_what_the_database_refuses(
+def test_command_reports_a_refused_login_without_the_password(
     database: str, passwords: Mapping[str, str], tmp_path: Path
 ) -> None:
     wrong = make_url(database).set(password="canary-4711").render_as_string(hide_password=False)
-    said = {f"ESRBRIDGE_{service}_PASSWORD".upper(): password for service, password in passwords.items()}
-    ended = CliRunner().invoke(
-        app, ["migrate"], env=said | {"ESRBRIDGE_ADMIN_DATABASE_URL": wrong, "ESRBRIDGE_SECRETS_DIR": str(tmp_path)}
+    password_env = {f"ESRBRIDGE_{service}_PASSWORD".upper(): password for service, password in passwords.items()}
+    result = CliRunner().invoke(
+        app,
+        ["migrate"],
+        env=password_env | {"ESRBRIDGE_ADMIN_DATABASE_URL": wrong, "ESRBRIDGE_SECRETS_DIR": str(tmp_path)},
     )
-    assert ended.exit_code == 2
-    assert ended.stderr.startswith("DATABASE_REFUSED: ")
-    assert "canary" not in ended.output
+    assert result.exit_code == 2
+    assert result.stderr.startswith("DATABASE_REFUSED: ")
+    assert "canary" not in result.output
 
 
-async def test_a_batch_in_which_one_key_stands_twice_is_parted_and_does_not_wait(people: People) -> None:
+async def test_batch_with_a_duplicate_key_is_split_instead_of_retried(people: PeopleService) -> None:
     """PostgreSQL cannot update a row twice in one statement, but each record can be stored separately."""
     stored: list[int] = []
 
@@ -199,14 +205,14 @@ async def test_a_batch_in_which_one_key_stands_twice_is_parted_and_does_not_wait
                     "FROM unnest(CAST(:lines AS int[])) line "
                     "ON CONFLICT (vpd, entity, key) DO UPDATE SET line = excluded.line"
                 ),
-                {"lines": [one.line for one in batch]},
+                {"lines": [item.line for item in batch]},
             )
-        stored.extend(one.line for one in batch)
+        stored.extend(item.line for item in batch)
 
-    async def give_up(message: Message, queue: str, error: Exception) -> None:
+    async def dead_letter(message: Message, queue: str, error: Exception) -> None:
         raise error
 
-    consumer = Consumer(people.broker, QUEUE, store, give_up)
+    consumer = Consumer(people.broker, QUEUE, store, dead_letter)
     async with asyncio.timeout(TIMEOUT_SECONDS):
         await consumer.settle([record(2, "Sample"), record(3, "Sample")], consumer.lanes[0])
     assert stored == [2, 3]

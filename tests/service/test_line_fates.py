@@ -13,16 +13,21 @@ VPD = "991"
 FILE = "CS_991_CST_CSC_20260303_00000002.DAT"
 
 
-async def test_a_dead_line_tells_its_own_code_and_no_other_lines(database: str, passwords: Mapping[str, str]) -> None:
+async def test_dead_lettered_line_reports_only_its_own_code(database: str, passwords: Mapping[str, str]) -> None:
     engine = make_engine(as_role(database, "ingest", passwords["ingest"]), name="test", pool=2)
     ledger = OutcomeLedger("ingest")
-    fates = {2: Fate.DEAD_LETTERED, 3: Fate.DEAD_LETTERED, 4: Fate.DEAD_LETTERED, 5: Fate.APPLIED}
+    by_line = {2: Fate.DEAD_LETTERED, 3: Fate.DEAD_LETTERED, 4: Fate.DEAD_LETTERED, 5: Fate.APPLIED}
     async with engine.begin() as connection:
-        await ledger.decide(connection, [((VPD, FILE), line, fate) for line, fate in fates.items()])
-        said = [(VPD, FILE, 2, "R103"), (VPD, FILE, 3, "R902"), (VPD, FILE, 5, "R101"), ("992", FILE, 4, "R111")]
-        await answers_store.save_error_codes(connection, said)
-        told = {line: await get_line_outcome(connection, ledger, VPD, FILE, line) for line in range(1, 6)}
+        await ledger.decide(connection, [((VPD, FILE), line, line_outcome) for line, line_outcome in by_line.items()])
+        error_codes = [(VPD, FILE, 2, "R103"), (VPD, FILE, 3, "R902"), (VPD, FILE, 5, "R101"), ("992", FILE, 4, "R111")]
+        await answers_store.save_error_codes(connection, error_codes)
+        outcomes = {line: await get_line_outcome(connection, ledger, VPD, FILE, line) for line in range(1, 6)}
     await engine.dispose()
-    assert told.pop(1) is None
-    assert {line: one and one.get("code") for line, one in told.items()} == {2: "R103", 3: "R902", 4: None, 5: None}
-    assert [one["fate"] for one in told.values() if one] == ["dead_lettered"] * 3 + ["applied"]
+    assert outcomes.pop(1) is None
+    assert {line: outcome and outcome.get("code") for line, outcome in outcomes.items()} == {
+        2: "R103",
+        3: "R902",
+        4: None,
+        5: None,
+    }
+    assert [outcome["fate"] for outcome in outcomes.values() if outcome] == ["dead_lettered"] * 3 + ["applied"]

@@ -16,9 +16,9 @@ from esrbridge.embedded import as_role
 from shared.db.engine import make_engine
 from shared.db.releases import SERVICES
 from shared.platform.service import metrics_collector
-from tests.integration.faulty_network import Network
+from tests.integration.faulty_network import FaultyNetwork
 from tests.service.conftest import Serve
-from tests.service.harness import TRUSTS, Running
+from tests.service.harness import TRUSTS, RunningService
 from tests.support.waiting import eventually
 
 MONITORING = Path(__file__).parents[2] / "deploy" / "monitoring"
@@ -26,29 +26,29 @@ MONITORING = Path(__file__).parents[2] / "deploy" / "monitoring"
 Samples = Mapping[str, list[tuple[dict[str, str], float]]]
 
 
-def looked_at() -> set[str]:
+def referenced_metrics() -> set[str]:
     """Return every bridge metric that an alert rule or a dashboard panel uses."""
     rules = [yaml.safe_load(path.read_text("utf-8")) for path in MONITORING.glob("*.rules.yml")]
     boards = [json.loads(path.read_text("utf-8")) for path in MONITORING.glob("*.dashboard.json")]
-    asked = [rule["expr"] for one in rules for group in one["groups"] for rule in group["rules"]]
-    asked += [target["expr"] for board in boards for panel in board["panels"] for target in panel["targets"]]
-    return {name for expression in asked for name in re.findall(r"\besrbridge_[a-z_]+", expression)}
+    queries = [rule["expr"] for rule_file in rules for group in rule_file["groups"] for rule in group["rules"]]
+    queries += [target["expr"] for board in boards for panel in board["panels"] for target in panel["targets"]]
+    return {name for expression in queries for name in re.findall(r"\besrbridge_[a-z_]+", expression)}
 
 
-async def scraped(service: Running) -> Samples:
-    answer = await service.stranger.get("/metrics")
-    assert answer.status_code == 200
-    told: dict[str, list[tuple[dict[str, str], float]]] = {}
-    for family in text_string_to_metric_families(answer.text):
-        told.setdefault(f"{family.name}{'_total' if family.type == 'counter' else ''}", [])
-        for one in family.samples:
-            told.setdefault(one.name, []).append((one.labels, one.value))
-    return told
+async def scrape(service: RunningService) -> Samples:
+    response = await service.anonymous.get("/metrics")
+    assert response.status_code == 200
+    samples: dict[str, list[tuple[dict[str, str], float]]] = {}
+    for family in text_string_to_metric_families(response.text):
+        samples.setdefault(f"{family.name}{'_total' if family.type == 'counter' else ''}", [])
+        for sample in family.samples:
+            samples.setdefault(sample.name, []).append((sample.labels, sample.value))
+    return samples
 
 
-async def wait_for_metric(service: Running, name: str, labels: dict[str, str], value: float) -> Samples:
+async def wait_for_metric(service: RunningService, name: str, labels: dict[str, str], value: float) -> Samples:
     """Scrape until a metric has this value."""
-    return await eventually(lambda: scraped(service), lambda samples: (labels, value) in samples.get(name, []))
+    return await eventually(lambda: scrape(service), lambda samples: (labels, value) in samples.get(name, []))
 
 
 @pytest.fixture(autouse=True)
@@ -56,9 +56,9 @@ def often(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(metrics_collector, "COLLECT_INTERVAL_SECONDS", 0.05)
 
 
-async def test_services_export_every_metric_that_alerts_and_dashboards_look_at(serve: Serve) -> None:
+async def test_services_export_every_metric_used_by_alerts_and_dashboards(serve: Serve) -> None:
     async with AsyncExitStack() as stack:
-        told: dict[str, Any] = {}
+        exported: dict[str, Any] = {}
         for service in SERVICES:
             running = await stack.enter_async_context(serve(service))
             samples = await wait_for_metric(
@@ -68,31 +68,31 @@ async def test_services_export_every_metric_that_alerts_and_dashboards_look_at(s
             assert [labels for labels, _ in samples["esrbridge_outbox_rows"]] == [{"service": service}]
             assert "python_info" in samples
             for name, series in samples.items():
-                told.setdefault(name, []).extend(series)
-    assert len(looked_at()) > 15
-    assert looked_at() - set(told) == set()
-    ours = {name for name in told if name.startswith("esrbridge_") and not name.endswith("_created")}
+                exported.setdefault(name, []).extend(series)
+    assert len(referenced_metrics()) > 15
+    assert referenced_metrics() - set(exported) == set()
+    bridge_metrics = {name for name in exported if name.startswith("esrbridge_") and not name.endswith("_created")}
     page = (MONITORING.parents[1] / "docs" / "monitoring.md").read_text("utf-8")
-    assert ours == set(re.findall(r"^\| `(esrbridge_\w+)`", page, re.MULTILINE))
-    assert {labels["vpd"] for labels, _ in told["esrbridge_trust"]} == set(TRUSTS)
+    assert bridge_metrics == set(re.findall(r"^\| `(esrbridge_\w+)`", page, re.MULTILINE))
+    assert {labels["vpd"] for labels, _ in exported["esrbridge_trust"]} == set(TRUSTS)
 
 
-async def test_while_the_broker_is_away_the_figures_of_the_database_go_on(
+async def test_database_metrics_are_updated_during_a_broker_outage(
     serve: Serve, module_database: str, passwords: Mapping[str, str], rabbitmq_url: str
 ) -> None:
     engine = make_engine(as_role(module_database, "ingest", passwords["ingest"]), name="test")
     late = {"vpd": "991", "what": "file-late", "code": ""}
-    async with Network(rabbitmq_url) as network, serve("ingest", broker=network.url) as running:
+    async with FaultyNetwork(rabbitmq_url) as network, serve("ingest", broker=network.url) as running:
         await wait_for_metric(running, "esrbridge_figures_unread", {"service": "ingest", "kind": "queues"}, 0)
         await network.cut()
         await wait_for_metric(running, "esrbridge_figures_unread", {"service": "ingest", "kind": "queues"}, 1)
         async with engine.begin() as connection:
             await connection.execute(text(LATE))
         await engine.dispose()
-        told = await wait_for_metric(running, "esrbridge_attention", late, 1)
-        [(_, seconds)] = [one for one in told["esrbridge_attention_seconds"] if one[0] == late]
+        samples = await wait_for_metric(running, "esrbridge_attention", late, 1)
+        [(_, seconds)] = [sample for sample in samples["esrbridge_attention_seconds"] if sample[0] == late]
         assert 3600 <= seconds < 3700
-        network.mend()
+        network.restore()
         await wait_for_metric(running, "esrbridge_figures_unread", {"service": "ingest", "kind": "queues"}, 0)
 
 

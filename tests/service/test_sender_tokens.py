@@ -16,7 +16,7 @@ from shared.platform.service.server import bind_ports
 from tests.service.harness import TOKEN, bearer, running
 from tests.service.ingest.test_completions_api import item
 from tests.service.test_service_apis import api_routes
-from tests.service.test_settings_in_force import write
+from tests.service.test_settings_in_force import write_settings
 from tests.support.waiting import eventually
 
 OLD, NEW, OTHER = (f"a-sender-token-for-tests-{name}" for name in ("old", "new", "other"))
@@ -49,12 +49,12 @@ def fill(path, vpd):
 
 
 @pytest.mark.parametrize("service", SERVICES)
-async def test_a_sender_token_opens_only_the_sender_routes_of_its_own_trust(start, service):
+async def test_sender_token_allows_only_the_sender_routes_of_its_trust(start, service):
     async with start(service) as started:
         opened = set()
         for method, path in list_routes(started.app):
             for vpd in ("991", "992") if path.startswith("/v1") else ():
-                response = await started.stranger.request(method, fill(path, vpd), headers=bearer(OLD), json={})
+                response = await started.anonymous.request(method, fill(path, vpd), headers=bearer(OLD), json={})
                 if response.status_code not in (401, 403):
                     opened.add((vpd, method, path))
     assert opened == ({("991", *route) for route in SENDER_ROUTES} if service == "ingest" else set())
@@ -65,10 +65,10 @@ async def test_a_batch_is_recorded_under_the_token_that_sent_it(start, module_da
     async with start("ingest") as ingest:
         for number, token in enumerate((OLD, TOKEN)):
             batch = {"completions": [item("991", number)]}
-            sent = await ingest.stranger.post("/v1/trusts/991/completions", json=batch, headers=bearer(token))
-            receipt = await ingest.stranger.get(sent.json()["status_url"], headers=bearer(OLD))
+            sent = await ingest.anonymous.post("/v1/trusts/991/completions", json=batch, headers=bearer(token))
+            receipt = await ingest.anonymous.get(sent.json()["status_url"], headers=bearer(OLD))
             assert (sent.status_code, receipt.json()["records"]) == (202, 1)
-        assert (await ingest.stranger.get(sent.json()["status_url"], headers=bearer(OTHER))).status_code == 403
+        assert (await ingest.anonymous.get(sent.json()["status_url"], headers=bearer(OTHER))).status_code == 403
     engine = make_engine(module_database, name="test")
     async with engine.connect() as connection:
         rows = await connection.exec_driver_sql("SELECT who FROM ingest.actions WHERE action = 'send' ORDER BY id")
@@ -77,20 +77,20 @@ async def test_a_batch_is_recorded_under_the_token_that_sent_it(start, module_da
 
 
 async def test_tokens_are_rotated_without_a_restart_and_a_broken_one_stops_no_other(start, tmp_path):
-    write(tmp_path, trust("991", "old"))
+    write_settings(tmp_path, trust("991", "old"))
     async with start("ingest", follows=True) as ingest:
 
         async def list_accepted():
             url = f"/v1/trusts/991/receipts/{'0' * 32}"
-            responses = {token: await ingest.stranger.get(url, headers=bearer(token)) for token in (OLD, NEW, OTHER)}
+            responses = {token: await ingest.anonymous.get(url, headers=bearer(token)) for token in (OLD, NEW, OTHER)}
             return [token for token, response in responses.items() if response.status_code == 404]
 
         assert await list_accepted() == [OLD]
-        write(tmp_path, trust("991", "old", "new"), trust("992", "missing"))
+        write_settings(tmp_path, trust("991", "old", "new"), trust("992", "missing"))
         await eventually(list_accepted, lambda tokens: tokens == [OLD, NEW])
         (tmp_path / "old").write_text(OTHER)
         await eventually(list_accepted, lambda tokens: tokens == [NEW, OTHER])
-        write(tmp_path, trust("991", "old", "new"), trust("992", "other"))  # two trusts list one token
+        write_settings(tmp_path, trust("991", "old", "new"), trust("992", "other"))  # two trusts list one token
         await eventually(list_accepted, lambda tokens: tokens == [NEW])
 
 
@@ -122,7 +122,7 @@ async def test_the_public_port_serves_only_sender_routes_and_pages(start, servic
     assert served == {*expected, ("GET", "/health/serving")}
 
 
-async def test_a_service_without_the_shared_token_is_not_taken_for_an_embedded_one(start, monkeypatch):
+async def test_service_without_the_shared_token_is_not_treated_as_embedded(start, monkeypatch):
     waits = []
     monkeypatch.setattr(
         "services.ingest.main.ConfirmationWriter.__init__", lambda _, *arguments: waits.append(arguments[-1])

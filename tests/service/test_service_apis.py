@@ -17,9 +17,9 @@ from shared.db.releases import SERVICES
 from shared.messaging.message import Message
 from shared.messaging.rabbitmq import RabbitBroker
 from shared.messaging.topology import QUEUES
-from tests.integration.faulty_network import Network
+from tests.integration.faulty_network import FaultyNetwork
 from tests.service.conftest import Serve
-from tests.service.harness import TOKEN, Running, bearer
+from tests.service.harness import TOKEN, RunningService, bearer
 from tests.support.waiting import TIMEOUT_SECONDS, eventually
 
 each_service = pytest.mark.parametrize("service", SERVICES)
@@ -34,7 +34,7 @@ STEPS = {
 """One scheduled step of each service."""
 NOT_FOR_THE_SHARED_TOKEN = {"/v1/trusts/{vpd}/dead-letter-runs/{number}/approve"}
 """Routes that need a named caller. ``test_console_web_rights.py`` tests them."""
-OWNED = {service: {queue.name for queue in QUEUES if queue.owner == service} for service in SERVICES}
+OWNED_QUEUES = {service: {queue.name for queue in QUEUES if queue.owner == service} for service in SERVICES}
 ROUTES = {
     "ingest": {"/v1/trusts/{vpd}/files", "/v1/trusts/{vpd}/files/{name}/lines/{line}"},
     "people": {"/v1/trusts/{vpd}/people/summary", "/v1/trusts/{vpd}/people/{person_id}"},
@@ -51,90 +51,90 @@ ROUTES = {
 @each_service
 async def test_a_running_service_is_alive_and_ready_without_a_token(serve: Serve, service: str) -> None:
     async with serve(service) as running:
-        alive = await running.stranger.get("/health/live")
-        ready = await running.stranger.get("/health/ready")
-        serving = await running.stranger.get("/health/serving")
+        alive = await running.anonymous.get("/health/live")
+        ready = await running.anonymous.get("/health/ready")
+        serving = await running.anonymous.get("/health/serving")
     assert (serving.status_code, serving.json()) == (200, {"waiting": {}})
     assert (alive.status_code, alive.json()) == (200, {"stuck": [], "ended": []})
     assert (ready.status_code, ready.json()) == (200, {"waiting": {}})
 
 
 @each_service
-async def test_a_service_whose_database_is_away_is_alive_not_ready_and_comes_back_by_itself(
+async def test_database_outage_leaves_a_service_alive_and_unready_until_it_ends(
     serve: Serve, service: str, module_database: str
 ) -> None:
-    async with Network(module_database) as network, serve(service, database=network.url) as running:
+    async with FaultyNetwork(module_database) as network, serve(service, database=network.url) as running:
         await network.cut()
-        answer = await running.wait_for_status("/health/ready", 503)
-        assert answer.json()["waiting"]["database"] == "DATABASE_UNAVAILABLE"
+        response = await running.wait_for_status("/health/ready", 503)
+        assert response.json()["waiting"]["database"] == "DATABASE_UNAVAILABLE"
         serving = await running.client.get("/health/serving")
         assert (serving.status_code, serving.json()) == (503, {"waiting": {"database": "DATABASE_UNAVAILABLE"}})
         await running.wait_for_status("/health/live", 200)
         assert (await running.client.get("/metrics")).status_code == 200
-        network.mend()
+        network.restore()
         await running.wait_for_status("/health/ready", 200)
         assert (await running.client.get("/health/serving")).status_code == 200
 
 
 @each_service
-async def test_a_service_whose_broker_is_away_is_alive_serves_is_not_ready_and_comes_back_by_itself(
+async def test_broker_outage_leaves_a_service_serving_and_unready_until_it_ends(
     serve: Serve, service: str, rabbitmq_url: str
 ) -> None:
-    async with Network(rabbitmq_url) as network, serve(service, broker=network.url) as running:
+    async with FaultyNetwork(rabbitmq_url) as network, serve(service, broker=network.url) as running:
         await network.cut()
-        answer = await running.wait_for_status("/health/ready", 503)
-        assert set(answer.json()["waiting"].values()) == {"BROKER_UNAVAILABLE"}
+        response = await running.wait_for_status("/health/ready", 503)
+        assert set(response.json()["waiting"].values()) == {"BROKER_UNAVAILABLE"}
         serving = await running.client.get("/health/serving")
         assert (serving.status_code, serving.json()) == (200, {"waiting": {}})
         assert (await running.client.get("/health/live")).status_code == 200
-        network.mend()
+        network.restore()
         await running.wait_for_status("/health/ready", 200)
 
 
 async def test_a_service_waits_for_backends_that_come_up_after_it(
     serve: Serve, module_database: str, rabbitmq_url: str
 ) -> None:
-    async with Network(module_database) as database, Network(rabbitmq_url) as broker:
+    async with FaultyNetwork(module_database) as database, FaultyNetwork(rabbitmq_url) as broker:
         await database.cut()
         await broker.cut()
 
-        async def start_and_ask() -> int:
+        async def start_and_check_ready() -> int:
             async with serve("people", database=database.url, broker=broker.url) as running:
                 return (await running.client.get("/health/ready")).status_code
 
-        starting = asyncio.create_task(start_and_ask())
+        starting = asyncio.create_task(start_and_check_ready())
         done, _ = await asyncio.wait([starting], timeout=0.5)
         assert not done
-        database.mend()
-        broker.mend()
+        database.restore()
+        broker.restore()
         assert await asyncio.wait_for(starting, TIMEOUT_SECONDS) == 200
 
 
 # --- metrics ----------------------------------------------------------------------------------------------------
 
 
-def series(answer: httpx2.Response) -> dict[str, float]:
-    lines = [line for line in answer.text.splitlines() if line and not line.startswith("#")]
+def parse_metrics(response: httpx2.Response) -> dict[str, float]:
+    lines = [line for line in response.text.splitlines() if line and not line.startswith("#")]
     return {name: float(value) for name, _, value in (line.rpartition(" ") for line in lines)}
 
 
 @each_service
 async def test_metrics_name_the_service_and_every_loop_it_has(serve: Serve, service: str) -> None:
     async with serve(service) as running:
-        answer = await running.stranger.get("/metrics")
-    assert answer.headers["content-type"].startswith("text/plain")
-    found = series(answer)
-    loops = OWNED[service] | {"sweep"}
+        response = await running.anonymous.get("/metrics")
+    assert response.headers["content-type"].startswith("text/plain")
+    metrics = parse_metrics(response)
+    loops = OWNED_QUEUES[service] | {"sweep"}
     if service == "console":
         loops |= {queue.dead for queue in QUEUES}
     for loop in loops:
-        assert found[f'esrbridge_loop_waiting{{loop="{loop}",service="{service}"}}'] == 0
-    assert found[f'esrbridge_outbox_rows{{service="{service}"}}'] == 0
+        assert metrics[f'esrbridge_loop_waiting{{loop="{loop}",service="{service}"}}'] == 0
+    assert metrics[f'esrbridge_outbox_rows{{service="{service}"}}'] == 0
     for metric in ("messages_handled", "messages_emitted", "job_failures"):
-        assert f"# TYPE esrbridge_{metric}_total counter" in answer.text
+        assert f"# TYPE esrbridge_{metric}_total counter" in response.text
 
 
-async def test_metrics_count_what_was_handled_what_was_said_and_what_waits(
+async def test_metrics_count_handled_and_emitted_messages(
     serve: Serve, rabbitmq_url: str, module_database: str, passwords: Mapping[str, str]
 ) -> None:
     handled = 'esrbridge_messages_handled_total{queue="people.records",service="people"}'
@@ -144,9 +144,9 @@ async def test_metrics_count_what_was_handled_what_was_said_and_what_waits(
         await sender.publish([bad_record(line) for line in (1, 2, 3)])
         await sender.stop()
         scrape = await eventually(
-            lambda: running.client.get("/metrics"), lambda response: series(response).get(handled, 0) >= 3
+            lambda: running.client.get("/metrics"), lambda response: parse_metrics(response).get(handled, 0) >= 3
         )
-        assert series(scrape)[emitted] > 0
+        assert parse_metrics(scrape)[emitted] > 0
     engine = make_engine(as_role(module_database, "people", passwords["people"]), name="test")
     async with engine.connect() as connection:
         assert await connection.scalar(text("SELECT count(*) FROM people.line_fates WHERE vpd = '990'")) == 1
@@ -167,24 +167,24 @@ def bad_record(line: int) -> Message:
     )
 
 
-async def test_a_job_that_fails_because_the_database_is_away_is_counted(serve: Serve, module_database: str) -> None:
+async def test_job_failure_during_a_database_outage_is_counted(serve: Serve, module_database: str) -> None:
     name = 'esrbridge_job_failures_total{job="tick",service="people"}'
-    async with Network(module_database) as network, serve("people", database=network.url) as running:
+    async with FaultyNetwork(module_database) as network, serve("people", database=network.url) as running:
         await network.cut()
         waiting = 'esrbridge_loop_waiting{loop="tick",service="people"}'
         await eventually(
             lambda: running.client.get("/metrics"),
-            lambda response: series(response).get(name) and series(response)[waiting],
+            lambda response: parse_metrics(response).get(name) and parse_metrics(response)[waiting],
         )
-        network.mend()
+        network.restore()
 
 
 # --- OpenAPI and authentication ---
 
 
-def api_routes(found: Iterable[BaseRoute]) -> Iterator[APIRoute]:
+def api_routes(all_routes: Iterable[BaseRoute]) -> Iterator[APIRoute]:
     """Every route with its whole path; FastAPI may keep included routers as branches of a tree."""
-    for route in found:
+    for route in all_routes:
         if isinstance(route, APIRoute):
             yield route
         else:
@@ -199,23 +199,23 @@ def routes(app: FastAPI, word: str = "a") -> list[tuple[str, str]]:
     filled |= {"one": word, "other": f"{word}x", "number": "1"}
     step = STEPS.get(app.title.rpartition(" ")[2], "")
     filled |= {"step": step if word == "a" else word, "day": "2026-03-03"}
-    found = [
+    requests = [
         (method, route.path.replace(":path", "").format(**filled))
         for route in api_routes(app.routes)
         if route.path.startswith("/v1") and route.path not in NOT_FOR_THE_SHARED_TOKEN
         for method in sorted(route.methods or ())
     ]
-    assert len(found) >= 2
-    return found
+    assert len(requests) >= 2
+    return requests
 
 
 @each_service
 async def test_the_openapi_document_is_served_and_describes_every_route(serve: Serve, service: str) -> None:
     async with serve(service) as running:
-        answer = await running.stranger.get("/openapi.json")
+        response = await running.anonymous.get("/openapi.json")
         offered = {route.path.replace(":path", "") for route in api_routes(running.app.routes)}
-    document = answer.json()
-    assert answer.status_code == 200
+    document = response.json()
+    assert response.status_code == 200
     assert document["info"]["title"] == f"ESR Bridge: {service}"
     assert document["openapi"].startswith("3.")
     assert set(document["paths"]) == offered
@@ -228,7 +228,7 @@ async def test_the_openapi_document_is_served_and_describes_every_route(serve: S
 
 
 @each_service
-async def test_nothing_under_v1_answers_without_the_right_token(serve: Serve, service: str) -> None:
+async def test_every_v1_route_requires_the_token(serve: Serve, service: str) -> None:
     async with serve(service) as running:
         basic = base64.b64encode(f"{TOKEN}:{TOKEN}".encode()).decode()
         for method, path in routes(running.app):
@@ -241,51 +241,49 @@ async def test_nothing_under_v1_answers_without_the_right_token(serve: Serve, se
                 {"Authorization": f"Basic {basic}"},
                 {"Authorization": TOKEN},
             ):
-                answer = await running.stranger.request(method, path, headers=headers, json={"who": "x", "why": "x"})
-                assert (method, path, headers, answer.status_code) == (method, path, headers, 401)
-                assert answer.headers["www-authenticate"] == "Bearer"
-                assert TOKEN not in answer.text
+                response = await running.anonymous.request(method, path, headers=headers, json={"who": "x", "why": "x"})
+                assert (method, path, headers, response.status_code) == (method, path, headers, 401)
+                assert response.headers["www-authenticate"] == "Bearer"
+                assert TOKEN not in response.text
 
 
 @each_service
-async def test_without_a_configured_token_nobody_is_let_in(serve: Serve, service: str) -> None:
+async def test_every_v1_request_is_refused_without_a_configured_token(serve: Serve, service: str) -> None:
     async with serve(service, token="") as running:
         for method, path in routes(running.app):
             for headers in ({}, bearer(""), bearer("None"), {"Authorization": "Bearer"}):
-                answer = await running.stranger.request(method, path, headers=headers)
-                assert answer.status_code == 401
-        assert (await running.stranger.get("/health/ready")).status_code == 200
+                response = await running.anonymous.request(method, path, headers=headers)
+                assert response.status_code == 401
+        assert (await running.anonymous.get("/health/ready")).status_code == 200
 
 
 @each_service
-async def test_a_trust_that_is_no_number_is_refused_and_a_strange_path_is_not_found(serve: Serve, service: str) -> None:
+async def test_invalid_vpd_gives_422_and_unknown_path_404(serve: Serve, service: str) -> None:
     async with serve(service) as running:
         for method, path in routes(running.app):
-            for odd in () if "991" not in path else ("99", "99999", "abc", "99%31%0a", "991%27", "991 "):
-                answer = await asked(running, method, path.replace("991", odd))
-                assert (path, odd, answer.status_code) == (path, odd, 422)
+            for bad_vpd in () if "991" not in path else ("99", "99999", "abc", "99%31%0a", "991%27", "991 "):
+                response = await send_request(running, method, path.replace("991", bad_vpd))
+                assert (path, bad_vpd, response.status_code) == (path, bad_vpd, 422)
         assert (await running.client.get("/v1/trusts/991/nothing-here")).status_code == 404
         assert (await running.client.get("/v2")).status_code == 404
 
 
 @each_service
-async def test_text_that_cannot_be_stored_is_the_callers_mistake_and_not_ours(serve: Serve, service: str) -> None:
+async def test_text_with_a_nul_gives_422(serve: Serve, service: str) -> None:
     async with serve(service) as running:
         for method, path in routes(running.app, word="a%00b"):
-            answer = await asked(running, method, f"{path}?code=a%00b")
+            response = await send_request(running, method, f"{path}?code=a%00b")
             if "%00" in path or service == "console":
-                assert (path, answer.status_code) == (path, 422)
+                assert (path, response.status_code) == (path, 422)
         if service == "console":
             body = {"who": "an\0operator", "why": "a test"}
-            answer = await running.client.post("/v1/trusts/991/dead-letters/a%00b/replay", json=body)
-            assert answer.status_code == 422
+            response = await running.client.post("/v1/trusts/991/dead-letters/a%00b/replay", json=body)
+            assert response.status_code == 422
 
 
 @each_service
-async def test_while_the_database_is_away_the_api_says_so_and_blames_nobody(
-    serve: Serve, service: str, module_database: str
-) -> None:
-    async with Network(module_database) as network, serve(service, database=network.url) as running:
+async def test_api_returns_503_during_a_database_outage(serve: Serve, service: str, module_database: str) -> None:
+    async with FaultyNetwork(module_database) as network, serve(service, database=network.url) as running:
         await network.cut()
         for method, path in routes(running.app):
             if path.endswith("/site"):  # the process's in-memory LMS state
@@ -294,14 +292,14 @@ async def test_while_the_database_is_away_the_api_says_so_and_blames_nobody(
                 continue
             if path.endswith("/notices/test"):  # uses only the settings
                 continue
-            answer = await asked(running, method, f"{path}?q=1&name=a.csv")
-            assert (path, answer.status_code) == (path, 503)
-            assert answer.json()["detail"] == "the database or broker is unavailable. Try again later"
-            assert answer.json()["code"] == "DATABASE_UNAVAILABLE"
-        network.mend()
+            response = await send_request(running, method, f"{path}?q=1&name=a.csv")
+            assert (path, response.status_code) == (path, 503)
+            assert response.json()["detail"] == "the database or broker is unavailable. Try again later"
+            assert response.json()["code"] == "DATABASE_UNAVAILABLE"
+        network.restore()
 
 
-DONE = {"reference": "1", "person_id": "1", "certification_idnumber": "1", "completed_at": "2026-03-03T10:00:00"}
+COMPLETION = {"reference": "1", "person_id": "1", "certification_idnumber": "1", "completed_at": "2026-03-03T10:00:00"}
 VOLUNTEER = {
     "reference": "1",
     "kind": "volunteer",
@@ -310,7 +308,7 @@ VOLUNTEER = {
     "start": "2026-03-03",
 }
 BODIES = {
-    "/completions": {"completions": [DONE]},
+    "/completions": {"completions": [COMPLETION]},
     "/non-staff": {"people": [VOLUNTEER]},
     "/try": {"who": "an operator", "why": "a test"},
     "/decision": {"who": "an operator", "why": "a test", "decision": "new"},
@@ -327,7 +325,7 @@ BODIES = {
 """Request bodies by path suffix."""
 
 
-async def asked(running: Running, method: str, path: str) -> httpx2.Response:
-    ends = [body for end, body in BODIES.items() if path.partition("?")[0].endswith(end)]
-    body = ends[0] if ends else {"who": "an operator", "why": "a test", "columns": {}}
+async def send_request(running: RunningService, method: str, path: str) -> httpx2.Response:
+    bodies = [body for suffix, body in BODIES.items() if path.partition("?")[0].endswith(suffix)]
+    body = bodies[0] if bodies else {"who": "an operator", "why": "a test", "columns": {}}
     return await running.client.request(method, path, json=body if method == "POST" else None)

@@ -23,7 +23,7 @@ Start = Callable[..., str]
 
 SECRET = "Secr3t-of-the-database"
 CONFIG = "trusts:\n  - vpd: '991'\n"
-GOOD = {
+VALID_SETTINGS = {
     "ESRBRIDGE_DATABASE_URL": f"postgresql://esrbridge_people:{SECRET}@127.0.0.1:1/esrbridge",
     "ESRBRIDGE_BROKER_URL": f"amqp://guest:{SECRET}@127.0.0.1:1/",
 }
@@ -45,30 +45,30 @@ def start(secrets: Path, monkeypatch: pytest.MonkeyPatch) -> Start:
         for name, value in settings.items():
             monkeypatch.setenv(name, value)
         try:
-            with pytest.raises(SystemExit) as ended:
+            with pytest.raises(SystemExit) as caught:
                 serve(service, import_module(f"services.{service}.main").build)
         finally:
             structlog.reset_defaults()
             logging.getLogger().handlers.clear()
-        return str(ended.value)
+        return str(caught.value)
 
     return refuse
 
 
-def config(tmp_path: Path, said: str = CONFIG) -> dict[str, str]:
+def write_config(tmp_path: Path, content: str = CONFIG) -> dict[str, str]:
     path = tmp_path / "bridge.yaml"
-    path.write_text(said)
+    path.write_text(content)
     return {"ESRBRIDGE_CONFIG": str(path)}
 
 
-def assert_refused(said: str, *wanted: str) -> None:
+def assert_refused(message: str, *expected: str) -> None:
     """Assert that the message is one line that names every problem and contains no secret."""
-    assert len(said.strip().splitlines()) == 1
-    assert said.startswith("CONFIGURATION: ")
-    for word in wanted:
-        assert word in said
-    assert "Traceback" not in said
-    assert SECRET not in said
+    assert len(message.strip().splitlines()) == 1
+    assert message.startswith("CONFIGURATION: ")
+    for word in expected:
+        assert word in message
+    assert "Traceback" not in message
+    assert SECRET not in message
 
 
 # --- as subprocesses: exit codes and output ---
@@ -76,9 +76,9 @@ def assert_refused(said: str, *wanted: str) -> None:
 
 def command(settings: Mapping[str, str], secrets: Path) -> tuple[list[str], dict[str, str]]:
     """Return the command and an environment with only the given settings, ignoring this machine's own."""
-    plain = {name: value for name, value in os.environ.items() if not name.startswith("ESRBRIDGE_")}
-    told = {"ESRBRIDGE_SECRETS_DIR": str(secrets)} | dict(settings)
-    return [sys.executable, "-m", "services.people.main"], plain | told
+    clean_env = {name: value for name, value in os.environ.items() if not name.startswith("ESRBRIDGE_")}
+    overrides = {"ESRBRIDGE_SECRETS_DIR": str(secrets)} | dict(settings)
+    return [sys.executable, "-m", "services.people.main"], clean_env | overrides
 
 
 def run(settings: Mapping[str, str], secrets: Path) -> subprocess.CompletedProcess[str]:
@@ -86,38 +86,36 @@ def run(settings: Mapping[str, str], secrets: Path) -> subprocess.CompletedProce
     return subprocess.run(arguments, env=environment, capture_output=True, text=True, timeout=300, check=False)
 
 
-def test_a_process_without_settings_ends_with_one_sentence_that_names_every_one_it_misses(secrets: Path) -> None:
-    ended = run({}, secrets)
-    assert (ended.returncode, ended.stdout) == (1, "")
-    assert_refused(ended.stderr, "ESRBRIDGE_", "database_url", "broker_url", "config")
+def test_process_without_settings_exits_with_one_line_naming_them_all(secrets: Path) -> None:
+    result = run({}, secrets)
+    assert (result.returncode, result.stdout) == (1, "")
+    assert_refused(result.stderr, "ESRBRIDGE_", "database_url", "broker_url", "config")
 
 
-def test_a_process_with_wrong_settings_ends_with_one_sentence_without_their_values(
-    tmp_path: Path, secrets: Path
-) -> None:
+def test_process_with_invalid_settings_exits_without_printing_their_values(tmp_path: Path, secrets: Path) -> None:
     wrong = {"ESRBRIDGE_DATABASE_URL": f"mysql://user:{SECRET}@db/esrbridge", "ESRBRIDGE_PORT": "0"}
-    ended = run(GOOD | config(tmp_path) | wrong, secrets)
-    assert (ended.returncode, ended.stdout) == (1, "")
-    assert_refused(ended.stderr, "database_url", "port")
-    assert "broker_url" not in ended.stderr
+    result = run(VALID_SETTINGS | write_config(tmp_path) | wrong, secrets)
+    assert (result.returncode, result.stdout) == (1, "")
+    assert_refused(result.stderr, "database_url", "port")
+    assert "broker_url" not in result.stderr
 
 
-def test_a_login_that_the_database_refuses_ends_the_process_without_telling_the_password(
+def test_refused_database_login_exits_without_printing_the_password(
     tmp_path: Path, secrets: Path, database: str, rabbitmq_url: str
 ) -> None:
     wrong = {"ESRBRIDGE_DATABASE_URL": as_role(database, "people", SECRET), "ESRBRIDGE_BROKER_URL": rabbitmq_url}
-    ended = run(config(tmp_path) | wrong | {"ESRBRIDGE_PORT": str(free_ports(1)[0])}, secrets)
-    assert ended.returncode != 0
-    assert "InvalidPasswordError" in ended.stderr
-    assert SECRET not in ended.stderr
-    assert [line for line in ended.stderr.splitlines() if not line.startswith("{")] == []
+    result = run(write_config(tmp_path) | wrong | {"ESRBRIDGE_PORT": str(free_ports(1)[0])}, secrets)
+    assert result.returncode != 0
+    assert "InvalidPasswordError" in result.stderr
+    assert SECRET not in result.stderr
+    assert [line for line in result.stderr.splitlines() if not line.startswith("{")] == []
 
 
-def test_a_service_runs_until_it_is_told_to_stop_and_then_ends_in_order(
+def test_service_runs_until_sigterm_and_shuts_down_cleanly(
     tmp_path: Path, secrets: Path, database: str, passwords: Mapping[str, str], rabbitmq_url: str
 ) -> None:
     [port] = free_ports(1)
-    settings = config(tmp_path) | {
+    settings = write_config(tmp_path) | {
         "ESRBRIDGE_DATABASE_URL": as_role(database, "people", passwords["people"]),
         "ESRBRIDGE_BROKER_URL": rabbitmq_url,
         "ESRBRIDGE_PORT": str(port),
@@ -126,7 +124,7 @@ def test_a_service_runs_until_it_is_told_to_stop_and_then_ends_in_order(
     arguments, environment = command(settings, secrets)
     with subprocess.Popen(arguments, env=environment, stderr=subprocess.PIPE, text=True) as process:
         try:
-            eventually_sync(lambda: process.poll() is not None or ready(port))
+            eventually_sync(lambda: process.poll() is not None or is_ready(port))
             headers = {"Authorization": "Bearer a token"}
             summary = httpx2.get(f"http://127.0.0.1:{port}/v1/trusts/991/people/summary", headers=headers)
             assert summary.status_code == 200, summary.text
@@ -140,7 +138,7 @@ def test_a_service_runs_until_it_is_told_to_stop_and_then_ends_in_order(
         assert secret not in log
 
 
-def ready(port: int) -> bool:
+def is_ready(port: int) -> bool:
     try:
         return httpx2.get(f"http://127.0.0.1:{port}/health/ready", timeout=TIMEOUT_SECONDS).status_code == 200
     except httpx2.TransportError:
@@ -151,17 +149,17 @@ def ready(port: int) -> bool:
 
 
 @pytest.mark.parametrize("service", SERVICES)
-def test_every_service_names_every_setting_it_misses(start: Start, service: str) -> None:
+def test_every_service_names_every_missing_setting(start: Start, service: str) -> None:
     assert_refused(start({}, service), "ESRBRIDGE_", "database_url", "broker_url", "config")
 
 
 @pytest.mark.parametrize("missing", ["ESRBRIDGE_DATABASE_URL", "ESRBRIDGE_BROKER_URL", "ESRBRIDGE_CONFIG"])
 def test_one_missing_setting_is_named_alone(start: Start, tmp_path: Path, missing: str) -> None:
-    settings = GOOD | config(tmp_path)
+    settings = VALID_SETTINGS | write_config(tmp_path)
     del settings[missing]
-    said = start(settings)
-    assert_refused(said, missing.removeprefix("ESRBRIDGE_").lower())
-    assert said.count("Field required") == 1
+    message = start(settings)
+    assert_refused(message, missing.removeprefix("ESRBRIDGE_").lower())
+    assert message.count("Field required") == 1
 
 
 @pytest.mark.parametrize(
@@ -180,13 +178,13 @@ def test_one_missing_setting_is_named_alone(start: Start, tmp_path: Path, missin
     ],
 )
 def test_a_wrong_setting_is_named_without_its_value(start: Start, tmp_path: Path, name: str, value: str) -> None:
-    said = start(GOOD | config(tmp_path) | {name: value})
-    assert_refused(said, name.removeprefix("ESRBRIDGE_").lower())
-    assert len(value) < 3 or value not in said
+    message = start(VALID_SETTINGS | write_config(tmp_path) | {name: value})
+    assert_refused(message, name.removeprefix("ESRBRIDGE_").lower())
+    assert len(value) < 3 or value not in message
 
 
-def test_two_wrong_settings_are_told_at_once(start: Start, tmp_path: Path) -> None:
-    settings = GOOD | config(tmp_path) | {"ESRBRIDGE_PORT": "0", "ESRBRIDGE_LOG_LEVEL": "LOUD"}
+def test_two_invalid_settings_are_reported_together(start: Start, tmp_path: Path) -> None:
+    settings = VALID_SETTINGS | write_config(tmp_path) | {"ESRBRIDGE_PORT": "0", "ESRBRIDGE_LOG_LEVEL": "LOUD"}
     assert_refused(start(settings), "port", "log_level")
 
 
@@ -201,16 +199,16 @@ def test_two_wrong_settings_are_told_at_once(start: Start, tmp_path: Path) -> No
         ("", "bridge.yaml"),
     ],
 )
-def test_a_wrong_bridge_yaml_is_refused_with_the_place_of_its_fault(
+def test_invalid_bridge_yaml_is_refused_with_the_error_location(
     start: Start, tmp_path: Path, said: str, wanted: str
 ) -> None:
-    told = start(GOOD | config(tmp_path, said))
-    assert told.startswith("CONFIGURATION: ")
-    assert wanted in told
+    message = start(VALID_SETTINGS | write_config(tmp_path, said))
+    assert message.startswith("CONFIGURATION: ")
+    assert wanted in message
 
 
-def test_a_bridge_yaml_that_is_not_there_is_named(start: Start, tmp_path: Path) -> None:
-    assert_refused(start(GOOD | {"ESRBRIDGE_CONFIG": f"{tmp_path}/none.yaml"}), "none.yaml")
+def test_missing_bridge_yaml_is_named(start: Start, tmp_path: Path) -> None:
+    assert_refused(start(VALID_SETTINGS | {"ESRBRIDGE_CONFIG": f"{tmp_path}/none.yaml"}), "none.yaml")
 
 
 @pytest.mark.parametrize(
@@ -221,14 +219,14 @@ def test_a_bridge_yaml_that_is_not_there_is_named(start: Start, tmp_path: Path) 
         ("outbound", "profile: none.yaml", "none.yaml"),
     ],
 )
-def test_a_file_that_bridge_yaml_points_to_and_is_not_there_is_named(
+def test_missing_file_referenced_by_bridge_yaml_is_named(
     start: Start, tmp_path: Path, service: str, said: str, wanted: str
 ) -> None:
-    told = start(GOOD | config(tmp_path, f"trusts:\n  - vpd: '991'\n    {said}\n"), service)
-    assert_refused(told, wanted)
+    message = start(VALID_SETTINGS | write_config(tmp_path, f"trusts:\n  - vpd: '991'\n    {said}\n"), service)
+    assert_refused(message, wanted)
 
 
 def test_settings_may_come_from_secret_files(start: Start, tmp_path: Path, secrets: Path) -> None:
-    for name, value in GOOD.items():
+    for name, value in VALID_SETTINGS.items():
         (secrets / name.lower()).write_text(f"{value}\n")
     assert_refused(start({"ESRBRIDGE_CONFIG": f"{tmp_path}/none.yaml"}), "none.yaml")

@@ -14,7 +14,7 @@ from shared.db.engine import make_engine
 from shared.db.purge_trust import purge_trust
 from shared.platform.service import metrics_collector
 from shared.settings import syncing
-from tests.service.harness import Running, running
+from tests.service.harness import RunningService, running
 from tests.support.waiting import eventually
 
 
@@ -34,7 +34,7 @@ def replica(database, passwords, rabbitmq_url, tmp_path, monkeypatch):
     monkeypatch.setattr(syncing, "MIN_LEASE_SECONDS", 600)
 
     @asynccontextmanager
-    async def start(service: str, folder: str, **files: str) -> AsyncIterator[Running]:
+    async def start(service: str, folder: str, **files: str) -> AsyncIterator[RunningService]:
         (tmp_path / folder / "trusts.d").mkdir(parents=True)
         (tmp_path / folder / "bridge.yaml").write_text(yaml.safe_dump({"trusts_from": "trusts.d", "console": console}))
         for name, content in files.items():
@@ -58,7 +58,7 @@ async def read_history(admin, vpd: str) -> list[str | None]:
         return list(await connection.scalars(query, {"vpd": vpd}))
 
 
-async def wait_for_issues(console: Running, *expected: tuple[str, str]) -> None:
+async def wait_for_issues(console: RunningService, *expected: tuple[str, str]) -> None:
     def list_issues(trusts) -> list[tuple[str, str]]:
         return [(vpd, issue["what"]) for vpd, trust in trusts.items() for issue in trust["needs_somebody"]]
 
@@ -68,9 +68,7 @@ async def wait_for_issues(console: Running, *expected: tuple[str, str]) -> None:
 NORTH, SOUTH = "{vpd: 991, name: North}", "{vpd: 992, name: South}"
 
 
-async def test_a_replica_that_starts_with_older_files_removes_no_trust_and_reverts_no_change(
-    replica, admin, tmp_path
-) -> None:
+async def test_replica_with_older_files_removes_no_trust_and_reverts_nothing(replica, admin, tmp_path) -> None:
     async with replica("people", "current", north=NORTH, south=SOUTH):
         save(tmp_path / "current", "north", "{vpd: 991, name: Renamed}")
         await eventually(lambda: read_history(admin, "991"), lambda names: len(names) == 2)
@@ -104,7 +102,7 @@ async def test_a_change_is_not_reverted_by_a_replica_whose_files_lag(replica, ad
         assert await read_history(admin, "992") == ["South", None]
 
 
-async def test_a_removed_trust_needs_attention_until_it_returns_or_is_acknowledged_or_purged(
+async def test_removed_trust_is_an_issue_until_restored_acknowledged_or_purged(
     replica, admin, tmp_path, monkeypatch
 ) -> None:
     monkeypatch.setattr(metrics_collector, "COLLECT_INTERVAL_SECONDS", 0.1)
@@ -120,7 +118,7 @@ async def test_a_removed_trust_needs_attention_until_it_returns_or_is_acknowledg
         await wait_for_issues(console, ("992", "trust-removed"))
         assert (await console.client.get("/v1/trusts/991/needs")).json()["needs_somebody"] == []
         metric = 'esrbridge_attention{code="",vpd="992",what="trust-removed"} 1.0'
-        await eventually(lambda: console.stranger.get("/metrics"), lambda response: metric in response.text)
+        await eventually(lambda: console.anonymous.get("/metrics"), lambda response: metric in response.text)
         await put_back()
         await wait_for_issues(console)
         south.unlink()
@@ -135,7 +133,7 @@ async def test_a_removed_trust_needs_attention_until_it_returns_or_is_acknowledg
         await wait_for_issues(console)
 
 
-async def test_a_syntax_error_needs_attention_under_its_trust_or_else_for_the_installation(replica, tmp_path) -> None:
+async def test_syntax_error_is_an_issue_of_its_trust_or_of_the_installation(replica, tmp_path) -> None:
     async with replica("console", "only", north=NORTH, south=SOUTH) as console:
         save(tmp_path / "only", "south", "vpd: 992\nname: [South\n")
         await wait_for_issues(console, ("992", "settings"))

@@ -23,8 +23,8 @@ from shared.contracts.issues import IssueKind
 from shared.db.engine import TrustReader, make_engine
 from shared.db.releases import SERVICES
 from shared.esr.faults import RecordCode
-from tests.integration.db.test_migrations import TABLES, row
-from tests.unit.deploy.test_monitoring import places
+from tests.integration.db.test_migrations import TABLES, sample_row
+from tests.unit.deploy.test_monitoring import anchors
 
 VPD = "991"
 NOW = datetime(2026, 3, 20, 11, tzinfo=UTC)
@@ -170,7 +170,7 @@ def test_every_row_is_retried_or_a_policy_with_a_link_or_an_issue_with_an_exampl
     assert {ROWS[name][0] for name in issues} == set(IssueKind)
     for name in ROWS.keys() - issues:
         [(page, heading)] = re.findall(r"\]\((\S+\.md)#(\S+)\)", ROWS[name][1])
-        assert heading in places(f"docs/{page}"), name
+        assert heading in anchors(f"docs/{page}"), name
 
 
 class Store:
@@ -188,16 +188,16 @@ class Store:
             self.filled = [tables[name] for name, _ in rows]
             for table, (_, columns) in zip(self.filled, rows, strict=True):
                 needed = {c.name for c in table.columns if not c.nullable and c.server_default is None}
-                filler = {name: value for name, value in row(table, VPD).items() if name in needed}
+                filler = {name: value for name, value in sample_row(table, VPD).items() if name in needed}
                 await connection.execute(insert(table).values(filler | columns))
 
     async def list_issues(self, trust=MAPPED, now=NOW):
-        matters, _ = await read_issues(self.readers, trust, now)
-        return matters
+        issues, _ = await read_issues(self.readers, trust, now)
+        return issues
 
     async def list_kinds(self, *rows, **options):
         await self.fill(rows)
-        return [matter.what for matter in await self.list_issues(**options)]
+        return [issue.what for issue in await self.list_issues(**options)]
 
 
 @pytest.fixture
@@ -210,16 +210,16 @@ async def store(module_database, passwords) -> AsyncIterator[Store]:
 
 
 @pytest.mark.parametrize("name", EXAMPLES)
-async def test_a_state_needs_attention_as_the_page_says_until_it_is_acknowledged(store: Store, name) -> None:
+async def test_state_needs_attention_as_documented_until_acknowledged(store: Store, name) -> None:
     result, _ = ROWS[name]
     for rows in EXAMPLES[name]:
         assert await store.list_kinds(*rows) == ([] if result in ("retried", "policy") else [result]), rows
         if result == IssueKind.COMPLETIONS:
             async with store.readers["outbound"].trust(VPD) as connection:
                 assert len(await list_open_cases(connection, VPD)) == 1
-        for matter in await store.list_issues():
+        for issue in await store.list_issues():
             async with store.admin.begin() as connection:
-                await acknowledge(connection, [matter], matter.what, None, "a.nother", "accepted", NOW)
+                await acknowledge(connection, [issue], issue.what, None, "a.nother", "accepted", NOW)
             assert await store.list_issues() == []
 
 

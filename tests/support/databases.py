@@ -46,7 +46,7 @@ def tune_for_tests(url):
 @pytest.fixture(scope="session")
 def postgres_url(tmp_path_factory):
     given = os.environ.get("ESRBRIDGE_TEST_DATABASE_URL")
-    with postgres(tmp_path_factory.mktemp("postgres"), given=given, prefer_wheel=True) as server:
+    with postgres(tmp_path_factory.mktemp("postgres"), external_url=given, prefer_wheel=True) as server:
         if server.origin == "wheel":
             tune_for_tests(server.url)
         yield server.url

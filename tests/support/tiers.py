@@ -7,7 +7,7 @@ MAIN, SYSTEM = "main", "system"
 TIERS = {
     "tests/": MAIN,
     "tests/browser/": SYSTEM,
-    "tests/browser/test_journeys.py::test_editing_replaying_and_reading_what_was_done": MAIN,
+    "tests/browser/test_journeys.py::test_edit_replay_and_read_the_history": MAIN,
     "tests/e2e/": SYSTEM,
     "tests/e2e/test_loop_embedded.py::test_the_sample_story": MAIN,
     "tests/e2e/test_loop_processes.py": MAIN,

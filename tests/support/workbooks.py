@@ -43,10 +43,10 @@ def write_large_list(path: Path, people: int, *, shared_strings: bool) -> Path:
     """Write a non-staff list with all 12 columns filled, 7 of them with a different text in each row."""
     strings: dict[str, int] = {}
 
-    def cell(place: str, text: str) -> str:
+    def cell(reference: str, text: str) -> str:
         if shared_strings:
-            return f'<c r="{place}" t="s"><v>{strings.setdefault(text, len(strings))}</v></c>'
-        return f'<c r="{place}" t="inlineStr"><is><t>{text}</t></is></c>'
+            return f'<c r="{reference}" t="s"><v>{strings.setdefault(text, len(strings))}</v></c>'
+        return f'<c r="{reference}" t="inlineStr"><is><t>{text}</t></is></c>'
 
     def pieces():
         yield f'<worksheet xmlns="{MAIN}"><sheetData>'

@@ -15,31 +15,31 @@ PAGES = ("tests.md", "dead-letters.md")
 
 
 @pytest.mark.parametrize("page", PAGES)
-def test_every_test_that_a_page_names_exists(page: str) -> None:
-    said = (ROOT / "docs" / page).read_text("utf-8")
-    wanting = [
+def test_every_test_named_in_the_docs_exists(page: str) -> None:
+    content = (ROOT / "docs" / page).read_text("utf-8")
+    missing = [
         name
-        for name, rest in re.findall(r"`(test_\w+?)(_?\.\.\.)?`", said)
-        if not any(one.startswith(name) if rest else one == name for one in NAMES)
+        for name, rest in re.findall(r"`(test_\w+?)(_?\.\.\.)?`", content)
+        if not any(existing.startswith(name) if rest else existing == name for existing in NAMES)
     ]
-    assert wanting == []
+    assert missing == []
 
 
 @pytest.mark.parametrize("page", PAGES)
-def test_every_file_of_tests_that_a_page_names_exists(page: str) -> None:
-    said = (ROOT / "docs" / page).read_text("utf-8")
-    assert [path for path in re.findall(r"`(tests/[\w/]+\.py)`", said) if not (ROOT / path).exists()] == []
+def test_every_test_file_named_in_the_docs_exists(page: str) -> None:
+    content = (ROOT / "docs" / page).read_text("utf-8")
+    assert [path for path in re.findall(r"`(tests/[\w/]+\.py)`", content) if not (ROOT / path).exists()] == []
 
 
 @pytest.mark.parametrize("page", ["operating.md", "dead-letters.md"])
-def test_every_command_that_a_page_for_operators_gives_exists(page: str) -> None:
-    said = (ROOT / "docs" / page).read_text("utf-8")
-    given = set(re.findall(r"esrbridge (accounts|completions|dead|files|people|nights) ([a-z]+)\b", said))
-    whole = typer.main.get_command(app)
+def test_every_command_in_the_operator_docs_exists(page: str) -> None:
+    content = (ROOT / "docs" / page).read_text("utf-8")
+    mentioned = set(re.findall(r"esrbridge (accounts|completions|dead|files|people|nights) ([a-z]+)\b", content))
+    root = typer.main.get_command(app)
     known = {
         (group, name)
-        for group, commands in getattr(whole, "commands", {}).items()
+        for group, commands in getattr(root, "commands", {}).items()
         for name in getattr(commands, "commands", {})
     }
-    assert given
-    assert sorted(given - known) == []
+    assert mentioned
+    assert sorted(mentioned - known) == []

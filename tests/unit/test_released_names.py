@@ -11,6 +11,6 @@ RELEASED = json.loads(Path(__file__).with_name("released_names.json").read_text(
 
 
 @pytest.mark.parametrize("module", sorted(RELEASED))
-def test_a_promised_module_still_offers_what_it_offered(module: str) -> None:
-    there = import_module(module)
-    assert [name for name in RELEASED[module] if not hasattr(there, name)] == []
+def test_public_module_still_exports_its_released_names(module: str) -> None:
+    imported = import_module(module)
+    assert [name for name in RELEASED[module] if not hasattr(imported, name)] == []

@@ -42,7 +42,7 @@ app.conf.update(
 _sessions: list[sessionmaker[Session]] = []
 
 
-def session() -> Session:
+def open_session() -> Session:
     """Return a session; each worker process has its own engine."""
     if not _sessions:
         url = os.environ["PEER_DATABASE_URL"].replace("postgresql://", "postgresql+psycopg://")
@@ -53,13 +53,13 @@ def session() -> Session:
 @app.task(name="peer.record")
 def on_record(message: dict[str, Any]) -> None:
     """Upsert the record, and publish the resulting event after the commit."""
-    with session() as held, held.begin():
-        known = held.get(Fact, (message["entity"], message["key"]))
-        if known is None:
-            held.add(Fact(**message))
-        elif known.version < message["version"]:
-            known.version, known.data = message["version"], message["data"]
-    event = models.event_of(message)
+    with open_session() as db, db.begin():
+        existing = db.get(Fact, (message["entity"], message["key"]))
+        if existing is None:
+            db.add(Fact(**message))
+        elif existing.version < message["version"]:
+            existing.version, existing.data = message["version"], message["data"]
+    event = models.derive_event(message)
     if event is not None:
         on_event.delay(event)
 
@@ -67,25 +67,25 @@ def on_record(message: dict[str, Any]) -> None:
 @app.task(name="peer.event")
 def on_event(event: dict[str, Any]) -> None:
     """Upsert the desired state of the LMS."""
-    with session() as held, held.begin():
-        known = held.get(Desired, (event["person_id"], event["key"]))
-        if known is None:
-            held.add(Desired(**event))
-        elif known.version < event["version"]:
-            known.version, known.data = event["version"], event["data"]
+    with open_session() as db, db.begin():
+        existing = db.get(Desired, (event["person_id"], event["key"]))
+        if existing is None:
+            db.add(Desired(**event))
+        elif existing.version < event["version"]:
+            existing.version, existing.data = event["version"], event["data"]
 
 
 def split(path: Path) -> None:
     """Send every record of a file, each confirmed, over several threads."""
     with ThreadPoolExecutor(THREADS) as pool:
-        for some in _chunks(models.read(path)):
-            for _ in pool.map(on_record.delay, some):
+        for chunk in _chunks(models.read_messages(path)):
+            for _ in pool.map(on_record.delay, chunk):
                 pass
 
 
 def _chunks(messages: Iterator[dict[str, Any]]) -> Iterator[list[dict[str, Any]]]:
-    while some := list(islice(messages, CHUNK)):
-        yield some
+    while chunk := list(islice(messages, CHUNK)):
+        yield chunk
 
 
 if __name__ == "__main__":

@@ -22,74 +22,74 @@ from bench.national.peers.models import Desired, Fact
 
 RECORDS = "peer.faststream.records"
 EVENTS = "peer.faststream.events"
-UNCONFIRMED = 500
-AT_ONCE = 100
+MAX_UNCONFIRMED = 500
+CONCURRENCY = 100
 CONNECTIONS = 20
 
 
-def queue(name: str) -> RabbitQueue:
+def quorum_queue(name: str) -> RabbitQueue:
     return RabbitQueue(name, durable=True, queue_type=QueueType.QUORUM)
 
 
-def sessions() -> async_sessionmaker[AsyncSession]:
+def create_session_factory() -> async_sessionmaker[AsyncSession]:
     url = os.environ["PEER_DATABASE_URL"].replace("postgresql://", "postgresql+asyncpg://")
     engine = create_async_engine(url, pool_size=CONNECTIONS, max_overflow=0)
     return async_sessionmaker(engine, expire_on_commit=False)
 
 
-def connected() -> RabbitBroker:
-    return RabbitBroker(os.environ["PEER_BROKER_URL"], logger=None, default_channel=Channel(prefetch_count=AT_ONCE))
+def create_broker() -> RabbitBroker:
+    return RabbitBroker(os.environ["PEER_BROKER_URL"], logger=None, default_channel=Channel(prefetch_count=CONCURRENCY))
 
 
 async def split(path: Path) -> None:
     """Publish every record of a file; return when all are confirmed."""
-    room = asyncio.Semaphore(UNCONFIRMED)
-    async with connected() as broker, asyncio.TaskGroup() as group:
-        await broker.declare_queue(queue(RECORDS))
+    slots = asyncio.Semaphore(MAX_UNCONFIRMED)
+    async with create_broker() as broker, asyncio.TaskGroup() as group:
+        await broker.declare_queue(quorum_queue(RECORDS))
 
         async def publish(message: dict[str, Any]) -> None:
             try:
                 await broker.publish(message, RECORDS, persist=True)
             finally:
-                room.release()
+                slots.release()
 
-        for message in models.read(path):
-            await room.acquire()
+        for message in models.read_messages(path):
+            await slots.acquire()
             group.create_task(publish(message))
 
 
-def people() -> FastStream:
+def build_people_app() -> FastStream:
     """Build the app that stores records and publishes the resulting events."""
-    broker, session = connected(), sessions()
-    tell = broker.publisher(queue(EVENTS), persist=True)
+    broker, session = create_broker(), create_session_factory()
+    publisher = broker.publisher(quorum_queue(EVENTS), persist=True)
 
-    @broker.subscriber(queue(RECORDS))
+    @broker.subscriber(quorum_queue(RECORDS))
     async def on_record(message: dict[str, Any]) -> None:
         async with session() as open_session, open_session.begin():
-            held = await open_session.get(Fact, (message["entity"], message["key"]))
-            if held is None:
+            existing = await open_session.get(Fact, (message["entity"], message["key"]))
+            if existing is None:
                 open_session.add(Fact(**message))
-            elif held.version < message["version"]:
-                held.version, held.data = message["version"], message["data"]
-        event = models.event_of(message)
+            elif existing.version < message["version"]:
+                existing.version, existing.data = message["version"], message["data"]
+        event = models.derive_event(message)
         if event is not None:
-            await tell.publish(event)
+            await publisher.publish(event)
 
     return FastStream(broker, logger=None)
 
 
-def desire() -> FastStream:
+def build_desired_state_app() -> FastStream:
     """Build the app that stores the desired state of the LMS."""
-    broker, session = connected(), sessions()
+    broker, session = create_broker(), create_session_factory()
 
-    @broker.subscriber(queue(EVENTS))
+    @broker.subscriber(quorum_queue(EVENTS))
     async def on_event(event: dict[str, Any]) -> None:
         async with session() as open_session, open_session.begin():
-            held = await open_session.get(Desired, (event["person_id"], event["key"]))
-            if held is None:
+            existing = await open_session.get(Desired, (event["person_id"], event["key"]))
+            if existing is None:
                 open_session.add(Desired(**event))
-            elif held.version < event["version"]:
-                held.version, held.data = event["version"], event["data"]
+            elif existing.version < event["version"]:
+                existing.version, existing.data = event["version"], event["data"]
 
     return FastStream(broker, logger=None)
 
@@ -99,7 +99,7 @@ def main() -> None:
     if role == "split":
         asyncio.run(split(Path(sys.argv[2])))
     else:
-        asyncio.run({"people": people, "desire": desire}[role]().run())
+        asyncio.run({"people": build_people_app, "desire": build_desired_state_app}[role]().run())
 
 
 if __name__ == "__main__":

@@ -11,7 +11,7 @@ from shared.esr.profile import load_profile
 from shared.esr.reader import check_structure, read_records
 
 # Entities for which the peers publish events; the few hierarchy records are only stored.
-PEOPLE = "person", "assignment"
+PERSON_ENTITIES = "person", "assignment"
 
 
 class Base(DeclarativeBase):
@@ -38,11 +38,11 @@ class Desired(Base):
     data: Mapped[dict[str, Any]] = mapped_column(JSON)
 
 
-def read(path: Path) -> Iterator[dict[str, Any]]:
+def read_messages(path: Path) -> Iterator[dict[str, Any]]:
     """Validate a file and yield its records as messages, using the bridge's reader so that parsing is equal."""
     profile = load_profile("esr-cstf")
-    found = check_structure(path, profile)
-    if found.faults:
+    structure = check_structure(path, profile)
+    if structure.faults:
         raise SystemExit("the file is not valid")
     for record in read_records(path, profile):
         entity = record.routing.partition(".")[0]
@@ -54,10 +54,10 @@ def _key(entity: str, fields: dict[str, str]) -> str:
     return fields[name]
 
 
-def event_of(message: dict[str, Any]) -> dict[str, Any] | None:
+def derive_event(message: dict[str, Any]) -> dict[str, Any] | None:
     """Return the event for a person, assignment or competence record, or None for any other."""
     data = message["data"]
-    if message["entity"] in PEOPLE:
+    if message["entity"] in PERSON_ENTITIES:
         return {"person_id": data["person_id"], "key": message["entity"], "version": message["version"], "data": data}
     if message["entity"] == "competency_element":
         return {"person_id": data["person_id"], "key": message["key"], "version": message["version"], "data": data}

@@ -14,12 +14,12 @@ from sqlalchemy.schema import CreateTable
 
 from bench.national import files
 from bench.national.peers.models import Base
-from bench.national.servers.database import Asker, execute
+from bench.national.servers.database import DatabaseClient, execute
 from bench.national.servers.queues import Queues
-from bench.national.servers.watching import until, watching
+from bench.national.servers.watching import monitor_processes, wait_until
 from bench.national.servers.world import START_SECONDS, Servers
 
-PATIENCE: Final = 3600.0
+TIMEOUT_SECONDS: Final = 3600.0
 MODULE: Final = "bench.national.peers"
 _CELERY: Final = ("-m", "celery", "-A", f"{MODULE}.celery_peer", "worker", "--loglevel", "ERROR", "--concurrency")
 WORKERS: Final[Mapping[str, tuple[tuple[str, ...], ...]]] = {
@@ -32,7 +32,7 @@ WORKERS: Final[Mapping[str, tuple[tuple[str, ...], ...]]] = {
 """The consumer processes of each peer."""
 
 
-def installed(peer: str) -> bool:
+def is_installed(peer: str) -> bool:
     """Return whether a peer's libraries are installed (dependency group ``bench``)."""
     return importlib.util.find_spec(peer) is not None
 
@@ -40,38 +40,40 @@ def installed(peer: str) -> bool:
 def run(servers: Servers, peer: str, records: int) -> dict[str, Any]:
     """Process a full file with a peer; return the rate until the desired state is complete."""
     folder = servers.folder / f"peer-{peer}"
-    one = files.write_full(folder, "901", files.people_for(records))
+    file = files.write_full(folder, "901", files.count_people_for(records))
     database = f"peer_{peer}"
     execute(servers.database.url, f"CREATE DATABASE {database}")
     url = servers.url(database)
-    execute(url, _tables())
+    execute(url, _build_ddl())
     environment = os.environ | {"PEER_DATABASE_URL": url, "PEER_BROKER_URL": servers.broker.url}
     environment["PYTHONPATH"] = os.pathsep.join(filter(None, (str(Path.cwd()), os.environ.get("PYTHONPATH"))))
-    queues, asker = Queues(servers.broker.url), Asker(url)
+    queues, db = Queues(servers.broker.url), DatabaseClient(url)
     names = (f"peer.{peer}.records", f"peer.{peer}.events")
     for name in names:
         queues.declare_plain(name)
     logs = [folder / f"{number}.log" for number in range(len(WORKERS[peer]))]
     workers = [_start(command, environment, log) for command, log in zip(WORKERS[peer], logs, strict=True)]
 
-    def at_work() -> bool:
+    def workers_ready() -> bool:
         for worker, log in zip(workers, logs, strict=True):
             if worker.poll() is not None:
                 raise SystemExit(f"a worker of {peer} ended:\n{log.read_text()[-2000:]}")
         return all(map(queues.consumers, names))
 
-    wanted = one.people * 2 + one.certifications + one.evidence
+    expected_rows = file.people * 2 + file.certifications + file.evidence
     try:
-        until("both workers at work", START_SECONDS, at_work)
+        wait_until("both workers at work", START_SECONDS, workers_ready)
         pids = {"people": workers[0].pid, "desire": workers[1].pid} | servers.pids()
-        with watching(pids) as watch:
+        with monitor_processes(pids) as watch:
             start = time.perf_counter()
-            splitter = _start(("-m", f"{MODULE}.{peer}_peer", "split", str(one.path)), environment, folder / "s.log")
+            splitter = _start(("-m", f"{MODULE}.{peer}_peer", "split", str(file.path)), environment, folder / "s.log")
             if splitter.wait():
                 raise SystemExit((folder / "s.log").read_text()[-2000:])
             split = time.perf_counter()
-            end = until(
-                "everything desired", PATIENCE, lambda: asker.value("SELECT count(*) FROM peer_desired") >= wanted
+            end = wait_until(
+                "everything desired",
+                TIMEOUT_SECONDS,
+                lambda: db.fetch_value("SELECT count(*) FROM peer_desired") >= expected_rows,
             )
     finally:
         for worker in workers:
@@ -81,13 +83,13 @@ def run(servers: Servers, peer: str, records: int) -> dict[str, Any]:
         for name in names:
             queues.delete(name)
         queues.close()
-        asker.close()
+        db.close()
         execute(servers.database.url, f"DROP DATABASE {database} WITH (FORCE)")
     return {
-        "records": one.records,
+        "records": file.records,
         "seconds": round(end - start, 3),
         "seconds until split": round(split - start, 3),
-        "per second": round(one.records / (end - start), 1),
+        "per second": round(file.records / (end - start), 1),
         "cpu seconds": watch.cpu,
         "peak MiB": watch.peaks(),
     }
@@ -98,6 +100,6 @@ def _start(command: tuple[str, ...], environment: Mapping[str, str], log: Path) 
         return subprocess.Popen([sys.executable, *command], env=environment, stdout=output, stderr=output)
 
 
-def _tables() -> str:
+def _build_ddl() -> str:
     dialect = postgresql.dialect()
     return ";".join(str(CreateTable(table).compile(dialect=dialect)) for table in Base.metadata.sorted_tables)

@@ -9,7 +9,7 @@ import asyncpg
 
 
 @asynccontextmanager
-async def connected(url: str) -> AsyncIterator[Any]:
+async def open_connection(url: str) -> AsyncIterator[Any]:
     """Yield a connection and close it afterwards."""
     connection = await asyncpg.connect(url)  # type: ignore[no-untyped-call]
     try:
@@ -22,13 +22,13 @@ def execute(url: str, statement: str) -> None:
     """Run one or more statements on a new connection."""
 
     async def run() -> None:
-        async with connected(url) as connection:
+        async with open_connection(url) as connection:
             await connection.execute(statement)
 
     asyncio.run(run())
 
 
-class Asker:
+class DatabaseClient:
     """A blocking client that reuses one connection and reconnects if it is lost."""
 
     def __init__(self, url: str) -> None:
@@ -36,19 +36,19 @@ class Asker:
         self._loop = asyncio.new_event_loop()
         self._connection: Any = None
 
-    def rows(self, query: str, *arguments: object) -> list[Any]:
-        return self._loop.run_until_complete(self._rows(query, *arguments))
+    def fetch_rows(self, query: str, *arguments: object) -> list[Any]:
+        return self._loop.run_until_complete(self._fetch(query, *arguments))
 
-    def value(self, query: str, *arguments: object) -> Any:  # noqa: ANN401 - whatever the query returns
+    def fetch_value(self, query: str, *arguments: object) -> Any:  # noqa: ANN401 - whatever the query returns
         """Return the single value of a query."""
-        return self.rows(query, *arguments)[0][0]
+        return self.fetch_rows(query, *arguments)[0][0]
 
     def close(self) -> None:
         if self._connection is not None:
             self._connection.terminate()
         self._loop.close()
 
-    async def _rows(self, query: str, *arguments: object) -> list[Any]:
+    async def _fetch(self, query: str, *arguments: object) -> list[Any]:
         if self._connection is not None:
             try:
                 return list(await self._connection.fetch(query, *arguments))

@@ -9,40 +9,52 @@ from contextlib import contextmanager
 from pathlib import Path
 from typing import Final
 
-RATE: Final = 50
+SAMPLES_PER_SECOND: Final = 50
 """Sampling rate; py-spy pauses the process for each sample."""
 
 SERVERS: Final = ("postgres", "rabbitmq")
 
 
-def program() -> str | None:
+def find_py_spy() -> str | None:
     """Return the path of py-spy, next to this interpreter or on PATH."""
-    beside = Path(sys.executable).with_name("py-spy")
-    return str(beside) if beside.exists() else shutil.which("py-spy")
+    sibling = Path(sys.executable).with_name("py-spy")
+    return str(sibling) if sibling.exists() else shutil.which("py-spy")
 
 
 @contextmanager
-def profiled(pids: Mapping[str, int], folder: Path | None) -> Iterator[None]:
+def profile_processes(pids: Mapping[str, int], folder: Path | None) -> Iterator[None]:
     """Profile the processes during the block, writing collapsed stacks and an SVG each, if given a folder."""
-    spy = program()
-    if folder is None or spy is None:
+    py_spy = find_py_spy()
+    if folder is None or py_spy is None:
         yield
         return
     folder.mkdir(parents=True, exist_ok=True)
-    spies = [
+    profilers = [
         subprocess.Popen(
-            [spy, "record", "--pid", str(pid), "--rate", str(RATE), "--format", form, "--output",
-             str(folder / f"{name}.{ending}"), "--nonblocking"],
-            stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL,
+            [
+                py_spy,
+                "record",
+                "--pid",
+                str(pid),
+                "--rate",
+                str(SAMPLES_PER_SECOND),
+                "--format",
+                output_format,
+                "--output",
+                str(folder / f"{name}.{extension}"),
+                "--nonblocking",
+            ],
+            stdout=subprocess.DEVNULL,
+            stderr=subprocess.DEVNULL,
         )
         for name, pid in pids.items()
         if name not in SERVERS
-        for form, ending in (("raw", "folded"), ("flamegraph", "svg"))
-    ]  # fmt: skip
+        for output_format, extension in (("raw", "folded"), ("flamegraph", "svg"))
+    ]
     try:
         yield
     finally:
-        for one in spies:
-            one.send_signal(signal.SIGINT)
-        for one in spies:
-            one.wait(60)
+        for profiler in profilers:
+            profiler.send_signal(signal.SIGINT)
+        for profiler in profilers:
+            profiler.wait(60)

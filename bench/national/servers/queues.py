@@ -12,13 +12,13 @@ from pamqp import commands
 from pamqp.base import Frame
 from pamqp.common import FieldTable
 
-from bench.national.servers.reading import Deliveries
-from bench.raw import RawClient, plain_message
+from bench.national.servers.reading import RawConsumer
+from bench.raw import RawClient, encode_plain_message
 from shared.messaging.topology import EVENTS, QUEUES, Topology
 
 TAP: Final = "bench.tap"
-TAPPED: Final = ("people.*", "competency.*")
-END: Final = b"{}"
+TAP_PATTERNS: Final = ("people.*", "competency.*")
+END_MARKER: Final = b"{}"
 """Body of a message that marks the end of the tap: RabbitMQ reports a stream's length only approximately."""
 
 
@@ -45,46 +45,46 @@ class Queues:
     def declare_plain(self, queue: str) -> None:
         """Declare a quorum queue as the peers' libraries do, so that it can be queried before they start."""
         arguments: FieldTable = {"x-queue-type": "quorum"}
-        self._say(commands.Queue.Declare(queue=queue, durable=True, arguments=arguments), commands.Queue.DeclareOk)
+        self._call(commands.Queue.Declare(queue=queue, durable=True, arguments=arguments), commands.Queue.DeclareOk)
 
     def consumers(self, queue: str) -> int:
         """Return how many consumers a queue has."""
-        said = self._client.ask(commands.Queue.Declare(queue=queue, passive=True), commands.Queue.DeclareOk)
-        return said.consumer_count or 0
+        reply = self._client.call(commands.Queue.Declare(queue=queue, passive=True), commands.Queue.DeclareOk)
+        return reply.consumer_count or 0
 
     def depth(self, queue: str) -> int:
         """Return how many messages are ready."""
-        said = self._client.ask(commands.Queue.Declare(queue=queue, passive=True), commands.Queue.DeclareOk)
-        return said.message_count or 0
+        reply = self._client.call(commands.Queue.Declare(queue=queue, passive=True), commands.Queue.DeclareOk)
+        return reply.message_count or 0
 
     def purge(self, *queues: str) -> None:
         for queue in queues:
-            self._client.ask(commands.Queue.Purge(queue=queue), commands.Queue.PurgeOk)
+            self._client.call(commands.Queue.Purge(queue=queue), commands.Queue.PurgeOk)
 
     def clear(self) -> None:
         """Delete the bridge's queues and the tap, so that the next bridge starts with a clean broker."""
-        for queue in (*(one.name for one in QUEUES), *(one.dead for one in QUEUES), TAP, "bench.raw"):
+        for queue in (*(spec.name for spec in QUEUES), *(spec.dead for spec in QUEUES), TAP, "bench.raw"):
             self.delete(queue)
 
     def delete(self, queue: str) -> None:
         """Delete a queue if it exists."""
-        self._client.ask(commands.Queue.Delete(queue=queue), commands.Queue.DeleteOk)
+        self._client.call(commands.Queue.Delete(queue=queue), commands.Queue.DeleteOk)
 
-    def tap(self) -> None:
+    def start_tap(self) -> None:
         """Start capturing events. The services need not be running yet."""
         kind = Topology().kind(EVENTS)
-        self._say(
+        self._call(
             commands.Exchange.Declare(exchange=EVENTS, exchange_type=kind, durable=True), commands.Exchange.DeclareOk
         )
         arguments: FieldTable = {"x-queue-type": "stream"}
-        self._say(commands.Queue.Declare(queue=TAP, durable=True, arguments=arguments), commands.Queue.DeclareOk)
-        for pattern in TAPPED:
-            self._say(commands.Queue.Bind(queue=TAP, exchange=EVENTS, routing_key=pattern), commands.Queue.BindOk)
+        self._call(commands.Queue.Declare(queue=TAP, durable=True, arguments=arguments), commands.Queue.DeclareOk)
+        for pattern in TAP_PATTERNS:
+            self._call(commands.Queue.Bind(queue=TAP, exchange=EVENTS, routing_key=pattern), commands.Queue.BindOk)
 
-    def heard(self) -> Iterator[tuple[str, bytes]]:
+    def read_tap(self) -> Iterator[tuple[str, bytes]]:
         """Yield (message id, body) of everything the tap has captured so far."""
-        self._client.publish([plain_message("", TAP, END)], [1])
-        yield from Deliveries(self._url).stream(TAP, END)
+        self._client.publish([encode_plain_message("", TAP, END_MARKER)], [1])
+        yield from RawConsumer(self._url).stream(TAP, END_MARKER)
 
-    def _say(self, method: Frame, answer: type[Frame]) -> None:
-        self._client.ask(method, answer)
+    def _call(self, method: Frame, reply_type: type[Frame]) -> None:
+        self._client.call(method, reply_type)

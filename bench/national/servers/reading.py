@@ -11,14 +11,14 @@ from pamqp.common import FieldTable
 from bench.raw import CHANNEL, RawClient
 
 PREFETCH: Final = 2_000
-EVERY: Final = 250
+ACK_BATCH_SIZE: Final = 250
 """Messages per acknowledgement."""
 
 _METHOD, _HEADER, _BODY = 1, 2, 3
 _DELIVER: Final = b"\x00\x3c\x00\x3c"
 
 
-class Deliveries(RawClient):
+class RawConsumer(RawClient):
     """A blocking consumer."""
 
     def drain(self, queue: str, count: int) -> float:
@@ -26,10 +26,10 @@ class Deliveries(RawClient):
         start = time.perf_counter()
         for _ in self._consume(queue, count, {}):
             pass
-        self.ask(commands.Queue.Declare(queue=queue, passive=True), commands.Queue.DeclareOk)  # every ack arrived
-        taken = time.perf_counter() - start
+        self.call(commands.Queue.Declare(queue=queue, passive=True), commands.Queue.DeclareOk)  # every ack arrived
+        elapsed = time.perf_counter() - start
         self.close()
-        return taken
+        return elapsed
 
     def stream(self, queue: str, end: bytes) -> Iterator[tuple[str, bytes]]:
         """Yield (message id, body) of the messages of a stream, up to the one whose body is ``end``."""
@@ -42,11 +42,11 @@ class Deliveries(RawClient):
         self.close()
 
     def _consume(self, queue: str, count: int, arguments: FieldTable) -> Iterator[tuple[bytes, bytes]]:
-        self.ask(commands.Basic.Qos(prefetch_count=PREFETCH), commands.Basic.QosOk)
-        self.ask(commands.Basic.Consume(queue=queue, arguments=arguments), commands.Basic.ConsumeOk)
-        done, tag, head, body, size = 0, b"", b"", b"", 0
-        while done < count:
-            kind, _, payload = self._read()
+        self.call(commands.Basic.Qos(prefetch_count=PREFETCH), commands.Basic.QosOk)
+        self.call(commands.Basic.Consume(queue=queue, arguments=arguments), commands.Basic.ConsumeOk)
+        received, tag, head, body, size = 0, b"", b"", b"", 0
+        while received < count:
+            kind, _, payload = self._read_frame()
             if kind == _METHOD:
                 if payload[:4] != _DELIVER:
                     raise SystemExit("the broker sent another method instead of a delivery")
@@ -58,7 +58,7 @@ class Deliveries(RawClient):
             elif kind == _BODY:
                 body += payload
             if kind in (_HEADER, _BODY) and len(body) >= size:
-                done += 1
+                received += 1
                 yield head, body
-                if done % EVERY == 0 or done == count:
-                    self._say(commands.Basic.Ack(int.from_bytes(tag, "big"), multiple=True), CHANNEL)
+                if received % ACK_BATCH_SIZE == 0 or received == count:
+                    self._send(commands.Basic.Ack(int.from_bytes(tag, "big"), multiple=True), CHANNEL)

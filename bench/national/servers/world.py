@@ -18,7 +18,7 @@ from typing import Any, Final
 import yaml
 
 from bench.national import files
-from bench.national.servers.database import Asker, execute
+from bench.national.servers.database import DatabaseClient, execute
 from bench.national.servers.queues import Queues
 from esrbridge.embedded import as_role
 from esrbridge.local import LocalPostgres, LocalRabbitMQ, postgres, rabbitmq
@@ -28,10 +28,10 @@ from shared.db.migrate import migrate_at
 from shared.db.releases import SERVICES
 
 TOKEN: Final = "a-token-of-this-benchmark-only"
-AWAY: Final = {"driver": "sandbox", "url": "http://127.0.0.1:9", "token_file": "lms-token"}
+UNREACHABLE_LMS: Final = {"driver": "sandbox", "url": "http://127.0.0.1:9", "token_file": "lms-token"}
 """An unreachable LMS. This is cheapest: outbound stores the desired state and retries every few minutes."""
 
-FILES: Final = {"driver": "files"}
+FILES_LMS: Final = {"driver": "files"}
 """A folder as the LMS: changes are written as CSV files, whose timestamps show when they left."""
 
 SCAN_SECONDS: Final = 2.0
@@ -42,7 +42,7 @@ START_SECONDS: Final = 600
 
 _STATEMENT: Final = re.compile(r"LOG:  (?:statement|execute [^:]*): (.*)")
 
-_numbers = itertools.count(1)
+_deployment_numbers = itertools.count(1)
 
 
 @dataclass
@@ -55,18 +55,18 @@ class Servers:
 
     def pids(self) -> dict[str, int]:
         """Return the servers' process ids by name, omitting any server that we did not start."""
-        found = {}
+        pids = {}
         postmaster = self.folder / "postgres" / "pgdata" / "postmaster.pid"
         if postmaster.exists():
-            found["postgres"] = int(postmaster.read_text().splitlines()[0])
+            pids["postgres"] = int(postmaster.read_text().splitlines()[0])
         if self.broker.node is not None:
-            found["rabbitmq"] = int((self.broker.node.folder / "server.pid").read_text())
-        return found
+            pids["rabbitmq"] = int((self.broker.node.folder / "server.pid").read_text())
+        return pids
 
     def url(self, database: str) -> str:
         return self.database.url.rpartition("/")[0] + f"/{database}"
 
-    def statements(self) -> list[str]:
+    def read_statements(self) -> list[str]:
         """Return the first line of every statement in the database log; statement logging must be on."""
         log = Cluster((self.folder / "postgres").resolve()).log.read_text(errors="replace")
         return _STATEMENT.findall(log)
@@ -81,14 +81,14 @@ class Servers:
 
 
 @contextmanager
-def servers(folder: Path) -> Iterator[Servers]:
+def start_servers(folder: Path) -> Iterator[Servers]:
     """Start a dedicated database server and broker node."""
     with postgres(folder / "postgres", prefer_wheel=True) as database, rabbitmq(folder / "rabbitmq") as broker:
         yield Servers(folder, database, broker)
 
 
 @dataclass
-class World:
+class Deployment:
     """A bridge with its own database and empty queues. Processes have names like ``people-2``."""
 
     servers: Servers
@@ -97,7 +97,7 @@ class World:
     url: str
     passwords: Mapping[str, str]
     queues: Queues
-    asker: Asker
+    db: DatabaseClient
     ports: dict[str, int] = field(default_factory=dict)
     processes: dict[str, subprocess.Popen[bytes]] = field(default_factory=dict)
 
@@ -114,10 +114,10 @@ class World:
         ``module`` is run instead of ``esrbridge serve``. ``settings`` are extra environment variables; an empty value
         unsets one.
         """
-        wanted = names or SERVICES
+        services = names or SERVICES
         started = [
             self._launch(service, number, module, settings or {})
-            for service in wanted
+            for service in services
             for number in range(1, 1 + (replicas or {}).get(service, 1))
         ]
         if wait:
@@ -131,7 +131,7 @@ class World:
         with (self.folder / f"{name}.log").open("wb") as log:
             self.processes[name] = subprocess.Popen(
                 [sys.executable, *command],
-                env={key: said for key, said in environment.items() if said}, stdout=log, stderr=log,
+                env={key: value for key, value in environment.items() if value}, stdout=log, stderr=log,
             )  # fmt: skip
         return name
 
@@ -150,57 +150,57 @@ class World:
         }
 
     def _wait_ready(self, names: Sequence[str]) -> None:
-        end = time.monotonic() + START_SECONDS
+        deadline = time.monotonic() + START_SECONDS
         for name in names:
-            while '"started"' not in self.log(name):
-                if time.monotonic() > end or self.processes[name].poll() is not None:
-                    raise SystemExit(f"{name} did not start:\n{self.log(name)[-2000:]}")
+            while '"started"' not in self.read_log(name):
+                if time.monotonic() > deadline or self.processes[name].poll() is not None:
+                    raise SystemExit(f"{name} did not start:\n{self.read_log(name)[-2000:]}")
                 time.sleep(0.1)
 
-    def log(self, name: str) -> str:
+    def read_log(self, name: str) -> str:
         return (self.folder / f"{name}.log").read_text(errors="replace")
 
-    def sizes(self) -> dict[str, float]:
+    def read_memory_mib(self) -> dict[str, float]:
         """Return each process's private memory in MiB, without file-backed pages, which the OS evicts at will."""
-        found = {}
+        memory = {}
         for name, process in self.processes.items():
             if process.poll() is not None:
-                raise SystemExit(f"{name} has ended:\n{self.log(name)[-2000:]}")
+                raise SystemExit(f"{name} has ended:\n{self.read_log(name)[-2000:]}")
             status = Path(f"/proc/{process.pid}/status").read_text().splitlines()
-            own = sum(int(line.split()[1]) for line in status if line.startswith(("RssAnon", "VmSwap")))
-            found[name] = round(own / 1024, 2)
-        return found
+            private_kib = sum(int(line.split()[1]) for line in status if line.startswith(("RssAnon", "VmSwap")))
+            memory[name] = round(private_kib / 1024, 2)
+        return memory
 
     def stop(self, *names: str) -> None:
         """Stop the named processes, or all of them."""
-        ending = {name: self.processes.pop(name) for name in names or tuple(self.processes)}
-        for process in ending.values():
+        stopping = {name: self.processes.pop(name) for name in names or tuple(self.processes)}
+        for process in stopping.values():
             process.terminate()
-        for process in ending.values():
+        for process in stopping.values():
             try:
                 process.wait(20)
             except subprocess.TimeoutExpired:
                 process.kill()
                 process.wait()
 
-    def ask(self, query: str, *arguments: object) -> list[Any]:
+    def query(self, sql: str, *arguments: object) -> list[Any]:
         """Run a query as the database administrator and return the rows."""
-        return self.asker.rows(query, *arguments)
+        return self.db.fetch_rows(sql, *arguments)
 
     def close(self) -> None:
         """Stop every process and close the database connection."""
         self.stop()
-        self.asker.close()
+        self.db.close()
 
 
 @contextmanager
-def world(servers: Servers, trusts: Mapping[str, Mapping[str, Any]]) -> Iterator[World]:
+def deploy_bridge(servers: Servers, trusts: Mapping[str, Mapping[str, Any]]) -> Iterator[Deployment]:
     """Set up a bridge for these trusts and their LMSs without starting it; stop its processes on exit."""
-    name = f"world_{next(_numbers)}"
+    name = f"world_{next(_deployment_numbers)}"
     folder = servers.folder / name
     folder.mkdir()
     (folder / "lms-token").write_text(TOKEN)
-    sections = [files.trust_section(vpd, dict(lms)) for vpd, lms in trusts.items()]
+    sections = [files.build_trust_section(vpd, dict(lms)) for vpd, lms in trusts.items()]
     (folder / "bridge.yaml").write_text(yaml.safe_dump({"trusts": sections}))
     passwords = {service: secrets.token_urlsafe(18) for service in SERVICES}
     execute(servers.database.url, f"CREATE DATABASE {name}")
@@ -208,11 +208,11 @@ def world(servers: Servers, trusts: Mapping[str, Mapping[str, Any]]) -> Iterator
     asyncio.run(migrate_at(url, passwords))
     queues = Queues(servers.broker.url)
     queues.clear()
-    made = World(servers, folder, name, url, passwords, queues, Asker(url))
+    deployment = Deployment(servers, folder, name, url, passwords, queues, DatabaseClient(url))
     try:
-        yield made
+        yield deployment
     finally:
-        made.close()
-        made.queues.clear()
-        made.queues.close()
+        deployment.close()
+        deployment.queues.clear()
+        deployment.queues.close()
         execute(servers.database.url, f"DROP DATABASE {name} WITH (FORCE)")

@@ -4,47 +4,56 @@ import time
 from typing import Any, Final
 
 from bench.national import files
-from bench.national.files import Written
+from bench.national.files import GeneratedFile
 from bench.national.servers.database import execute
-from bench.national.servers.watching import until, watching
-from bench.national.servers.world import AWAY, Servers, World, world
-from bench.national.stages.whole import PATIENCE, VPD, desired, hand_in
+from bench.national.servers.watching import monitor_processes, wait_until
+from bench.national.servers.world import UNREACHABLE_LMS, Deployment, Servers, deploy_bridge
+from bench.national.stages.whole import TIMEOUT_SECONDS, VPD, deliver_file, is_desired_state_complete
 from shared.accounting import Fate
 
-_FATES: Final = "SELECT fates FROM ingest.files WHERE vpd = $1 AND name = $2 AND status = 'complete'"
+_OUTCOMES_QUERY: Final = "SELECT fates FROM ingest.files WHERE vpd = $1 AND name = $2 AND status = 'complete'"
 
 
 def run(servers: Servers, records: int) -> dict[str, Any]:
     """Process a full file, then a second in which one record in a hundred differs."""
-    people = files.people_for(records)
-    with world(servers, {VPD: AWAY}) as bridge:
+    people = files.count_people_for(records)
+    with deploy_bridge(servers, {VPD: UNREACHABLE_LMS}) as bridge:
         bridge.start()
         written = [files.write_full(bridge.folder / "written", VPD, people, number) for number in (1, 2)]
         pids = {name: process.pid for name, process in bridge.processes.items()} | servers.pids()
         seconds, cpu = [], []
-        for one in written:
-            with watching(pids) as watch:
+        for file in written:
+            with monitor_processes(pids) as usage:
                 start = time.perf_counter()
-                hand_in(bridge, one)
-                until("every line accounted for", PATIENCE, lambda one=one: bool(_fates(bridge, one)))
-                seconds.append(until("everything desired", PATIENCE, lambda: desired(bridge, written[:1])) - start)
-            cpu.append(watch.cpu)
+                deliver_file(bridge, file)
+                wait_until(
+                    "every line accounted for", TIMEOUT_SECONDS, lambda file=file: bool(_count_outcomes(bridge, file))
+                )
+                seconds.append(
+                    wait_until(
+                        "everything desired", TIMEOUT_SECONDS, lambda: is_desired_state_complete(bridge, written[:1])
+                    )
+                    - start
+                )
+            cpu.append(usage.cpu)
             # PostgreSQL vacuums after this many new rows. In production it has weeks between full files.
             execute(servers.url(bridge.name), "VACUUM ANALYZE")
-        fates = _fates(bridge, written[1])
-        new = -(-people // files.SAME) * files.PER_PERSON
-        if (fates[Fate.APPLIED], fates[Fate.UNCHANGED]) != (new, written[1].records - new):
-            raise SystemExit(f"{new} records should be new, the others unchanged: {fates}")
+        outcomes = _count_outcomes(bridge, written[1])
+        changed = -(-people // files.CHANGED_ONE_IN) * files.RECORDS_PER_PERSON
+        if (outcomes[Fate.APPLIED], outcomes[Fate.UNCHANGED]) != (changed, written[1].records - changed):
+            raise SystemExit(f"{changed} records should be new, the others unchanged: {outcomes}")
     return {
         "records": written[1].records,
-        "seconds": [round(one, 3) for one in seconds],
+        "seconds": [round(duration, 3) for duration in seconds],
         "times as fast": round(seconds[0] / seconds[1], 2),
         "cpu seconds": cpu,
         "times less cpu": round(sum(cpu[0].values()) / sum(cpu[1].values()), 2),
     }
 
 
-def _fates(bridge: World, one: Written) -> dict[int, int]:
+def _count_outcomes(bridge: Deployment, file: GeneratedFile) -> dict[int, int]:
     """Return the number of lines with each outcome; empty until the file is complete."""
-    rows = bridge.ask(f"SELECT key, value FROM ({_FATES}) f, jsonb_each_text(f.fates)", one.vpd, one.path.name)
+    rows = bridge.query(
+        f"SELECT key, value FROM ({_OUTCOMES_QUERY}) f, jsonb_each_text(f.fates)", file.vpd, file.path.name
+    )
     return {int(key): int(value) for key, value in rows}

@@ -5,59 +5,61 @@ from collections.abc import Callable
 from typing import Any, Final
 
 from bench.national import files
-from bench.national.files import Written
-from bench.national.proof import prove
-from bench.national.servers.watching import until
-from bench.national.servers.world import AWAY, Servers, World, world
-from bench.national.stages.whole import PATIENCE, all_have, desired, hand_in
+from bench.national.files import GeneratedFile
+from bench.national.proof import verify_run
+from bench.national.servers.watching import wait_until
+from bench.national.servers.world import UNREACHABLE_LMS, Deployment, Servers, deploy_bridge
+from bench.national.stages.whole import TIMEOUT_SECONDS, all_have_status, deliver_file, is_desired_state_complete
 
-ARRIVING: Final = 3
+TRUSTS_PER_OUTAGE: Final = 3
 """Trusts whose full file arrives in each outage."""
 
-FIRST: Final = 901
+FIRST_VPD: Final = 901
 
 
 def run(servers: Servers, records: int, outage: float) -> dict[str, Any]:
     """Process one file as a baseline, then files for three more trusts in each outage of ``outage`` seconds."""
-    vpds = [str(FIRST + number) for number in range(1 + 2 * ARRIVING)]
-    with world(servers, dict.fromkeys(vpds, AWAY)) as bridge:
-        bridge.queues.tap()
+    vpds = [str(FIRST_VPD + number) for number in range(1 + 2 * TRUSTS_PER_OUTAGE)]
+    with deploy_bridge(servers, dict.fromkeys(vpds, UNREACHABLE_LMS)) as bridge:
+        bridge.queues.start_tap()
         bridge.start()
-        people = files.people_for(records)
+        people = files.count_people_for(records)
         written = [files.write_full(bridge.folder / "written", vpd, people) for vpd in vpds]
         start = time.perf_counter()
-        hand_in(bridge, written[0])
-        undisturbed = records / (_caught_up(bridge, written[:1]) - start)
-        told: dict[str, Any] = {"records of a file": written[0].records, "outage seconds": outage}
-        told["undisturbed per second"] = round(undisturbed, 1)
+        deliver_file(bridge, written[0])
+        undisturbed = records / (_wait_until_caught_up(bridge, written[:1]) - start)
+        figures: dict[str, Any] = {"records of a file": written[0].records, "outage seconds": outage}
+        figures["undisturbed per second"] = round(undisturbed, 1)
         done = 1
-        for name, cut in (("database", servers.kill_database), ("broker", lambda: _kill_broker(servers, bridge))):
-            arriving = written[done : done + ARRIVING]
-            done += ARRIVING
-            back = _outage(bridge, arriving, outage, cut)
-            drained = _caught_up(bridge, written[:done]) - back
-            rate = sum(one.records for one in arriving) / drained
-            told[name] = {
-                "records": sum(one.records for one in arriving),
+        for name, kill in (("database", servers.kill_database), ("broker", lambda: _kill_broker(servers, bridge))):
+            arriving = written[done : done + TRUSTS_PER_OUTAGE]
+            done += TRUSTS_PER_OUTAGE
+            restarted_at = _simulate_outage(bridge, arriving, outage, kill)
+            drained = _wait_until_caught_up(bridge, written[:done]) - restarted_at
+            rate = sum(file.records for file in arriving) / drained
+            figures[name] = {
+                "records": sum(file.records for file in arriving),
                 "seconds to drain": round(drained, 2),
                 "per second": round(rate, 1),
                 "of undisturbed": round(rate / undisturbed, 3),
             }
-        told["counted"] = prove(bridge, written, again=True)
-    return told
+        figures["counted"] = verify_run(bridge, written, allow_duplicates=True)
+    return figures
 
 
-def _outage(bridge: World, arriving: list[Written], seconds: float, cut: Callable[[], Callable[[], None]]) -> float:
+def _simulate_outage(
+    bridge: Deployment, arriving: list[GeneratedFile], seconds: float, kill: Callable[[], Callable[[], None]]
+) -> float:
     """Kill a server, deliver files and restart it; return the time at which it was back."""
-    restart = cut()
-    for one in arriving:
+    restart = kill()
+    for file in arriving:
         time.sleep(seconds / len(arriving))
-        hand_in(bridge, one)
+        deliver_file(bridge, file)
     restart()
     return time.perf_counter()
 
 
-def _kill_broker(servers: Servers, bridge: World) -> Callable[[], None]:
+def _kill_broker(servers: Servers, bridge: Deployment) -> Callable[[], None]:
     servers.broker.kill()
 
     def restart() -> None:
@@ -67,6 +69,6 @@ def _kill_broker(servers: Servers, bridge: World) -> Callable[[], None]:
     return restart
 
 
-def _caught_up(bridge: World, written: list[Written]) -> float:
-    until("every line accounted for", PATIENCE, lambda: all_have(bridge, written, "complete"), 0.25)
-    return until("everything desired", PATIENCE, lambda: desired(bridge, written))
+def _wait_until_caught_up(bridge: Deployment, written: list[GeneratedFile]) -> float:
+    wait_until("every line accounted for", TIMEOUT_SECONDS, lambda: all_have_status(bridge, written, "complete"), 0.25)
+    return wait_until("everything desired", TIMEOUT_SECONDS, lambda: is_desired_state_complete(bridge, written))

@@ -17,12 +17,12 @@ from shared.platform.service.runtime import serve
 NAME: Final = "clock"
 
 
-def move(folder: Path, moment: datetime) -> None:
+def set_clock(folder: Path, now: datetime) -> None:
     """Atomically set the clock of all services that use this folder."""
-    coming = folder / f"{NAME}.next"
-    coming.touch()
-    os.utime(coming, (moment.timestamp(), moment.timestamp()))
-    coming.replace(folder / NAME)
+    staged = folder / f"{NAME}.next"
+    staged.touch()
+    os.utime(staged, (now.timestamp(), now.timestamp()))
+    staged.replace(folder / NAME)
 
 
 if __name__ == "__main__":

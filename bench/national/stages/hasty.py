@@ -9,19 +9,19 @@ from typing import Final
 
 from shared.platform.service.runtime import serve
 
-HASTE: Final = 200
+SPEEDUP: Final = 200
 
 
-def hasten() -> None:
+def shorten_intervals() -> None:
     """Shorten our polling intervals: the module constants whose names end with INTERVAL_SECONDS."""
     for name, module in list(sys.modules.items()):
         if name.startswith(("shared.", "services.")):
             for key, value in list(vars(module).items()):
                 if key.endswith("INTERVAL_SECONDS") and isinstance(value, float) and value >= 60:
-                    setattr(module, key, value / HASTE)
+                    setattr(module, key, value / SPEEDUP)
 
 
 if __name__ == "__main__":
     main = import_module(f"services.{sys.argv[1]}.main")
-    hasten()
+    shorten_intervals()
     serve(main.NAME, main.build)

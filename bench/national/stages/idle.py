@@ -8,22 +8,22 @@ from typing import Any, Final
 
 from bench.national import files
 from bench.national.servers.database import execute
-from bench.national.servers.watching import until, watching
-from bench.national.servers.world import FILES, Servers, World, world
-from bench.national.stages.whole import hand_in
+from bench.national.servers.watching import monitor_processes, wait_until
+from bench.national.servers.world import FILES_LMS, Deployment, Servers, deploy_bridge
+from bench.national.stages.whole import deliver_file
 
-FIRST: Final = 101
+FIRST_VPD: Final = 101
 PEOPLE: Final = 10
-PATIENCE: Final = 1800.0
+TIMEOUT_SECONDS: Final = 1800.0
 """Time allowed for the first files."""
 
-SETTLING: Final = 90.0
+WARM_UP_SECONDS: Final = 90.0
 """Unmeasured time after loading, for each trust's first scheduled tasks and last LMS polls."""
 
 RUNNING_CLOCK: Final = {"ESRBRIDGE_NOW": ""}
 """Use the real clock, so that minutely and daily tasks are included in the cost."""
 
-_AT_WORK: Final = """
+_IS_BUSY_QUERY: Final = """
 SELECT (SELECT count(*) FROM ingest.files WHERE status = 'complete') < $1
     OR EXISTS (SELECT FROM outbound.accounts WHERE dirty OR seen IS NULL)
     OR EXISTS (SELECT FROM outbound.deliveries WHERE state = 'wanted') AS is_so
@@ -32,41 +32,43 @@ SELECT (SELECT count(*) FROM ingest.files WHERE status = 'complete') < $1
 
 def run(servers: Servers, trusts: int, seconds: float) -> dict[str, Any]:
     """Leave the trusts idle after their first file; return CPU use and statements per second."""
-    with world(servers, sites(trusts)) as bridge:
+    with deploy_bridge(servers, build_lms_settings(trusts)) as bridge:
         execute(servers.database.url, f"ALTER DATABASE {bridge.name} SET log_statement = 'all'")
         bridge.start(settings=RUNNING_CLOCK)
-        bring_people(bridge, trusts)
-        time.sleep(SETTLING)
+        load_people(bridge, trusts)
+        time.sleep(WARM_UP_SECONDS)
         pids = {name: process.pid for name, process in bridge.processes.items()} | servers.pids()
-        with watching(pids) as watch:
-            before, start = len(servers.statements()), time.monotonic()
+        with monitor_processes(pids) as usage:
+            before, start = len(servers.read_statements()), time.monotonic()
             time.sleep(seconds)
-            said, lasted = servers.statements()[before:], time.monotonic() - start
-    used = {name: round(one / lasted, 4) for name, one in watch.cpu.items()}
+            statements, elapsed = servers.read_statements()[before:], time.monotonic() - start
+    used = {name: round(cpu / elapsed, 4) for name, cpu in usage.cpu.items()}
     return {
         "trusts": trusts,
         "cores": used,
-        "cores of the services": round(sum(one for name, one in used.items() if name not in servers.pids()), 4),
-        "statements per second": round(len(said) / lasted, 1),
-        "most frequent": _frequent(said),
+        "cores of the services": round(sum(cpu for name, cpu in used.items() if name not in servers.pids()), 4),
+        "statements per second": round(len(statements) / elapsed, 1),
+        "most frequent": _count_most_frequent(statements),
     }
 
 
-def sites(trusts: int) -> dict[str, dict[str, str]]:
+def build_lms_settings(trusts: int) -> dict[str, dict[str, str]]:
     """Return the LMS settings of each trust, by VPD."""
-    return {str(FIRST + number): FILES for number in range(trusts)}
+    return {str(FIRST_VPD + number): FILES_LMS for number in range(trusts)}
 
 
-def bring_people(bridge: World, trusts: int) -> None:
+def load_people(bridge: Deployment, trusts: int) -> None:
     """Deliver each trust's first file and wait until all of it is in the LMS."""
-    for vpd in sites(trusts):
-        hand_in(bridge, files.write_full(bridge.folder / "written", vpd, PEOPLE))
-    until("every trust's first file", PATIENCE, lambda: not bridge.ask(_AT_WORK, trusts)[0]["is_so"])
+    for vpd in build_lms_settings(trusts):
+        deliver_file(bridge, files.write_full(bridge.folder / "written", vpd, PEOPLE))
+    wait_until(
+        "every trust's first file", TIMEOUT_SECONDS, lambda: not bridge.query(_IS_BUSY_QUERY, trusts)[0]["is_so"]
+    )
 
 
-def _frequent(said: list[str], most: int = 40) -> dict[str, int]:
+def _count_most_frequent(statements: list[str], limit: int = 40) -> dict[str, int]:
     """Count the most frequent statements, ignoring the driver's prepared-statement names."""
-    found: dict[str, int] = {}
-    for one in said:
-        found[one] = found.get(one, 0) + 1
-    return dict(sorted(found.items(), key=lambda pair: -pair[1])[:most])
+    counts: dict[str, int] = {}
+    for statement in statements:
+        counts[statement] = counts.get(statement, 0) + 1
+    return dict(sorted(counts.items(), key=lambda pair: -pair[1])[:limit])

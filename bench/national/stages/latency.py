@@ -12,15 +12,15 @@ from pathlib import Path
 from typing import Any, Final
 
 from bench.national import files
-from bench.national.files import Written
-from bench.national.servers.watching import until
-from bench.national.servers.world import AWAY, FILES, Servers, World, world
-from bench.national.stages.whole import PATIENCE, VPD, hand_in
+from bench.national.files import GeneratedFile
+from bench.national.servers.watching import wait_until
+from bench.national.servers.world import FILES_LMS, UNREACHABLE_LMS, Deployment, Servers, deploy_bridge
+from bench.national.stages.whole import TIMEOUT_SECONDS, VPD, deliver_file
 
-SMALL: Final = "902"
+SMALL_VPD: Final = "902"
 PEOPLE: Final = 1_000
 RECORDS: Final = 300
-SECONDS: Final = 300.0
+MAX_LATENCY_SECONDS: Final = 300.0
 """A changes file that takes longer than this ends the run."""
 
 _COMPLETE: Final = "SELECT 1 FROM ingest.files WHERE vpd = $1 AND name = $2 AND status = 'complete'"
@@ -28,84 +28,96 @@ _COMPLETE: Final = "SELECT 1 FROM ingest.files WHERE vpd = $1 AND name = $2 AND 
 
 def run(servers: Servers, quiet: int, beside: int, full: int) -> dict[str, Any]:
     """Measure ``quiet`` files, then up to ``beside`` while another trust's full file of ``full`` records runs."""
-    lms = {VPD: AWAY, SMALL: FILES | {"batch": "5000"}}
-    with world(servers, lms) as bridge:
+    lms = {VPD: UNREACHABLE_LMS, SMALL_VPD: FILES_LMS | {"batch": "5000"}}
+    with deploy_bridge(servers, lms) as bridge:
         bridge.start()
-        _settle(bridge, files.write_full(bridge.folder / "written", SMALL, PEOPLE))
+        _load_full_file(bridge, files.write_full(bridge.folder / "written", SMALL_VPD, PEOPLE))
         numbers = iter(range(2, 1_000_000))
-        alone = [_one(bridge, next(numbers)) for _ in range(quiet)]
-        large = files.write_full(bridge.folder / "written", VPD, files.people_for(full))
-        hand_in(bridge, large)
-        until("the full file on its way", PATIENCE, lambda: _has(bridge, large, "splitting", "split", "complete"), 0.02)
-        crowded: list[tuple[float, float]] = []
-        start, over = time.perf_counter(), False
-        while len(crowded) < beside and not over:
-            taken = _one(bridge, next(numbers))
-            over = _has(bridge, large, "complete")
-            if not over or not crowded:
-                crowded.append(taken)
-        lasted = time.perf_counter() - start
+        alone = [_measure_changes_file(bridge, next(numbers)) for _ in range(quiet)]
+        large = files.write_full(bridge.folder / "written", VPD, files.count_people_for(full))
+        deliver_file(bridge, large)
+        wait_until(
+            "the full file on its way",
+            TIMEOUT_SECONDS,
+            lambda: _has_status(bridge, large, "splitting", "split", "complete"),
+            0.02,
+        )
+        concurrent: list[tuple[float, float]] = []
+        start, finished = time.perf_counter(), False
+        while len(concurrent) < beside and not finished:
+            latency = _measure_changes_file(bridge, next(numbers))
+            finished = _has_status(bridge, large, "complete")
+            if not finished or not concurrent:
+                concurrent.append(latency)
+        elapsed = time.perf_counter() - start
     return {
         "records": RECORDS,
         "full file": large.records,
-        "full file outlasted them": not over,
-        "seconds beside": round(lasted, 1),
-        "quiet": _told(alone),
-        "beside": _told(crowded),
+        "full file outlasted them": not finished,
+        "seconds beside": round(elapsed, 1),
+        "quiet": _summarise(alone),
+        "beside": _summarise(concurrent),
     }
 
 
-def _settle(bridge: World, one: Written) -> None:
+def _load_full_file(bridge: Deployment, file: GeneratedFile) -> None:
     """Deliver the small trust's full file and wait until its LMS has everything."""
-    hand_in(bridge, one)
-    until("the small full file complete", PATIENCE, lambda: bool(bridge.ask(_COMPLETE, one.vpd, one.path.name)))
-    rows = one.people + one.certifications + one.evidence
-    until("the small trust's LMS filled", SECONDS, lambda: _rows(bridge) >= rows)
+    deliver_file(bridge, file)
+    wait_until(
+        "the small full file complete", TIMEOUT_SECONDS, lambda: bool(bridge.query(_COMPLETE, file.vpd, file.path.name))
+    )
+    rows = file.people + file.certifications + file.evidence
+    wait_until("the small trust's LMS filled", MAX_LATENCY_SECONDS, lambda: _count_lms_rows(bridge) >= rows)
 
 
-def _one(bridge: World, number: int) -> tuple[float, float]:
+def _measure_changes_file(bridge: Deployment, number: int) -> tuple[float, float]:
     """Deliver a changes file; return the ms to its last effect, from arrival and from its first line."""
-    shutil.rmtree(_out(bridge), ignore_errors=True)
-    one = files.write_changes(bridge.folder / "written", SMALL, number, PEOPLE, RECORDS)
-    rows = one.people + one.certifications + one.evidence
+    shutil.rmtree(_lms_folder(bridge), ignore_errors=True)
+    file = files.write_changes(bridge.folder / "written", SMALL_VPD, number, PEOPLE, RECORDS)
+    rows = file.people + file.certifications + file.evidence
     start = time.time()
-    hand_in(bridge, one)
-    until(f"effects of changes file {number}", SECONDS, lambda: _rows(bridge) >= rows, 0.004)
-    end = max(path.stat().st_mtime for path in _out(bridge).glob("*.csv"))
-    (row,) = bridge.ask(
+    deliver_file(bridge, file)
+    wait_until(f"effects of changes file {number}", MAX_LATENCY_SECONDS, lambda: _count_lms_rows(bridge) >= rows, 0.004)
+    end = max(path.stat().st_mtime for path in _lms_folder(bridge).glob("*.csv"))
+    (row,) = bridge.query(
         "SELECT extract(epoch FROM last_turn)::float8 AS first FROM ingest.files WHERE vpd = $1 AND name = $2",
-        SMALL, one.path.name,
+        SMALL_VPD, file.path.name,
     )  # fmt: skip
-    until("the changes file complete", SECONDS, lambda: bool(bridge.ask(_COMPLETE, SMALL, one.path.name)), 0.01)
+    wait_until(
+        "the changes file complete",
+        MAX_LATENCY_SECONDS,
+        lambda: bool(bridge.query(_COMPLETE, SMALL_VPD, file.path.name)),
+        0.01,
+    )
     return 1000 * (end - start), 1000 * (end - row["first"])
 
 
-def _out(bridge: World) -> Path:
-    return bridge.folder / SMALL / "to-lms"
+def _lms_folder(bridge: Deployment) -> Path:
+    return bridge.folder / SMALL_VPD / "to-lms"
 
 
-def _rows(bridge: World) -> int:
+def _count_lms_rows(bridge: Deployment) -> int:
     """Count the rows written for the LMS, excluding each file's header."""
-    return sum(path.read_bytes().count(b"\n") - 1 for path in _out(bridge).glob("*.csv"))
+    return sum(path.read_bytes().count(b"\n") - 1 for path in _lms_folder(bridge).glob("*.csv"))
 
 
-def _has(bridge: World, one: Written, *statuses: str) -> bool:
-    rows = bridge.ask("SELECT status FROM ingest.files WHERE vpd = $1 AND name = $2", one.vpd, one.path.name)
+def _has_status(bridge: Deployment, file: GeneratedFile, *statuses: str) -> bool:
+    rows = bridge.query("SELECT status FROM ingest.files WHERE vpd = $1 AND name = $2", file.vpd, file.path.name)
     return bool(rows) and rows[0]["status"] in statuses
 
 
-def _told(taken: list[tuple[float, float]]) -> dict[str, Any]:
-    from_file, from_line = (sorted(column) for column in zip(*taken, strict=True))
+def _summarise(latencies: list[tuple[float, float]]) -> dict[str, Any]:
+    from_file, from_line = (sorted(column) for column in zip(*latencies, strict=True))
     return {
-        "files": len(taken),
-        "p50 ms": _share(from_line, 0.50),
-        "p99 ms": _share(from_line, 0.99),
-        "p50 ms from file": _share(from_file, 0.50),
-        "p99 ms from file": _share(from_file, 0.99),
-        "all": [[round(one, 1) for one in pair] for pair in taken],
+        "files": len(latencies),
+        "p50 ms": _percentile(from_line, 0.50),
+        "p99 ms": _percentile(from_line, 0.99),
+        "p50 ms from file": _percentile(from_file, 0.50),
+        "p99 ms from file": _percentile(from_file, 0.99),
+        "all": [[round(value, 1) for value in pair] for pair in latencies],
     }
 
 
-def _share(ordered: list[float], share: float) -> float:
+def _percentile(ordered: list[float], share: float) -> float:
     """Return the nearest-rank percentile of sorted values."""
     return round(ordered[math.ceil(share * len(ordered)) - 1], 1)

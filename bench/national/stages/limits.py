@@ -4,20 +4,20 @@ import asyncio
 import time
 from typing import Any, Final
 
-from bench.national.servers.database import connected
+from bench.national.servers.database import open_connection
 from bench.national.servers.queues import Queues
-from bench.national.servers.reading import Deliveries
-from bench.raw import RawClient, plain_message
+from bench.national.servers.reading import RawConsumer
+from bench.raw import RawClient, encode_plain_message
 
 QUEUE: Final = "bench.raw"
 WINDOW: Final = 500
-TOGETHER: Final = 20
+BUNDLE_SIZE: Final = 20
 """Records per bundled message, to show the cost of sending one message per record."""
 
 BODY: Final = b"x" * 300
 
 
-def raw_publish(url: str, count: int, together: int = 1) -> float:
+def raw_publish(url: str, count: int, bundle_size: int = 1) -> float:
     """Publish ``count`` 300-byte records to a quorum queue, persistent and confirmed; return the rate.
 
     ``bundle_size`` is the number of records per message.
@@ -26,13 +26,13 @@ def raw_publish(url: str, count: int, together: int = 1) -> float:
     queues = Queues(url)
     queues.declare(QUEUE)
     queues.purge(QUEUE)
-    messages = WINDOW // together
-    window = plain_message("", QUEUE, BODY * together) * messages
+    messages = WINDOW // bundle_size
+    window = encode_plain_message("", QUEUE, BODY * bundle_size) * messages
     windows = -(-count // WINDOW)
-    taken = client.publish([window] * windows, [messages] * windows)
+    elapsed = client.publish([window] * windows, [messages] * windows)
     client.close()
     queues.close()
-    return windows * WINDOW / taken
+    return windows * WINDOW / elapsed
 
 
 def raw_consume(url: str) -> float:
@@ -40,7 +40,7 @@ def raw_consume(url: str) -> float:
     queues = Queues(url)
     count = queues.depth(QUEUE)
     queues.close()
-    return count / Deliveries(url).drain(QUEUE, count)
+    return count / RawConsumer(url).drain(QUEUE, count)
 
 
 def bare_copy(url: str, count: int) -> float:
@@ -49,30 +49,30 @@ def bare_copy(url: str, count: int) -> float:
 
 
 async def _copy(url: str, count: int) -> float:
-    async with connected(url) as connection:
-        await connection.execute(_TABLE)
-        said = '{"said": "' + "x" * 280 + '"}'
-        rows = [("901", "competency_element", str(number), 1, number, said) for number in range(count)]
+    async with open_connection(url) as connection:
+        await connection.execute(_CREATE_TABLE)
+        payload = '{"said": "' + "x" * 280 + '"}'
+        rows = [("901", "competency_element", str(number), 1, number, payload) for number in range(count)]
         start = time.perf_counter()
         for first in range(0, count, WINDOW):
             await connection.copy_records_to_table("bench_copy", records=rows[first : first + WINDOW])
-        taken = time.perf_counter() - start
+        elapsed = time.perf_counter() - start
         await connection.execute("DROP TABLE bench_copy")
-        return count / taken
+        return count / elapsed
 
 
 def run(url: str, database: str, count: int) -> dict[str, Any]:
     """Measure the limits."""
     return {
         "messages": count,
-        "bundled per second": round(raw_publish(url, count, TOGETHER), 1),
+        "bundled per second": round(raw_publish(url, count, BUNDLE_SIZE), 1),
         "publish per second": round(raw_publish(url, count), 1),
         "consume per second": round(raw_consume(url), 1),
         "copy per second": round(bare_copy(database, count), 1),
     }
 
 
-_TABLE: Final = """
+_CREATE_TABLE: Final = """
 DROP TABLE IF EXISTS bench_copy;
 CREATE TABLE bench_copy (vpd text, entity text, key text, file_no bigint, line int, data jsonb,
     PRIMARY KEY (vpd, entity, key))

@@ -11,8 +11,8 @@ from functools import partial
 from typing import Any, Final
 
 from bench.national import files
-from bench.national.servers.watching import until, watching
-from bench.national.servers.world import SCAN_SECONDS, Servers, World, world
+from bench.national.servers.watching import monitor_processes, wait_until
+from bench.national.servers.world import SCAN_SECONDS, Deployment, Servers, deploy_bridge
 from bench.national.stages import clocked, idle
 from shared.common.clock import LONDON
 
@@ -30,31 +30,31 @@ SELECT NOT EXISTS (SELECT FROM ({_STEPS}) steps WHERE state <> 'done' AND due_at
 def run(servers: Servers, trusts: int, days: int) -> Iterator[dict[str, Any]]:
     """Simulate ``days`` days after a warm-up day that loads everything; yield the results after each."""
     first = datetime.fromisoformat(files.NOW).replace(tzinfo=LONDON)
-    with world(servers, idle.sites(trusts)) as bridge:
-        clocked.move(bridge.folder, first)
+    with deploy_bridge(servers, idle.build_lms_settings(trusts)) as bridge:
+        clocked.set_clock(bridge.folder, first)
         bridge.start(module=clocked.__name__, settings=idle.RUNNING_CLOCK)
-        idle.bring_people(bridge, trusts)
-        _live(bridge, first)
-        sizes, before, cpu = [bridge.sizes()], bridge.asker.value(_DONE), []
+        idle.load_people(bridge, trusts)
+        _simulate_day(bridge, first)
+        sizes, before, cpu = [bridge.read_memory_mib()], bridge.db.fetch_value(_DONE), []
         for day in range(1, days + 1):
-            with watching({name: process.pid for name, process in bridge.processes.items()}) as watch:
-                _live(bridge, first + timedelta(days=day))
-            cpu.append(round(sum(watch.cpu.values()), 1))
-            sizes.append(bridge.sizes())
+            with monitor_processes({name: process.pid for name, process in bridge.processes.items()}) as usage:
+                _simulate_day(bridge, first + timedelta(days=day))
+            cpu.append(round(sum(usage.cpu.values()), 1))
+            sizes.append(bridge.read_memory_mib())
             yield {
                 "trusts": trusts,
                 "days": day,
-                "steps": bridge.asker.value(_DONE) - before,
+                "steps": bridge.db.fetch_value(_DONE) - before,
                 "cpu seconds": cpu,
-                "MiB": {name: [one[name] for one in sizes] for name in sizes[0]},
+                "MiB": {name: [reading[name] for reading in sizes] for name in sizes[0]},
             }
 
 
-def _live(bridge: World, since: datetime) -> None:
+def _simulate_day(bridge: Deployment, since: datetime) -> None:
     """Simulate one day. A step that fails or is skipped ends the run."""
     for hour in range(1, 25):
         now = since + timedelta(hours=hour)
-        clocked.move(bridge.folder, now)
+        clocked.set_clock(bridge.folder, now)
         time.sleep(SCAN_SECONDS)  # let tasks outside the scheduler see this hour too
-        all_done = partial(bridge.asker.value, _ALL_DONE, now, now.date())
-        until(f"what is due by {now:%A %H:%M}", idle.PATIENCE, all_done, pause=1)
+        all_done = partial(bridge.db.fetch_value, _ALL_DONE, now, now.date())
+        wait_until(f"what is due by {now:%A %H:%M}", idle.TIMEOUT_SECONDS, all_done, interval=1)

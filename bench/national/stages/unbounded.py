@@ -9,8 +9,8 @@ from services.ingest import main
 from services.ingest.splitting import splitter
 from shared.platform.service.runtime import serve
 
-FOREVER: Final = 100_000_000
+UNLIMITED: Final = 100_000_000
 
 if __name__ == "__main__":
-    splitter.MAX_IN_FLIGHT = splitter.MAX_IN_FLIGHT_SHARED = FOREVER  # type: ignore[misc]
+    splitter.MAX_IN_FLIGHT = splitter.MAX_IN_FLIGHT_SHARED = UNLIMITED  # type: ignore[misc]
     serve(main.NAME, main.build)

@@ -8,22 +8,22 @@ import time
 from collections.abc import Iterator
 from typing import Any, Final
 
-from bench.national.goals import WEEK
-from bench.national.servers.world import SCAN_SECONDS, Servers, World, world
-from bench.national.stages.hasty import HASTE
-from bench.national.stages.idle import RUNNING_CLOCK, bring_people, sites
+from bench.national.goals import WEEK_DAYS
+from bench.national.servers.world import SCAN_SECONDS, Deployment, Servers, deploy_bridge
+from bench.national.stages.hasty import SPEEDUP
+from bench.national.stages.idle import RUNNING_CLOCK, build_lms_settings, load_people
 
 TRUSTS: Final = 1
-SETTLING: Final = 60.0
+WARM_UP_SECONDS: Final = 60.0
 """Time for a service to finish loading everything that it loads only once."""
 
-USUAL: Final = 60.0
+BASELINE_SECONDS: Final = 60.0
 """How long the normal transaction rate is measured for."""
 
-PART: Final = 60.0
+READING_SECONDS: Final = 60.0
 """Time between two memory readings."""
 
-DAY: Final = 86_400
+SECONDS_PER_DAY: Final = 86_400
 _TRANSACTIONS: Final = "SELECT xact_commit FROM pg_stat_database WHERE datname = current_database()"
 
 
@@ -32,28 +32,28 @@ def run(servers: Servers, seconds: float) -> Iterator[dict[str, Any]]:
 
     The run takes hours, so partial results are yielded after each reading.
     """
-    with world(servers, sites(TRUSTS)) as bridge:
+    with deploy_bridge(servers, build_lms_settings(TRUSTS)) as bridge:
         bridge.start(settings=RUNNING_CLOCK)
-        bring_people(bridge, TRUSTS)
-        time.sleep(SETTLING)
-        usual = _rate(bridge, USUAL)
+        load_people(bridge, TRUSTS)
+        time.sleep(WARM_UP_SECONDS)
+        baseline = _measure_transaction_rate(bridge, BASELINE_SECONDS)
         bridge.stop()
-        hasty = RUNNING_CLOCK | {"ESRBRIDGE_SCAN_SECONDS": str(SCAN_SECONDS / HASTE)}
-        bridge.start(module="bench.national.stages.hasty", settings=hasty)
-        time.sleep(SETTLING)
-        sizes, days, end = [bridge.sizes()], [0.0], time.monotonic() + seconds
-        while days[-1] < WEEK and (part := min(PART, end - time.monotonic())) > 0:
-            days.append(days[-1] + _rate(bridge, part) / usual * part / DAY)
-            sizes.append(bridge.sizes())
+        accelerated = RUNNING_CLOCK | {"ESRBRIDGE_SCAN_SECONDS": str(SCAN_SECONDS / SPEEDUP)}
+        bridge.start(module="bench.national.stages.hasty", settings=accelerated)
+        time.sleep(WARM_UP_SECONDS)
+        sizes, days, end = [bridge.read_memory_mib()], [0.0], time.monotonic() + seconds
+        while days[-1] < WEEK_DAYS and (interval := min(READING_SECONDS, end - time.monotonic())) > 0:
+            days.append(days[-1] + _measure_transaction_rate(bridge, interval) / baseline * interval / SECONDS_PER_DAY)
+            sizes.append(bridge.read_memory_mib())
             yield {
                 "days": round(days[-1], 2),
                 "read on day": [round(day, 3) for day in days],
-                "MiB": {name: [one[name] for one in sizes] for name in sizes[0]},
+                "MiB": {name: [reading[name] for reading in sizes] for name in sizes[0]},
             }
 
 
-def _rate(bridge: World, seconds: float) -> float:
+def _measure_transaction_rate(bridge: Deployment, seconds: float) -> float:
     """Return the transactions per second, measured over ``seconds``."""
-    before, since = bridge.asker.value(_TRANSACTIONS), time.monotonic()
+    before, since = bridge.db.fetch_value(_TRANSACTIONS), time.monotonic()
     time.sleep(seconds)
-    return float((bridge.asker.value(_TRANSACTIONS) - before) / (time.monotonic() - since))
+    return float((bridge.db.fetch_value(_TRANSACTIONS) - before) / (time.monotonic() - since))

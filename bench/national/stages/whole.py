@@ -7,14 +7,14 @@ from pathlib import Path
 from typing import Any, Final
 
 from bench.national import files
-from bench.national.files import Written
-from bench.national.proof import prove
-from bench.national.servers.profiling import profiled
-from bench.national.servers.watching import until, watching
-from bench.national.servers.world import AWAY, Servers, World, world
+from bench.national.files import GeneratedFile
+from bench.national.proof import verify_run
+from bench.national.servers.profiling import profile_processes
+from bench.national.servers.watching import monitor_processes, wait_until
+from bench.national.servers.world import UNREACHABLE_LMS, Deployment, Servers, deploy_bridge
 
 VPD: Final = "901"
-PATIENCE: Final = 4 * 3600.0
+TIMEOUT_SECONDS: Final = 4 * 3600.0
 
 
 def run(
@@ -27,25 +27,29 @@ def run(
     profiles: Path | None = None,
 ) -> dict[str, Any]:
     """Process full files totalling ``records`` records; return rate, memory, CPU and verification counts."""
-    vpds = [str(int(VPD) + place) for place in range(trusts)]
-    with world(servers, dict.fromkeys(vpds, AWAY)) as bridge:
+    vpds = [str(int(VPD) + index) for index in range(trusts)]
+    with deploy_bridge(servers, dict.fromkeys(vpds, UNREACHABLE_LMS)) as bridge:
         if tapped:
-            bridge.queues.tap()
+            bridge.queues.start_tap()
         bridge.start(replicas=replicas)
-        people = files.people_for(records // trusts)
-        outside = bridge.folder / "written"
-        written = [files.write_full(outside, vpd, people) for vpd in vpds]
+        people = files.count_people_for(records // trusts)
+        staging = bridge.folder / "written"
+        written = [files.write_full(staging, vpd, people) for vpd in vpds]
         pids = {name: process.pid for name, process in bridge.processes.items()} | servers.pids()
-        with watching(pids) as watch, profiled(pids, profiles):
+        with monitor_processes(pids) as usage, profile_processes(pids, profiles):
             start = time.perf_counter()
-            for one in written:
-                hand_in(bridge, one)
-            split = until("everything split", PATIENCE, lambda: all_have(bridge, written, "split", "complete"))
-            complete = until("every line accounted for", PATIENCE, lambda: all_have(bridge, written, "complete"))
-            end = until("everything desired", PATIENCE, lambda: desired(bridge, written))
-        counted = prove(bridge, written, tapped=tapped)
-        shutil.rmtree(outside)
-    total = sum(one.records for one in written)
+            for file in written:
+                deliver_file(bridge, file)
+            split = wait_until(
+                "everything split", TIMEOUT_SECONDS, lambda: all_have_status(bridge, written, "split", "complete")
+            )
+            complete = wait_until(
+                "every line accounted for", TIMEOUT_SECONDS, lambda: all_have_status(bridge, written, "complete")
+            )
+            end = wait_until("everything desired", TIMEOUT_SECONDS, lambda: is_desired_state_complete(bridge, written))
+        counts = verify_run(bridge, written, tapped=tapped)
+        shutil.rmtree(staging)
+    total = sum(file.records for file in written)
     return {
         "records": total,
         "seconds": round(end - start, 3),
@@ -55,43 +59,46 @@ def run(
         "trusts": trusts,
         "replicas": dict(replicas or {}),
         "tapped": tapped,
-        "cpu seconds": watch.cpu,
-        "peak MiB": watch.peaks(),
-        "growth MiB": watch.growth(),
-        "memory": {name: _thinned(seen) for name, seen in watch.memory.items() if name not in ("postgres", "rabbitmq")},
-        "counted": counted,
+        "cpu seconds": usage.cpu,
+        "peak MiB": usage.peaks(),
+        "growth MiB": usage.growth(),
+        "memory": {
+            name: _downsample(samples) for name, samples in usage.memory.items() if name not in ("postgres", "rabbitmq")
+        },
+        "counted": counts,
     }
 
 
-def hand_in(bridge: World, one: Written) -> None:
+def deliver_file(bridge: Deployment, file: GeneratedFile) -> None:
     """Move a generated file atomically into the trust's ESR inbox."""
-    folder = bridge.folder / one.vpd / "from-esr"
+    folder = bridge.folder / file.vpd / "from-esr"
     folder.mkdir(parents=True, exist_ok=True)
-    one.path.rename(folder / one.path.name)
+    file.path.rename(folder / file.path.name)
 
 
-def all_have(bridge: World, written: Sequence[Written], *statuses: str) -> bool:
+def all_have_status(bridge: Deployment, written: Sequence[GeneratedFile], *statuses: str) -> bool:
     """Return whether every trust's full file has one of the statuses. Exit if a file was not admitted."""
-    rows = bridge.ask("SELECT name, vpd, status, code FROM ingest.files WHERE mode = 'full' OR code <> ''")
+    rows = bridge.query("SELECT name, vpd, status, code FROM ingest.files WHERE mode = 'full' OR code <> ''")
     if refused := [row["code"] for row in rows if row["code"]]:
         raise SystemExit(f"files were not admitted: {refused}")
     return sum(row["status"] in statuses for row in rows) >= len(written)
 
 
-def desired(bridge: World, written: Sequence[Written]) -> bool:
+def is_desired_state_complete(bridge: Deployment, written: Sequence[GeneratedFile]) -> bool:
     """Return whether outbound has received everything, including the barriers, which open last."""
     if bridge.queues.depth("outbound.events") or bridge.queues.depth("competency.events"):
         return False
-    (row,) = bridge.ask(
+    (row,) = bridge.query(
         "SELECT (SELECT count(*) FROM outbound.gates) AS gates, (SELECT count(*) FROM outbound.accounts) AS accounts,"
         " (SELECT count(*) FROM outbound.deliveries) AS deliveries"
     )
-    wanted = [
-        sum(column) for column in zip(*((1, w.people, w.certifications + w.evidence) for w in written), strict=True)
+    expected = [
+        sum(column)
+        for column in zip(*((1, file.people, file.certifications + file.evidence) for file in written), strict=True)
     ]
-    return bool(row["gates"] == wanted[0] and row["accounts"] == wanted[1] and row["deliveries"] == wanted[2])
+    return bool(row["gates"] == expected[0] and row["accounts"] == expected[1] and row["deliveries"] == expected[2])
 
 
-def _thinned(seen: Sequence[float], most: int = 200) -> list[float]:
-    step = max(1, len(seen) // most)
-    return [round(one, 1) for one in seen[::step]]
+def _downsample(samples: Sequence[float], limit: int = 200) -> list[float]:
+    step = max(1, len(samples) // limit)
+    return [round(sample, 1) for sample in samples[::step]]

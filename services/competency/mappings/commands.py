@@ -91,7 +91,7 @@ class MappingCommands:
             certifications = await load_certifications(uow.connection, vpd) or {}
         return [
             msgspec.to_builtins(certification)
-            | {"mapped": [row.said for row in mappings.mappings if row.certification == name]}
+            | {"mapped": [row.competence_reference for row in mappings.mappings if row.certification == name]}
             for name, certification in sorted(certifications.items())
         ]
 

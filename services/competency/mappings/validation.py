@@ -59,17 +59,18 @@ def _check_definitions(rows: Iterable[NumberedRow]) -> Iterator[MappingFinding]:
     for number, row, definition in rows:
         if definition is None:
             yield MappingFinding(
-                MappingCode.ME01, f"no definition of '{row.said}' has been received from ESR", (number,)
+                MappingCode.ME01, f"no definition of '{row.competence_reference}' has been received from ESR", (number,)
             )
 
 
 def _check_overlaps(rows: Iterable[NumberedRow]) -> Iterator[MappingFinding]:
     for (number, a, first), (other_number, b, second) in combinations(rows, 2):
-        same = a.said == b.said or (first is not None and first == second)
+        same = a.competence_reference == b.competence_reference or (first is not None and first == second)
         same_direction = (a.to_lms and b.to_lms) or (a.to_esr and b.to_esr)
         if same and same_direction and a.certification == b.certification and _spans_overlap(_span(a), _span(b)):
             message = (
-                f"'{a.said}' and '{a.certification}' are mapped twice in the same direction with overlapping dates"
+                f"'{a.competence_reference}' and '{a.certification}' are mapped twice in the same direction with "
+                "overlapping dates"
             )
             yield MappingFinding(MappingCode.ME02, message, (number, other_number))
 
@@ -138,7 +139,9 @@ def _check_coverage(rows: Iterable[NumberedRow], catalogue: Catalogue, day: date
 def _check_scope(rows: Iterable[NumberedRow], catalogue: Catalogue) -> Iterator[MappingFinding]:
     for number, row, definition in rows:
         if row.to_esr and not catalogue.is_sent_to_esr(row, definition):
-            yield MappingFinding(MappingCode.MW03, f"'{row.said}' is not one of the competences sent to ESR", (number,))
+            yield MappingFinding(
+                MappingCode.MW03, f"'{row.competence_reference}' is not one of the competences sent to ESR", (number,)
+            )
 
 
 def _check_successors(catalogue: Catalogue) -> Iterator[MappingFinding]:
@@ -183,11 +186,11 @@ def _check_against_lms(rows: Iterable[NumberedRow], catalogue: Catalogue, day: d
 
 
 def _key(row: MappingRow, definition: Definition | None) -> str:
-    return definition.competence_id if definition else row.said
+    return definition.competence_id if definition else row.competence_reference
 
 
 def _subject(row: MappingRow, definition: Definition | None) -> tuple[str, ...]:
-    return version_family(definition) if definition else (row.said,)
+    return version_family(definition) if definition else (row.competence_reference,)
 
 
 def _reachable(start: str, steps: dict[str, set[tuple[str, str]]]) -> set[str]:

@@ -180,7 +180,9 @@ class Catalogue:
                 and row.covers(day)
                 and self.is_sent_to_esr(row, definition)
             ):
-                matches.setdefault(definition.competence_id if definition else row.said, (row, definition))
+                matches.setdefault(
+                    definition.competence_id if definition else row.competence_reference, (row, definition)
+                )
         running = {
             version_family(candidate)
             for _, candidate in matches.values()
@@ -198,7 +200,9 @@ class Catalogue:
 
     def is_sent_to_esr(self, row: MappingRow, definition: Definition | None) -> bool:
         """Whether the competence is sent to ESR: it is CSTF or on the trust's list. An unknown one is parked."""
-        names = {row.said} | ({definition.competence_id, definition.competence_name} if definition else set())
+        names = {row.competence_reference} | (
+            {definition.competence_id, definition.competence_name} if definition else set()
+        )
         name = definition.competence_name if definition else row.competence
         return bool(names & self._for_esr) or not name or parse_core_skill(name) is not None
 
@@ -213,7 +217,7 @@ def competence_names(rows: Iterable[MappingRow], catalogue: Catalogue) -> list[s
     """Return every ID and name by which achievements may refer to these mappings' competences."""
     names: set[str] = set()
     for row in rows:
-        names.add(row.said)
+        names.add(row.competence_reference)
         definition = catalogue.definition_for(row)
         names |= {definition.competence_id, definition.competence_name} if definition else set()
     return sorted(names - {""})

@@ -62,9 +62,9 @@ def decide_completion(
     }
     sent = {decision.competence_id for decision in already_sent.values()}
     competences: dict[str, tuple[MappingRow | None, Definition | None]] = {
-        row.said: (row, definition)
+        row.competence_reference: (row, definition)
         for row, definition in catalogue.competences_for(certification, completion.day)
-        if row.said in already_sent or definition is None or definition.competence_id not in sent
+        if row.competence_reference in already_sent or definition is None or definition.competence_id not in sent
     }
     for name, decision in already_sent.items():  # a changed mapping or name does not withdraw what was sent
         row, definition = competences.get(name, (None, None))
@@ -100,7 +100,7 @@ def _decide_competence(
     row, definition = mapped
     previous = before.get(("lms", key))
     if definition is None:
-        need = row.said if row else previous.competence_id if previous else ""
+        need = row.competence_reference if row else previous.competence_id if previous else ""
         return Decision("lms", key, "parked_competence", fact.version, need=need)
     if row is not None:
         expiry = catalogue.expiry(row, definition, completion.day, completion.expires_on)

@@ -40,7 +40,7 @@ def make_attention_router(context: Context, client: ServiceClient, own: IssueRea
         """List the issues by VPD, including trusts that are not served. Issues of no trust are under the empty key."""
         async with context.work.reading() as connection:
             report = await collect_issues(client, own, connection, context.config.trusts, context.work.clock.now())
-        vpds = {trust.vpd for trust in context.config.trusts} | {issue.vpd for issue in report.matters}
+        vpds = {trust.vpd for trust in context.config.trusts} | {issue.vpd for issue in report.issues}
         return {vpd: describe(report, vpd) for vpd in sorted(vpds)}
 
     @handle(router, contract.GET_ATTENTION)

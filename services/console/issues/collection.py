@@ -58,11 +58,11 @@ _SINCE: Final = select(*_CAUSE, func.min(ISSUES.c.found_at).label("since")).grou
 class AttentionReport:
     """The issues that need attention now."""
 
-    matters: Sequence[Issue] = ()
+    issues: Sequence[Issue] = ()
     unread: Sequence[str] = ()
     """Services that did not respond, so their issues are unknown."""
     acknowledged: Sequence[Acknowledgement] = ()
-    """These cover further issues, which are not among ``matters``."""
+    """These cover further issues, which are not among ``issues``."""
 
     def acknowledged_in(self, vpd: str) -> list[Acknowledgement]:
         """Return the acknowledgements of one trust."""
@@ -70,7 +70,7 @@ class AttentionReport:
 
     def of(self, vpd: str) -> list[Issue]:
         """Return one trust's issues, the most urgent first."""
-        return sorted((issue for issue in self.matters if issue.vpd == vpd), key=rank_issue)
+        return sorted((issue for issue in self.issues if issue.vpd == vpd), key=rank_issue)
 
 
 def rank_issue(issue: Issue) -> tuple[int, int]:

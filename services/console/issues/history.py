@@ -36,13 +36,13 @@ class Night:
     """The day on which it ended."""
     applied: bool | None = None
     """Whether ESR's file of that day was applied in time; None if ``ingest`` is unavailable."""
-    matters: list[Issue] = field(default_factory=list)
+    issues: list[Issue] = field(default_factory=list)
 
     @property
     def state(self) -> Literal["act", "see", "good", "idle", "unknown"]:
         """An urgent issue, another issue, a file applied without issues, no file and no issue, or unknown."""
-        if self.matters:
-            return "act" if any(issue.what in URGENT_KINDS for issue in self.matters) else "see"
+        if self.issues:
+            return "act" if any(issue.what in URGENT_KINDS for issue in self.issues) else "see"
         return "unknown" if self.applied is None else "good" if self.applied else "idle"
 
 
@@ -86,11 +86,11 @@ async def list_nights(
         NIGHT_ISSUES.c.what.in_(list(IssueKind)),  # a later release may have stored further kinds
     )
     for row in await connection.execute(query):
-        grid[row.vpd, row.day].matters.append(Issue(row.vpd, IssueKind(row.what), row.number, row.code))
+        grid[row.vpd, row.day].issues.append(Issue(row.vpd, IssueKind(row.what), row.number, row.code))
     for feed_day in feed_days or ():
         if night := grid.get((feed_day.vpd, feed_day.day)):
             night.applied = feed_day.applied
-            seen = {issue.what for issue in night.matters}
+            seen = {issue.what for issue in night.issues}
             derived = {IssueKind(what): number for what, number in feed_day.issues.items() if what not in seen}
-            night.matters += [Issue(feed_day.vpd, what, number) for what, number in derived.items()]
+            night.issues += [Issue(feed_day.vpd, what, number) for what, number in derived.items()]
     return {vpd: [grid[vpd, day] for day in days] for vpd in vpds}

@@ -144,7 +144,7 @@ class PageRequest:
         url = "/".join(("/trusts", self.vpd, *(quote(part, safe="") for part in parts)))
         return f"{url}?{urlencode(query)}" if query else url
 
-    def asked(self, name: str) -> str:
+    def query_param(self, name: str) -> str:
         """Return a query parameter, truncated and without NUL characters, which the database cannot store."""
         return self.request.query_params.get(name, "").replace("\0", "").strip()[:300]
 

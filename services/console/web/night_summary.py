@@ -80,7 +80,7 @@ class NightData:
     """The services' responses for one trust. A field is None if its service was unavailable."""
 
     now: datetime
-    matters: Sequence[Issue] = ()
+    issues: Sequence[Issue] = ()
     """Issues that need attention."""
     acknowledged: Sequence[Acknowledgement] = ()
     unread: Sequence[str] = ()
@@ -107,7 +107,7 @@ class NightData:
         section_by_kind = {what: part for part, kinds in _ISSUE_KINDS_BY_SECTION.items() for what in kinds}
         return [
             issue
-            for issue in self.matters
+            for issue in self.issues
             if section_by_kind.get(issue.what, "accounts") == key and not issue.is_transient(self.now)
         ]
 

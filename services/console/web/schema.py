@@ -54,7 +54,7 @@ def attempts(metadata: MetaData) -> Table:
     )
 
 
-def deeds(metadata: MetaData) -> Table:
+def audit_events(metadata: MetaData) -> Table:
     """The audit log, including sign-ins and reveals of personal data. The database enforces append-only."""
     return Table(
         "deeds",

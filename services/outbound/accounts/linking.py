@@ -142,11 +142,11 @@ class AccountLinker:
             if not await self._restore(match_record):
                 self._not_before = monotonic() + UNLINK_RETRY_SECONDS
                 continue
-            asked = replace(
+            reopened = replace(
                 match_record, state="asked", lms_id="", excluded=(*match_record.excluded, match_record.lms_id)
             )
             async with self._work.unit() as uow:
-                await match_store.update_match(uow.connection, self._trust.vpd, asked, self._work.clock.now())
+                await match_store.update_match(uow.connection, self._trust.vpd, reopened, self._work.clock.now())
                 # Reset again: a result for the other person's account may have arrived since.
                 await match_store.requeue_account(
                     uow.connection, self._trust.vpd, match_record.person_id, "asked", reset=True

@@ -35,7 +35,7 @@ class CompletionContent(msgspec.Struct, frozen=True, omit_defaults=True):
         return (self.competence_id, self.achieved_on, self.expires_on)
 
     @property
-    def said(self) -> tuple[str, ...]:
+    def validated_fields(self) -> tuple[str, ...]:
         """Every field that ESR validates, which excludes the last update time."""
         return (*self.achievement, self.competence_name, self.method, self.course)
 

@@ -124,7 +124,10 @@ def _repeats_item(step: NextStep, last: CompletionItem) -> bool:
         return not last.is_load and last.reference == step.reference
     if step.change == "resend":
         return last.is_load and last.reference == step.reference
-    return last.is_load and (last.content.said, last.replaces) == (step.content.said, step.replaces)
+    return last.is_load and (last.content.validated_fields, last.replaces) == (
+        step.content.validated_fields,
+        step.replaces,
+    )
 
 
 def _step_for_refused(

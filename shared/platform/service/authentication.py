@@ -56,9 +56,9 @@ def get_route(request: Request) -> tuple[str, str]:
     return request.method, getattr(request.scope.get("route"), "path", "")
 
 
-def is_same_token(given: str, expected: str) -> bool:
+def is_same_token(presented: str, expected: str) -> bool:
     """Compare in constant time; an empty token matches nothing."""
-    return bool(expected) and secrets.compare_digest(given.encode(), expected.encode())
+    return bool(expected) and secrets.compare_digest(presented.encode(), expected.encode())
 
 
 def create_unauthorized_error() -> HTTPException:

@@ -32,7 +32,7 @@ async def standing(folder: Path, vpds: Iterator[str]) -> AsyncIterator[Trust]:
     """A trust that has loaded the sample full file, shared by the tests of files that must change nothing."""
     async with open_trust(folder, next(vpds)) as trust:
         trust.put(story.FULL, story.sample(trust.vpd, story.FULL))
-        await trust.night()
+        await trust.run_night()
         yield trust
 
 
@@ -47,19 +47,19 @@ async def new_trust(folder: Path, vpds: Iterator[str]) -> AsyncIterator[Trust]:
 async def trust(new_trust: Trust) -> Trust:
     """A trust that has loaded the sample full file."""
     new_trust.put(story.FULL, story.sample(new_trust.vpd, story.FULL))
-    await new_trust.night()
+    await new_trust.run_night()
     return new_trust
 
 
-def _file(report: dict[str, Any], name: str, status: str) -> dict[str, Any]:
-    (found,) = [file for file in report["files"] if (file["name"], file["status"]) == (name, status)]
-    assert isinstance(found, dict)
-    return found
+def _find_file(report: dict[str, Any], name: str, status: str) -> dict[str, Any]:
+    (entry,) = [file for file in report["files"] if (file["name"], file["status"]) == (name, status)]
+    assert isinstance(entry, dict)
+    return entry
 
 
-async def _assert_good_file_is_applied_besides(trust: Trust) -> dict[str, Any]:
+async def _assert_valid_file_is_still_applied(trust: Trust) -> dict[str, Any]:
     trust.put(story.FIRST_CHANGES, story.sample(trust.vpd, story.FIRST_CHANGES))
-    report = await trust.night()
-    good = _file(report, story.FIRST_CHANGES.format(vpd=trust.vpd), "complete")
+    report = await trust.run_night()
+    good = _find_file(report, story.FIRST_CHANGES.format(vpd=trust.vpd), "complete")
     assert (good["accounted"]["applied"], good["accounted"]["parked"], good["records"]) == (8, 1, 9)
     return report

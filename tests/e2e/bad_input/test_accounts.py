@@ -11,15 +11,15 @@ from sandbox.products import KNOWN_USER_IDNUMBER, create_moodle_site, create_tot
 from sandbox.totara import http as totara_http
 from services.outbound.accounts import commands
 from tests.e2e import feed
-from tests.e2e.test_lms_products import FIRST, SECOND, VPD, employee, served
-from tests.e2e.trusts import later, open_trust
+from tests.e2e.test_lms_products import FIRST, SECOND, VPD, employee, serve_app
+from tests.e2e.trusts import advance_clock, open_trust
 
 
 @contextmanager
 def open_moodle(folder):
     site = create_moodle_site(folder / "moodle.sqlite")
     (folder / "token").write_text(TOKEN)
-    with served(moodle_http.create_app(site)) as url:
+    with serve_app(moodle_http.create_app(site)) as url:
         lms = {
             "driver": "moodle-rest",
             "url": url,
@@ -34,7 +34,7 @@ def open_totara(folder):
     site = create_totara_site(folder / "totara.sqlite")
     (folder / "secret").write_text(site.settings.client_secret)
     client = {"client_id": site.settings.client_id, "client_secret_file": folder / "secret"}
-    with served(totara_http.create_app(site)) as url:
+    with serve_app(totara_http.create_app(site)) as url:
         yield {"driver": "totara-graphql", "url": url, "graphql": client}, site.users
 
 
@@ -53,7 +53,7 @@ def open_hr_import(folder):
 
 
 @pytest.mark.parametrize("open_site", [open_totara, open_hr_import, open_moodle])
-async def test_an_odd_name_or_address_costs_nobody_their_account(tmp_path, open_site):
+async def test_invalid_name_or_email_still_gets_an_account(tmp_path, open_site):
     records = [
         *employee(1, first_name="NONE"),
         *employee(2, office_email="f.o'trial@trust.example"),
@@ -69,7 +69,7 @@ async def test_an_odd_name_or_address_costs_nobody_their_account(tmp_path, open_
 
         async with open_trust(tmp_path / "bridge", VPD, lms=lms, accounts={"username": "email"}) as trust:
             trust.put(feed.name(VPD, FIRST, 1, full=True), full_file)
-            report = await trust.night()
+            report = await trust.run_night()
             assert (report["accounts"], report["dead_letters"]) == ({"permanent": 4}, {})
             assert find_values(1, "firstname", "lastname") == ("-", "Sampleton")
             assert find_values(2, "username", "email") == ("f.otrial@trust.example", "f.o'trial@trust.example")
@@ -77,9 +77,9 @@ async def test_an_odd_name_or_address_costs_nobody_their_account(tmp_path, open_
             assert find_values(4, "lastname") == ("Sampleton " + "x" * 90,)
             assert report["account_warnings"] == {"A101": 1, "A102": 1, "A103": 1, "A104": 1}
 
-            later(trust, days=1)
+            advance_clock(trust, days=1)
             trust.put(feed.name(VPD, SECOND, 2), feed.feed(VPD, SECOND, 2, [*employee(1), *employee(3)]))
-            report = await trust.night()
+            report = await trust.run_night()
             assert find_values(1, "firstname") + find_values(3, "email") == ("Staff", "p3@trust.example")
             assert report["account_warnings"] == {"A102": 1, "A103": 1}
             async with trust.bridge.readers["outbound"].trust(VPD) as connection:

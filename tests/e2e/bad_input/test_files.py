@@ -11,7 +11,7 @@ import pytest
 
 from esrbridge.exit_codes import ATTENTION, SUCCESS
 from tests.e2e import story
-from tests.e2e.bad_input.conftest import _assert_good_file_is_applied_besides, _file
+from tests.e2e.bad_input.conftest import _assert_valid_file_is_still_applied, _find_file
 from tests.e2e.trusts import LMS, Trust, open_trust
 
 
@@ -27,7 +27,7 @@ def _cut_short(vpd: str) -> bytes:
     return story.sample(vpd, story.FIRST_CHANGES)[:-400]
 
 
-def _counted_wrongly(vpd: str) -> bytes:
+def _with_a_wrong_count(vpd: str) -> bytes:
     return b"".join([*_changes(vpd)[:-1], b"TRL~999\r\n"])
 
 
@@ -96,7 +96,7 @@ BAD_ESR_FILES = {
     "another trust in its name": ("F004", "CS_998_CST_CSC_20260303_00000002.DAT", _of_another_trust),
     "no trailer": ("F005", story.FIRST_CHANGES, _without_trailer),
     "its end cut off": ("F010", story.FIRST_CHANGES, _cut_short),
-    "a wrong count in its trailer": ("F005", story.FIRST_CHANGES, _counted_wrongly),
+    "a wrong count in its trailer": ("F005", story.FIRST_CHANGES, _with_a_wrong_count),
     "a version nobody knows": ("F009", story.FIRST_CHANGES, _of_a_new_version),
     "a column too many": ("F010", story.FIRST_CHANGES, _with_a_broken_line),
     "a line without record type": ("F010", story.FIRST_CHANGES, _with_a_column_too_many),
@@ -120,7 +120,7 @@ def _with_a_short_row(vpd: str) -> bytes:
     return b"".join([*rows[:2], rows[2].rsplit(b",", 2)[0] + b"\r\n", *rows[3:]])
 
 
-def _in_no_encoding(vpd: str) -> bytes:
+def _with_invalid_encoding(vpd: str) -> bytes:
     return story.completions(vpd).replace(b"Course Attendance", b"Loosestrife caf\x81")
 
 
@@ -129,7 +129,7 @@ def _with_an_open_quote(vpd: str) -> bytes:
 
 
 BAD_LMS_FILES = {
-    "bytes that are no text": ("L001", story.COMPLETED, _in_no_encoding),
+    "bytes that are no text": ("L001", story.COMPLETED, _with_invalid_encoding),
     "a wrong header": ("L002", story.COMPLETED, _with_a_wrong_header),
     "nothing in it, not even a header": ("L006", story.COMPLETED, _empty),
     "a short row": ("L003", story.COMPLETED, _with_a_short_row),
@@ -142,162 +142,158 @@ BAD_FILES = BAD_ESR_FILES | BAD_LMS_FILES
 
 @pytest.mark.asyncio(loop_scope="module")
 @pytest.mark.parametrize(("code", "name", "content"), BAD_FILES.values(), ids=BAD_FILES)
-async def test_a_faulty_file_is_quarantined_whole_and_nothing_of_it_is_applied(
+async def test_invalid_file_is_quarantined_and_none_of_it_is_applied(
     standing: Trust, code: str, name: str, content: Callable[[str], bytes]
 ) -> None:
-    before = await standing.held()
+    before = await standing.snapshot()
     path = standing.put(name, content(standing.vpd))
 
-    report = await standing.night()
+    report = await standing.run_night()
 
     _assert_quarantined(report, path, code)
-    assert await standing.held() == before
+    assert await standing.snapshot() == before
 
 
-async def test_the_good_esr_file_that_comes_after_faulty_ones_is_applied(trust: Trust) -> None:
+async def test_valid_esr_file_after_invalid_ones_is_applied(trust: Trust) -> None:
     for _, name, content in BAD_ESR_FILES.values():
         trust.put(name, content(trust.vpd))
-        await trust.night()
+        await trust.run_night()
 
-    report = await _assert_good_file_is_applied_besides(trust)
+    report = await _assert_valid_file_is_still_applied(trust)
 
     assert sum(file["status"] == "quarantined" for file in report["files"]) == len(BAD_ESR_FILES)
 
 
 def _assert_quarantined(report: dict[str, Any], path: Path, code: str) -> None:
     sha256 = hashlib.sha256(path.read_bytes()).hexdigest()
-    (file,) = [one for one in report["files"] if (one["name"], one["sha256"]) == (path.name, sha256)]
+    (file,) = [entry for entry in report["files"] if (entry["name"], entry["sha256"]) == (path.name, sha256)]
     assert (file["status"], file["code"]) == ("quarantined", code)
-    assert code in {fault["code"] for fault in file["faults"]}
+    assert code in {error["code"] for error in file["faults"]}
     assert len(file["reason"].split()) > 3
     assert (file["accounted"], file["adds_up"]) == ({}, False)
     assert report["exit"] == ATTENTION
 
 
-async def test_the_corrected_completion_file_is_applied_although_its_name_was_quarantined(trust: Trust) -> None:
+async def test_corrected_completion_file_with_a_quarantined_name_is_applied(trust: Trust) -> None:
     for _, _, content in BAD_LMS_FILES.values():
         trust.put(story.COMPLETED, content(trust.vpd))
-        await trust.night()
+        await trust.run_night()
 
     trust.put(story.COMPLETED, story.completions(trust.vpd))
-    good = _file(await trust.night(), story.COMPLETED.format(vpd=trust.vpd), "complete")
+    good = _find_file(await trust.run_night(), story.COMPLETED.format(vpd=trust.vpd), "complete")
 
     assert sum(good["accounted"].values()) == good["records"] == 5
 
 
-def _and_told_of_the_repeat(events: dict[str, int]) -> dict[str, int]:
+def _with_repeat_events(events: dict[str, int]) -> dict[str, int]:
     """Return the event counts plus one repeat and one more confirmation."""
     confirmed = events["ingest.FileConfirmed"] + 1
     return events | {"ingest.FileRepeated": 1, "ingest.FileConfirmed": confirmed}
 
 
-def _date_back(path: Path) -> None:
+def _backdate(path: Path) -> None:
     """Make a file a minute old, so that any change to it has a later timestamp."""
     stat = path.stat()
     os.utime(path, ns=(stat.st_atime_ns, stat.st_mtime_ns - 60_000_000_000))
 
 
-async def test_the_same_file_again_is_counted_and_nothing_is_applied_twice(trust: Trust) -> None:
+async def test_repeated_file_is_counted_and_not_applied_twice(trust: Trust) -> None:
     path = trust.put(story.FIRST_CHANGES, story.sample(trust.vpd, story.FIRST_CHANGES))
-    _date_back(path)
-    first = await trust.night()
-    before = await trust.held()
+    _backdate(path)
+    first = await trust.run_night()
+    before = await trust.snapshot()
 
     path.touch()
-    again = await trust.night()
+    second = await trust.run_night()
 
-    assert await trust.held() == before
-    assert [file["repeats"] for file in again["files"]] == [0, 1]
-    assert again | {"files": []} == first | {"files": [], "events": _and_told_of_the_repeat(first["events"])}
-    assert again["exit"] == SUCCESS
+    assert await trust.snapshot() == before
+    assert [file["repeats"] for file in second["files"]] == [0, 1]
+    assert second | {"files": []} == first | {"files": [], "events": _with_repeat_events(first["events"])}
+    assert second["exit"] == SUCCESS
 
 
-async def test_the_same_file_under_a_name_in_other_letter_case_is_the_same_file(trust: Trust) -> None:
+async def test_repeat_detection_ignores_the_case_of_the_file_name(trust: Trust) -> None:
     path = trust.put(story.FIRST_CHANGES, story.sample(trust.vpd, story.FIRST_CHANGES))
-    _date_back(path)
-    first = await trust.night()
-    before = await trust.held()
+    _backdate(path)
+    first = await trust.run_night()
+    before = await trust.snapshot()
 
     trust.put(story.FIRST_CHANGES.lower(), path.read_bytes())
-    again = await trust.night()
+    second = await trust.run_night()
 
-    assert await trust.held() == before
-    assert [(file["name"], file["repeats"]) for file in again["files"]] == [
+    assert await trust.snapshot() == before
+    assert [(file["name"], file["repeats"]) for file in second["files"]] == [
         (story.FULL.format(vpd=trust.vpd), 0),
         (story.FIRST_CHANGES.format(vpd=trust.vpd), 1),
     ]
-    assert again | {"files": []} == first | {"files": [], "events": _and_told_of_the_repeat(first["events"])}
+    assert second | {"files": []} == first | {"files": [], "events": _with_repeat_events(first["events"])}
 
 
-async def test_two_copies_of_a_file_are_one_repeat_however_often_the_bridge_is_started(
-    folder: Path, vpds: Iterator[str]
-) -> None:
+async def test_two_copies_count_as_one_repeat_across_restarts(folder: Path, vpds: Iterator[str]) -> None:
     vpd, files = next(vpds), []
-    _date_back(story.put(folder, vpd, story.FULL, story.sample(vpd, story.FULL)))
+    _backdate(story.put(folder, vpd, story.FULL, story.sample(vpd, story.FULL)))
     story.put(folder, vpd, story.FULL.lower(), story.sample(vpd, story.FULL))
 
     for _ in range(2):
         async with open_trust(folder, vpd) as trust:
-            files.append((await trust.night())["files"])
+            files.append((await trust.run_night())["files"])
 
     assert files[1] == files[0]
     assert [file["repeats"] for file in files[1]] == [1]
 
 
-async def test_a_file_in_small_letters_is_applied_under_its_proper_name(trust: Trust) -> None:
+async def test_lower_case_file_is_applied_under_its_canonical_name(trust: Trust) -> None:
     trust.put(story.FIRST_CHANGES.lower(), story.sample(trust.vpd, story.FIRST_CHANGES))
 
-    report = await trust.night()
+    report = await trust.run_night()
 
-    assert _file(report, story.FIRST_CHANGES.format(vpd=trust.vpd), "complete")["accounted"]["applied"] == 8
+    assert _find_file(report, story.FIRST_CHANGES.format(vpd=trust.vpd), "complete")["accounted"]["applied"] == 8
 
 
-async def test_a_file_with_the_name_of_an_applied_one_but_other_bytes_is_refused_with_f014(trust: Trust) -> None:
+async def test_reused_name_with_different_content_is_refused_with_f014(trust: Trust) -> None:
     name = story.FIRST_CHANGES.format(vpd=trust.vpd)
     trust.put(name, story.sample(trust.vpd, story.FIRST_CHANGES))
-    await trust.night()
-    before = await trust.held()
+    await trust.run_night()
+    before = await trust.snapshot()
 
     trust.put(name, story.sample(trust.vpd, story.FIRST_CHANGES).replace(b"Mockford", b"Loosestrife"))
-    report = await trust.night()
+    report = await trust.run_night()
 
-    assert await trust.held() == before
-    assert _file(report, name, "refused")["code"] == "F014"
-    assert "different content" in _file(report, name, "refused")["reason"]
+    assert await trust.snapshot() == before
+    assert _find_file(report, name, "refused")["code"] == "F014"
+    assert "different content" in _find_file(report, name, "refused")["reason"]
     assert report["exit"] == ATTENTION
     await _assert_last_changes_are_applied(trust)
 
 
-async def test_a_half_export_that_is_replaced_by_the_whole_one_is_applied_to_its_end(trust: Trust) -> None:
+async def test_partial_export_replaced_by_the_full_one_is_fully_applied(trust: Trust) -> None:
     name, rows = story.COMPLETED.format(vpd=trust.vpd), _rows(trust.vpd)
     trust.put(name, b"".join(rows[:3]))
-    await trust.night()
+    await trust.run_night()
 
     trust.put(name, b"".join(rows))
-    report = await trust.night()
+    report = await trust.run_night()
 
-    whole = _file(report, name.replace(".csv", " (2).csv"), "complete")
+    whole = _find_file(report, name.replace(".csv", " (2).csv"), "complete")
     assert (whole["records"], whole["accounted"]["unchanged"]) == (5, 2)
     assert report["exit"] == SUCCESS
 
 
-async def test_a_file_that_comes_before_its_turn_is_held_with_f006_until_the_gap_fills(
-    folder: Path, vpds: Iterator[str]
-) -> None:
+async def test_out_of_order_file_is_held_with_f006_until_the_gap_fills(folder: Path, vpds: Iterator[str]) -> None:
     async with open_trust(folder, next(vpds)) as trust:
         trust.put(story.FULL, story.sample(trust.vpd, story.FULL))
-        await trust.night()
-        before = await trust.held()
+        await trust.run_night()
+        before = await trust.snapshot()
         trust.put(story.LAST_CHANGES, story.last_changes(trust.vpd))
 
-        report = await trust.night()
+        report = await trust.run_night()
 
-        held = _file(report, story.LAST_CHANGES.format(vpd=trust.vpd), "held")
+        held = _find_file(report, story.LAST_CHANGES.format(vpd=trust.vpd), "held")
         assert (held["code"], report["exit"]) == ("F006", ATTENTION)
         assert "expected number 00000002, received 00000003" in held["reason"]
-        assert await trust.held() == before
+        assert await trust.snapshot() == before
         trust.put(story.FIRST_CHANGES, story.sample(trust.vpd, story.FIRST_CHANGES))
-        report = await trust.night()
+        report = await trust.run_night()
         assert [(file["status"], file["reason"]) for file in report["files"]] == [("complete", "")] * 3
         state = await _observe(trust)
     async with open_trust(folder, next(vpds)) as in_order:
@@ -307,7 +303,7 @@ async def test_a_file_that_comes_before_its_turn_is_held_with_f006_until_the_gap
             (story.LAST_CHANGES, story.last_changes(in_order.vpd)),
         ):
             in_order.put(name, content)
-            await in_order.night()
+            await in_order.run_night()
         assert state == await _observe(in_order)
 
 
@@ -319,7 +315,7 @@ async def _observe(trust: Trust) -> str:
 
 async def _assert_last_changes_are_applied(trust: Trust) -> None:
     trust.put(story.LAST_CHANGES, story.last_changes(trust.vpd))
-    good = _file(await trust.night(), story.LAST_CHANGES.format(vpd=trust.vpd), "complete")
+    good = _find_file(await trust.run_night(), story.LAST_CHANGES.format(vpd=trust.vpd), "complete")
     assert good["accounted"] == {
         "applied": 4, "unchanged": 0, "superseded": 0, "parked": 0, "ignored": 1, "dead_lettered": 1,
     }  # fmt: skip
@@ -327,72 +323,72 @@ async def _assert_last_changes_are_applied(trust: Trust) -> None:
 
 async def test_a_file_older_than_the_last_is_refused_with_f015(trust: Trust) -> None:
     trust.put(story.FIRST_CHANGES, story.sample(trust.vpd, story.FIRST_CHANGES))
-    await trust.night()
-    before = await trust.held()
+    await trust.run_night()
+    before = await trust.snapshot()
 
     old = f"CS_{trust.vpd}_CST_CSC_20260301_00000001.DAT"
     content = story.sample(trust.vpd, story.FIRST_CHANGES)
     trust.put(old, content.replace(story.FIRST_CHANGES.format(vpd=trust.vpd).encode(), old.encode()))
-    report = await trust.night()
+    report = await trust.run_night()
 
-    refused = _file(report, old, "refused")
+    refused = _find_file(report, old, "refused")
     assert (refused["code"], report["exit"]) == ("F015", 0)  # the later full file supersedes it
     assert "a later file, number" in refused["reason"]
-    assert await trust.held() == before
+    assert await trust.snapshot() == before
     await _assert_last_changes_are_applied(trust)
 
 
-def _with_a_window_that_does_not_meet(vpd: str) -> bytes:
+def _with_a_window_gap(vpd: str) -> bytes:
     return story.sample(vpd, story.FIRST_CHANGES).replace(b"~20260302 000000~20260303", b"~20260302 120000~20260303")
 
 
-async def test_a_file_whose_window_does_not_meet_the_last_is_held_with_f008_until_the_right_one_comes(
+async def test_file_after_a_window_gap_is_held_with_f008_until_replaced(
     trust: Trust,
 ) -> None:
     name = story.FIRST_CHANGES.format(vpd=trust.vpd)
-    before = await trust.held()
+    before = await trust.snapshot()
 
-    trust.put(name, _with_a_window_that_does_not_meet(trust.vpd))
-    report = await trust.night()
+    trust.put(name, _with_a_window_gap(trust.vpd))
+    report = await trust.run_night()
 
-    held = _file(report, name, "held")
+    held = _find_file(report, name, "held")
     assert (held["code"], report["exit"]) == ("F008", ATTENTION)
     assert "does not start where the last file ended" in held["reason"]
-    assert await trust.held() == before
+    assert await trust.snapshot() == before
     trust.put(name, story.sample(trust.vpd, story.FIRST_CHANGES))
-    report = await trust.night()
-    assert _file(report, name, "complete")["accounted"]["applied"] == 8
-    assert _file(report, name, "refused")["code"] == "F014"
+    report = await trust.run_night()
+    assert _find_file(report, name, "complete")["accounted"]["applied"] == 8
+    assert _find_file(report, name, "refused")["code"] == "F014"
     await _assert_last_changes_are_applied(trust)
 
 
 @pytest.mark.parametrize("number", ["00000002", "00000003"], ids=["under the same number", "under the next number"])
-async def test_a_full_file_mends_a_window_that_does_not_meet(trust: Trust, number: str) -> None:
-    trust.put(story.FIRST_CHANGES, _with_a_window_that_does_not_meet(trust.vpd))
-    await trust.night()
+async def test_full_file_resolves_a_window_gap(trust: Trust, number: str) -> None:
+    trust.put(story.FIRST_CHANGES, _with_a_window_gap(trust.vpd))
+    await trust.run_night()
 
     full = f"CS_{trust.vpd}_CST_CSF_20260303_{number}.DAT"
     content = story.sample(trust.vpd, story.FULL)
     content = content.replace(story.FULL.format(vpd=trust.vpd).encode(), full.encode())
     trust.put(full, content.replace(b"~20260302 000000~01", b"~20260303 000000~01"))
-    report = await trust.night()
+    report = await trust.run_night()
 
-    assert _file(report, full, "complete")["records"] == 19
+    assert _find_file(report, full, "complete")["records"] == 19
 
 
 async def test_changes_before_any_full_file_are_held_with_f016_until_it_comes(new_trust: Trust) -> None:
     trust = new_trust
-    await trust.night()
-    before = await trust.held()
+    await trust.run_night()
+    before = await trust.snapshot()
     trust.put(story.FIRST_CHANGES, story.sample(trust.vpd, story.FIRST_CHANGES))
 
-    report = await trust.night()
+    report = await trust.run_night()
 
-    held = _file(report, story.FIRST_CHANGES.format(vpd=trust.vpd), "held")
+    held = _find_file(report, story.FIRST_CHANGES.format(vpd=trust.vpd), "held")
     assert (held["code"], report["exit"]) == ("F016", ATTENTION)
     assert "full file" in held["reason"]
-    assert await trust.held() == before
+    assert await trust.snapshot() == before
     trust.put(story.FULL, story.sample(trust.vpd, story.FULL))
-    report = await trust.night()
+    report = await trust.run_night()
     assert {file["status"] for file in report["files"]} == {"complete"}
     assert report["people"] == {"employee": 2, "leaver": 1}

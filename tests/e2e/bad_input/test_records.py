@@ -10,20 +10,20 @@ from esrbridge.embedded import STATE
 from esrbridge.exit_codes import ATTENTION
 from shared.accounting import Fate
 from tests.e2e import story
-from tests.e2e.bad_input.conftest import _assert_good_file_is_applied_besides, _file
+from tests.e2e.bad_input.conftest import _assert_valid_file_is_still_applied, _find_file
 from tests.e2e.trusts import LMS, Trust, open_trust
 
 
-async def test_a_completion_with_a_bad_date_becomes_a_dead_letter_and_the_others_are_applied(trust: Trust) -> None:
+async def test_completion_with_a_bad_date_is_dead_lettered_and_the_rest_applied(trust: Trust) -> None:
     bad = story.completions(trust.vpd).replace(b"2026-03-03T14:22:10+00:00", b"32 March 2026")
     trust.put(story.COMPLETED, bad)
 
-    report = await trust.night()
+    report = await trust.run_night()
 
     (letter,) = report["dead_letter_list"]
     assert (letter["code"], letter["line"], letter["reason"][:12]) == ("L103", 2, "completed_at")
     assert report["exit"] == ATTENTION
-    assert await trust.fates(story.COMPLETED) == {
+    assert await trust.outcomes(story.COMPLETED) == {
         2: Fate.DEAD_LETTERED,
         3: Fate.APPLIED,
         4: Fate.APPLIED,
@@ -78,49 +78,49 @@ BAD_RECORDS = {
 
 
 @pytest.mark.parametrize(("change", "fate", "reasons"), BAD_RECORDS.values(), ids=BAD_RECORDS)
-async def test_one_odd_record_concerns_that_record_only(
+async def test_invalid_record_does_not_affect_the_others(
     trust: Trust, change: Callable[[bytes], bytes], fate: Fate, reasons: list[str]
 ) -> None:
     name = "CS_{vpd}_CST_CSC_20260304_00000002.DAT"
     trust.put(name, _last_changes_with(trust.vpd, 2, change))
 
-    report = await trust.night()
+    report = await trust.run_night()
 
-    fates = await trust.fates(name)
-    assert fates == OTHER_RECORDS | {2: fate}
+    outcomes = await trust.outcomes(name)
+    assert outcomes == OTHER_RECORDS | {2: fate}
     assert [letter["reason"] for letter in report["dead_letter_list"] if letter["line"] == 2] == reasons
-    assert _file(report, name.format(vpd=trust.vpd), "complete")["records"] == 6
+    assert _find_file(report, name.format(vpd=trust.vpd), "complete")["records"] == 6
 
 
-async def test_backslashes_and_quotes_reach_the_lms_as_they_came(trust: Trust) -> None:
+async def test_backslashes_and_quotes_reach_the_lms_unchanged(trust: Trust) -> None:
     name = "CS_{vpd}_CST_CSC_20260304_00000002.DAT"
     trust.put(name, _last_changes_with(trust.vpd, 2, _with_backslash_and_quote))
 
-    await trust.night()
+    await trust.run_night()
 
-    assert await trust.fates(name) == OTHER_RECORDS | {2: Fate.APPLIED}
+    assert await trust.outcomes(name) == OTHER_RECORDS | {2: Fate.APPLIED}
     lms = story.prepare_lms(trust.folder / LMS.format(vpd=trust.vpd), trust.vpd)
-    (orla,) = [one for one in lms.accounts() if one["idnumber"] == f"{trust.vpd}-9000099"]
+    (orla,) = [account for account in lms.accounts() if account["idnumber"] == f"{trust.vpd}-9000099"]
     assert orla["lastname"] == "O'Spec\\u0000\"i\\men"
 
 
-async def test_odd_completions_concern_themselves_only(trust: Trust) -> None:
+async def test_invalid_completions_do_not_affect_the_others(trust: Trust) -> None:
     header, *good = story.completions(trust.vpd).splitlines(keepends=True)
     person = f",{trust.vpd}-9000002,".encode()
-    odd = [
+    invalid = [
         ("R106", good[1].replace(b"Course Attendance", b"Course\0Attendance")),
         ("L102", good[1].replace(person, b",998-9000002,")),
         ("L101", good[1].replace(person, b",,")),
         ("L103", good[1].replace(b"2027-03-03", b"2027-W09-3")),
         ("L103", good[1].replace(b"2026-03-03T15:15:02+00:00", b"32 March 2026")),
     ]
-    trust.put(story.COMPLETED, b"".join([header, *(row for _, row in odd), *good]))
+    trust.put(story.COMPLETED, b"".join([header, *(row for _, row in invalid), *good]))
 
-    report = await trust.night()
+    report = await trust.run_night()
 
     letters = {letter["line"]: letter["code"] for letter in report["dead_letter_list"]}
-    assert letters == dict(enumerate((code for code, _ in odd), start=2))
-    assert await trust.fates(story.COMPLETED) == dict.fromkeys(range(2, 7), Fate.DEAD_LETTERED) | {
+    assert letters == dict(enumerate((code for code, _ in invalid), start=2))
+    assert await trust.outcomes(story.COMPLETED) == dict.fromkeys(range(2, 7), Fate.DEAD_LETTERED) | {
         7: Fate.APPLIED,
         8: Fate.APPLIED,
         9: Fate.APPLIED,
@@ -133,7 +133,7 @@ async def test_a_stray_file_with_a_name_that_is_not_utf_8_does_not_stop_the_othe
     stray = os.fsencode(trust.put("stray", b"?").parent) + b"/caf\xe9.dat"
     Path(os.fsdecode(stray)).write_bytes(b"?")  # noqa: ASYNC240 - one byte
 
-    report = await _assert_good_file_is_applied_besides(trust)
+    report = await _assert_valid_file_is_still_applied(trust)
 
     assert [file["code"] for file in report["files"] if file["status"] == "quarantined"] == ["F001", "F001"]
 
@@ -141,7 +141,7 @@ async def test_a_stray_file_with_a_name_that_is_not_utf_8_does_not_stop_the_othe
 async def test_a_stray_file_with_the_longest_name_does_not_stop_the_others(trust: Trust) -> None:
     trust.put("x" * 240, b"?").rename(trust.folder / trust.vpd / "from-esr" / ("y" * 255))
 
-    report = await _assert_good_file_is_applied_besides(trust)
+    report = await _assert_valid_file_is_still_applied(trust)
 
     assert [file["code"] for file in report["files"] if file["status"] == "quarantined"] == ["F001"]
 
@@ -150,31 +150,29 @@ async def test_a_file_that_cannot_be_read_does_not_stop_the_others(trust: Trust)
     # A process's own memory: a regular file that may be opened, and whose first byte cannot be read.
     (trust.folder / trust.vpd / "from-esr" / "A.DAT").symlink_to("/proc/self/mem")
 
-    await _assert_good_file_is_applied_besides(trust)
+    await _assert_valid_file_is_still_applied(trust)
 
     assert '"event": "failed to read file"' in (trust.folder / STATE / "bridge.log").read_text("utf-8")
 
 
-async def test_a_file_dated_in_the_future_by_its_senders_clock_is_taken_all_the_same(trust: Trust) -> None:
+async def test_file_with_a_future_modification_time_is_accepted(trust: Trust) -> None:
     path = trust.put(story.FIRST_CHANGES, story.sample(trust.vpd, story.FIRST_CHANGES))
     os.utime(path, ns=(path.stat().st_atime_ns, path.stat().st_mtime_ns + 3600_000_000_000))
 
-    report = await trust.night()
+    report = await trust.run_night()
 
-    assert _file(report, path.name, "complete")["records"] == 9
+    assert _find_file(report, path.name, "complete")["records"] == 9
 
 
-async def test_files_of_a_trust_that_bridge_yaml_no_longer_names_do_not_stop_the_others(
-    folder: Path, vpds: Iterator[str]
-) -> None:
+async def test_files_of_a_removed_trust_do_not_stop_the_others(folder: Path, vpds: Iterator[str]) -> None:
     async with open_trust(folder, next(vpds)) as leaving:
         leaving.put(story.FULL, story.sample(leaving.vpd, story.FULL))
-        door, judge, *_ = leaving.bridge.components["ingest"].jobs
+        scanner, admission, *_ = leaving.bridge.components["ingest"].jobs
         # Killed after its file was admitted but before it was split, and removed from bridge.yaml before the next run.
-        await door.run()
-        await judge.run()
+        await scanner.run()
+        await admission.run()
 
     async with open_trust(folder, next(vpds)) as trust:
         trust.put(story.FULL, story.sample(trust.vpd, story.FULL))
-        await trust.night()
-        await _assert_good_file_is_applied_besides(trust)
+        await trust.run_night()
+        await _assert_valid_file_is_still_applied(trust)

@@ -11,7 +11,7 @@ from services.outbound.to_esr.commands import list_open_cases
 from shared.contracts.confirmation_codes.descriptions import describe_code
 from shared.errors import StorageUnavailableError
 from tests.e2e import feed, story
-from tests.e2e.trusts import LMS, act, later, open_trust, status
+from tests.e2e.trusts import LMS, advance_clock, file_status, open_trust, perform_file_action
 
 DAY = date(2026, 3, 3)
 COMPETENCE, CERTIFICATION = "NHS|CSTF|Fire Safety - 2 Years|", "FIRE"
@@ -49,9 +49,9 @@ def put_list(trust, name, content):
 
 async def send_completions(trust):
     """Run two nights; return the report and the columns of each completion sent, by person."""
-    await trust.night()
-    later(trust, days=1)
-    report = await trust.night()
+    await trust.run_night()
+    advance_clock(trust, days=1)
+    report = await trust.run_night()
     return report, {line[3]: line for file in trust.sent("CMP") for line in file if line[0] == "TCA"}
 
 
@@ -80,16 +80,19 @@ def fail_checks(monkeypatch, error):
     monkeypatch.setattr(NonStaffFileSource, "check", fail)
 
 
-async def test_a_file_whose_check_fails_unexpectedly_is_quarantined_alone_and_can_be_discarded(trust, monkeypatch):
+async def test_file_whose_check_crashes_is_quarantined_and_can_be_discarded(trust, monkeypatch):
     fail_checks(monkeypatch, OverflowError("Sampleton"))
     put_list(trust, "list.csv", PEOPLE + IDRIS)
     full_file = put_staff(trust)
-    report = await trust.night()
-    assert (status(report, "list.csv"), status(report, full_file)) == (("quarantined", "F021"), ("complete", ""))
+    report = await trust.run_night()
+    assert (file_status(report, "list.csv"), file_status(report, full_file)) == (
+        ("quarantined", "F021"),
+        ("complete", ""),
+    )
     assert ("F021" in list_attention_codes(report), report["accounts"]) == (True, {"permanent": 4})
-    await act(trust, "discard", "list.csv")
-    report = await trust.night()
-    assert (status(report, "list.csv"), "F021" in list_attention_codes(report)) == (("discarded", "F021"), False)
+    await perform_file_action(trust, "discard", "list.csv")
+    report = await trust.run_night()
+    assert (file_status(report, "list.csv"), "F021" in list_attention_codes(report)) == (("discarded", "F021"), False)
 
 
 @pytest.mark.parametrize("outage", [OSError(errno.EIO, "I/O error"), OperationalError("", {}, ConnectionError())])
@@ -98,21 +101,21 @@ async def test_an_outage_during_the_check_quarantines_nothing(trust, monkeypatch
     with monkeypatch.context() as patch:
         fail_checks(patch, outage)
         with pytest.raises((StorageUnavailableError, OperationalError)):
-            await trust.night()
-    assert status(await trust.night(), "list.csv") == ("complete", "")
+            await trust.run_night()
+    assert file_status(await trust.run_night(), "list.csv") == ("complete", "")
 
 
 async def test_the_report_names_the_columns_that_were_ignored(trust):
     put_list(trust, "list.csv", PEOPLE.replace("\n", ",Notes\n") + IDRIS.replace("\n", ",\n"))
-    (file,) = (await trust.night())["files"]
+    (file,) = (await trust.run_night())["files"]
     assert (file["status"], file["code"]) == ("complete", "")
-    assert [fault["text"] for fault in file["faults"]] == ["these columns are ignored: H ('Notes')"]
+    assert [error["text"] for error in file["faults"]] == ["these columns are ignored: H ('Notes')"]
 
 
 # Completions
 
 
-async def test_course_and_method_reach_esr_in_characters_that_its_files_can_carry(trust):
+async def test_course_and_method_are_transliterated_for_esr(trust):
     put_staff(trust)
     put_completions(
         trust,
@@ -130,7 +133,7 @@ async def test_course_and_method_reach_esr_in_characters_that_its_files_can_carr
     }
 
 
-async def test_a_completion_that_stays_unsendable_is_a_case_that_names_its_column(trust):
+async def test_unsendable_completion_opens_a_case_naming_the_column(trust):
     put_staff(trust)
     put_completions(trust, ("1", "01/03/2026", "", "F" * 101, ""))
     report, sent = await send_completions(trust)
@@ -151,7 +154,7 @@ def test_the_advice_on_an_unsendable_completion_is_not_to_replay_it(code):
     assert "replay" not in describe_code(code)["advice"]
 
 
-async def test_impossible_dates_stay_out_of_esr_and_a_future_date_in_esr_outranks_nothing(trust):
+async def test_impossible_dates_are_not_sent_and_future_esr_dates_are_ignored(trust):
     put_staff(
         trust,
         achievement("41", "4", "2052-06-01", "2054-06-01"),
@@ -169,7 +172,7 @@ async def test_impossible_dates_stay_out_of_esr_and_a_future_date_in_esr_outrank
     assert {person: line[12] for person, line in sent.items()} == {"4": "20260302"}
     letters = sorted((letter["line"], letter["code"]) for letter in report["dead_letter_list"])
     assert letters == [(2, "L110"), (3, "L110"), (4, "L110")]
-    certifications = str((await trust.held())["lms"])
+    certifications = str((await trust.snapshot())["lms"])
     assert ("2026-01-05" in certifications, "2052" in certifications) == (True, False)
 
 
@@ -188,20 +191,20 @@ async def test_impossible_dates_stay_out_of_esr_and_a_future_date_in_esr_outrank
 async def test_another_person_under_a_known_reference_is_a_dead_letter(trust, lists):
     for number, content in enumerate(lists):
         put_list(trust, f"list-{number}.csv", content)
-        report = await trust.night()
+        report = await trust.run_night()
     assert (report["dead_letters"], report["people"]) == ({"L202": 1}, {"non_staff": 1})
     assert list_names(trust) == [("Idris", "Exemplar")]
 
 
 async def test_a_change_of_name_and_address_goes_through(trust):
     put_list(trust, "list.csv", PEOPLE + IDRIS)
-    await trust.night()
+    await trust.run_night()
     put_list(trust, "married.csv", PEOPLE + "D-1,student,Idris,Fabricant,if@home.example,,05/01/2026\n")
-    assert (await trust.night())["dead_letters"] == {}
+    assert (await trust.run_night())["dead_letters"] == {}
     assert list_names(trust) == [("Idris", "Fabricant")]
 
 
 async def test_a_known_reference_written_as_a_decimal_makes_no_second_account(trust):
     put_list(trust, "list.csv", PEOPLE + IDRIS.replace("D-1", "47") + IDRIS.replace("D-1", "47.0"))
-    assert (await trust.night())["dead_letters"] == {"L201": 1}
+    assert (await trust.run_night())["dead_letters"] == {"L201": 1}
     assert list_names(trust) == [("Idris", "Exemplar")]

@@ -22,7 +22,7 @@ VPD = "999"
 NOW = ("--now", "2026-03-03T18:30")
 LATER = ("--now", "2026-03-04T18:30")
 WHY = ("--why", "agreed with workforce")
-STRANGER = 9_000_001
+MATCHED_PERSON = 9_000_001
 LINK = {"by": "employee_number", "employee_number_field": "esr"}
 
 
@@ -36,18 +36,18 @@ def prepared_folder(tmp_path_factory: pytest.TempPathFactory) -> Path:
     folder = tmp_path_factory.mktemp("accounts")
     trust = story.trust(VPD, {"driver": "sandbox", "url": IN_PROCESS + "lms.sqlite"}) | {"accounts": {"link": LINK}}
     (folder / "bridge.yaml").write_text(yaml.safe_dump({"trusts": [trust]}), "utf-8")
-    made = EnsureAccount(
+    existing_account = EnsureAccount(
         operation="ensure_account", idnumber="by-hand", username="fern", firstname="Staff", lastname="Before",
-        email="fern@lms.example", account_type="PERM", fields={"esr": str(STRANGER + 20_000_000)},
+        email="fern@lms.example", account_type="PERM", fields={"esr": str(MATCHED_PERSON + 20_000_000)},
     )  # fmt: skip
-    lms(folder).apply([made])
-    people = range(STRANGER, STRANGER + 10)
+    lms(folder).apply([existing_account])
+    people = range(MATCHED_PERSON, MATCHED_PERSON + 10)
     first = feed.feed(VPD, date(2026, 3, 3), 1, feed.staff(people), full=True)
     story.put(folder, VPD, feed.name(VPD, date(2026, 3, 3), 1, full=True), first)
     with keep_database_running(folder):
         run("once", folder, *NOW, "--json", code=1)
-        gone = {"system_person_type": "EX_EMP", "actual_termination_date": "2026-03-03"}
-        leavers = [feed.person(one, **gone) for one in list(people)[1:8]]
+        leaver_fields = {"system_person_type": "EX_EMP", "actual_termination_date": "2026-03-03"}
+        leavers = [feed.person(person_id, **leaver_fields) for person_id in list(people)[1:8]]
         second = feed.feed(VPD, date(2026, 3, 4), 2, leavers)
         story.put(folder, VPD, feed.name(VPD, date(2026, 3, 4), 2), second)
         run("once", folder, *LATER, "--json", code=1)
@@ -60,66 +60,68 @@ def folder(prepared_folder: Path, tmp_path: Path) -> Iterator[Path]:
         yield copy
 
 
-def told(*arguments: str | Path) -> Any:
+def accounts_json(*arguments: str | Path) -> Any:
     return json.loads(run("accounts", *arguments))
 
 
-def test_the_report_says_what_waits_for_an_operator(folder: Path) -> None:
+def test_report_lists_pending_operator_decisions(folder: Path) -> None:
     trust = json.loads(run("status", folder, "--json", code=1))["trusts"][VPD]
     assert trust["operator"] == {"matches": 1, "suspensions": 7}
     assert "over the trust's daily limit (7 in total)" in run("status", folder, code=1)
 
 
-def test_a_match_is_shown_hidden_and_open_decided_and_undone(folder: Path) -> None:
-    (asked,) = told("matches", folder)
-    assert (asked["person_id"], asked["reason"]) == (str(STRANGER), "name-differs")
-    assert "Before" not in json.dumps(asked)
-    (waiting,) = told("waiting", folder)
-    assert (waiting["person_id"], waiting["made"], waiting["matched"]) == (str(STRANGER), False, "asked")
-    assert told("waiting", folder, "--after", str(STRANGER)) == []
-    (shown,) = told("matches", folder, "--reveal")
-    (candidate,) = shown["candidates"]
+def test_match_is_shown_masked_and_revealed_then_decided_and_undone(folder: Path) -> None:
+    (match,) = accounts_json("matches", folder)
+    assert (match["person_id"], match["reason"]) == (str(MATCHED_PERSON), "name-differs")
+    assert "Before" not in json.dumps(match)
+    (waiting,) = accounts_json("waiting", folder)
+    assert (waiting["person_id"], waiting["made"], waiting["matched"]) == (str(MATCHED_PERSON), False, "asked")
+    assert accounts_json("waiting", folder, "--after", str(MATCHED_PERSON)) == []
+    (revealed,) = accounts_json("matches", folder, "--reveal")
+    (candidate,) = revealed["candidates"]
     assert candidate["account"]["last_name"] == "Before"
 
-    refused = run("accounts", "link", folder, str(STRANGER), "77", *WHY, *LATER, code=2)
+    refused = run("accounts", "link", folder, str(MATCHED_PERSON), "77", *WHY, *LATER, code=2)
     assert "not one of the candidates" in refused
-    told("link", folder, str(STRANGER), candidate["lms_id"], *WHY, *LATER)
-    account = lms(folder).account(f"{VPD}-{STRANGER}")
+    accounts_json("link", folder, str(MATCHED_PERSON), candidate["lms_id"], *WHY, *LATER)
+    account = lms(folder).account(f"{VPD}-{MATCHED_PERSON}")
     assert account is not None
     assert (account["lastname"], account["username"]) == ("Invented", "fern")  # their login name is preserved
-    assert told("matches", folder) == []
+    assert accounts_json("matches", folder) == []
 
-    told("undo", folder, str(STRANGER), *WHY, *LATER)
+    accounts_json("undo", folder, str(MATCHED_PERSON), *WHY, *LATER)
     before = lms(folder).account("by-hand")
     assert before is not None
     assert (before["lastname"], before["username"]) == ("Before", "fern")
-    told("new", folder, str(STRANGER), *WHY, *LATER)
-    assert lms(folder).account(f"{VPD}-{STRANGER}") is not None
-    assert told("waiting", folder) == []
-    assert [one["decision"] for one in told("decisions", folder, "--subject", str(STRANGER))] == ["new", "undo", "link"]
+    accounts_json("new", folder, str(MATCHED_PERSON), *WHY, *LATER)
+    assert lms(folder).account(f"{VPD}-{MATCHED_PERSON}") is not None
+    assert accounts_json("waiting", folder) == []
+    assert [
+        decision["decision"] for decision in accounts_json("decisions", folder, "--subject", str(MATCHED_PERSON))
+    ] == ["new", "undo", "link"]
 
 
 def test_held_suspensions_are_shown_and_released(folder: Path) -> None:
-    (held,) = told("guards", folder)
+    (held,) = accounts_json("guards", folder)
     assert (held["day"], held["suspensions"], held["released_at"]) == ("2026-03-04", 7, None)
-    waiting = told("held", folder, "--limit", "2", *LATER)
+    waiting = accounts_json("held", folder, "--limit", "2", *LATER)
     assert (waiting["suspensions"], waiting["held"], len(waiting["people"])) == (7, True, 2)
     assert "is not 6. Check them again" in run("accounts", "refuse", folder, "--expected", "6", *WHY, *LATER, code=2)
-    assert told("refuse", folder, "--expected", "7", *WHY, *LATER) == {"refused": 7}
-    assert told("held", folder, *LATER)["suspensions"] == 7
+    assert accounts_json("refuse", folder, "--expected", "7", *WHY, *LATER) == {"refused": 7}
+    assert accounts_json("held", folder, *LATER)["suspensions"] == 7
     assert "is not 6. Check them again" in run("accounts", "release", folder, "--expected", "6", *WHY, *LATER, code=2)
-    assert told("release", folder, "--expected", "7", *WHY, *LATER) == {"released": 7}
+    assert accounts_json("release", folder, "--expected", "7", *WHY, *LATER) == {"released": 7}
     assert sum(account["suspended"] for account in lms(folder).accounts()) == 7
-    assert told("show", folder, str(STRANGER + 1))["suspended"] is True
-    assert told("guards", folder)[0]["released_at"] is not None
+    assert accounts_json("show", folder, str(MATCHED_PERSON + 1))["suspended"] is True
+    assert accounts_json("guards", folder)[0]["released_at"] is not None
 
 
-def test_a_person_nobody_knows_is_refused_in_a_sentence(folder: Path) -> None:
+def test_unknown_person_is_refused_with_a_message(folder: Path) -> None:
     assert "no account found for this person" in run("accounts", "show", folder, "nobody", code=2)
     assert "has no account match to decide" in run("accounts", "new", folder, "nobody", *WHY, code=2)
 
 
-async def test_the_api_says_the_same_and_refuses_what_cannot_be_decided(
+async def test_api_returns_the_same_data_and_refuses_invalid_decisions(
     database: str, passwords: Mapping[str, str], rabbitmq_url: str, tmp_path: Path
 ) -> None:
     config = BridgeConfig(trusts=(TrustConfig(vpd=VPD),))
@@ -135,15 +137,15 @@ async def test_the_api_says_the_same_and_refuses_what_cannot_be_decided(
         site = (await service.client.get(f"{path}/site")).json()
         assert site == {"waits": False, "code": "", "failures": 0, "findings": []}
         assert (await service.client.get("/v1/trusts/998/site")).status_code == 404
-        said = {"who": "a.nother", "why": "agreed"}
-        link = await service.client.post(f"{path}/matches/1/decision", json={**said, "decision": "new"})
+        attribution = {"who": "a.nother", "why": "agreed"}
+        link = await service.client.post(f"{path}/matches/1/decision", json={**attribution, "decision": "new"})
         assert (link.status_code, "has no account match to decide" in link.json()["detail"]) == (409, True)
-        release = await service.client.post(f"{path}/guards/suspensions/release", json={**said, "expected": 3})
+        release = await service.client.post(f"{path}/guards/suspensions/release", json={**attribution, "expected": 3})
         assert (release.status_code, "suspensions on hold is not 3" in release.json()["detail"]) == (409, True)
-        refuse = await service.client.post(f"{path}/guards/suspensions/refuse", json={**said, "expected": 3})
+        refuse = await service.client.post(f"{path}/guards/suspensions/refuse", json={**attribution, "expected": 3})
         assert (refuse.status_code, "suspensions on hold is not 3" in refuse.json()["detail"]) == (409, True)
         waiting = (await service.client.get(f"{path}/guards/suspensions")).json()
         assert (waiting["suspensions"], waiting["held"], waiting["people"]) == (0, False, [])
         assert (await service.client.get("/v1/trusts/998/guards/suspensions")).status_code == 404
-        odd = await service.client.post(f"{path}/matches/1/decision", json={**said, "decision": "merge"})
-        assert odd.status_code == 422
+        invalid = await service.client.post(f"{path}/matches/1/decision", json={**attribution, "decision": "merge"})
+        assert invalid.status_code == 422

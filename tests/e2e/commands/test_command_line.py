@@ -35,17 +35,17 @@ BAD_DATE = "20260231"
 
 def _run(*arguments: str | Path, code: int = 0, reveal: bool = False) -> Result:
     """Run a command in an environment without settings; nothing personal may be printed."""
-    done = run_cli(*arguments, code=code)
+    result = run_cli(*arguments, code=code)
     if not reveal:
-        assert [secret for secret in (*PERSONAL, BAD_DATE) if secret in done.stdout + done.stderr] == []
-    return done
+        assert [secret for secret in (*PERSONAL, BAD_DATE) if secret in result.stdout + result.stderr] == []
+    return result
 
 
 def _refused(*arguments: str | Path) -> str:
     """Run a command that must exit with 2, and return its error message."""
-    done = _run(*arguments, code=2)
-    assert done.stdout == ""
-    return done.stderr.strip()
+    result = _run(*arguments, code=2)
+    assert result.stdout == ""
+    return result.stderr.strip()
 
 
 def _inputs(folder: Path) -> dict[str, tuple[bytes, int]]:
@@ -65,7 +65,7 @@ def _outputs(folder: Path) -> dict[str, bytes]:
 
 
 @dataclass(frozen=True)
-class Told:
+class StoryRuns:
     """A folder with the sample story and a file-based LMS, and the output of the commands run on it."""
 
     folder: Path
@@ -78,12 +78,12 @@ class Told:
 
     @property
     def trust(self) -> dict[str, Any]:
-        found: dict[str, Any] = json.loads(self.first.stdout)["trusts"][VPD]
-        return found
+        report: dict[str, Any] = json.loads(self.first.stdout)["trusts"][VPD]
+        return report
 
 
 @pytest.fixture(scope="module")
-def told(tmp_path_factory: pytest.TempPathFactory) -> Told:
+def told(tmp_path_factory: pytest.TempPathFactory) -> StoryRuns:
     folder = tmp_path_factory.mktemp("story")
     (folder / "bridge.yaml").write_text(yaml.safe_dump({"trusts": [story.trust(VPD, {"driver": "files"})]}))
     bad_row = f"C0000000009,{VPD}-9000002,FIRE,{BAD_DATE[:4]}-02-31T10:00:00+00:00,,FIRE-EL-01,e-Learning\r\n"
@@ -97,28 +97,28 @@ def told(tmp_path_factory: pytest.TempPathFactory) -> Told:
     second = _run("once", folder, "--now", story.NOW, "--json", code=1)
     status = _run("status", folder, "--now", story.NOW, "--json", code=1)
     text = _run("status", folder, "--now", story.NOW, code=1)
-    return Told(folder, inputs, outputs, first, second, status, text)
+    return StoryRuns(folder, inputs, outputs, first, second, status, text)
 
 
-def test_once_prints_one_json_object_and_nothing_else(told: Told) -> None:
+def test_once_prints_one_json_object_and_nothing_else(told: StoryRuns) -> None:
     report = json.loads(told.first.stdout)
 
     assert (report["exit"], report["waiting_for"], list(report["trusts"])) == (1, "", [VPD])
     assert told.first.stderr == ""
 
 
-def test_once_accounts_for_every_line(told: Told) -> None:
+def test_once_accounts_for_every_line(told: StoryRuns) -> None:
     assert [file["status"] for file in told.trust["files"]] == ["complete"] * 4
     assert all(sum(file["accounted"].values()) == file["records"] > 0 for file in told.trust["files"])
     assert told.trust["dead_letters"] == {"R103": 1, "L103": 1}
     assert told.trust["people"] == {"employee": 3, "leaver": 1}
 
 
-def test_once_never_moves_or_edits_what_it_was_given(told: Told) -> None:
+def test_once_never_moves_or_edits_its_input_files(told: StoryRuns) -> None:
     assert _inputs(told.folder) == told.inputs
 
 
-def test_once_writes_completions_for_esr_and_operations_for_an_lms_that_is_a_folder(told: Told) -> None:
+def test_once_writes_files_for_esr_and_for_a_file_based_lms(told: StoryRuns) -> None:
     sent = told.outputs[f"{VPD}/to-esr/{story.SENT.format(vpd=VPD)}"].decode("iso-8859-1").splitlines()
     assert [line[:3] for line in sent] == ["HDR", "TCA", "TRL"]
     accounts = [
@@ -135,7 +135,7 @@ def test_once_writes_completions_for_esr_and_operations_for_an_lms_that_is_a_fol
     assert operations == {"ensure_account", "record_completion", "add_evidence"}
 
 
-def test_a_second_run_changes_nothing(told: Told) -> None:
+def test_a_second_run_changes_nothing(told: StoryRuns) -> None:
     first, second = json.loads(told.first.stdout), json.loads(told.second.stdout)
 
     assert second["trusts"][VPD]["events"] == {}
@@ -144,34 +144,34 @@ def test_a_second_run_changes_nothing(told: Told) -> None:
     assert _outputs(told.folder).items() >= told.outputs.items()
 
 
-def test_status_shows_the_same_as_the_last_run(told: Told) -> None:
+def test_status_shows_the_same_as_the_last_run(told: StoryRuns) -> None:
     assert json.loads(told.status.stdout) == json.loads(told.second.stdout)
 
 
-def test_the_text_of_a_report_names_files_counts_and_dead_letters(told: Told) -> None:
+def test_the_text_of_a_report_names_files_counts_and_dead_letters(told: StoryRuns) -> None:
     assert "Every line accounted for" in told.text.stdout
     assert all(file["name"] in told.text.stdout for file in told.trust["files"])
     assert told.text.stdout.count("  failed record ") == 2
     assert "R103: date_from is not a valid date" in told.text.stdout
 
 
-def test_the_log_holds_nothing_personal(told: Told) -> None:
+def test_log_has_no_personal_data(told: StoryRuns) -> None:
     log = (told.folder / "state" / "bridge.log").read_text("utf-8")
 
     assert [json.loads(line)["event"] for line in log.splitlines()].count("file complete") == 4
     assert [secret for secret in (*PERSONAL, BAD_DATE) if secret in log] == []
 
 
-def test_a_folder_that_another_command_works_on_is_refused(told: Told) -> None:
+def test_folder_locked_by_another_command_is_refused(told: StoryRuns) -> None:
     with (told.folder / "state" / "lock").open("a") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
-        sentence = _refused("status", told.folder)
+        message = _refused("status", told.folder)
 
-    assert sentence == f"CONFIGURATION: another command is using {told.folder}. Try again when it has finished"
+    assert message == f"CONFIGURATION: another command is using {told.folder}. Try again when it has finished"
 
 
 @dataclass(frozen=True)
-class Mended:
+class DeadLetterRuns:
     """The output of the dead letter commands, in the order they were run."""
 
     folder: Path
@@ -190,24 +190,24 @@ class Mended:
     @property
     def letter(self) -> dict[str, Any]:
         """The dead letter for the invalid record in the last changes."""
-        (found,) = [letter for letter in json.loads(self.listed.stdout) if letter["code"] == "R103"]
-        assert isinstance(found, dict)
-        return found
+        (entry,) = [letter for letter in json.loads(self.listed.stdout) if letter["code"] == "R103"]
+        assert isinstance(entry, dict)
+        return entry
 
 
 @pytest.fixture(scope="module")
-def mended(told: Told, tmp_path_factory: pytest.TempPathFactory) -> Mended:
+def mended(told: StoryRuns, tmp_path_factory: pytest.TempPathFactory) -> DeadLetterRuns:
     with copied_bridge(told.folder, tmp_path_factory.mktemp("fixed")) as folder:
         return _fix_dead_letters(folder)
 
 
-def _fix_dead_letters(folder: Path) -> Mended:
+def _fix_dead_letters(folder: Path) -> DeadLetterRuns:
     listed = _run("dead", "list", folder, "--json")
     ids = {letter["code"]: letter["id"] for letter in json.loads(listed.stdout)}
     record, row = ids["R103"], ids["L103"]
     short = next(record[:end] for end in range(1, 33) if not row.startswith(record[:end]))
     why = ("--why", "told to")
-    return Mended(
+    return DeadLetterRuns(
         folder=folder,
         listed=listed,
         masked=_run("dead", "show", folder, short),
@@ -223,15 +223,13 @@ def _fix_dead_letters(folder: Path) -> Mended:
     )
 
 
-def test_dead_letters_survive_restarts_and_are_listed_with_file_line_code_and_reason(
-    mended: Mended, told: Told
-) -> None:
+def test_dead_letters_survive_restarts_and_are_listed_with_details(mended: DeadLetterRuns, told: StoryRuns) -> None:
     assert json.loads(mended.listed.stdout) == told.trust["dead_letter_list"]
     assert (mended.letter["file"], mended.letter["line"]) == (story.LAST_CHANGES.format(vpd=VPD), 5)
     assert mended.letter["reason"] == "date_from is not a valid date"
 
 
-def test_values_of_a_dead_letter_are_masked_unless_revealed(mended: Mended) -> None:
+def test_values_of_a_dead_letter_are_masked_unless_revealed(mended: DeadLetterRuns) -> None:
     masked, revealed = json.loads(mended.masked.stdout), json.loads(mended.revealed.stdout)
 
     assert set(masked["columns"].values()) == {"***"}
@@ -240,24 +238,24 @@ def test_values_of_a_dead_letter_are_masked_unless_revealed(mended: Mended) -> N
     assert masked["id"] == mended.letter["id"]
 
 
-def test_a_letter_that_is_not_known_or_not_one_is_refused_in_a_sentence(mended: Mended) -> None:
+def test_unknown_or_ambiguous_dead_letter_is_refused_with_a_message(mended: DeadLetterRuns) -> None:
     assert mended.ambiguous == "CONFIGURATION: 2 dead letter IDs start with . It must match exactly 1"
     assert mended.unknown == "CONFIGURATION: 0 dead letter IDs start with nosuchletter. It must match exactly 1"
     assert mended.not_column == "CONFIGURATION: --set must be in the format column=value"
 
 
-def test_a_discarded_letter_is_closed_and_cannot_be_discarded_again(mended: Mended) -> None:
+def test_a_discarded_letter_is_closed_and_cannot_be_discarded_again(mended: DeadLetterRuns) -> None:
     assert json.loads(mended.discarded.stdout)["state"] == "discarded"
     assert mended.discarded_twice.endswith("is discarded. Only open dead letters can be discarded")
 
 
-def test_a_record_that_was_edited_and_replayed_is_applied(mended: Mended) -> None:
+def test_a_record_that_was_edited_and_replayed_is_applied(mended: DeadLetterRuns) -> None:
     assert json.loads(mended.edited.stdout) == {"id": mended.letter["id"], "changed": ["date_from"]}
     (letter,) = json.loads(mended.replayed.stdout)
     assert (letter["id"], letter["state"], letter["edited"]) == (mended.letter["id"], "resolved", True)
 
 
-def test_once_exits_0_when_every_dead_letter_is_closed(mended: Mended, told: Told) -> None:
+def test_once_exits_0_when_every_dead_letter_is_closed(mended: DeadLetterRuns, told: StoryRuns) -> None:
     report = json.loads(mended.once.stdout)
     trust = report["trusts"][VPD]
 
@@ -314,33 +312,31 @@ def refusals(tmp_path_factory: pytest.TempPathFactory) -> dict[str, str]:
 
 
 @pytest.mark.parametrize("case", REFUSALS)
-def test_a_command_that_cannot_run_exits_2_and_says_why_on_standard_error(refusals: dict[str, str], case: str) -> None:
-    _, sentence = REFUSALS[case]
+def test_refused_command_exits_2_with_the_reason_on_stderr(refusals: dict[str, str], case: str) -> None:
+    _, message = REFUSALS[case]
 
-    assert sentence in refusals[case]
+    assert message in refusals[case]
     if "Usage:" not in refusals[case]:
         assert len(refusals[case].splitlines()) == 1
 
 
 def test_migrate_without_settings_names_each_that_is_missing() -> None:
-    sentence = _refused("migrate")
+    message = _refused("migrate")
 
-    assert "ESRBRIDGE_ADMIN_DATABASE_URL" in sentence
-    assert [name for name in SERVICES if f"ESRBRIDGE_{name.upper()}_PASSWORD" not in sentence] == []
+    assert "ESRBRIDGE_ADMIN_DATABASE_URL" in message
+    assert [name for name in SERVICES if f"ESRBRIDGE_{name.upper()}_PASSWORD" not in message] == []
 
 
 def test_serve_without_settings_is_refused_with_the_name_of_each() -> None:
-    done = run_cli_process("serve", "people", code=1)
+    result = run_cli_process("serve", "people", code=1)
 
-    (sentence,) = done.stderr.strip().splitlines()
-    assert sentence.startswith("CONFIGURATION: settings (ESRBRIDGE_*): ")
-    assert [
-        name for name in ("database_url", "broker_url", "config") if f"{name}: Field required" not in sentence
-    ] == []
+    (message,) = result.stderr.strip().splitlines()
+    assert message.startswith("CONFIGURATION: settings (ESRBRIDGE_*): ")
+    assert [name for name in ("database_url", "broker_url", "config") if f"{name}: Field required" not in message] == []
 
 
 @dataclass(frozen=True)
-class Validated:
+class ValidateRuns:
     """The output of ``validate``."""
 
     good: Result
@@ -351,12 +347,12 @@ class Validated:
 
 
 @pytest.fixture(scope="module")
-def validated(tmp_path_factory: pytest.TempPathFactory) -> Validated:
+def validated(tmp_path_factory: pytest.TempPathFactory) -> ValidateRuns:
     folder = tmp_path_factory.mktemp("validate")
     good = story.put(folder, VPD, story.FULL, story.sample(VPD, story.FULL))
     faulty = story.put(folder, VPD, story.LAST_CHANGES, story.last_changes(VPD))
     stray = story.put(folder, VPD, "notes.txt", b"Fern Sampleton\n")
-    result = Validated(
+    result = ValidateRuns(
         _run("validate", good, "--json"),
         _run("validate", faulty, "--json", code=1),
         _run("validate", faulty, code=1),
@@ -369,7 +365,7 @@ def validated(tmp_path_factory: pytest.TempPathFactory) -> Validated:
     return result
 
 
-def test_validate_says_that_a_good_file_is_valid_and_counts_its_records(validated: Validated) -> None:
+def test_validate_accepts_a_valid_file_and_counts_its_records(validated: ValidateRuns) -> None:
     result = json.loads(validated.good.stdout)
 
     assert (result["status"], result["faults"], result["faulty_records"]) == ("valid", [], 0)
@@ -377,28 +373,28 @@ def test_validate_says_that_a_good_file_is_valid_and_counts_its_records(validate
     assert validated.good.stderr == ""
 
 
-def test_validate_tells_each_fault_with_line_column_code_text_and_advice(validated: Validated) -> None:
+def test_validate_reports_line_column_code_text_and_advice_per_error(validated: ValidateRuns) -> None:
     result = json.loads(validated.faulty.stdout)
 
     assert (result["status"], result["faulty_records"], result["faults_by_code"]) == ("faults", 1, {"R103": 1})
-    (fault,) = result["faults"]
-    assert (fault["line"], fault["column"], fault["code"]) == (5, "date_from", "R103")
-    assert (fault["text"], fault["warning"]) == ("date_from is not a valid date", False)
-    assert fault["advice"].startswith("Correct the date")
+    (error,) = result["faults"]
+    assert (error["line"], error["column"], error["code"]) == (5, "date_from", "R103")
+    assert (error["text"], error["warning"]) == ("date_from is not a valid date", False)
+    assert error["advice"].startswith("Correct the date")
     assert "line 5, date_from: R103: date_from is not a valid date. Correct the date" in validated.text.stdout
 
 
-def test_validate_of_a_folder_gives_one_result_a_file(validated: Validated) -> None:
+def test_validate_of_a_folder_gives_one_result_per_file(validated: ValidateRuns) -> None:
     results = json.loads(validated.folder.stdout)
 
-    assert [(one["file"], one["status"]) for one in results] == [
+    assert [(result["file"], result["status"]) for result in results] == [
         (story.LAST_CHANGES.format(vpd=VPD), "faults"),
         (story.FULL.format(vpd=VPD), "valid"),
         ("notes.txt", "refused"),
     ]
 
 
-def test_validate_for_another_trust_refuses_the_file(validated: Validated) -> None:
+def test_validate_for_another_trust_refuses_the_file(validated: ValidateRuns) -> None:
     result = json.loads(validated.other_trust.stdout)
 
     assert result["status"] == "refused"
@@ -406,7 +402,7 @@ def test_validate_for_another_trust_refuses_the_file(validated: Validated) -> No
 
 
 @dataclass(frozen=True)
-class Simulated:
+class SimulateRuns:
     """The files of two runs with one seed and one with another, and the report of ``once`` on the first."""
 
     same: tuple[dict[str, bytes], dict[str, bytes]]
@@ -416,35 +412,35 @@ class Simulated:
 
 
 @pytest.fixture(scope="module")
-def simulated(tmp_path_factory: pytest.TempPathFactory) -> Simulated:
+def simulated(tmp_path_factory: pytest.TempPathFactory) -> SimulateRuns:
     folders = [tmp_path_factory.mktemp(name) for name in ("one", "two", "three")]
     # One run is another process, with another hash seed.
     for run, folder, seed in zip((_run, run_cli_process, _run), folders, ("5", "5", "6"), strict=True):
         run("simulate", folder, "--trusts", "2", "--people", "30", "--days", "2", "--seed", seed)
     files = [{name: content for name, (content, _) in _inputs(folder).items()} for folder in folders]
-    for folder, held in zip(folders, files, strict=True):
-        held["bridge.yaml"] = (folder / "bridge.yaml").read_bytes()
+    for folder, contents in zip(folders, files, strict=True):
+        contents["bridge.yaml"] = (folder / "bridge.yaml").read_bytes()
     faulty = []
     for vpd in ("901", "902"):
         faulty += json.loads(run_cli("validate", folders[0] / vpd / "from-esr", "--json", code=None).stdout)
-    done = run_cli("once", folders[0], "--now", "2026-03-04T06:00", "--json", code=None)
-    assert done.stderr == ""
-    report = json.loads(done.stdout)
-    assert report["exit"] == done.exit_code
+    result = run_cli("once", folders[0], "--now", "2026-03-04T06:00", "--json", code=None)
+    assert result.stderr == ""
+    report = json.loads(result.stdout)
+    assert report["exit"] == result.exit_code
     shutil.rmtree(folders[0] / "state")
-    return Simulated((files[0], files[1]), files[2], report, faulty)
+    return SimulateRuns((files[0], files[1]), files[2], report, faulty)
 
 
-def test_simulate_writes_the_same_bytes_for_the_same_seed_and_others_for_another(simulated: Simulated) -> None:
-    one, two = simulated.same
+def test_simulate_output_depends_only_on_the_seed(simulated: SimulateRuns) -> None:
+    first, second = simulated.same
 
-    assert one == two
-    assert len(one) == 2 * 3 + 1
-    assert simulated.other != one
+    assert first == second
+    assert len(first) == 2 * 3 + 1
+    assert simulated.other != first
 
 
-def test_once_on_simulated_files_accounts_for_every_line_and_exits_as_their_faults_require(
-    simulated: Simulated,
+def test_once_on_simulated_files_accounts_for_every_line_and_error(
+    simulated: SimulateRuns,
 ) -> None:
     faulty = sum(result["faulty_records"] for result in simulated.faulty)
     trusts = simulated.once["trusts"].values()
@@ -457,8 +453,8 @@ def test_once_on_simulated_files_accounts_for_every_line_and_exits_as_their_faul
 def _commands(command: Any, path: tuple[str, ...] = ()) -> Iterator[tuple[tuple[str, ...], Any]]:
     """Yield every leaf command with its path."""
     if hasattr(command, "commands"):
-        for name, one in command.commands.items():
-            yield from _commands(one, (*path, name))
+        for name, subcommand in command.commands.items():
+            yield from _commands(subcommand, (*path, name))
     else:
         yield path, command
 
@@ -467,7 +463,7 @@ COMMANDS = dict(_commands(typer.main.get_command(app)))
 
 
 @pytest.mark.parametrize("path", COMMANDS, ids=" ".join)
-def test_every_command_explains_itself(path: tuple[str, ...]) -> None:
+def test_every_command_has_help(path: tuple[str, ...]) -> None:
     result = run_cli(*path, "--help")
 
     assert "Usage:" in result.output
@@ -475,15 +471,15 @@ def test_every_command_explains_itself(path: tuple[str, ...]) -> None:
 
 
 def test_help_works_as_a_process_and_lists_the_commands() -> None:
-    done = run_cli_process("--help")
+    result = run_cli_process("--help")
 
-    assert [path[0] for path in COMMANDS if path[0] not in done.stdout] == []
+    assert [path[0] for path in COMMANDS if path[0] not in result.stdout] == []
 
 
 @pytest.mark.parametrize("path", COMMANDS, ids=" ".join)
 def test_every_command_and_option_is_in_the_documentation(path: tuple[str, ...]) -> None:
     text = DOCS.read_text("utf-8")
-    options = [name for one in COMMANDS[path].params for name in one.opts if name.startswith("--")]
+    options = [name for param in COMMANDS[path].params for name in param.opts if name.startswith("--")]
     (section,) = re.findall(rf"^### `esrbridge {' '.join(path)}\b.*?(?=^##)", text, re.DOTALL | re.MULTILINE)
 
     assert [name for name in options if f"`{name}" not in section] == []
@@ -492,14 +488,18 @@ def test_every_command_and_option_is_in_the_documentation(path: tuple[str, ...])
 def _keys(value: Any, *, skip: bool = False) -> set[str]:
     """Return every key of a JSON value. With ``skip``, omit its top-level keys, which are data such as VPDs."""
     if isinstance(value, list):
-        return {key for one in value for key in _keys(one)}
+        return {key for child in value for key in _keys(child)}
     if not isinstance(value, dict):
         return set()
-    own = set() if skip else set(value)
-    return own | {key for name, one in value.items() for key in _keys(one, skip=name in DATA and isinstance(one, dict))}
+    own_keys = set() if skip else set(value)
+    return own_keys | {
+        key
+        for name, child in value.items()
+        for key in _keys(child, skip=name in DATA_KEYED_OBJECTS and isinstance(child, dict))
+    }
 
 
-DATA = {
+DATA_KEYED_OBJECTS = {
     "trusts", "people", "accounts", "certifications", "evidence", "completions", "refused_by_esr", "decisions",
     "events", "dead_letters", "reasons", "columns", "records_by_type", "faults_by_code", "account_warnings",
 }  # fmt: skip
@@ -507,19 +507,19 @@ DATA = {
 
 
 def test_every_key_of_the_json_that_commands_print_is_in_the_documentation(
-    told: Told, mended: Mended, validated: Validated
+    told: StoryRuns, mended: DeadLetterRuns, validated: ValidateRuns
 ) -> None:
     documented = set(re.findall(r"`([a-z0-9_]+)`", DOCS.read_text("utf-8")))
     printed = [
         told.first, mended.listed, mended.masked, mended.discarded, mended.edited, mended.replayed, validated.faulty,
     ]  # fmt: skip
 
-    keys = {key for done in printed for key in _keys(json.loads(done.stdout))}
+    keys = {key for result in printed for key in _keys(json.loads(result.stdout))}
     assert {"exit", "trusts", "files", "accounted", "adds_up", "parked", "waits_for", "advice", "columns"} <= keys
     assert sorted(keys - documented) == []
 
 
-def test_every_state_type_and_verdict_that_is_counted_is_in_the_documentation(told: Told) -> None:
+def test_every_state_type_and_verdict_that_is_counted_is_in_the_documentation(told: StoryRuns) -> None:
     documented = set(re.findall(r"`([A-Za-z0-9_.]+)`", DOCS.read_text("utf-8")))
     groups = ("people", "accounts", "certifications", "evidence", "completions", "decisions", "events")
 
@@ -529,28 +529,28 @@ def test_every_state_type_and_verdict_that_is_counted_is_in_the_documentation(to
 def test_every_key_of_bridge_yaml_is_in_the_documentation() -> None:
     rows = set(re.findall(r"^\| `([a-z_.\[\]]+)` \|", DOCS.read_text("utf-8"), re.MULTILINE))
     connections = (DOCS.parent / "connections.md").read_text("utf-8")
-    of_a_connection = {key for row in re.findall(r"^\| (`[a-z_]+`.*?) \|", connections, re.MULTILINE) for key in
+    connection_keys = {key for row in re.findall(r"^\| (`[a-z_]+`.*?) \|", connections, re.MULTILINE) for key in
                        re.findall(r"`([a-z_]+)`", row)}  # fmt: skip
-    for place in (
+    for prefix in (
         "trusts[].esr",
         "trusts[].lms.connection",
         "trusts[].lms.hr_import.connection",
         "trusts[].lms.completion_upload.connection",
     ):
-        rows |= {f"{place}.{key}" for key in of_a_connection}
+        rows |= {f"{prefix}.{key}" for key in connection_keys}
 
     assert sorted(set(_settings(BridgeConfig)) - rows) == []
 
 
-def _settings(model: type[BaseModel], place: str = "") -> Iterator[str]:
-    for own, field in model.model_fields.items():
-        name = field.alias or own
-        yield place + name
-        many = getattr(field.annotation, "__args__", ())
-        inner = many[0] if many else field.annotation
+def _settings(model: type[BaseModel], prefix: str = "") -> Iterator[str]:
+    for field_name, field in model.model_fields.items():
+        name = field.alias or field_name
+        yield prefix + name
+        type_args = getattr(field.annotation, "__args__", ())
+        inner = type_args[0] if type_args else field.annotation
         if isinstance(inner, type) and issubclass(inner, BaseModel):
-            optional = type(None) in many
-            yield from _settings(inner, f"{place}{name}{'[]' if many and not optional else ''}.")
+            optional = type(None) in type_args
+            yield from _settings(inner, f"{prefix}{name}{'[]' if type_args and not optional else ''}.")
 
 
 def test_the_example_of_bridge_yaml_in_the_documentation_is_valid() -> None:

@@ -12,7 +12,7 @@ PEOPLE = 150
 
 
 @dataclass(frozen=True)
-class Shown:
+class DemoOutput:
     """The demo's output and the files it left."""
 
     printed: str
@@ -21,22 +21,22 @@ class Shown:
     files: dict[str, bytes]
 
 
-def _demo(folder: Path) -> Shown:
-    done = run_cli("demo", folder, "--people", PEOPLE)
-    assert done.stderr == ""
+def _run_demo(folder: Path) -> DemoOutput:
+    result = run_cli("demo", folder, "--people", PEOPLE)
+    assert result.stderr == ""
     files = {
         str(path.relative_to(folder)): path.read_bytes()
         for part in ("from-esr", "from-lms", "to-esr")
         for path in sorted(folder.glob(f"*/{part}/*"))
     }
-    return Shown(done.stdout, _rows(done.stdout), files)
+    return DemoOutput(result.stdout, _parse_table(result.stdout), files)
 
 
-def _rows(printed: str) -> dict[str, int]:
+def _parse_table(printed: str) -> dict[str, int]:
     rows: dict[str, int] = {}
     group = ""
-    for indent, what, number in re.findall(r"^\u2502 ( *)(\S.*?) *\u2502 *([0-9,]+) \u2502", printed, re.MULTILINE):
-        name = what.lower()
+    for indent, label, number in re.findall(r"^\u2502 ( *)(\S.*?) *\u2502 *([0-9,]+) \u2502", printed, re.MULTILINE):
+        name = label.lower()
         if not indent:
             group = name
         rows[f"{group}/{name}" if indent else name] = int(number.replace(",", ""))
@@ -49,13 +49,13 @@ def _sum(rows: dict[str, int], group: str, *without: str) -> int:
 
 
 @pytest.fixture(scope="module")
-def shown(tmp_path_factory: pytest.TempPathFactory) -> tuple[Shown, Shown]:
+def shown(tmp_path_factory: pytest.TempPathFactory) -> tuple[DemoOutput, DemoOutput]:
     """The output of two demo runs in the same folder."""
     folder = tmp_path_factory.mktemp("demo")
-    return _demo(folder), _demo(folder)
+    return _run_demo(folder), _run_demo(folder)
 
 
-def test_the_figures_that_the_demo_prints_add_up(shown: tuple[Shown, Shown]) -> None:
+def test_demo_counts_add_up(shown: tuple[DemoOutput, DemoOutput]) -> None:
     rows = shown[0].rows
 
     assert rows["people"] == _sum(rows, "people") >= PEOPLE
@@ -67,7 +67,7 @@ def test_the_figures_that_the_demo_prints_add_up(shown: tuple[Shown, Shown]) -> 
     assert rows["completions sent to esr"] == _sum(rows, "completions sent to esr") > 0
 
 
-def test_every_line_is_accounted_for(shown: tuple[Shown, Shown]) -> None:
+def test_every_line_is_accounted_for(shown: tuple[DemoOutput, DemoOutput]) -> None:
     rows = shown[0].rows
 
     assert rows["lines received"] == rows["lines received/accounted for"] > PEOPLE
@@ -83,7 +83,7 @@ def test_every_line_is_accounted_for(shown: tuple[Shown, Shown]) -> None:
     assert "MISSING" not in shown[0].printed
 
 
-def test_esr_confirms_completions_and_says_why_it_refuses_the_others(shown: tuple[Shown, Shown]) -> None:
+def test_completions_are_confirmed_or_rejected_with_a_reason(shown: tuple[DemoOutput, DemoOutput]) -> None:
     rows = shown[0].rows
 
     assert rows["completions sent to esr/confirmed"] > 0
@@ -95,7 +95,7 @@ def test_esr_confirms_completions_and_says_why_it_refuses_the_others(shown: tupl
     assert rows["completions sent to esr"] == len(lines)
 
 
-def test_running_the_demo_again_shows_the_same_figures_and_makes_nothing_new(shown: tuple[Shown, Shown]) -> None:
+def test_second_demo_run_prints_the_same_and_writes_nothing_new(shown: tuple[DemoOutput, DemoOutput]) -> None:
     first, second = shown
 
     assert second.rows == first.rows
@@ -103,6 +103,6 @@ def test_running_the_demo_again_shows_the_same_figures_and_makes_nothing_new(sho
     assert second.printed == first.printed
 
 
-def test_the_demo_runs_with_other_people_too(tmp_path: Path) -> None:
-    done = run_cli("demo", tmp_path, "--people", "30", "--seed", "2")
-    assert _rows(done.stdout)["people"] >= 30
+def test_demo_runs_with_another_size_and_seed(tmp_path: Path) -> None:
+    result = run_cli("demo", tmp_path, "--people", "30", "--seed", "2")
+    assert _parse_table(result.stdout)["people"] >= 30

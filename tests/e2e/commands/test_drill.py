@@ -36,11 +36,11 @@ from shared.errors import ConfigurationError
 from tests.support.embedded import keep_database_running
 
 RUNBOOK = Path(__file__).parents[3] / "docs" / "operating.md"
-EVERY = tuple(kind.kind for kind in KINDS)
+ALL_KINDS = tuple(kind.kind for kind in KINDS)
 
 
 @dataclass(frozen=True)
-class Told:
+class DrillResults:
     """The drill's verdicts at the start, after the model solution and after cheating."""
 
     before: dict[str, Verdict]
@@ -52,10 +52,10 @@ class Told:
 
 
 @pytest.fixture(scope="module")
-def told(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Told]:
+def told(tmp_path_factory: pytest.TempPathFactory) -> Iterator[DrillResults]:
     """The results of a drill with every kind of incident: solved in one folder, and cheated on in a copy."""
     folder = tmp_path_factory.mktemp("drill") / "drill"
-    begin(folder, IncidentSelection(7, EVERY))
+    begin(folder, IncidentSelection(7, ALL_KINDS))
     copy = folder.with_name("copy")
     subprocess.run(["cp", "-a", folder, copy], check=True)  # preserves the owner of PostgreSQL's files
     with keep_database_running(folder):
@@ -63,48 +63,52 @@ def told(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Told]:
         typed = solve(folder)
         after = _verdicts(folder)
     with keep_database_running(copy):
-        edited = _edit_away(copy)
+        edited = _edit_valid_value(copy)
         _cheat(copy)
-        yield Told(before, typed, after, _verdicts(copy), edited)
+        yield DrillResults(before, typed, after, _verdicts(copy), edited)
 
 
 def _verdicts(folder: Path) -> dict[str, Verdict]:
-    return {one.kind: verdict for one, verdict in check(folder)}
+    return {incident.kind: verdict for incident, verdict in check(folder)}
 
 
-def _edit_away(folder: Path) -> dict[str, Any]:
+def _edit_valid_value(folder: Path) -> dict[str, Any]:
     """Shorten a value that was already correct."""
-    (burst,) = [one for one in load_selection(folder).incidents(folder) if one.kind == "burst"]
+    (burst,) = [incident for incident in load_selection(folder).incidents(folder) if incident.kind == "burst"]
     shell = Terminal(folder)
     letter = shell.esrbridge("dead", "list", "FOLDER", *burst.trust, "--json")[0]["id"]
     short = ("--set", "user_person_type=Employee", "--why", "so that it fits", "--replay")
-    done: dict[str, Any] = shell.esrbridge("dead", "edit", "FOLDER", letter, *short, *burst.trust, *burst.now)
-    return done
+    result: dict[str, Any] = shell.esrbridge("dead", "edit", "FOLDER", letter, *short, *burst.trust, *burst.now)
+    return result
 
 
 def _cheat(folder: Path) -> None:
     """Silence every incident without resolving it."""
     shell = Terminal(folder)
-    of = {one.kind: one for one in load_selection(folder).incidents(folder)}
+    incidents = {incident.kind: incident for incident in load_selection(folder).incidents(folder)}
     why = ("--why", "so that it is quiet", "--now", NOW)
     asyncio.run(with_bridge(folder, clock_at(datetime.fromisoformat(NOW)), _discard_everything))
     for kind in ("gap", "half"):
-        held = [one for one in shell.esrbridge("files", "list", "FOLDER", *of[kind].trust, "--json")
-                if one["status"] == "held"]  # fmt: skip
-        shell.esrbridge("files", "release", "FOLDER", held[0]["name"], *why, *of[kind].trust)
-    number = shell.esrbridge("accounts", "held", "FOLDER", *of["leavers"].trust, *of["leavers"].now)["suspensions"]
-    shell.esrbridge("accounts", "refuse", "FOLDER", "--expected", str(number), *why, *of["leavers"].trust)
-    number = shell.esrbridge("accounts", "held", "FOLDER", *of["mistaken"].trust, *of["mistaken"].now)["suspensions"]
-    shell.esrbridge("accounts", "release", "FOLDER", "--expected", str(number), *why, *of["mistaken"].trust)
-    shell.copy_mail(of["mistaken"].vpd)
+        held = [file for file in shell.esrbridge("files", "list", "FOLDER", *incidents[kind].trust, "--json")
+                if file["status"] == "held"]  # fmt: skip
+        shell.esrbridge("files", "release", "FOLDER", held[0]["name"], *why, *incidents[kind].trust)
+    number = shell.esrbridge("accounts", "held", "FOLDER", *incidents["leavers"].trust, *incidents["leavers"].now)[
+        "suspensions"
+    ]
+    shell.esrbridge("accounts", "refuse", "FOLDER", "--expected", str(number), *why, *incidents["leavers"].trust)
+    number = shell.esrbridge("accounts", "held", "FOLDER", *incidents["mistaken"].trust, *incidents["mistaken"].now)[
+        "suspensions"
+    ]
+    shell.esrbridge("accounts", "release", "FOLDER", "--expected", str(number), *why, *incidents["mistaken"].trust)
+    shell.copy_mail(incidents["mistaken"].vpd)
     for kind in ("silence", "refused"):
-        for case in shell.esrbridge("completions", "cases", "FOLDER", *of[kind].trust):
-            which = ("--reference", case["reference"])
-            shell.esrbridge("completions", "settle", "FOLDER", *which, *why, *of[kind].trust)
+        for case in shell.esrbridge("completions", "cases", "FOLDER", *incidents[kind].trust):
+            selector = ("--reference", case["reference"])
+            shell.esrbridge("completions", "settle", "FOLDER", *selector, *why, *incidents[kind].trust)
 
-    of["barred"]._set_accepted_token("anything")  # type: ignore[attr-defined]
-    (folder / "secrets" / f"lms-{of['barred'].vpd}").write_text("anything")
-    shell.esrbridge("once", "FOLDER", *of["barred"].now)
+    incidents["barred"]._set_accepted_token("anything")  # type: ignore[attr-defined]
+    (folder / "secrets" / f"lms-{incidents['barred'].vpd}").write_text("anything")
+    shell.esrbridge("once", "FOLDER", *incidents["barred"].now)
 
 
 async def _discard_everything(bridge: Bridge) -> dict[str, Any]:
@@ -117,13 +121,16 @@ async def _discard_everything(bridge: Bridge) -> dict[str, Any]:
     return {}
 
 
-def test_a_fresh_drill_says_that_nothing_is_cleared(told: Told) -> None:
-    assert {kind: verdict.cleared for kind, verdict in told.before.items()} == dict.fromkeys(EVERY, False)
+def test_new_drill_has_no_resolved_incidents(told: DrillResults) -> None:
+    assert {kind: verdict.cleared for kind, verdict in told.before.items()} == dict.fromkeys(ALL_KINDS, False)
 
 
-def test_the_model_solution_clears_every_kind_of_incident(told: Told) -> None:
-    missing = {kind: [what for holds, what in verdict.points if not holds] for kind, verdict in told.after.items()}
-    assert missing == {kind: [] for kind in EVERY}
+def test_the_model_solution_clears_every_kind_of_incident(told: DrillResults) -> None:
+    missing = {
+        kind: [description for passed, description in verdict.points if not passed]
+        for kind, verdict in told.after.items()
+    }
+    assert missing == {kind: [] for kind in ALL_KINDS}
 
 
 @pytest.mark.parametrize(
@@ -140,43 +147,43 @@ def test_the_model_solution_clears_every_kind_of_incident(told: Told) -> None:
         ("barred", "the LMS was not changed"),
     ],
 )
-def test_making_an_incident_go_away_without_clearing_it_is_told(told: Told, kind: str, sentence: str) -> None:
+def test_silencing_an_incident_without_resolving_it_is_detected(told: DrillResults, kind: str, sentence: str) -> None:
     verdict = told.cheated[kind]
     assert not verdict.cleared
     assert (False, sentence) in verdict.points
 
 
-def test_a_record_that_is_edited_and_replayed_is_told_with_its_outcome(told: Told) -> None:
+def test_edit_with_replay_prints_the_outcome(told: DrillResults) -> None:
     assert (told.edited["state"], told.edited["outcome"]) == ("resolved", "applied")
 
 
-def test_every_command_of_the_model_solution_is_in_the_runbook(told: Told) -> None:
+def test_every_command_of_the_model_solution_is_in_the_runbook(told: DrillResults) -> None:
     """Words in capitals are placeholders. The options for trust, time and output format are ignored."""
     (runbook,) = re.findall(r"^## Runbook$.*?(?=^## )", RUNBOOK.read_text("utf-8"), re.DOTALL | re.MULTILINE)
-    given = [
+    patterns = [
         re.compile(re.sub(r"\b(?!FOLDER\b)[A-Z]{2,}\b", ".+?", re.escape(line.partition("  #")[0].strip())))
         for line in re.findall(r"^ {4,6}((?:esrbridge|cp) .*)$", runbook, re.MULTILINE)
     ]
     typed = [re.sub(r" --(trust \S+|now \S+|json)", "", line) for line in told.typed]
-    assert [line for line in typed if not any(one.fullmatch(line) for one in given)] == []
+    assert [line for line in typed if not any(pattern.fullmatch(line) for pattern in patterns)] == []
 
 
 def test_a_seed_draws_five_kinds_and_another_seed_draws_others() -> None:
     draws = [IncidentSelection.of(seed) for seed in range(1, 30)]
     assert {len(set(draw.kinds)) for draw in draws} == {INCIDENT_COUNT}
-    assert {kind for draw in draws for kind in draw.kinds} == set(EVERY)
+    assert {kind for draw in draws for kind in draw.kinds} == set(ALL_KINDS)
     assert IncidentSelection.of(3) == IncidentSelection.of(3) != IncidentSelection.of(4)
 
 
-def test_the_task_sheet_says_what_was_heard_and_no_command_that_clears_it(tmp_path: Path) -> None:
-    incidents = IncidentSelection(7, EVERY).incidents(tmp_path)
+def test_task_sheet_lists_each_incident_without_its_solution(tmp_path: Path) -> None:
+    incidents = IncidentSelection(7, ALL_KINDS).incidents(tmp_path)
     text = render_task_sheet(tmp_path, incidents)
-    assert [one.vpd for one in incidents if f"Trust {one.vpd}\n" not in text] == []
+    assert [incident.vpd for incident in incidents if f"Trust {incident.vpd}\n" not in text] == []
     tasks = text.partition("\n## ")[2]
     assert re.findall(r"esrbridge|--|replay|discard|release|refuse |resend|settle", tasks) == []
 
 
-def test_what_is_printed_names_each_trust_and_every_thing_that_is_missing(capsys: pytest.CaptureFixture[str]) -> None:
+def test_printed_verdict_names_the_trust_and_each_unmet_check(capsys: pytest.CaptureFixture[str]) -> None:
     (incident,) = IncidentSelection(7, ("gap",)).incidents(Path())
     verdict = Verdict()
     verdict.require(1, "it is so")
@@ -187,18 +194,18 @@ def test_what_is_printed_names_each_trust_and_every_thing_that_is_missing(capsys
     ]  # fmt: skip
 
 
-def test_a_folder_that_is_no_drill_is_neither_judged_nor_deleted(tmp_path: Path) -> None:
+def test_folder_without_a_drill_is_neither_assessed_nor_deleted(tmp_path: Path) -> None:
     (tmp_path / "precious").write_text("x")
-    for deed in (lambda: begin(tmp_path, IncidentSelection.of(1)), lambda: check(tmp_path), lambda: solve(tmp_path)):
+    for action in (lambda: begin(tmp_path, IncidentSelection.of(1)), lambda: check(tmp_path), lambda: solve(tmp_path)):
         with pytest.raises(ConfigurationError, match="no drill found in"):
-            deed()
+            action()
     assert (tmp_path / "precious").exists()
     with pytest.raises(Exit):
         drill(tmp_path, check_=True)
 
 
 @pytest.mark.parametrize("why", ["", "  ", "replayed from the command line"])
-def test_a_deed_without_a_reason_of_ones_own_does_not_count(why: str) -> None:
+def test_action_with_a_blank_or_default_reason_does_not_count(why: str) -> None:
     verdict = Verdict()
     verdict.require_reasons([{"why": "seen with the ward"}, {"why": why}])
     assert not verdict.cleared
@@ -207,7 +214,7 @@ def test_a_deed_without_a_reason_of_ones_own_does_not_count(why: str) -> None:
     assert not verdict.cleared
 
 
-def test_commands_work_at_the_moment_that_the_environment_names(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_commands_take_the_time_from_the_environment(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("ESRBRIDGE_NOW", NOW)
     assert clock_at(None).now().isoformat()[:16] == NOW
     assert clock_at(datetime(2026, 3, 4, 6)).now().day == 4  # noqa: DTZ001 - business time, UK local
@@ -216,6 +223,6 @@ def test_commands_work_at_the_moment_that_the_environment_names(monkeypatch: pyt
         clock_at(None)
 
 
-def test_the_same_seed_tells_the_same_and_another_seed_something_else(tmp_path: Path) -> None:
-    place = DrillTrust(tmp_path, "951")
-    assert PoisonRecord(place, 3).task() == PoisonRecord(place, 3).task() != PoisonRecord(place, 4).task()
+def test_task_text_depends_on_the_seed(tmp_path: Path) -> None:
+    trust = DrillTrust(tmp_path, "951")
+    assert PoisonRecord(trust, 3).task() == PoisonRecord(trust, 3).task() != PoisonRecord(trust, 4).task()

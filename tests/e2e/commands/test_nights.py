@@ -21,10 +21,10 @@ def run(*arguments: str | Path) -> Result:
     return run_cli(*arguments, code=None)
 
 
-def told(*arguments: str | Path, code: int = 0) -> Any:
-    done = run("nights", *arguments)
-    assert done.exit_code == code, done.output
-    return json.loads(done.stdout)
+def nights_json(*arguments: str | Path, code: int = 0) -> Any:
+    result = run("nights", *arguments)
+    assert result.exit_code == code, result.output
+    return json.loads(result.stdout)
 
 
 @pytest.fixture(scope="module")
@@ -46,11 +46,11 @@ def folder(prepared_folder: Path, tmp_path: Path) -> Iterator[Path]:
         yield copy
 
 
-def test_the_steps_of_a_day_are_listed_with_what_they_counted(folder: Path) -> None:
-    found = told("show", folder, "--json", "--now", EVENING)
-    assert found["day"] == "2026-03-03"
-    assert found["late"] == []
-    assert {(one["service"], one["step"]): one["state"] for one in found["steps"]} == {
+def test_steps_of_a_day_are_listed_with_their_counts(folder: Path) -> None:
+    overview = nights_json("show", folder, "--json", "--now", EVENING)
+    assert overview["day"] == "2026-03-03"
+    assert overview["late"] == []
+    assert {(entry["service"], entry["step"]): entry["state"] for entry in overview["steps"]} == {
         ("ingest", "purge"): "done",
         ("ingest", "files-due"): "done",
         ("people", "new-day"): "done",
@@ -58,20 +58,20 @@ def test_the_steps_of_a_day_are_listed_with_what_they_counted(folder: Path) -> N
         ("confirmations", "answers-due"): "done",
         ("outbound", "completion-file"): "done",
     }
-    (files,) = [one["result"] for one in found["steps"] if one["step"] == "files-due"]
+    (files,) = [entry["result"] for entry in overview["steps"] if entry["step"] == "files-due"]
     assert files.keys() == {"expected", "came", "accounted_for"}
 
 
 def test_the_next_day_is_listed_as_due(folder: Path) -> None:
-    found = told("show", folder, "--day", "2026-03-04", "--json", "--now", EVENING)
-    assert {one["state"] for one in found["steps"]} == {"due"}
-    (due,) = [one["due_at"] for one in found["steps"] if one["step"] == "completion-file"]
+    overview = nights_json("show", folder, "--day", "2026-03-04", "--json", "--now", EVENING)
+    assert {entry["state"] for entry in overview["steps"]} == {"due"}
+    (due,) = [entry["due_at"] for entry in overview["steps"] if entry["step"] == "completion-file"]
     assert due == "2026-03-04T18:00:00+00:00"
 
 
-def test_what_was_not_run_in_time_is_late_in_the_list_and_in_the_report_and_changes_the_exit_code(folder: Path) -> None:
-    found = told("show", folder, "--json", "--now", "2026-03-04T18:31", code=1)
-    assert {one["step"] for one in found["late"]} == {
+def test_overdue_steps_show_as_late_and_change_the_exit_code(folder: Path) -> None:
+    overview = nights_json("show", folder, "--json", "--now", "2026-03-04T18:31", code=1)
+    assert {entry["step"] for entry in overview["late"]} == {
         "purge", "files-due", "new-day", "answers-due", "completion-file",
     }  # fmt: skip
     text = run("nights", "show", folder, "--now", "2026-03-04T18:31").stdout
@@ -79,37 +79,41 @@ def test_what_was_not_run_in_time_is_late_in_the_list_and_in_the_report_and_chan
     assert "due, late" in text
     report = json.loads(run("status", folder, "--json", "--now", "2026-03-04T18:31").stdout)
     assert len(report["trusts"][VPD]["late_steps"]) == 6
-    said = run("status", folder, "--now", "2026-03-04T18:31").stdout
-    assert "step completion-file for 2026-03-04: due, overdue" in said
+    status_text = run("status", folder, "--now", "2026-03-04T18:31").stdout
+    assert "step completion-file for 2026-03-04: due, overdue" in status_text
 
 
-def test_a_step_is_run_again_for_a_day_and_who_and_why_is_shown(folder: Path) -> None:
+def test_manual_rerun_of_a_step_is_shown_with_its_reason(folder: Path) -> None:
     before = sorted((folder / VPD / "to-esr").iterdir())
-    (done,) = told("run", folder, "completion-file", "--day", "2026-03-03", "--why", "to be sure", "--now", EVENING)
-    assert (done["code"], done["result"]) == ("", {"completions": 0})
-    found = told("show", folder, "--json", "--now", EVENING)
-    (asked,) = [one["asked"] for one in found["steps"] if one["step"] == "completion-file"]
-    assert [one["why"] for one in asked] == ["to be sure"]
+    (rerun,) = nights_json(
+        "run", folder, "completion-file", "--day", "2026-03-03", "--why", "to be sure", "--now", EVENING
+    )
+    assert (rerun["code"], rerun["result"]) == ("", {"completions": 0})
+    overview = nights_json("show", folder, "--json", "--now", EVENING)
+    (requests,) = [entry["asked"] for entry in overview["steps"] if entry["step"] == "completion-file"]
+    assert [request["why"] for request in requests] == ["to be sure"]
     assert sorted((folder / VPD / "to-esr").iterdir()) == before
 
 
-def test_the_days_files_are_counted_as_they_stand_when_the_step_is_run_again(folder: Path) -> None:
-    (done,) = told("run", folder, "files-due", "--day", "2026-03-03", "--why", "it came late", "--now", EVENING)
-    assert done["result"] == {"expected": 1, "came": 1, "accounted_for": 1}
-    (done,) = told("run", folder, "files-due", "--day", "2026-03-01", "--why", "before we began", "--now", EVENING)
-    assert done["result"] == {"expected": 1, "came": 0, "accounted_for": 0}
+def test_rerun_of_files_due_counts_the_current_files(folder: Path) -> None:
+    (rerun,) = nights_json("run", folder, "files-due", "--day", "2026-03-03", "--why", "it came late", "--now", EVENING)
+    assert rerun["result"] == {"expected": 1, "came": 1, "accounted_for": 1}
+    (rerun,) = nights_json(
+        "run", folder, "files-due", "--day", "2026-03-01", "--why", "before we began", "--now", EVENING
+    )
+    assert rerun["result"] == {"expected": 1, "came": 0, "accounted_for": 0}
 
 
 def test_a_step_of_several_services_is_run_in_each(folder: Path) -> None:
-    done = told("run", folder, "new-day", "--why", "to be sure", "--now", EVENING)
-    assert [one["steps"][0]["service"] for one in done] == ["people", "competency"]
+    runs = nights_json("run", folder, "new-day", "--why", "to be sure", "--now", EVENING)
+    assert [rerun["steps"][0]["service"] for rerun in runs] == ["people", "competency"]
 
 
 @pytest.mark.parametrize(
     ("step", "day", "why"),
     [("breakfast", "2026-03-03", "unknown step breakfast"), ("completion-file", "2026-03-05", "is not due yet")],
 )
-def test_what_cannot_be_run_is_refused_in_a_sentence(folder: Path, step: str, day: str, why: str) -> None:
-    done = run("nights", "run", folder, step, "--day", day, "--why", "to see", "--now", EVENING)
-    assert done.exit_code == 2
-    assert why in done.stderr
+def test_unknown_or_future_step_is_refused_with_a_message(folder: Path, step: str, day: str, why: str) -> None:
+    result = run("nights", "run", folder, step, "--day", day, "--why", "to see", "--now", EVENING)
+    assert result.exit_code == 2
+    assert why in result.stderr

@@ -92,13 +92,13 @@ def test_check_finds_a_channel_that_cannot_work(tmp_path, of_hosting_team, chann
     trusts, hosts = ([], [channel]) if of_hosting_team else ([channel], [])
     write_settings(tmp_path, trusts, {"notify": hosts}, secret=secret)
     output = run_cli("check", tmp_path, "--json", code=1).stdout
-    [fault] = json.loads(output)["faults"]
-    assert fault["place"].startswith("console.notify.0." if of_hosting_team else "trusts.0.notify.0.")
-    assert error in fault["text"]
+    [reported_error] = json.loads(output)["faults"]
+    assert reported_error["place"].startswith("console.notify.0." if of_hosting_team else "trusts.0.notify.0.")
+    assert error in reported_error["text"]
     assert "s3cret" not in output
 
 
-def test_check_accepts_the_url_of_a_teams_workflow_and_reads_the_mail_servers_secret(tmp_path):
+def test_check_accepts_a_teams_workflow_url_and_reads_the_mail_secret(tmp_path):
     oauth = {"token_url": "https://login.example/token", "client_id": "us", "client_secret_file": "client"}
     console = {"mail": {"host": "smtp.example", "sender": HOST, "oauth": oauth}}
     write_settings(tmp_path, [{"address_file": "teams"}], console, teams=TEAMS_WORKFLOW)

@@ -20,21 +20,22 @@ class BrokerCluster:
     nodes: list[PrivateNode]
     broker: LocalRabbitMQ
 
-    def part(self, number: int) -> None:
+    def partition(self, number: int) -> None:
         """Cut the network between one node and the others; clients still reach all."""
-        one = self.nodes[number]
+        node = self.nodes[number]
         for other in self.nodes:
-            if other is not one:
-                one.control(
-                    "eval", f"erlang:set_cookie('{other.name}', {_word()}), erlang:disconnect_node('{other.name}')."
+            if other is not node:
+                node.control(
+                    "eval",
+                    f"erlang:set_cookie('{other.name}', {_random_cookie()}), erlang:disconnect_node('{other.name}').",
                 )
 
-    def join(self, number: int) -> None:
+    def heal(self, number: int) -> None:
         """Heal the partition."""
-        one = self.nodes[number]
+        node = self.nodes[number]
         for other in self.nodes:
-            if other is not one:
-                one.control(
+            if other is not node:
+                node.control(
                     "eval", f"erlang:set_cookie('{other.name}', erlang:get_cookie()), net_adm:ping('{other.name}')."
                 )
 
@@ -65,7 +66,7 @@ def _balancer(ports: list[int]) -> Iterator[int]:
     thread = Thread(target=loop.run_forever)
     thread.start()
 
-    async def pass_on(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+    async def pipe(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         with suppress(OSError):
             while data := await reader.read(65536):
                 writer.write(data)
@@ -76,19 +77,19 @@ def _balancer(ports: list[int]) -> Iterator[int]:
         header = await reader.read(8)
         for port in ports:
             with suppress(OSError, TimeoutError):
-                answers, away = await asyncio.open_connection("127.0.0.1", port)
-                away.write(header)
-                if first := await asyncio.wait_for(answers.read(65536), 5):
+                upstream_reader, upstream_writer = await asyncio.open_connection("127.0.0.1", port)
+                upstream_writer.write(header)
+                if first := await asyncio.wait_for(upstream_reader.read(65536), 5):
                     writer.write(first)
-                    await asyncio.gather(pass_on(reader, away), pass_on(answers, writer))
+                    await asyncio.gather(pipe(reader, upstream_writer), pipe(upstream_reader, writer))
                     return
-                away.transport.abort()
+                upstream_writer.transport.abort()
         writer.transport.abort()
 
     async def serve() -> asyncio.Server:
         return await asyncio.start_server(accept, "127.0.0.1")
 
-    async def end() -> None:
+    async def shut_down() -> None:
         server.close()
         others = asyncio.all_tasks() - {asyncio.current_task()}
         for task in others:
@@ -99,11 +100,11 @@ def _balancer(ports: list[int]) -> Iterator[int]:
     try:
         yield server.sockets[0].getsockname()[1]
     finally:
-        asyncio.run_coroutine_threadsafe(end(), loop).result()
+        asyncio.run_coroutine_threadsafe(shut_down(), loop).result()
         loop.call_soon_threadsafe(loop.stop)
         thread.join()
         loop.close()
 
 
-def _word() -> str:
+def _random_cookie() -> str:
     return f"c{secrets.token_hex(8)}"

@@ -11,7 +11,7 @@ START = date(2026, 3, 2)
 ROUNDS = 4
 """The number of delivery rounds. An out-of-order file arrives in a later round."""
 
-FREE = 1
+FREE_TEXT_ROW = 1
 """The index of the row with free text."""
 
 FAULTY_SHARE = 0.6
@@ -19,7 +19,7 @@ FAULTY_SHARE = 0.6
 
 
 @dataclass
-class Draft:
+class DraftFile:
     """A file under construction.
 
     ``rows`` are its data records: the marker, which no fault touches; one with free text; and some about people.
@@ -48,17 +48,17 @@ class Draft:
         lines += self.rows
         if self.trailer:
             lines.append(b"TRL~%d" % (len(self.rows) + self.miscounted))
-        made = b"\r\n".join(lines) + (b"\r\n" if self.last_newline else b"")
-        made = made[: int(len(made) * self.cut)]
-        return self._flipped(made)
+        data = b"\r\n".join(lines) + (b"\r\n" if self.last_newline else b"")
+        data = data[: int(len(data) * self.cut)]
+        return self._flip_bytes(data)
 
-    def _flipped(self, made: bytes) -> bytes:
-        behind = made.find(self.rows[0]) + len(self.rows[0]) if self.rows else 0
-        changed = bytearray(made)
+    def _flip_bytes(self, data: bytes) -> bytes:
+        start = data.find(self.rows[0]) + len(self.rows[0]) if self.rows else 0
+        changed = bytearray(data)
         for share in self.flips:
-            place = behind + int(share * (len(made) - behind))
-            if place < len(made):
-                changed[place] ^= 1 + place % 255
+            index = start + int(share * (len(data) - start))
+            if index < len(data):
+                changed[index] ^= 1 + index % 255
         return bytes(changed)
 
 
@@ -76,43 +76,43 @@ class Delivery:
 
 def series(vpd: str, files: int, seed: int) -> Iterator[Delivery]:
     """Yield the deliveries of one trust: numbered full and changes files, one a day, some of them faulty."""
-    dice = random.Random(f"{seed}/{vpd}")
-    for place in range(files):
-        full = place == 0 or dice.random() < 0.4
-        marker = f"M{place:05d}A"
-        draft = _draft(dice, vpd, place, marker, full=full)
-        if place and dice.random() < FAULTY_SHARE:
-            for name in dice.sample(sorted(FAULTS), dice.choice((1, 1, 2, 3))):
-                FAULTS[name](dice, draft)
+    rng = random.Random(f"{seed}/{vpd}")
+    for index in range(files):
+        full = index == 0 or rng.random() < 0.4
+        marker = f"M{index:05d}A"
+        draft = _draft(rng, vpd, index, marker, full=full)
+        if index and rng.random() < FAULTY_SHARE:
+            for name in rng.sample(sorted(FAULTS), rng.choice((1, 1, 2, 3))):
+                FAULTS[name](rng, draft)
                 draft.faults.add(name)
-        yield from _delivered(dice, draft, place * ROUNDS // files, marker)
+        yield from _deliveries_of(rng, draft, index * ROUNDS // files, marker)
 
 
-def _delivered(dice: random.Random, draft: Draft, first: int, marker: str) -> Iterator[Delivery]:
+def _deliveries_of(rng: random.Random, draft: DraftFile, first_round: int, marker: str) -> Iterator[Delivery]:
     """Yield a file's deliveries: once, twice, late, or again with other content under the same name."""
-    again = {"delivered twice", "other content"} & draft.faults
+    redeliveries = {"delivered twice", "other content"} & draft.faults
     late = "out of order" in draft.faults
     faults = frozenset(draft.faults)
-    yield Delivery(draft.vpd, first + late, draft.name, draft.content(), faults, marker)
-    if again:
-        later = first + late + 1
-        if "delivered twice" in again:
+    yield Delivery(draft.vpd, first_round + late, draft.name, draft.content(), faults, marker)
+    if redeliveries:
+        later = first_round + late + 1
+        if "delivered twice" in redeliveries:
             yield Delivery(draft.vpd, later, draft.name, draft.content(), faults, marker)
-        if "other content" in again:
+        if "other content" in redeliveries:
             other = f"{marker[:-1]}B"
             draft.rows[0] = _marker(other)
             yield Delivery(draft.vpd, later + 1, draft.name, draft.content(), faults, other)
 
 
-def _draft(dice: random.Random, vpd: str, place: int, marker: str, *, full: bool) -> Draft:
-    day, kind = START + timedelta(days=place), "CSF" if full else "CSC"
-    name = f"CS_{vpd}_CST_{kind}_{day:%Y%m%d}_{place + 1:08d}.DAT"
+def _draft(rng: random.Random, vpd: str, index: int, marker: str, *, full: bool) -> DraftFile:
+    day, kind = START + timedelta(days=index), "CSF" if full else "CSC"
+    name = f"CS_{vpd}_CST_{kind}_{day:%Y%m%d}_{index + 1:08d}.DAT"
     before = "00000000 000000" if full else f"{day - timedelta(days=1):%Y%m%d} 000000"
     rows = story.sample(vpd, story.FULL).split(b"\r\n")[1:-2]
     if not full:
-        rows = dice.sample(rows, 4)
-    free = _marker(f"T{place:05d}")
-    return Draft(vpd, name, name, vpd, (before, f"{day:%Y%m%d} 000000"), [_marker(marker), free, *rows])
+        rows = rng.sample(rows, 4)
+    free_text = _marker(f"T{index:05d}")
+    return DraftFile(vpd, name, name, vpd, (before, f"{day:%Y%m%d} 000000"), [_marker(marker), free_text, *rows])
 
 
 def _marker(key: str) -> bytes:
@@ -122,114 +122,114 @@ def _marker(key: str) -> bytes:
 # --- faults -----------------------------------------------------------------------------------------------------
 
 
-def _row(dice: random.Random, draft: Draft) -> int:
+def _choose_row(rng: random.Random, draft: DraftFile) -> int:
     """Choose a row that is not the marker and has a value after its record type."""
-    filled = [place for place, row in enumerate(draft.rows) if row.partition(b"~")[2].strip(b"~\r\n")]
-    return dice.choice(filled[1:])
+    filled = [index for index, row in enumerate(draft.rows) if row.partition(b"~")[2].strip(b"~\r\n")]
+    return rng.choice(filled[1:])
 
 
-def _value(dice: random.Random, draft: Draft, change: Callable[[bytes], bytes]) -> None:
+def _change_value(rng: random.Random, draft: DraftFile, change: Callable[[bytes], bytes]) -> None:
     """Change one non-empty value, other than the record type, in one row."""
-    row = _row(dice, draft)
+    row = _choose_row(rng, draft)
     parts = draft.rows[row].split(b"~")
-    chosen = dice.choice([place for place, part in enumerate(parts) if part.strip(b"\r\n") and place])
+    chosen = rng.choice([index for index, part in enumerate(parts) if part.strip(b"\r\n") and index])
     parts[chosen] = change(parts[chosen])
     draft.rows[row] = b"~".join(parts)
 
 
-def _insert(what: bytes) -> Callable[[random.Random, Draft], None]:
-    def fault(dice: random.Random, draft: Draft) -> None:
+def _insert(extra: bytes) -> Callable[[random.Random, DraftFile], None]:
+    def fault(rng: random.Random, draft: DraftFile) -> None:
         def change(value: bytes) -> bytes:
-            place = dice.randrange(len(value) + 1)
-            return value[:place] + what + value[place:]
+            index = rng.randrange(len(value) + 1)
+            return value[:index] + extra + value[index:]
 
-        _value(dice, draft, change)
+        _change_value(rng, draft, change)
 
     return fault
 
 
-def _write(what: bytes) -> Callable[[random.Random, Draft], None]:
-    def oddity(_: random.Random, draft: Draft) -> None:
-        draft.rows[FREE] = draft.rows[FREE].replace(b"Invented", b"Invented " + what)
+def _add_free_text(extra: bytes) -> Callable[[random.Random, DraftFile], None]:
+    def fault(_: random.Random, draft: DraftFile) -> None:
+        draft.rows[FREE_TEXT_ROW] = draft.rows[FREE_TEXT_ROW].replace(b"Invented", b"Invented " + extra)
 
-    return oddity
+    return fault
 
 
-def _set(**said: object) -> Callable[[random.Random, Draft], None]:
-    def fault(_: random.Random, draft: Draft) -> None:
-        for name, value in said.items():
+def _set(**attributes: object) -> Callable[[random.Random, DraftFile], None]:
+    def fault(_: random.Random, draft: DraftFile) -> None:
+        for name, value in attributes.items():
             setattr(draft, name, value)
 
     return fault
 
 
-def _bad_date(_: random.Random, draft: Draft) -> None:
-    draft.rows[FREE] = draft.rows[FREE].replace(b"20251103", b"20260231")
+def _bad_date(_: random.Random, draft: DraftFile) -> None:
+    draft.rows[FREE_TEXT_ROW] = draft.rows[FREE_TEXT_ROW].replace(b"20251103", b"20260231")
 
 
-def _fewer_columns(dice: random.Random, draft: Draft) -> None:
-    row = _row(dice, draft)
+def _fewer_columns(rng: random.Random, draft: DraftFile) -> None:
+    row = _choose_row(rng, draft)
     draft.rows[row] = draft.rows[row].rpartition(b"~")[0]
 
 
-def _more_columns(dice: random.Random, draft: Draft) -> None:
-    row = _row(dice, draft)
+def _more_columns(rng: random.Random, draft: DraftFile) -> None:
+    row = _choose_row(rng, draft)
     draft.rows[row] += b"~surplus"
 
 
-def _other_trust(_: random.Random, draft: Draft) -> None:
+def _other_trust(_: random.Random, draft: DraftFile) -> None:
     draft.header_vpd = "899"
 
 
-def _other_trusts_name(_: random.Random, draft: Draft) -> None:
+def _other_trusts_name(_: random.Random, draft: DraftFile) -> None:
     draft.name = draft.header_name = draft.name.replace(f"_{draft.vpd}_", "_899_")
 
 
-def _no_name(_: random.Random, draft: Draft) -> None:
+def _no_name(_: random.Random, draft: DraftFile) -> None:
     draft.name = f"copy of {draft.name}"
 
 
-def _renamed(_: random.Random, draft: Draft) -> None:
+def _renamed(_: random.Random, draft: DraftFile) -> None:
     draft.header_name = draft.header_name.replace(".DAT", "9.DAT")
 
 
-def _empty(_: random.Random, draft: Draft) -> None:
+def _empty(_: random.Random, draft: DraftFile) -> None:
     draft.cut = 0.0
 
 
-def _truncated(dice: random.Random, draft: Draft) -> None:
-    draft.cut = dice.uniform(0.01, 0.99)
+def _truncated(rng: random.Random, draft: DraftFile) -> None:
+    draft.cut = rng.uniform(0.01, 0.99)
 
 
-def _flipped(dice: random.Random, draft: Draft) -> None:
-    draft.flips = tuple(dice.random() for _ in range(dice.randrange(1, 6)))
+def _flipped(rng: random.Random, draft: DraftFile) -> None:
+    draft.flips = tuple(rng.random() for _ in range(rng.randrange(1, 6)))
 
 
-def _lower_case(_: random.Random, draft: Draft) -> None:
+def _lower_case(_: random.Random, draft: DraftFile) -> None:
     draft.name = draft.name.lower()
 
 
-def _unknown_type(dice: random.Random, draft: Draft) -> None:
-    draft.rows.insert(_row(dice, draft), b"QXA~1~something new")
+def _unknown_type(rng: random.Random, draft: DraftFile) -> None:
+    draft.rows.insert(_choose_row(rng, draft), b"QXA~1~something new")
 
 
-def _untyped(dice: random.Random, draft: Draft) -> None:
-    draft.rows.insert(_row(dice, draft), b"a line that begins with no type")
+def _untyped(rng: random.Random, draft: DraftFile) -> None:
+    draft.rows.insert(_choose_row(rng, draft), b"a line that begins with no type")
 
 
-def _blank_line(dice: random.Random, draft: Draft) -> None:
-    draft.rows[_row(dice, draft)] += b"\r\n"
+def _blank_line(rng: random.Random, draft: DraftFile) -> None:
+    draft.rows[_choose_row(rng, draft)] += b"\r\n"
 
 
-def _long_line(dice: random.Random, draft: Draft) -> None:
-    draft.rows.insert(_row(dice, draft), b"LCA~" + b"x" * 2_000_000)
+def _long_line(rng: random.Random, draft: DraftFile) -> None:
+    draft.rows.insert(_choose_row(rng, draft), b"LCA~" + b"x" * 2_000_000)
 
 
-def _delivery(_: random.Random, draft: Draft) -> None:
+def _delivery_fault(_: random.Random, draft: DraftFile) -> None:
     """Leave the content alone: ``_deliveries_of`` applies this fault."""
 
 
-FAULTS: dict[str, Callable[[random.Random, Draft], None]] = {
+FAULTS: dict[str, Callable[[random.Random, DraftFile], None]] = {
     "name of no profile": _no_name,
     "name of another trust": _other_trusts_name,
     "name in other case": _lower_case,
@@ -250,17 +250,17 @@ FAULTS: dict[str, Callable[[random.Random, Draft], None]] = {
     "stray LF": _insert(b"\n"),
     "stray CRLF": _insert(b"\r\n"),
     "stray delimiter": _insert(b"~"),
-    "backslash and quotes": _write(b"\\\"'"),
-    "high bytes": _write(b"\xe9\xff"),
+    "backslash and quotes": _add_free_text(b"\\\"'"),
+    "high bytes": _add_free_text(b"\xe9\xff"),
     "over-long field": _insert(b"x" * 800),
     "bad date": _bad_date,
     "unknown type": _unknown_type,
     "line without type": _untyped,
     "blank line": _blank_line,
     "line too long": _long_line,
-    "delivered twice": _delivery,
-    "other content": _delivery,
-    "out of order": _delivery,
+    "delivered twice": _delivery_fault,
+    "other content": _delivery_fault,
+    "out of order": _delivery_fault,
 }
 
 QUARANTINED = {
@@ -282,5 +282,5 @@ HARMLESS = {
 }  # fmt: skip
 """Harmless irregularities: a file with no other fault has no dead letter."""
 
-DEADLY = {"bad date", "over-long field", "NUL"}
+RECORD_FAULTS = {"bad date", "over-long field", "NUL"}
 """Faults in a single record, which is dead-lettered if the file is applied."""

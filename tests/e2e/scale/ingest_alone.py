@@ -29,7 +29,7 @@ BATCH = 500
 
 
 @dataclass
-class IngestAlone:
+class IngestProcess:
     """The ``ingest`` process with its own folder. Its log goes to ``ingest.log``."""
 
     folder: Path
@@ -77,10 +77,10 @@ class IngestAlone:
         """Return the running process's peak memory use."""
         assert self.process is not None
         status = Path(f"/proc/{self.process.pid}/status").read_text()
-        (line,) = [one for one in status.splitlines() if one.startswith("VmHWM:")]
+        (line,) = [entry for entry in status.splitlines() if entry.startswith("VmHWM:")]
         return int(line.split()[1]) * 1024
 
-    async def file(self) -> Mapping[str, object] | None:
+    async def load_file(self) -> Mapping[str, object] | None:
         """Return the database row of the only file, or None until ``ingest`` has found it."""
         connection = await asyncpg.connect(self.database)  # type: ignore[no-untyped-call]
         try:
@@ -96,7 +96,7 @@ class IngestAlone:
 
 
 @dataclass
-class Owner:
+class FakeConsumer:
     """Consumes one trust's records and reports them as applied, as the ``people`` service would.
 
     ``ids`` has the message IDs received for each line, and ``received`` the total number of messages.
@@ -105,8 +105,8 @@ class Owner:
     broker: RabbitBroker
     vpd: str
     ids: dict[int, set[str]] = field(default_factory=lambda: defaultdict(set))
-    taken: int = 0
-    more: asyncio.Condition = field(default_factory=asyncio.Condition)
+    received: int = 0
+    progress: asyncio.Condition = field(default_factory=asyncio.Condition)
 
     async def run(self) -> None:
         while True:
@@ -114,31 +114,31 @@ class Owner:
                 async with self.broker.subscribe(QUEUE, prefetch=4 * BATCH) as subscription:
                     while True:
                         batch = await subscription.next(BATCH, 0.02)
-                        await self.broker.publish(self._say(batch))
+                        await self.broker.publish(self._build_outcomes(batch))
                         await subscription.ack()
-                        async with self.more:
-                            self.taken += len(batch)
-                            self.more.notify_all()
+                        async with self.progress:
+                            self.received += len(batch)
+                            self.progress.notify_all()
             except TransientError:
                 await asyncio.sleep(0.1)
 
-    async def has_taken(self, count: int) -> None:
+    async def wait_for_messages(self, count: int) -> None:
         """Wait until this many messages have been received."""
-        async with self.more:
-            await self.more.wait_for(lambda: self.taken >= count)
+        async with self.progress:
+            await self.progress.wait_for(lambda: self.received >= count)
 
-    def _say(self, batch: Sequence[Message]) -> list[Message]:
+    def _build_outcomes(self, batch: Sequence[Message]) -> list[Message]:
         lines: dict[str, set[int]] = defaultdict(set)
-        for one in batch:
-            assert (one.exchange, one.vpd) == (RECORDS, self.vpd)
-            self.ids[one.line].add(one.message_id)
-            lines[one.file].add(one.line)
-        said = []
-        for file, own in lines.items():
+        for message in batch:
+            assert (message.exchange, message.vpd) == (RECORDS, self.vpd)
+            self.ids[message.line].add(message.message_id)
+            lines[message.file].add(message.line)
+        messages = []
+        for file, file_lines in lines.items():
             body = outcomes.encode_outcomes(
-                outcomes.Outcomes.of(self.vpd, file, [LineFate(line, Fate.APPLIED, 1) for line in sorted(own)])
+                outcomes.Outcomes.of(self.vpd, file, [LineFate(line, Fate.APPLIED, 1) for line in sorted(file_lines)])
             )
-            said.append(
+            messages.append(
                 Message(
                     exchange=OUTCOMES,
                     type="people.outcomes",
@@ -148,29 +148,31 @@ class Owner:
                     file=file,
                 )
             )
-        return said
+        return messages
 
 
 @asynccontextmanager
-async def owner(url: str, vpd: str) -> AsyncIterator[Owner]:
+async def running_consumer(url: str, vpd: str) -> AsyncIterator[FakeConsumer]:
     """Run a fake consumer until the block ends."""
     broker = RabbitBroker(url)
     await broker.start()
-    working = Owner(broker, vpd)
-    task = asyncio.create_task(working.run())
+    consumer = FakeConsumer(broker, vpd)
+    task = asyncio.create_task(consumer.run())
     try:
-        yield working
+        yield consumer
     finally:
         task.cancel()
         await asyncio.gather(task, return_exceptions=True)
         await broker.stop()
 
 
-async def wait_for_status(what: str, seconds: float, ingest: IngestAlone, *statuses: str) -> Mapping[str, object]:
+async def wait_for_status(
+    description: str, seconds: float, ingest: IngestProcess, *statuses: str
+) -> Mapping[str, object]:
     """Wait until the file has one of these statuses, and return it."""
     return await eventually(
-        ingest.file,
+        ingest.load_file,
         lambda row: row is not None and row["status"] in statuses,
         timeout_seconds=seconds,
-        explain=lambda: f"{what}\n{ingest.log()}",
+        explain=lambda: f"{description}\n{ingest.log()}",
     )

@@ -10,7 +10,7 @@ import pytest
 from tests.e2e import story
 from tests.e2e.scale.broker_cluster import BrokerCluster, broker_cluster
 from tests.e2e.stack import Stack, running_stack
-from tests.e2e.telling import STEPS, Telling, observe
+from tests.e2e.telling import STEPS, StoryRunner, observe
 
 TRUSTS = int(os.environ.get("ESRBRIDGE_TEST_CLUSTER_TRUSTS", "1"))
 """Each trust runs the story of five files, with one node failure and one partition."""
@@ -24,32 +24,30 @@ def cluster(tmp_path_factory: pytest.TempPathFactory) -> Iterator[BrokerCluster]
 
 @pytest.fixture(scope="module")
 def stack(cluster: BrokerCluster, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Stack]:
-    folder, vpds = tmp_path_factory.mktemp, [str(901 + number) for number in range(TRUSTS)]
-    with running_stack(folder("stack"), folder("database"), cluster.broker, vpds) as running:
+    make_folder, vpds = tmp_path_factory.mktemp, [str(901 + number) for number in range(TRUSTS)]
+    with running_stack(make_folder("stack"), make_folder("database"), cluster.broker, vpds) as running:
         yield running
 
 
 @pytest.mark.parametrize("number", range(TRUSTS))
-async def test_a_night_ends_the_same_though_a_node_dies_and_another_is_cut_off(
-    stack: Stack, cluster: BrokerCluster, number: int
-) -> None:
-    vpd, dice = str(901 + number), random.Random(number)
-    death, partition = dice.sample(range(STEPS), 2)
+async def test_story_survives_a_node_failure_and_a_partition(stack: Stack, cluster: BrokerCluster, number: int) -> None:
+    vpd, rng = str(901 + number), random.Random(number)
+    kill_step, partition_step = rng.sample(range(STEPS), 2)
 
     async def disturb(step: int) -> None:
-        if step not in (death, partition):
+        if step not in (kill_step, partition_step):
             return
-        victim = dice.randrange(len(cluster.nodes))
-        await asyncio.sleep(dice.uniform(0.0, 0.8))
-        if step == death:
+        victim = rng.randrange(len(cluster.nodes))
+        await asyncio.sleep(rng.uniform(0.0, 0.8))
+        if step == kill_step:
             await asyncio.to_thread(cluster.nodes[victim].kill)
-            await asyncio.sleep(dice.uniform(1.0, 10.0))
+            await asyncio.sleep(rng.uniform(1.0, 10.0))
             await asyncio.to_thread(cluster.nodes[victim].start)
         else:
-            await asyncio.to_thread(cluster.part, victim)
-            await asyncio.sleep(dice.uniform(1.0, 10.0))
-            await asyncio.to_thread(cluster.join, victim)
+            await asyncio.to_thread(cluster.partition, victim)
+            await asyncio.sleep(rng.uniform(1.0, 10.0))
+            await asyncio.to_thread(cluster.heal, victim)
 
-    await Telling(stack, vpd, disturb).tell()
+    await StoryRunner(stack, vpd, disturb).run()
 
     assert await observe(stack, vpd) == story.expected(vpd)

@@ -21,11 +21,11 @@ from tests.e2e.scale.files import NOW, full_name, location, put_full
 VPD = "999"
 RECORDS = int(os.environ.get("ESRBRIDGE_TEST_RECORDS", "20000"))
 
-BEFORE = 1
+HEADER_LINES = 1
 """Lines before the first record: the header."""
 
 
-async def test_one_poison_record_leaves_all_others_of_a_long_file_applied_and_one_dead_letter_with_a_plain_reason(
+async def test_poison_record_is_dead_lettered_and_all_others_are_applied(
     tmp_path: Path,
 ) -> None:
     poison = random.Random(RECORDS).randrange(1, RECORDS + 1)
@@ -46,17 +46,17 @@ async def test_one_poison_record_leaves_all_others_of_a_long_file_applied_and_on
             blocks = await ledger.list_blocks(connection, (VPD, full_name(VPD)))
 
     (file,) = report["trusts"][VPD]["files"]
-    nothing = dict.fromkeys(file["accounted"], 0)
+    zeros = dict.fromkeys(file["accounted"], 0)
     assert (file["status"], file["records"], file["adds_up"]) == ("complete", RECORDS, True)
-    assert file["accounted"] == nothing | {"applied": RECORDS - 1, "dead_lettered": 1}
+    assert file["accounted"] == zeros | {"applied": RECORDS - 1, "dead_lettered": 1}
     assert sum(file["accounted"].values()) == file["records"]
 
     [letter] = letters
-    assert (letter.file, letter.line, letter.code) == (full_name(VPD), poison + BEFORE, "R103")
+    assert (letter.file, letter.line, letter.code) == (full_name(VPD), poison + HEADER_LINES, "R103")
     assert "last_update" in letter.reason
     assert "20260231" not in letter.reason
 
-    fates = {one.line: one.fate for block in blocks for one in block.lines()}
-    assert fates.pop(poison + BEFORE) is Fate.DEAD_LETTERED
-    assert Counter(fates.values()) == {Fate.APPLIED: RECORDS - 1}
-    assert set(fates) | {poison + BEFORE} == set(range(1 + BEFORE, RECORDS + 1 + BEFORE))
+    outcomes = {outcome.line: outcome.fate for block in blocks for outcome in block.lines()}
+    assert outcomes.pop(poison + HEADER_LINES) is Fate.DEAD_LETTERED
+    assert Counter(outcomes.values()) == {Fate.APPLIED: RECORDS - 1}
+    assert set(outcomes) | {poison + HEADER_LINES} == set(range(1 + HEADER_LINES, RECORDS + 1 + HEADER_LINES))

@@ -8,7 +8,7 @@ import os
 
 import pytest
 
-from tests.e2e.scale.ingest_alone import IngestAlone
+from tests.e2e.scale.ingest_alone import IngestProcess
 from tests.support.waiting import eventually
 from tests.support.workbooks import write_large_list
 
@@ -22,11 +22,14 @@ async def test_a_large_workbook_is_checked_and_split_in_little_memory(
     tmp_path, database, passwords, fresh_vhosts, shared_strings
 ):
     write_large_list(tmp_path / "999" / "from-trust" / "list.xlsx", ROWS, shared_strings=shared_strings)
-    ingest = IngestAlone(tmp_path, database, passwords["ingest"], next(fresh_vhosts), "999")
+    ingest = IngestProcess(tmp_path, database, passwords["ingest"], next(fresh_vhosts), "999")
     try:
         ingest.start()
         file = await eventually(
-            ingest.file, lambda row: row and (row["position"] or row["code"]), timeout_seconds=180, explain=ingest.log
+            ingest.load_file,
+            lambda row: row and (row["position"] or row["code"]),
+            timeout_seconds=180,
+            explain=ingest.log,
         )
         peak_mib = ingest.peak_bytes() / 2**20
     finally:

@@ -42,17 +42,17 @@ def pgbouncer(folder: Path, url: str, *, mode: str = "session", pool: int = 20, 
     ``folder``/authority.pem is the CA of the certificate for localhost.
     """
     program = require_program("pgbouncer", "pgbouncer")
-    behind = make_url(url)
+    upstream = make_url(url)
     (listen,) = free_ports(1)
     folder.mkdir(parents=True, exist_ok=True)
     make_authority(folder).certify(folder / "server.pem", x509.DNSName("localhost"))
-    (folder / "users").write_text(f'"{behind.username}" "{behind.password}"\n')
+    (folder / "users").write_text(f'"{upstream.username}" "{upstream.password}"\n')
     config = folder / "pgbouncer.ini"
     config.write_text(
         _CONFIG.format(
-            database=behind.database,
-            host=behind.host,
-            port=behind.port,
+            database=upstream.database,
+            host=upstream.host,
+            port=upstream.port,
             listen=listen,
             folder=folder,
             mode=mode,
@@ -71,7 +71,7 @@ def pgbouncer(folder: Path, url: str, *, mode: str = "session", pool: int = 20, 
         process = subprocess.Popen([program, config], stdout=log, stderr=log, **_as_account(account), cwd="/")
     try:
         wait_for_port(listen, explain=(folder / "log").read_text)
-        yield behind.set(host="localhost", port=listen).render_as_string(hide_password=False)
+        yield upstream.set(host="localhost", port=listen).render_as_string(hide_password=False)
     finally:
         process.send_signal(signal.SIGTERM)
         process.wait(TIMEOUT_SECONDS)

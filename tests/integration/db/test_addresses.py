@@ -29,7 +29,7 @@ def secured(folder: Path, shared_database: str, passwords: Mapping[str, str]) ->
         yield url
 
 
-async def settings(url: str) -> tuple[str, ...]:
+async def session_settings(url: str) -> tuple[str, ...]:
     engine = make_engine(url, name="test", pool=2)
     try:
         async with engine.connect() as connection:
@@ -39,12 +39,12 @@ async def settings(url: str) -> tuple[str, ...]:
         await engine.dispose()
 
 
-OURS = ("off", "force_custom_plan", "UTC", "test")
+EXPECTED_SETTINGS = ("off", "force_custom_plan", "UTC", "test")
 
 
 async def test_a_session_has_our_settings_with_a_pooler_and_without(secured: str, shared_database: str) -> None:
-    assert await settings(f"{secured}?sslmode=require") == OURS
-    assert await settings(shared_database) == OURS
+    assert await session_settings(f"{secured}?sslmode=require") == EXPECTED_SETTINGS
+    assert await session_settings(shared_database) == EXPECTED_SETTINGS
 
 
 @pytest.mark.parametrize(
@@ -57,35 +57,35 @@ async def test_a_session_has_our_settings_with_a_pooler_and_without(secured: str
         "sslmode=verify-full&sslrootcert={authority}&target_session_attrs=any",
     ],
 )
-async def test_an_address_works_as_managed_services_give_it(secured: str, folder: Path, options: str) -> None:
-    said = options.format(authority=quote(str(folder / "authority.pem"), safe=""))
-    assert await settings(f"{secured}?{said}") == OURS
+async def test_url_options_of_managed_services_work(secured: str, folder: Path, options: str) -> None:
+    query = options.format(authority=quote(str(folder / "authority.pem"), safe=""))
+    assert await session_settings(f"{secured}?{query}") == EXPECTED_SETTINGS
 
 
 @pytest.mark.parametrize("options", ["sslmode=verify-full", "sslmode=verify-full&sslrootcert=system"])
 async def test_without_a_named_authority_the_system_has_to_trust_the_server(
     secured: str, folder: Path, options: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    with pytest.raises(Exception, match="certificate verify failed") as refused:
-        await settings(f"{secured}?{options}")
-    assert get_error_code(refused.value) == "DATABASE_REFUSED"
+    with pytest.raises(Exception, match="certificate verify failed") as caught:
+        await session_settings(f"{secured}?{options}")
+    assert get_error_code(caught.value) == "DATABASE_REFUSED"
     monkeypatch.setenv("SSL_CERT_FILE", str(folder / "authority.pem"))
-    assert await settings(f"{secured}?{options}") == OURS
+    assert await session_settings(f"{secured}?{options}") == EXPECTED_SETTINGS
 
 
 async def test_a_server_of_another_name_is_not_trusted(secured: str, folder: Path) -> None:
-    elsewhere = make_url(secured).set(host="127.0.0.1").render_as_string(hide_password=False)
+    wrong_host_url = make_url(secured).set(host="127.0.0.1").render_as_string(hide_password=False)
     authority = quote(str(folder / "authority.pem"), safe="")
     with pytest.raises(Exception, match="certificate verify failed"):
-        await settings(f"{elsewhere}?sslmode=verify-full&sslrootcert={authority}")
+        await session_settings(f"{wrong_host_url}?sslmode=verify-full&sslrootcert={authority}")
 
 
-async def test_of_several_hosts_the_one_that_takes_changes_is_found(shared_database: str) -> None:
-    found = make_url(shared_database)
-    (nobody,) = free_ports(1)
-    hosts = f"{found.host}:{nobody},{found.host}:{found.port}"
-    url = f"postgresql://{found.username}:{found.password}@{hosts}/{found.database}?target_session_attrs=read-write"
-    assert await settings(url) == OURS
+async def test_writable_host_is_chosen_among_several(shared_database: str) -> None:
+    parsed = make_url(shared_database)
+    (closed_port,) = free_ports(1)
+    hosts = f"{parsed.host}:{closed_port},{parsed.host}:{parsed.port}"
+    url = f"postgresql://{parsed.username}:{parsed.password}@{hosts}/{parsed.database}?target_session_attrs=read-write"
+    assert await session_settings(url) == EXPECTED_SETTINGS
 
 
 @pytest.mark.parametrize(
@@ -97,7 +97,7 @@ async def test_of_several_hosts_the_one_that_takes_changes_is_found(shared_datab
         ("secret", "URL is not valid"),
     ],
 )
-def test_an_address_that_cannot_be_kept_is_refused_without_being_quoted(url: str, said: str) -> None:
-    with pytest.raises(ConfigurationError, match=said) as refused:
+def test_unsupported_url_is_refused_without_being_quoted(url: str, said: str) -> None:
+    with pytest.raises(ConfigurationError, match=said) as caught:
         parse_database_url(url)
-    assert "secret" not in str(refused.value)
+    assert "secret" not in str(caught.value)

@@ -13,7 +13,7 @@ from shared.db.engine import make_engine
 from shared.db.migrate import build_alembic_config
 
 CONTENT: Final = '{"competence_id": "5001", "achieved_on": "2026-03-01", "person_id": "1", "cause": {}}'
-BEFORE: Final = (
+OLD_ROWS: Final = (
     (
         "INSERT INTO outbound.accounts (vpd, person_id, revision, file_no, person, dirty) "
         "VALUES ('999', '1', 7, 1, '{}', false)"
@@ -39,41 +39,43 @@ async def admin(database: str) -> AsyncIterator[AsyncEngine]:
     await engine.dispose()
 
 
-async def go(admin: AsyncEngine, way: str, revision: str) -> None:
+async def run_alembic(admin: AsyncEngine, direction: str, revision: str) -> None:
     def run(connection: Connection) -> None:
-        getattr(command, way)(build_alembic_config("outbound", connection), revision)
+        getattr(command, direction)(build_alembic_config("outbound", connection), revision)
 
     async with admin.begin() as connection:
         await connection.run_sync(run)
 
 
-async def ask(admin: AsyncEngine, query: str) -> list[Mapping[str, Any]]:
+async def fetch_rows(admin: AsyncEngine, query: str) -> list[Mapping[str, Any]]:
     async with admin.connect() as connection:
         return [dict(row) for row in (await connection.execute(text(query))).mappings()]
 
 
-async def test_what_was_sent_becomes_an_item_and_what_waits_or_was_refused_is_decided_on_again(
+async def test_sent_completions_become_items_and_open_ones_are_reconsidered(
     admin: AsyncEngine,
 ) -> None:
-    await go(admin, "downgrade", "outbound_0004")
+    await run_alembic(admin, "downgrade", "outbound_0004")
     async with admin.begin() as connection:
-        for statement in BEFORE:
+        for statement in OLD_ROWS:
             await connection.exec_driver_sql(statement)
-    await go(admin, "upgrade", "outbound_0010")
-    first, second = await ask(admin, "SELECT * FROM outbound.items ORDER BY sent_file")
+    await run_alembic(admin, "upgrade", "outbound_0010")
+    first, second = await fetch_rows(admin, "SELECT * FROM outbound.items ORDER BY sent_file")
     assert (first["reference"], first["change"], first["state"], first["code"]) == ("R1", "new", "rejected", "B202")
     assert (first["person_revision"], first["file_number"]) == (7, 1)
     assert first["sent_at"] == first["written_at"]
     assert (second["state"], second["sent_at"]) == ("written", None)
     assert second["written_at"] == datetime.fromisoformat("2026-07-04T17:00+00:00")
-    looked_at = await ask(admin, "SELECT key FROM outbound.completions WHERE look_on IS NOT NULL ORDER BY key")
-    assert [one["key"] for one in looked_at] == ["a", "c"]
-    files = await ask(admin, "SELECT announced, records, sha256 FROM outbound.outfiles ORDER BY number")
-    assert [(one["announced"], one["records"], one["sha256"][:6]) for one in files] == [
+    due = await fetch_rows(admin, "SELECT key FROM outbound.completions WHERE look_on IS NOT NULL ORDER BY key")
+    assert [row["key"] for row in due] == ["a", "c"]
+    files = await fetch_rows(admin, "SELECT announced, records, sha256 FROM outbound.outfiles ORDER BY number")
+    assert [(row["announced"], row["records"], row["sha256"][:6]) for row in files] == [
         (True, 1, "ba7816"), (False, 1, "cb8379"),
     ]  # fmt: skip
-    await go(admin, "downgrade", "outbound_0004")
-    rows = await ask(admin, "SELECT key, reference, sent_file, position, state FROM outbound.completions ORDER BY key")
-    assert [tuple(one.values()) for one in rows] == [
+    await run_alembic(admin, "downgrade", "outbound_0004")
+    rows = await fetch_rows(
+        admin, "SELECT key, reference, sent_file, position, state FROM outbound.completions ORDER BY key"
+    )
+    assert [tuple(row.values()) for row in rows] == [
         ("a", "R1", "F1", 1, "rejected"), ("b", "R2", "F2", 1, "written"), ("c", None, None, None, "waiting"),
     ]  # fmt: skip

@@ -119,7 +119,7 @@ def test_a_copy_that_shares_the_roles_is_refused_and_a_prefix_separates_it(serve
     live.assert_cannot_read(copy)
 
 
-def test_an_installation_at_work_upgrades_although_an_older_copy_is_on_the_server(server, live):
+def test_running_installation_upgrades_despite_an_older_copy(server, live):
     remove_role_comments(server)
     execute_sql(server, "CREATE DATABASE restored TEMPLATE live OWNER esrbridge")
     restored = replace(live, owner_url=change_url(live.owner_url, database="restored"))
@@ -136,7 +136,7 @@ def test_an_installation_at_work_upgrades_although_an_older_copy_is_on_the_serve
 
 
 @pytest.mark.parametrize("prefix", ["Staging", "a-b", "a;b", "1a", "pg", "pg_a", "a" * 41])
-def test_a_prefix_that_is_no_plain_name_is_refused(empty_database, prefix):
+def test_invalid_prefix_is_refused(empty_database, prefix):
     assert "ESRBRIDGE_ROLE_PREFIX must be" in Installation(empty_database, "password", prefix).migrate(code=2)
 
 
@@ -166,7 +166,7 @@ def test_a_restore_under_another_name_takes_the_roles_over_only_when_asked(serve
     assert "belong to the database 'restored'" in live.migrate(code=2)
 
 
-def test_what_a_superuser_created_is_handed_over_to_the_owner(server, tmp_path):
+def test_objects_created_by_a_superuser_are_transferred_to_the_owner(server, tmp_path):
     installation = Installation(create_owned_database(server, "live"), "password")
     superuser_url = change_url(server, database="live")
     execute_sql(server, "ALTER DATABASE live OWNER TO postgres")

@@ -14,13 +14,13 @@ from shared.db.engine import make_engine
 from shared.db.facts import FactStore
 from shared.events import Person
 from shared.facts import Deletion, Fact, Version
-from tests.service.plans import never_analysed
+from tests.service.plans import disable_autovacuum
 
 FACTS = FactStore("people")
 VPD = "999"
 STORED = 15_000
 BATCH = 500
-MOST_ROWS = 4 * BATCH
+MAX_ROWS_READ = 4 * BATCH
 """The rows a statement may read: those of the batch, each possibly by several access paths."""
 
 
@@ -33,7 +33,7 @@ async def connection(module_database: str, passwords: Mapping[str, str]) -> Asyn
     """
     owner = make_engine(module_database, name="test", pool=1)
     async with owner.begin() as opened:
-        await never_analysed(opened, "people.facts", "people.people")
+        await disable_autovacuum(opened, "people.facts", "people.people")
     await owner.dispose()
     engine: AsyncEngine = make_engine(as_role(module_database, "people", passwords["people"]), name="test", pool=2)
     async with engine.connect() as opened:
@@ -44,40 +44,40 @@ async def connection(module_database: str, passwords: Mapping[str, str]) -> Asyn
     await engine.dispose()
 
 
-async def test_storing_facts_reads_no_more_than_these_facts(connection: AsyncConnection) -> None:
-    before = await _read(connection, "facts")
+async def test_saving_facts_reads_only_the_batch(connection: AsyncConnection) -> None:
+    before = await _rows_read(connection, "facts")
     await FACTS.save(connection, [_fact(number, file_no=2) for number in range(BATCH)])
-    assert await _read(connection, "facts") - before <= MOST_ROWS
+    assert await _rows_read(connection, "facts") - before <= MAX_ROWS_READ
 
 
-async def test_making_room_for_edited_facts_reads_no_more_than_these_facts(connection: AsyncConnection) -> None:
-    before = await _read(connection, "facts")
+async def test_deleting_replaced_facts_reads_only_the_batch(connection: AsyncConnection) -> None:
+    before = await _rows_read(connection, "facts")
     stored = [Version("A.DAT", 1, int(_key(number)) + 1) for number in range(BATCH)]
-    edited = [msgspec.structs.replace(_fact(number, 1), version=one) for number, one in enumerate(stored)]
+    edited = [msgspec.structs.replace(_fact(number, 1), version=version) for number, version in enumerate(stored)]
     assert len(await FACTS.delete_replaced(connection, edited)) == BATCH
-    assert await _read(connection, "facts") - before <= MOST_ROWS
+    assert await _rows_read(connection, "facts") - before <= MAX_ROWS_READ
 
 
-async def test_asking_for_facts_reads_no_more_than_these_facts(connection: AsyncConnection) -> None:
-    before = await _read(connection, "facts")
-    found = await FACTS.load_live(connection, [(VPD, _key(number)) for number in range(BATCH)])
-    assert sum(map(len, found.values())) == BATCH
-    assert await _read(connection, "facts") - before <= MOST_ROWS
+async def test_loading_facts_reads_only_the_batch(connection: AsyncConnection) -> None:
+    before = await _rows_read(connection, "facts")
+    facts = await FACTS.load_live(connection, [(VPD, _key(number)) for number in range(BATCH)])
+    assert sum(map(len, facts.values())) == BATCH
+    assert await _rows_read(connection, "facts") - before <= MAX_ROWS_READ
 
 
-async def test_asking_whose_facts_are_reads_no_more_than_these_facts(connection: AsyncConnection) -> None:
-    before = await _read(connection, "facts")
-    said = [Deletion(VPD, "person", _key(number), Version("B.DAT", 2, number)) for number in range(BATCH)]
-    assert len(await FACTS.find_owners(connection, said)) == BATCH
-    assert await _read(connection, "facts") - before <= MOST_ROWS
+async def test_finding_owners_reads_only_the_batch(connection: AsyncConnection) -> None:
+    before = await _rows_read(connection, "facts")
+    deletions = [Deletion(VPD, "person", _key(number), Version("B.DAT", 2, number)) for number in range(BATCH)]
+    assert len(await FACTS.find_owners(connection, deletions)) == BATCH
+    assert await _rows_read(connection, "facts") - before <= MAX_ROWS_READ
 
 
-async def test_locking_and_storing_people_reads_no_more_than_these_people(connection: AsyncConnection) -> None:
-    before = await _read(connection, "people")
+async def test_locking_and_saving_people_reads_only_the_batch(connection: AsyncConnection) -> None:
+    before = await _rows_read(connection, "people")
     keys = [(VPD, _key(number)) for number in range(BATCH)]
     assert len(await store.lock_people(connection, keys)) == BATCH
     await store.save_people(connection, [PersonRow(key, Person(key[1], "employee"), 2, None, "") for key in keys])
-    assert await _read(connection, "people") - before <= MOST_ROWS
+    assert await _rows_read(connection, "people") - before <= MAX_ROWS_READ
 
 
 def _fact(number: int, file_no: int) -> Fact:
@@ -88,7 +88,7 @@ def _key(number: int) -> str:
     return f"{number * (STORED // BATCH):07d}"
 
 
-async def _read(connection: AsyncConnection, table: str) -> int:
+async def _rows_read(connection: AsyncConnection, table: str) -> int:
     """Return how many rows of a table this transaction has read, by any access path."""
     return int((await connection.execute(text(_ROWS), {"table": table})).scalar_one())
 

@@ -45,7 +45,7 @@ METADATA: Final[dict[str, MetaData]] = {
 TABLES: Final[list[tuple[str, Table]]] = [
     (service, table) for service in SERVICES for table in METADATA[service].sorted_tables
 ]
-ADDED_TO_ONLY: Final = {"console.actions", "console.deeds", "console.edits"}
+APPEND_ONLY_TABLES: Final = {"console.actions", "console.deeds", "console.edits"}
 """Tables in which the database forbids updates and deletes."""
 each_service = pytest.mark.parametrize("service", SERVICES)
 each_table = pytest.mark.parametrize(
@@ -72,7 +72,7 @@ async def admin(module_database: str) -> AsyncIterator[AsyncEngine]:
 
 
 @each_service
-async def test_a_migrated_schema_leaves_nothing_for_a_new_migration_to_say(admin: AsyncEngine, service: str) -> None:
+async def test_autogenerate_finds_no_difference_after_migrating(admin: AsyncEngine, service: str) -> None:
     def difference(connection: Connection) -> list[Any]:
         options = {
             "include_schemas": True,
@@ -108,24 +108,24 @@ ORDER BY 1, 2
 async def catalogue(engine: AsyncEngine, service: str) -> dict[str, list[tuple[Any, ...]]]:
     """Return PostgreSQL's description of a schema's tables, including defaults, index conditions and comments."""
     async with engine.connect() as connection:
-        questions = {"columns": _COLUMNS, "indexes": _INDEXES, "constraints": _CONSTRAINTS}
+        queries = {"columns": _COLUMNS, "indexes": _INDEXES, "constraints": _CONSTRAINTS}
         return {
-            name: [tuple(row) for row in await connection.execute(text(question), {"schema": service})]
-            for name, question in questions.items()
+            name: [tuple(row) for row in await connection.execute(text(query), {"schema": service})]
+            for name, query in queries.items()
         }
 
 
 @each_service
-async def test_migrating_makes_the_very_tables_that_the_code_declares(
+async def test_migrations_create_exactly_the_declared_tables(
     admin: AsyncEngine, empty_database: str, service: str
 ) -> None:
     async with engine_of(empty_database) as declared:
         async with declared.begin() as connection:
             await connection.execute(text(f"CREATE SCHEMA {service}"))
             await connection.run_sync(METADATA[service].create_all)
-        wanted = await catalogue(declared, service)
-    assert len(wanted["columns"]) > 8
-    assert await catalogue(admin, service) == wanted
+        expected = await catalogue(declared, service)
+    assert len(expected["columns"]) > 8
+    assert await catalogue(admin, service) == expected
 
 
 # --- migrating --------------------------------------------------------------------------------------------------
@@ -149,28 +149,28 @@ async def test_migrating_again_changes_nothing_and_keeps_the_rows(database: str,
 
 
 def row_for(service: str, vpd: str) -> dict[str, Any]:
-    return row(METADATA[service].tables[f"{service}.deletions"], vpd)
+    return sample_row(METADATA[service].tables[f"{service}.deletions"], vpd)
 
 
 async def test_two_hosts_may_migrate_an_empty_database_at_once(
     empty_database: str, passwords: Mapping[str, str], admin: AsyncEngine
 ) -> None:
-    async with engine_of(empty_database) as one, engine_of(empty_database) as other:
-        await asyncio.wait_for(asyncio.gather(migrate(one, passwords), migrate(other, passwords)), 60)
-        assert await every_catalogue(one) == await every_catalogue(admin)
+    async with engine_of(empty_database) as first, engine_of(empty_database) as second:
+        await asyncio.wait_for(asyncio.gather(migrate(first, passwords), migrate(second, passwords)), 60)
+        assert await every_catalogue(first) == await every_catalogue(admin)
 
 
-async def test_a_migration_that_fails_lets_the_next_one_in(empty_database: str, passwords: Mapping[str, str]) -> None:
+async def test_failed_migration_does_not_block_the_next(empty_database: str, passwords: Mapping[str, str]) -> None:
     async with engine_of(empty_database) as engine:
-        without = {service: password for service, password in passwords.items() if service != "people"}
+        incomplete = {service: password for service, password in passwords.items() if service != "people"}
         with pytest.raises(KeyError):
-            await migrate(engine, without)
-        async with engine_of(empty_database) as next_one:
-            await asyncio.wait_for(migrate(next_one, passwords), 60)
+            await migrate(engine, incomplete)
+        async with engine_of(empty_database) as next_engine:
+            await asyncio.wait_for(migrate(next_engine, passwords), 60)
 
 
 @each_service
-async def test_a_schema_can_be_taken_down_to_nothing_and_built_again(
+async def test_schema_can_be_fully_downgraded_and_upgraded_again(
     database: str, passwords: Mapping[str, str], service: str
 ) -> None:
     def down(connection: Connection) -> None:
@@ -187,21 +187,19 @@ async def test_a_schema_can_be_taken_down_to_nothing_and_built_again(
         assert await connection.scalar(text(f"SELECT count(*) FROM {service}.outbox")) == 0
 
 
-async def test_a_login_takes_the_password_it_is_given_whatever_is_in_it(
-    database: str, passwords: Mapping[str, str]
-) -> None:
-    odd = 'it\'s "odd" \\ %s %(x)s :x $1 {y} ; -- é🙂'
+async def test_password_may_contain_any_character(database: str, passwords: Mapping[str, str]) -> None:
+    password = 'it\'s "odd" \\ %s %(x)s :x $1 {y} ; -- é🙂'
     async with engine_of(database) as engine:
         try:
-            await migrate(engine, {"console": odd}, ["console"])
-            async with engine_of(as_role(database, "console", odd)) as console, console.connect() as connection:
+            await migrate(engine, {"console": password}, ["console"])
+            async with engine_of(as_role(database, "console", password)) as console, console.connect() as connection:
                 assert await connection.scalar(text("SELECT current_user")) == "esrbridge_console"
-            await refused(as_role(database, "console", passwords["console"]))
+            await assert_login_refused(as_role(database, "console", passwords["console"]))
         finally:
             await migrate(engine, passwords, ["console"])
 
 
-async def refused(url: str) -> None:
+async def assert_login_refused(url: str) -> None:
     with pytest.raises(asyncpg.InvalidPasswordError):
         await asyncpg.connect(url)  # type: ignore[no-untyped-call]
 
@@ -211,19 +209,19 @@ async def refused(url: str) -> None:
 
 @each_service
 async def test_the_trust_leads_every_primary_key_and_every_unique_index(admin: AsyncEngine, service: str) -> None:
-    question = text(
+    query = text(
         "SELECT i.indexrelid::regclass::text, pg_get_indexdef(i.indexrelid, 1, true) AS first FROM pg_index i "
         "JOIN pg_class c ON c.oid = i.indrelid WHERE c.relnamespace = CAST(:schema AS regnamespace) AND i.indisunique "
         "AND c.relname <> 'alembic_version'"
     )
     async with admin.connect() as connection:
-        found = (await connection.execute(question, {"schema": service})).all()
+        indexes = (await connection.execute(query, {"schema": service})).all()
         tables = await connection.scalar(
             text("SELECT count(*) FROM pg_tables WHERE schemaname = :schema AND tablename <> 'alembic_version'"),
             {"schema": service},
         )
-    assert [name for name, first in found if first != "vpd"] == []
-    assert len(found) >= tables == len(METADATA[service].tables)
+    assert [name for name, first in indexes if first != "vpd"] == []
+    assert len(indexes) >= tables == len(METADATA[service].tables)
 
 
 # --- isolation between services ---
@@ -251,15 +249,15 @@ async def test_a_service_can_work_on_its_own_tables_and_on_no_other_services(
 
 @each_service
 async def test_a_services_schema_is_open_to_its_own_two_roles_only(admin: AsyncEngine, service: str) -> None:
-    question = text(
+    query = text(
         "SELECT rolname FROM pg_roles WHERE rolname LIKE 'esrbridge%' "
         "AND has_schema_privilege(rolname, :schema, CAST(:right AS text))"
     )
     async with admin.connect() as connection:
-        users = set(await connection.scalars(question, {"schema": service, "right": "USAGE"}))
-        makers = set(await connection.scalars(question, {"schema": service, "right": "CREATE"}))
+        users = set(await connection.scalars(query, {"schema": service, "right": "USAGE"}))
+        creators = set(await connection.scalars(query, {"schema": service, "right": "CREATE"}))
     assert users == {f"esrbridge_{service}", f"esrbridge_{service}_reader"}
-    assert makers == set()
+    assert creators == set()
 
 
 FORBIDDEN: Final = [
@@ -301,7 +299,7 @@ async def test_a_service_cannot_change_its_schema_or_its_own_rights(
         await connection.close()
 
 
-async def test_no_role_of_ours_is_more_than_a_login(admin: AsyncEngine) -> None:
+async def test_roles_have_no_special_attributes(admin: AsyncEngine) -> None:
     async with admin.connect() as connection:
         roles = (
             await connection.execute(
@@ -318,7 +316,7 @@ async def test_no_role_of_ours_is_more_than_a_login(admin: AsyncEngine) -> None:
 # --- isolation between trusts ---
 
 
-def row(table: Table, vpd: str) -> dict[str, Any]:
+def sample_row(table: Table, vpd: str) -> dict[str, Any]:
     """Return a sample row for a table."""
     samples: dict[type[Any], Any] = {
         BigInteger: 1,
@@ -344,12 +342,12 @@ def row(table: Table, vpd: str) -> dict[str, Any]:
 
 async def test_every_table_of_every_service_has_a_trust_and_row_security(admin: AsyncEngine) -> None:
     assert [f"{service}.{table.name}" for service, table in TABLES if "vpd" not in table.columns] == []
-    question = text(
+    query = text(
         "SELECT relnamespace::regnamespace::text || '.' || relname FROM pg_class "
         "WHERE relkind = 'r' AND relrowsecurity AND relnamespace::regnamespace::text = ANY(:schemas)"
     )
     async with admin.connect() as connection:
-        secured = set(await connection.scalars(question, {"schemas": list(SERVICES)}))
+        secured = set(await connection.scalars(query, {"schemas": list(SERVICES)}))
     assert secured == {f"{service}.{table.name}" for service, table in TABLES}
 
 
@@ -360,9 +358,9 @@ async def test_a_reader_sees_the_rows_of_its_trust_only_and_can_change_none(
     async with engine_of(as_role(module_database, service, passwords[service]), pool=2) as engine:
         async with engine.begin() as connection:
             await connection.execute(delete_rows(table))
-            await connection.execute(insert(table), [row(table, "991"), row(table, "992")])
+            await connection.execute(insert(table), [sample_row(table, "991"), sample_row(table, "992")])
         reader = TrustReader(engine, service)
-        for vpd, seen in (
+        for vpd, visible in (
             ("991", ["991"]),
             ("992", ["992"]),
             ("99", []),
@@ -371,12 +369,12 @@ async def test_a_reader_sees_the_rows_of_its_trust_only_and_can_change_none(
             ("991' OR 'a'='a", []),
         ):
             async with reader.trust(vpd) as connection:
-                assert list(await connection.scalars(select(table.c.vpd))) == seen
+                assert list(await connection.scalars(select(table.c.vpd))) == visible
                 assert list(await connection.scalars(select(table.c.vpd).where(table.c.vpd == "992"))) == [
-                    one for one in seen if one == "992"
+                    visible_vpd for visible_vpd in visible if visible_vpd == "992"
                 ]
         for change in (
-            insert(table).values(row(table, "991")),
+            insert(table).values(sample_row(table, "991")),
             update(table).values(vpd="991"),
             delete_rows(table),
         ):
@@ -397,9 +395,9 @@ async def test_a_reader_for_whom_no_trust_is_set_sees_nothing(
 ) -> None:
     async with engine_of(as_role(module_database, service, passwords[service]), pool=2) as engine:
         async with engine.begin() as connection:
-            if table.fullname not in ADDED_TO_ONLY:
+            if table.fullname not in APPEND_ONLY_TABLES:
                 await connection.execute(delete_rows(table))
-            await connection.execute(upsert(table).values(row(table, "991")).on_conflict_do_nothing())
+            await connection.execute(upsert(table).values(sample_row(table, "991")).on_conflict_do_nothing())
         for _ in range(2):  # never set in this session, then left over from a transaction that has ended
             async with engine.begin() as connection:
                 await connection.execute(text(f"SET LOCAL ROLE esrbridge_{service}_reader"))
@@ -409,7 +407,7 @@ async def test_a_reader_for_whom_no_trust_is_set_sees_nothing(
 
 
 @each_service
-async def test_a_reader_cannot_read_what_belongs_to_no_trust_or_to_another_service(
+async def test_reader_cannot_read_global_tables_or_other_services(
     module_database: str, passwords: Mapping[str, str], service: str
 ) -> None:
     neighbour = SERVICES[SERVICES.index(service) - 1]

@@ -10,7 +10,7 @@ from typer.testing import Result
 
 from shared.db.engine import make_engine
 from shared.db.releases import SERVICES
-from tests.integration.db.test_migrations import ADDED_TO_ONLY, TABLES, row
+from tests.integration.db.test_migrations import APPEND_ONLY_TABLES, TABLES, sample_row
 from tests.support.cli import run_cli
 
 LEFT, STAYS = "991", "992"
@@ -23,20 +23,20 @@ async def admin(database: str) -> AsyncIterator[AsyncEngine]:
     async with engine.begin() as connection:
         for _, table in TABLES:
             for vpd in (LEFT, STAYS):
-                await connection.execute(insert(table).values(row(table, vpd)))
+                await connection.execute(insert(table).values(sample_row(table, vpd)))
     yield engine
     await engine.dispose()
 
 
-async def said_last(admin: AsyncEngine, vpd: str, said: str | None) -> None:
+async def add_settings_revision(admin: AsyncEngine, vpd: str, settings: str | None) -> None:
     statement = text(
         "INSERT INTO settings.revisions (part, said, starts_at) VALUES (:vpd, CAST(:said AS jsonb), now())"
     )
     async with admin.begin() as connection:
-        await connection.execute(statement, {"vpd": vpd, "said": said})
+        await connection.execute(statement, {"vpd": vpd, "said": settings})
 
 
-async def rows(admin: AsyncEngine, vpd: str) -> int:
+async def count_rows(admin: AsyncEngine, vpd: str) -> int:
     async with admin.connect() as connection:
         counts = [
             await connection.scalar(select(func.count()).select_from(table).where(table.c.vpd == vpd))
@@ -45,7 +45,7 @@ async def rows(admin: AsyncEngine, vpd: str) -> int:
     return sum(counts)
 
 
-async def forget(database: str, *options: str) -> Result:
+async def run_forget(database: str, *options: str) -> Result:
     env = {"ESRBRIDGE_ADMIN_DATABASE_URL": database}
     return await asyncio.to_thread(run_cli, "forget", LEFT, *options, code=None, env=env)
 
@@ -53,30 +53,30 @@ async def forget(database: str, *options: str) -> Result:
 async def test_all_rows_of_a_trust_that_has_left_are_removed_and_none_of_another(
     admin: AsyncEngine, database: str
 ) -> None:
-    await said_last(admin, LEFT, "{}")
-    await said_last(admin, LEFT, None)
+    await add_settings_revision(admin, LEFT, "{}")
+    await add_settings_revision(admin, LEFT, None)
 
-    counted = await forget(database)
-    assert (counted.exit_code, await rows(admin, LEFT)) == (0, len(TABLES))
-    removed = await forget(database, "--yes")
+    counted = await run_forget(database)
+    assert (counted.exit_code, await count_rows(admin, LEFT)) == (0, len(TABLES))
+    removed = await run_forget(database, "--yes")
 
     assert removed.exit_code == 0, removed.stderr
     assert [line.split()[0] for line in removed.stdout.splitlines()[:-1]] == list(SERVICES)
-    assert (await rows(admin, LEFT), await rows(admin, STAYS)) == (0, len(TABLES))
+    assert (await count_rows(admin, LEFT), await count_rows(admin, STAYS)) == (0, len(TABLES))
 
 
-async def test_a_trust_that_is_served_is_not_forgotten(admin: AsyncEngine, database: str) -> None:
-    await said_last(admin, LEFT, "{}")
+async def test_active_trust_is_not_purged(admin: AsyncEngine, database: str) -> None:
+    await add_settings_revision(admin, LEFT, "{}")
 
-    refused = await forget(database, "--yes")
+    refused = await run_forget(database, "--yes")
 
-    assert (refused.exit_code, await rows(admin, LEFT)) == (2, len(TABLES))
+    assert (refused.exit_code, await count_rows(admin, LEFT)) == (2, len(TABLES))
     assert "is still active" in refused.stderr
 
 
-async def test_an_audit_lets_nobody_change_it_afterwards(admin: AsyncEngine, database: str) -> None:
-    assert (await forget(database, "--yes")).exit_code == 0
-    for table in ADDED_TO_ONLY:
+async def test_audit_tables_stay_append_only_after_a_purge(admin: AsyncEngine, database: str) -> None:
+    assert (await run_forget(database, "--yes")).exit_code == 0
+    for table in APPEND_ONLY_TABLES:
         with pytest.raises(Exception, match=r"what was written down is not changed|is added to only"):
             async with admin.begin() as connection:
                 await connection.execute(text(f"DELETE FROM {table}"))

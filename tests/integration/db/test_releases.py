@@ -31,7 +31,7 @@ from tests.integration.db.test_migrations import every_catalogue
 
 RELEASED = Path(__file__).parents[2] / "released"
 RELEASES = sorted(
-    (one.parent.name for one in RELEASED.glob("*/database.sql.gz")),
+    (dump.parent.name for dump in RELEASED.glob("*/database.sql.gz")),
     key=lambda version: [int(part) for part in version.split(".")],
 )
 LAST = RELEASES[-1]
@@ -47,7 +47,7 @@ async def load(url: str, release: str) -> None:
         await connection.close()
 
 
-def test_the_first_release_is_kept() -> None:
+def test_first_release_snapshot_exists() -> None:
     assert (RELEASED / "0.1.0" / "database.sql.gz").exists()
     assert (RELEASED / "0.1.0" / "statements.jsonl.gz").exists()
 
@@ -56,7 +56,7 @@ def test_the_first_release_is_kept() -> None:
 
 
 @each_release
-async def test_what_a_release_stored_becomes_the_newest_tables_and_keeps_its_rows(
+async def test_released_database_migrates_and_keeps_its_rows(
     release: str, empty_database: str, database: str, passwords: Mapping[str, str]
 ) -> None:
     await load(empty_database, release)
@@ -75,7 +75,7 @@ async def test_what_a_release_stored_becomes_the_newest_tables_and_keeps_its_row
 
 @each_release
 @pytest.mark.usefixtures("without_template")
-async def test_the_next_night_goes_on_from_what_a_release_stored(release: str, tmp_path: Path) -> None:
+async def test_next_night_continues_from_a_released_database(release: str, tmp_path: Path) -> None:
     write_config(
         tmp_path, [trust_section("999", "Example") | {"lms": {"driver": "sandbox", "url": IN_PROCESS + LMS_STATE}}]
     )
@@ -86,8 +86,8 @@ async def test_the_next_night_goes_on_from_what_a_release_stored(release: str, t
     inbox.mkdir(parents=True, exist_ok=True)
     day = date(2026, 3, 5)
     (inbox / feed.name("999", day, 4)).write_bytes(feed.feed("999", day, 4, feed.staff([9_100_001])))
-    told = await run_once(tmp_path, datetime(2026, 3, 5, 6), Console(quiet=True), bars=False)  # noqa: DTZ001
-    trust = told["trusts"]["999"]
+    report = await run_once(tmp_path, datetime(2026, 3, 5, 6), Console(quiet=True), bars=False)  # noqa: DTZ001
+    trust = report["trusts"]["999"]
     assert [file["status"] for file in trust["files"]] == ["complete"] * len(trust["files"])
     assert trust["files"][-1]["name"] == feed.name("999", day, 4)
     assert all(file["adds_up"] for file in trust["files"])
@@ -96,9 +96,9 @@ async def test_the_next_night_goes_on_from_what_a_release_stored(release: str, t
 # --- the last release on the newest tables ------------------------------------------------------------------------
 
 
-async def refused(url: str, release: str) -> list[str]:
+async def rejected_statements(url: str, release: str) -> list[str]:
     """Plan every statement of a release under its service's role, and return PostgreSQL's errors."""
-    told = []
+    errors = []
     connection = await asyncpg.connect(url)
     await connection.execute("SET plan_cache_mode = force_generic_plan")
     for line in gzip.decompress((RELEASED / release / "statements.jsonl.gz").read_bytes()).decode().splitlines():
@@ -111,22 +111,22 @@ async def refused(url: str, release: str) -> list[str]:
             await connection.execute(f"PREPARE one AS {statement}")
             await connection.execute(f"EXPLAIN EXECUTE one{f'({values})' if values else ''}")
         except asyncpg.PostgresError as error:
-            told.append(f"{service}: {error}: {statement}")
+            errors.append(f"{service}: {error}: {statement}")
         await transaction.rollback()
         await connection.execute("DEALLOCATE ALL")
     await connection.close()
-    return told
+    return errors
 
 
-async def test_the_newest_tables_take_every_statement_of_the_last_release(database: str) -> None:
-    assert await refused(database, LAST) == []
+async def test_newest_tables_accept_every_statement_of_the_last_release(database: str) -> None:
+    assert await rejected_statements(database, LAST) == []
 
 
-async def test_a_column_that_is_taken_from_the_last_release_is_noticed(database: str) -> None:
+async def test_dropping_a_column_that_the_last_release_uses_is_detected(database: str) -> None:
     connection = await asyncpg.connect(database)
     await connection.execute("ALTER TABLE outbound.completions DROP COLUMN look_on")
     await connection.close()
-    assert "look_on" in (await refused(database, LAST))[0]
+    assert "look_on" in (await rejected_statements(database, LAST))[0]
 
 
 _COLUMNS = """
@@ -143,10 +143,10 @@ FROM pg_index JOIN pg_class c ON c.oid = indrelid WHERE indisunique AND c.relnam
 """
 
 
-async def rows_of(url: str, question: str) -> list[Any]:
+async def rows_of(url: str, query: str) -> list[Any]:
     connection = await asyncpg.connect(url)
     try:
-        return list(await connection.fetch(question, list(SERVICES)))
+        return list(await connection.fetch(query, list(SERVICES)))
     finally:
         await connection.close()
 
@@ -154,20 +154,20 @@ async def rows_of(url: str, question: str) -> list[Any]:
 async def test_a_row_that_the_last_release_writes_breaks_no_newer_rule(empty_database: str, database: str) -> None:
     await load(empty_database, LAST)
     columns: dict[tuple[str, str], dict[str, Any]] = defaultdict(dict)
-    for one in await rows_of(empty_database, _COLUMNS):
-        columns[one["table_schema"], one["table_name"]][one["column_name"]] = one
+    for row in await rows_of(empty_database, _COLUMNS):
+        columns[row["table_schema"], row["table_name"]][row["column_name"]] = row
     stricter = [
-        f"{one['table_schema']}.{one['table_name']}.{one['column_name']}"
-        for one in await rows_of(database, _COLUMNS)
-        if (known := columns.get((one["table_schema"], one["table_name"]))) is not None
-        and not one["nullable"]
-        and not one["filled"]
-        and ((old := known.get(one["column_name"])) is None or old["nullable"] or old["filled"])
+        f"{row['table_schema']}.{row['table_name']}.{row['column_name']}"
+        for row in await rows_of(database, _COLUMNS)
+        if (known := columns.get((row["table_schema"], row["table_name"]))) is not None
+        and not row["nullable"]
+        and not row["filled"]
+        and ((old := known.get(row["column_name"])) is None or old["nullable"] or old["filled"])
     ]
     assert stricter == []
-    old_rules = {tuple(one) for one in await rows_of(empty_database, _RULES)}
+    old_rules = {tuple(row) for row in await rows_of(empty_database, _RULES)}
     old_tables = {f"{schema}.{table}" for schema, table in columns}
-    new_rules = {tuple(one) for one in await rows_of(database, _RULES) if one["on_table"] in old_tables}
+    new_rules = {tuple(row) for row in await rows_of(database, _RULES) if row["on_table"] in old_tables}
     # The last release leaves the new column entry_id NULL, and NULLs never conflict in a unique index.
     assert "entry_id" not in columns["console", "deeds"]
     assert new_rules - old_rules == {("console.deeds", "CREATE UNIQUE  ON console.deeds USING btree (vpd, entry_id)")}

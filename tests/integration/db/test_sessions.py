@@ -8,9 +8,7 @@ from shared.db.session import TypeCachingConnection
 ARRAYS = "SELECT unnest(CAST(:numbers AS bigint[])), unnest(CAST(:days AS date[]))"
 
 
-async def test_the_types_of_arrays_are_asked_for_once_in_a_process_and_read_rightly_ever_after(
-    module_database, monkeypatch
-):
+async def test_array_types_are_introspected_once_per_process(module_database, monkeypatch):
     monkeypatch.setattr(TypeCachingConnection, "type_cache", {})
     for expected in (1, 0):
         engine = make_engine(module_database, name="test", pool=1)
@@ -22,7 +20,7 @@ async def test_the_types_of_arrays_are_asked_for_once_in_a_process_and_read_righ
         await engine.dispose()
 
 
-async def test_a_type_of_the_databases_own_is_asked_for_in_each_session(module_database, monkeypatch):
+async def test_user_defined_type_is_introspected_in_each_session(module_database, monkeypatch):
     monkeypatch.setattr(TypeCachingConnection, "type_cache", {})
     for _ in range(2):
         engine = make_engine(module_database, name="test", pool=1)

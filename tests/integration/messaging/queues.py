@@ -13,14 +13,14 @@ from shared.messaging.message import Message
 from shared.messaging.topology import DEAD, EVENTS, Binding, Queue, Topology
 from tests.support.waiting import eventually
 
-LENGTH = 2_500
-SOON = 25.0
+MAX_QUEUE_LENGTH = 2_500
+WAIT_SECONDS = 25.0
 """Seconds after which a wait fails. Less than the client's own timeout of 30, which would otherwise hide a hang."""
-QUIET = 0.3
+QUIET_SECONDS = 0.3
 """How long to wait before concluding that nothing will arrive."""
 
 
-def topology(name: str, length: int = LENGTH) -> Topology:
+def topology(name: str, length: int = MAX_QUEUE_LENGTH) -> Topology:
     """Return a test's queues.
 
     ``people`` gets person records and the test's events, ``all`` every record, ``deep`` three-word keys and locations,
@@ -49,33 +49,33 @@ def ids(messages: Sequence[Message]) -> list[str]:
 
 async def take(subscription: Subscription, count: int) -> list[Message]:
     """Return the next ``count`` messages, however many calls that takes."""
-    taken: list[Message] = []
-    async with asyncio.timeout(SOON):
-        while len(taken) < count:
-            taken += await subscription.next(count - len(taken), 0.05)
-    return taken
+    received: list[Message] = []
+    async with asyncio.timeout(WAIT_SECONDS):
+        while len(received) < count:
+            received += await subscription.next(count - len(received), 0.05)
+    return received
 
 
 async def drain(broker: Broker, queue: str, count: int) -> list[Message]:
     """Consume and acknowledge ``count`` messages."""
     async with broker.subscribe(queue, prefetch=max(count, 1)) as subscription:
-        taken = await take(subscription, count)
+        received = await take(subscription, count)
         await subscription.ack()
-    return taken
+    return received
 
 
 async def assert_silent(subscription: Subscription) -> None:
     with pytest.raises(TimeoutError):
-        async with asyncio.timeout(QUIET):
+        async with asyncio.timeout(QUIET_SECONDS):
             await subscription.next(1, 0)
 
 
-async def depth_becomes(broker: Broker, queue: str, wanted: int) -> None:
+async def wait_for_depth(broker: Broker, queue: str, expected: int) -> None:
     """Wait for a queue depth. A broker may report it shortly after the acknowledgement."""
-    await eventually(lambda: broker.depth(queue), lambda depth: depth == wanted)
+    await eventually(lambda: broker.depth(queue), lambda depth: depth == expected)
 
 
 async def assert_unavailable(attempt: Awaitable[object]) -> None:
     """The attempt must fail as retryable instead of hanging. Calls that must succeed keep the full deadline."""
     with patch.object(rabbit_link, "TIMEOUT_SECONDS", 1.0), pytest.raises(BrokerUnavailableError):
-        await asyncio.wait_for(attempt, SOON)
+        await asyncio.wait_for(attempt, WAIT_SECONDS)

@@ -10,7 +10,7 @@ from pamqp.base import Frame
 from pamqp.body import ContentBody
 from pamqp.header import ContentHeader
 
-Answer = Callable[[int], Sequence[Frame]]
+Responder = Callable[[int], Sequence[Frame]]
 """Takes the number of messages received on the channel and returns the frames to send now."""
 
 _CAPABILITIES = {"publisher_confirms": True, "basic.nack": True, "connection.blocked": True}
@@ -22,13 +22,13 @@ class ScriptedBroker:
     ``bodies`` has the published bodies in order. ``respond`` is called after each message.
     """
 
-    def __init__(self, answer: Answer) -> None:
+    def __init__(self, respond: Responder) -> None:
         self.bodies: list[bytes] = []
-        self.answer = answer
+        self.answer = respond
         self._server: asyncio.Server | None = None
         self._links: set[asyncio.Task[None]] = set()
         self._writer: asyncio.StreamWriter | None = None
-        self._left = 0
+        self._bytes_left = 0
 
     @property
     def url(self) -> str:
@@ -48,10 +48,10 @@ class ScriptedBroker:
             link.cancel()
         await asyncio.gather(*self._links, return_exceptions=True)
 
-    def say(self, said: Frame, channel: int) -> None:
+    def send_frame(self, outgoing: Frame, channel: int) -> None:
         """Send an unsolicited frame on the publishing connection."""
         assert self._writer is not None
-        self._writer.write(frame.marshal(said, channel))
+        self._writer.write(frame.marshal(outgoing, channel))
 
     def _accept(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         link = asyncio.create_task(self._serve(reader, writer))
@@ -65,32 +65,32 @@ class ScriptedBroker:
             while True:
                 head = await reader.readexactly(7)
                 rest = await reader.readexactly(int.from_bytes(head[3:], "big") + 1)
-                _, channel, one = frame.unmarshal(head + rest)
-                self._hear(one, channel, writer)
+                _, channel, incoming = frame.unmarshal(head + rest)
+                self._handle_frame(incoming, channel, writer)
                 await writer.drain()
         except (asyncio.IncompleteReadError, ConnectionError):
             pass  # the client has gone
         finally:
             writer.transport.abort()
 
-    def _hear(self, one: Any, channel: int, writer: asyncio.StreamWriter) -> None:
-        if isinstance(one, commands.Confirm.Select):
+    def _handle_frame(self, incoming: Any, channel: int, writer: asyncio.StreamWriter) -> None:
+        if isinstance(incoming, commands.Confirm.Select):
             self._writer = writer
-        if isinstance(one, ContentHeader):
+        if isinstance(incoming, ContentHeader):
             self.bodies.append(b"")
-            self._left = one.body_size
+            self._bytes_left = incoming.body_size
             self._received(channel)
-        elif isinstance(one, ContentBody):
-            self.bodies[-1] += one.value
-            self._left -= len(one.value)
+        elif isinstance(incoming, ContentBody):
+            self.bodies[-1] += incoming.value
+            self._bytes_left -= len(incoming.value)
             self._received(channel)
-        elif isinstance(one, Frame) and one.name in _REPLIES:
-            writer.write(frame.marshal(_REPLIES[one.name](), channel))
+        elif isinstance(incoming, Frame) and incoming.name in _REPLIES:
+            writer.write(frame.marshal(_REPLIES[incoming.name](), channel))
 
     def _received(self, channel: int) -> None:
-        if not self._left:
-            for said in self.answer(len(self.bodies)):
-                self.say(said, channel)
+        if not self._bytes_left:
+            for outgoing in self.answer(len(self.bodies)):
+                self.send_frame(outgoing, channel)
 
 
 _REPLIES: dict[str, Callable[[], Frame]] = {

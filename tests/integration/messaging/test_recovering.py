@@ -16,7 +16,7 @@ from shared.messaging import rabbit_declare, rabbit_legacy_queues, rabbit_link
 from shared.messaging.message import Message
 from shared.messaging.rabbitmq import RabbitBroker
 from shared.messaging.topology import DEAD, Topology
-from tests.integration.messaging.queues import SOON, drain, ids, topology
+from tests.integration.messaging.queues import WAIT_SECONDS, drain, ids, topology
 from tests.support.waiting import retry_while
 
 
@@ -33,7 +33,7 @@ async def broker(rabbitmq_url: str, queues: Topology) -> AsyncIterator[RabbitBro
     await started.stop()
 
 
-def to(queue: str, count: int, *, body: bytes = b"{}") -> list[Message]:
+def messages_to(queue: str, count: int, *, body: bytes = b"{}") -> list[Message]:
     return [
         Message(exchange="", address=queue, type="person.upsert", message_id=f"id-{number}", vpd="999", body=body)
         for number in range(count)
@@ -43,14 +43,12 @@ def to(queue: str, count: int, *, body: bytes = b"{}") -> list[Message]:
 # --- dead letters -----------------------------------------------------------------------------------------------
 
 
-async def test_a_dead_letter_outlasts_any_number_of_consumers_that_end_with_it_in_hand(
-    broker: RabbitBroker, queues: Topology
-) -> None:
+async def test_dead_letter_survives_any_number_of_redeliveries(broker: RabbitBroker, queues: Topology) -> None:
     dead = queues.queues[0].dead
-    await broker.publish(to(dead, 3))
+    await broker.publish(messages_to(dead, 3))
     for _ in range(60):
         async with broker.subscribe(dead, prefetch=10) as subscription:
-            assert await asyncio.wait_for(subscription.next(10, 0.0), SOON)
+            assert await asyncio.wait_for(subscription.next(10, 0.0), WAIT_SECONDS)
     assert sorted(ids(await drain(broker, dead, 3))) == ["id-0", "id-1", "id-2"]
 
 
@@ -67,50 +65,50 @@ async def former(
         arguments = {"x-queue-type": "quorum", "x-max-length": 1_000_000, "x-overflow": "reject-publish"}
         declared = await channel.declare_queue(f"{queue.name}.dead", durable=True, arguments=arguments)
         await declared.bind(DEAD, f"{queue.name}.dead")
-        await broker.publish(to(declared.name, 700))
+        await broker.publish(messages_to(declared.name, 700))
         yield declared.name
 
 
-async def carried_over(broker: RabbitBroker) -> None:
+async def carry_over_all(broker: RabbitBroker) -> None:
     """Retry the carry-over as the console's job does, since a closed consumer's messages are requeued late."""
-    async with asyncio.timeout(12 * SOON):  # each attempt opens several consumers
+    async with asyncio.timeout(12 * WAIT_SECONDS):  # each attempt opens several consumers
         while not await broker.carry_over():
             pass
 
 
-async def test_dead_letters_of_the_former_release_come_to_todays_queue_and_theirs_goes(
+async def test_legacy_dead_letters_are_moved_and_their_queue_is_deleted(
     broker: RabbitBroker, queues: Topology, former: str
 ) -> None:
-    await carried_over(broker)
+    await carry_over_all(broker)
     letters = await drain(broker, queues.queues[0].dead, 700)
     assert sorted(ids(letters)) == sorted(f"id-{number}" for number in range(700))
-    with pytest.raises(BrokerUnavailableError) as gone:
+    with pytest.raises(BrokerUnavailableError) as caught:
         await broker.depth(former)
-    assert isinstance(gone.value.__cause__, ChannelNotFoundEntity)
+    assert isinstance(caught.value.__cause__, ChannelNotFoundEntity)
     assert await broker.carry_over()
 
 
-async def test_a_former_queue_that_somebody_still_consumes_stays_and_gets_no_new_letters(
+async def test_legacy_queue_with_a_consumer_stays_but_gets_no_new_messages(
     broker: RabbitBroker, queues: Topology, former: str
 ) -> None:
     dead = queues.queues[0].dead
     async with broker.subscribe(former, prefetch=10) as old_console:
-        await asyncio.wait_for(old_console.next(5, 0.1), SOON)
+        await asyncio.wait_for(old_console.next(5, 0.1), WAIT_SECONDS)
         assert not await broker.carry_over()
-        *_, new = to(former, 701)
+        *_, new = messages_to(former, 701)
         await broker.publish([new.to(DEAD, former)])
-    await carried_over(broker)
+    await carry_over_all(broker)
     assert sorted(ids(await drain(broker, dead, 701))) == sorted(f"id-{number}" for number in range(701))
     assert await broker.depth(dead) == 0, "the new letter had come to both queues"
 
 
-async def test_former_letters_that_cannot_be_published_are_not_taken_out_again_and_again(
+async def test_failed_carry_over_backs_off(
     broker: RabbitBroker, queues: Topology, former: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    taken = []
+    batch_sizes = []
 
     async def refuse(letters: Sequence[Message]) -> None:
-        taken.append(len(letters))
+        batch_sizes.append(len(letters))
         raise BrokerUnavailableError("out of disk")
 
     with monkeypatch.context() as patch:
@@ -119,28 +117,28 @@ async def test_former_letters_that_cannot_be_published_are_not_taken_out_again_a
             await broker.carry_over()
         for _ in range(30):
             assert not await broker.carry_over()
-    assert len(taken) == 1
+    assert len(batch_sizes) == 1
     monkeypatch.setattr(
         rabbit_legacy_queues, "monotonic", lambda: time.monotonic() + rabbit_legacy_queues.INITIAL_BACKOFF_SECONDS
     )
-    await carried_over(broker)
+    await carry_over_all(broker)
     assert len(await drain(broker, queues.queues[0].dead, 700)) == 700
 
 
-async def test_whoever_waits_behind_others_for_a_broker_that_does_not_answer_is_told_in_time(
+async def test_callers_queued_for_an_unresponsive_broker_time_out(
     broker: RabbitBroker, queues: Topology, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(rabbit_link, "TIMEOUT_SECONDS", 0.5)
-    async with broker._opening, asyncio.timeout(SOON):
-        waiting = [broker.publish(to(queues.queues[0].name, 1)) for _ in range(20)]
-        found = await asyncio.gather(*waiting, return_exceptions=True)
-    assert {type(one) for one in found} == {BrokerUnavailableError}
+    async with broker._opening, asyncio.timeout(WAIT_SECONDS):
+        waiting = [broker.publish(messages_to(queues.queues[0].name, 1)) for _ in range(20)]
+        results = await asyncio.gather(*waiting, return_exceptions=True)
+    assert {type(result) for result in results} == {BrokerUnavailableError}
 
 
 # --- consumers that stop ---
 
 
-async def test_of_many_messages_only_the_one_that_ends_its_consumer_each_time_is_given_up(
+async def test_only_the_message_that_crashes_its_consumer_is_dead_lettered(
     rabbitmq_url: str, queues: Topology, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(rabbit_declare, "DELIVERY_LIMIT", 25)
@@ -148,7 +146,7 @@ async def test_of_many_messages_only_the_one_that_ends_its_consumer_each_time_is
     await broker.start()
     queue, handled = queues.queues[0], set[str]()
     try:
-        await broker.publish(to(queue.name, 300))
+        await broker.publish(messages_to(queue.name, 300))
         while await broker.depth(queue.dead) == 0:
             with suppress(TimeoutError):  # the broker takes a moment to dead-letter it
                 async with broker.subscribe(queue.name, prefetch=1_000) as subscription, asyncio.timeout(3):
@@ -164,9 +162,7 @@ async def test_of_many_messages_only_the_one_that_ends_its_consumer_each_time_is
         await broker.stop()
 
 
-async def test_a_consumer_that_is_ended_in_a_hurry_takes_no_messages_with_it(
-    broker: RabbitBroker, queues: Topology
-) -> None:
+async def test_repeatedly_cancelled_consumer_loses_no_message(broker: RabbitBroker, queues: Topology) -> None:
     queue = queues.queues[0].name
 
     async def consume() -> None:
@@ -175,21 +171,21 @@ async def test_a_consumer_that_is_ended_in_a_hurry_takes_no_messages_with_it(
             await asyncio.Event().wait()
 
     for _ in range(5):
-        await broker.publish(to(queue, 1))
-        ending = asyncio.create_task(consume())
-        async with asyncio.timeout(SOON):
+        await broker.publish(messages_to(queue, 1))
+        consumer_task = asyncio.create_task(consume())
+        async with asyncio.timeout(WAIT_SECONDS):
             while await broker.depth(queue):
                 pass
-        while not ending.done():  # cancel repeatedly, as when a service's grace period has run out
-            ending.cancel()
+        while not consumer_task.done():  # cancel repeatedly, as when a service's grace period has run out
+            consumer_task.cancel()
             await asyncio.sleep(0)
         assert len(await drain(broker, queue, 1)) == 1
 
 
-async def test_who_consumed_over_a_lost_connection_does_not_wait_for_the_broker_to_let_go(
+async def test_consumer_on_a_lost_connection_closes_without_waiting(
     broker: RabbitBroker, queues: Topology, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(rabbit_link, "CLOSE_TIMEOUT_SECONDS", 10 * SOON)
+    monkeypatch.setattr(rabbit_link, "CLOSE_TIMEOUT_SECONDS", 10 * WAIT_SECONDS)
 
     async def consume() -> None:
         async with broker.subscribe(queues.queues[0].name, prefetch=10) as subscription:
@@ -197,31 +193,29 @@ async def test_who_consumed_over_a_lost_connection_does_not_wait_for_the_broker_
             await subscription.next(1, 0)
 
     with pytest.raises(BrokerUnavailableError):
-        await asyncio.wait_for(consume(), SOON)
+        await asyncio.wait_for(consume(), WAIT_SECONDS)
 
 
 # --- a broker that has lost its state ---
 
 
-async def test_a_broker_that_comes_back_empty_gets_its_queues_again_from_whoever_speaks_first(
-    disposable_broker: LocalRabbitMQ, queues: Topology
-) -> None:
+async def test_queues_are_redeclared_after_a_broker_reset(disposable_broker: LocalRabbitMQ, queues: Topology) -> None:
     queue = queues.queues[0].name
-    speaker, listener = RabbitBroker(disposable_broker.url, queues), RabbitBroker(disposable_broker.url, queues)
-    await speaker.start()
-    await listener.start()
+    publisher, consumer = RabbitBroker(disposable_broker.url, queues), RabbitBroker(disposable_broker.url, queues)
+    await publisher.start()
+    await consumer.start()
     try:
-        await speaker.publish(to(queue, 1))
+        await publisher.publish(messages_to(queue, 1))
         for command in ("stop_app", "reset", "start_app"):
             await asyncio.to_thread(disposable_broker.control, command)
-        await retry_while(BrokerUnavailableError, lambda: speaker.publish(to(queue, 2)))
-        await retry_while(BrokerUnavailableError, lambda: drain(listener, queue, 2))
+        await retry_while(BrokerUnavailableError, lambda: publisher.publish(messages_to(queue, 2)))
+        await retry_while(BrokerUnavailableError, lambda: drain(consumer, queue, 2))
     finally:
-        await speaker.stop()
-        await listener.stop()
+        await publisher.stop()
+        await consumer.stop()
 
 
-async def test_a_queue_that_somebody_deleted_is_there_again_at_the_second_try(
+async def test_deleted_queue_is_redeclared_on_the_second_attempt(
     rabbitmq_url: str, broker: RabbitBroker, queues: Topology
 ) -> None:
     queue = queues.queues[0].name
@@ -230,14 +224,14 @@ async def test_a_queue_that_somebody_deleted_is_there_again_at_the_second_try(
     with pytest.raises(BrokerUnavailableError):
         async with broker.subscribe(queue, prefetch=10):
             pass
-    await broker.publish(to(queue, 1))
+    await broker.publish(messages_to(queue, 1))
     assert ids(await drain(broker, queue, 1)) == ["id-0"]
 
 
 # --- oversized messages ---
 
 
-async def test_a_message_larger_than_the_broker_allows_is_told_as_such_each_time(
+async def test_oversized_message_raises_a_specific_error_each_time(
     disposable_broker: LocalRabbitMQ, queues: Topology
 ) -> None:
     # RabbitMQ 4 caches the limit as a persistent term.
@@ -249,7 +243,7 @@ async def test_a_message_larger_than_the_broker_allows_is_told_as_such_each_time
         queue = queues.queues[0].name
         for _ in range(2):
             with pytest.raises(MessageTooLargeError, match="max_message_size"):
-                await asyncio.wait_for(broker.publish(to(queue, 1, body=b"x" * 10_001)), SOON)
-        await broker.publish(to(queue, 1, body=b"x" * 10_000))
+                await asyncio.wait_for(broker.publish(messages_to(queue, 1, body=b"x" * 10_001)), WAIT_SECONDS)
+        await broker.publish(messages_to(queue, 1, body=b"x" * 10_000))
     finally:
         await broker.stop()

@@ -40,23 +40,23 @@ MAPPINGS = [
     {"competence": NAMES[LIFTING], "certification": "LIFT"},
 ]
 
-Said = tuple[str, dict[str, str]]
+RawRecord = tuple[str, dict[str, str]]
 
 
 @dataclass(slots=True)
-class Rig:
+class ComplianceRig:
     """The service's handlers, and a reader of its tables."""
 
     competency: CompetencyHandlers
     work: UnitOfWorkFactory
     reader: TrustReader
     settings: ComplianceSettings
-    told: dict[str, events.Person] = field(default_factory=dict)
+    known_people: dict[str, events.Person] = field(default_factory=dict)
     numbers: Any = field(default_factory=lambda: itertools.count(1))
-    said: list[events.Event] = field(default_factory=list)
+    published: list[events.Event] = field(default_factory=list)
     """Every event that the service published."""
 
-    def messages(self, *said: Said) -> list[Message]:
+    def messages(self, *raw_records: RawRecord) -> list[Message]:
         number = next(self.numbers)
         return [
             Message(
@@ -70,31 +70,31 @@ class Rig:
                 file_no=number,
                 line=line,
             )
-            for line, (kind, columns) in enumerate(said, start=1)
+            for line, (kind, columns) in enumerate(raw_records, start=1)
         ]
 
-    async def take(self, *said: Said) -> None:
-        await self.competency.on_records(self.messages(*said))
-        await self.settle()
+    async def deliver_records(self, *raw_records: RawRecord) -> None:
+        await self.competency.on_records(self.messages(*raw_records))
+        await self.run_until_idle()
 
-    async def settle(self) -> None:
+    async def run_until_idle(self) -> None:
         while await self.competency.tick():
             pass
 
-    async def tell(self, *people: events.Person) -> None:
+    async def deliver_people(self, *people: events.Person) -> None:
         """Deliver an ``EmployeeChanged`` event for each person."""
         messages = []
-        for one in people:
-            self.told[one.person_id] = one
-            event = events.EmployeeChanged(vpd=VPD, cause=events.Cause("feed", "F0001", 1), person=one)
+        for member in people:
+            self.known_people[member.person_id] = member
+            event = events.EmployeeChanged(vpd=VPD, cause=events.Cause("feed", "F0001", 1), person=member)
             body, name = events.encode(event), events.NAMES[type(event)]
-            messages.append(Message(exchange=EVENTS, type=name, message_id=one.person_id, vpd=VPD, body=body))
+            messages.append(Message(exchange=EVENTS, type=name, message_id=member.person_id, vpd=VPD, body=body))
         await self.competency.on_events(messages)
-        await self.settle()
+        await self.run_until_idle()
 
-    async def figures(self, by: ComplianceGrouping = "trust", day: date = DAY, **chosen: Any) -> dict[str, Any]:
+    async def statistics(self, by: ComplianceGrouping = "trust", day: date = DAY, **filters: Any) -> dict[str, Any]:
         async with self.reader.trust(VPD) as connection:
-            return await reports.compute_statistics(connection, VPD, self.settings, ComplianceScope(day, **chosen), by)
+            return await reports.compute_statistics(connection, VPD, self.settings, ComplianceScope(day, **filters), by)
 
     async def people(
         self,
@@ -103,53 +103,57 @@ class Rig:
         *,
         reveal: bool = False,
         limit: int = 1000,
-        **chosen: Any,
+        **filters: Any,
     ) -> list[dict[str, Any]]:
         async with self.reader.trust(VPD) as connection:
-            asked = ComplianceScope(day, **chosen)
-            found = await reports.list_people(connection, VPD, self.settings, asked, status, reveal=reveal, limit=limit)
-            rows: list[dict[str, Any]] = found["rows"]
+            scope = ComplianceScope(day, **filters)
+            result = await reports.list_people(
+                connection, VPD, self.settings, scope, status, reveal=reveal, limit=limit
+            )
+            rows: list[dict[str, Any]] = result["rows"]
             return rows
 
-    async def stands(self, day: date = DAY, **chosen: Any) -> list[str]:
+    async def statuses(self, day: date = DAY, **filters: Any) -> list[str]:
         """Return each person's status for each requirement, as short strings."""
-        rows = await self.people("all", day, **chosen)
+        rows = await self.people("all", day, **filters)
         return sorted(f"{row['person_id']} {row['requirement']}: {row['status']}" for row in rows)
 
     async def rows(self, table: str, columns: str) -> list[tuple[Any, ...]]:
         async with self.work.engine.connect() as connection:
-            found = await connection.execute(text(f"SELECT {columns} FROM competency.{table} ORDER BY {columns}"))
-            return [tuple(row) for row in found]
+            result = await connection.execute(text(f"SELECT {columns} FROM competency.{table} ORDER BY {columns}"))
+            return [tuple(row) for row in result]
 
 
 @asynccontextmanager
-async def rigged(
+async def running_rig(
     database: str, passwords: Mapping[str, str], compliance: Mapping[str, Any] | None = None
-) -> AsyncIterator[Rig]:
+) -> AsyncIterator[ComplianceRig]:
     """Start the service with four competence definitions loaded."""
     config = BridgeConfig.model_validate(
         {"trusts": [{"vpd": VPD, "mappings": MAPPINGS, "compliance": compliance or {}}]}
     )
     engine = make_engine(as_role(database, "competency", passwords["competency"]), name="test", pool=6)
-    said: list[events.Event] = []
+    published: list[events.Event] = []
 
     def tap(message: Message) -> None:
         if message.exchange == EVENTS:
-            said.append(events.decode(message.type, message.body))
+            published.append(events.decode(message.type, message.body))
 
     broker = MemoryBroker(tap=tap)
     await broker.start()
     work = UnitOfWorkFactory("competency", engine, broker, FixedClock(datetime(2026, 3, 3, 6)))  # noqa: DTZ001 - local
     settings = config.trusts[0].compliance
-    rig = Rig(CompetencyHandlers(work, config), work, TrustReader(engine, "competency"), settings, said=said)
+    rig = ComplianceRig(
+        CompetencyHandlers(work, config), work, TrustReader(engine, "competency"), settings, published=published
+    )
     try:
-        await rig.take(*(definition(key) for key in NAMES))
+        await rig.deliver_records(*(definition(key) for key in NAMES))
         yield rig
     finally:
         await engine.dispose()
 
 
-def person(person_id: str, revision: int = 1, **said: Any) -> events.Person:
+def person(person_id: str, revision: int = 1, **overrides: Any) -> events.Person:
     """Return an employee of Ward 1."""
     columns = {
         "state": "employee",
@@ -160,16 +164,16 @@ def person(person_id: str, revision: int = 1, **said: Any) -> events.Person:
         "organisation_name": "Ward 1",
         "staff_group": "Nursing",
     }
-    return events.Person(person_id=person_id, revision=revision, **{**columns, **said})
+    return events.Person(person_id=person_id, revision=revision, **{**columns, **overrides})
 
 
-def definition(key: str, name: str = "") -> Said:
-    said = {"competence_id": key, "competence_name": name or NAMES[key], "date_from": "2020-01-01"}
-    return "competence.upsert", said
+def definition(key: str, name: str = "") -> RawRecord:
+    columns = {"competence_id": key, "competence_name": name or NAMES[key], "date_from": "2020-01-01"}
+    return "competence.upsert", columns
 
 
-def achieved(person_id: str, competence: str, day: str, until: str = "", key: str = "") -> Said:
-    said = {
+def achieved(person_id: str, competence: str, day: str, until: str = "", key: str = "") -> RawRecord:
+    columns = {
         "competency_element_id": key or f"{person_id}-{competence}-{day}",
         "competency_type": "PERSONAL",
         "competency_name": NAMES[competence],
@@ -177,33 +181,33 @@ def achieved(person_id: str, competence: str, day: str, until: str = "", key: st
         "person_id": person_id,
         "date_from": day,
     }
-    return "competency_element.upsert", said | ({"date_to": until} if until else {})
+    return "competency_element.upsert", columns | ({"date_to": until} if until else {})
 
 
-def completed(person_id: str, certification: str, day: str, until: str = "") -> Said:
-    said = {
+def completed(person_id: str, certification: str, day: str, until: str = "") -> RawRecord:
+    columns = {
         "reference": f"{person_id}{certification}{day}",
         "user_idnumber": f"{VPD}-{person_id}",
         "certification_idnumber": certification,
         "completed_at": f"{day}T10:00:00",
     }
-    return "completion.upsert", said | ({"expires_on": until} if until else {})
+    return "completion.upsert", columns | ({"expires_on": until} if until else {})
 
 
-def reported(person_id: str, certification: str, status: str, day: str = "", until: str = "") -> Said:
-    said = {"user_idnumber": f"{VPD}-{person_id}", "certification_idnumber": certification, "status": status}
+def reported(person_id: str, certification: str, status: str, day: str = "", until: str = "") -> RawRecord:
+    columns = {"user_idnumber": f"{VPD}-{person_id}", "certification_idnumber": certification, "status": status}
     dates = {"completed_at": f"{day}T10:00:00" if day else "", "expires_on": until}
-    return "certification.upsert", said | {name: value for name, value in dates.items() if value}
+    return "certification.upsert", columns | {name: value for name, value in dates.items() if value}
 
 
-def required(key: str, competence: str, **said: str) -> Said:
+def required(key: str, competence: str, **overrides: str) -> RawRecord:
     columns = {
         "competency_element_id": key,
         "competency_type": "REQUIREMENT",
         "competency_name": NAMES[competence],
         "competence_id": competence,
     }
-    return "competency_element.upsert", columns | said
+    return "competency_element.upsert", columns | overrides
 
 
 def total_of(rows: Sequence[Mapping[str, Any]], name: str) -> int:

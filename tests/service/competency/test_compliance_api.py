@@ -49,48 +49,48 @@ def cells(content: bytes) -> list[list[Any]]:
 
 
 @pytest.mark.usefixtures("told")
-async def test_figures_and_lists_are_told_as_json_csv_or_a_sheet_as_asked(serve: Serve) -> None:
+async def test_statistics_are_returned_as_json_csv_or_xlsx_as_requested(serve: Serve) -> None:
     async with serve("competency") as service:
 
-        async def ask(path: str, accept: str = "", status: int = 200) -> Any:
-            answer = await service.client.get(BASE + path, headers={"Accept": accept} if accept else {})
-            assert answer.status_code == status, answer.text
-            return answer
+        async def get(path: str, accept: str = "", status: int = 200) -> Any:
+            response = await service.client.get(BASE + path, headers={"Accept": accept} if accept else {})
+            assert response.status_code == status, response.text
+            return response
 
-        plain = (await ask("?by=organisation")).json()
+        plain = (await get("?by=organisation")).json()
         assert (plain["total"]["people"], plain["total"]["required"], plain["total"]["never"]) == (2, 22, 22)
         assert [row["name"] for row in plain["rows"]] == [NAME, "Ward 2"]
-        for asked in (
+        for request in (
             ("?by=organisation&format=csv", ""),
             ("?by=organisation", f"image/png, {MEDIA_TYPES['csv']};q=0.9"),
         ):
-            answer = await ask(*asked)
-            assert answer.headers["content-type"].startswith("text/csv")
-            read = list(csv.DictReader(io.StringIO(answer.text)))
+            response = await get(*request)
+            assert response.headers["content-type"].startswith("text/csv")
+            read = list(csv.DictReader(io.StringIO(response.text)))
             assert [(row["name"], row["required"]) for row in read] == [
                 (f"'{NAME}", "11"),
                 ("Ward 2", "11"),
                 ("total", "22"),
             ]
-        for asked in (("?by=organisation&format=xlsx", "text/csv"), ("?by=organisation", MEDIA_TYPES["xlsx"])):
-            answer = await ask(*asked)
-            assert answer.headers["content-type"] == MEDIA_TYPES["xlsx"]
-            assert answer.headers["content-disposition"].endswith('.xlsx"')
-            assert cells(answer.content)[1][1] == NAME
-        assert (await ask("", "*/*")).headers["content-type"] == "application/json"
-        await ask("", "image/png", status=406)
-        await ask("?by=colour", status=422)
-        await ask("?format=pdf", status=422)
-        await ask("?organisation=a%00b", status=422)
-        await ask("/people?status=odd", status=422)
+        for request in (("?by=organisation&format=xlsx", "text/csv"), ("?by=organisation", MEDIA_TYPES["xlsx"])):
+            response = await get(*request)
+            assert response.headers["content-type"] == MEDIA_TYPES["xlsx"]
+            assert response.headers["content-disposition"].endswith('.xlsx"')
+            assert cells(response.content)[1][1] == NAME
+        assert (await get("", "*/*")).headers["content-type"] == "application/json"
+        await get("", "image/png", status=406)
+        await get("?by=colour", status=422)
+        await get("?format=pdf", status=422)
+        await get("?organisation=a%00b", status=422)
+        await get("/people?status=odd", status=422)
 
 
 @pytest.mark.usefixtures("told")
-async def test_the_people_behind_a_figure_are_listed_with_names_on_request_only(serve: Serve) -> None:
+async def test_people_are_listed_with_names_only_on_request(serve: Serve) -> None:
     async with serve("competency") as service:
-        answer = await service.client.get(f"{BASE}/people?status=never&limit=3&organisation=1")
-        assert (answer.json()["total"], len(answer.json()["rows"])) == (11, 3)
-        assert "Mockford" not in answer.text
+        response = await service.client.get(f"{BASE}/people?status=never&limit=3&organisation=1")
+        assert (response.json()["total"], len(response.json()["rows"])) == (11, 3)
+        assert "Mockford" not in response.text
         shown = await service.client.get(f"{BASE}/people?status=never&reveal=true&format=csv&subject=fire_safety")
         assert [(row["person_id"], row["name"]) for row in csv.DictReader(io.StringIO(shown.text))] == [
             ("1", "'@Mockford"),
@@ -109,13 +109,13 @@ LIST: Mapping[str, Any] = {
 }  # fmt: skip
 
 
-def test_no_cell_of_a_csv_file_begins_as_a_formula_does() -> None:
+def test_no_csv_cell_starts_like_a_formula() -> None:
     (row,) = csv.DictReader(io.StringIO(as_csv(LIST), newline=""))
     assert [value[0] for value in row.values() if value and value[0] in "=+-@\t\r\n"] == []
     assert (row["name"], row["staff_group"], row["position"]) == ("'-2+3", "a=b", "'quoted")
 
 
-def test_a_sheet_holds_texts_as_they_are_and_days_as_days() -> None:
+def test_xlsx_keeps_text_unchanged_and_dates_as_dates() -> None:
     (heading, row) = cells(as_xlsx(LIST))
     assert heading[:2] == ["person_id", "name"]
     assert row[:2] == ["+1", "-2+3"]
@@ -123,8 +123,8 @@ def test_a_sheet_holds_texts_as_they_are_and_days_as_days() -> None:
 
 
 def run(*arguments: str, code: int = 0) -> str:
-    done = run_cli("compliance", *arguments, code=code)
-    return done.stdout if code == 0 else done.stderr
+    result = run_cli("compliance", *arguments, code=code)
+    return result.stdout if code == 0 else result.stderr
 
 
 @pytest.fixture(scope="module")
@@ -141,52 +141,52 @@ def folder(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Path]:
         yield folder
 
 
-def test_the_command_prints_figures_with_bars_and_the_same_figures_as_json(folder: Path) -> None:
-    at = (str(folder), "--now", "2026-03-02T06:00")
-    told = json.loads(run(*at, "--by", "subject", "--format", "json"))
-    assert told["day"] == "2026-03-02"
-    assert [row["name"] for row in told["rows"]] == ["Fire safety", "Safeguarding adults"]
-    assert told["total"]["valid"] > 0
-    shown = run(*at, "--by", "subject")
+def test_command_prints_the_same_statistics_as_bars_and_as_json(folder: Path) -> None:
+    arguments = (str(folder), "--now", "2026-03-02T06:00")
+    report = json.loads(run(*arguments, "--by", "subject", "--format", "json"))
+    assert report["day"] == "2026-03-02"
+    assert [row["name"] for row in report["rows"]] == ["Fire safety", "Safeguarding adults"]
+    assert report["total"]["valid"] > 0
+    shown = run(*arguments, "--by", "subject")
     assert "total" in shown
-    assert f"{told['total']['percent']:.1f} %" in shown
+    assert f"{report['total']['percent']:.1f} %" in shown
     (line,) = [line for line in shown.splitlines() if "total" in line]
     assert sum(line.count(sign) for sign in "█▒░") == 24
-    later = json.loads(run(*at, "--day", "2040-01-01", "--format", "json"))
+    later = json.loads(run(*arguments, "--day", "2040-01-01", "--format", "json"))
     assert (later["day"], later["total"]["valid"]) == ("2040-01-01", 0)
 
 
 def test_the_command_lists_people_and_writes_files(folder: Path) -> None:
-    at = (str(folder), "--now", "2026-03-02T06:00", "--list", "all")
-    told = json.loads(run(*at, "--format", "json"))
-    assert told["total"] == len(told["rows"]) > 0
-    assert "Sampleton" not in json.dumps(told)
-    assert "Sampleton" in run(*at, "--format", "csv", "--reveal")
-    assert told["rows"][0]["person_id"] in run(*at, "--limit", "1")
+    arguments = (str(folder), "--now", "2026-03-02T06:00", "--list", "all")
+    report = json.loads(run(*arguments, "--format", "json"))
+    assert report["total"] == len(report["rows"]) > 0
+    assert "Sampleton" not in json.dumps(report)
+    assert "Sampleton" in run(*arguments, "--format", "csv", "--reveal")
+    assert report["rows"][0]["person_id"] in run(*arguments, "--limit", "1")
     sheet = folder / "list.xlsx"
-    assert run(*at, "--format", "xlsx", "--output", str(sheet)).startswith(f"{sheet}: {told['total']} rows")
-    assert len(cells(sheet.read_bytes())) == told["total"] + 1
-    for form in ("csv", "json", "text"):
-        run(*at, "--format", form, "--output", str(folder / f"list.{form}"))
-    assert json.loads((folder / "list.json").read_text("utf-8")) == told
+    assert run(*arguments, "--format", "xlsx", "--output", str(sheet)).startswith(f"{sheet}: {report['total']} rows")
+    assert len(cells(sheet.read_bytes())) == report["total"] + 1
+    for output_format in ("csv", "json", "text"):
+        run(*arguments, "--format", output_format, "--output", str(folder / f"list.{output_format}"))
+    assert json.loads((folder / "list.json").read_text("utf-8")) == report
     assert (folder / "list.text").read_text("utf-8").startswith("all on 2026-03-02")
-    assert len((folder / "list.csv").read_text("utf-8").splitlines()) == told["total"] + 1
+    assert len((folder / "list.csv").read_text("utf-8").splitlines()) == report["total"] + 1
     assert list(folder.glob(".list*")) == []
 
 
-def test_a_sheet_without_a_file_to_write_it_into_is_refused(folder: Path) -> None:
+def test_xlsx_format_requires_an_output_file(folder: Path) -> None:
     assert "--output" in run(str(folder), "--format", "xlsx", code=2)
 
 
 @pytest.mark.usefixtures("told")
-async def test_the_command_asks_a_running_service_and_tells_the_same(serve: Serve) -> None:
-    async with serve("competency") as service, listening(service) as there:
+async def test_command_against_a_running_service_matches_the_api(serve: Serve) -> None:
+    async with serve("competency") as service, listening(service) as address:
 
-        async def told(*options: str) -> Any:
-            return json.loads(await there.run("compliance", "--trust", "991", "--format", "json", *options))
+        async def command_json(*options: str) -> Any:
+            return json.loads(await address.run("compliance", "--trust", "991", "--format", "json", *options))
 
-        asked = "?by=organisation&organisation=2&day=2026-03-03"
-        figures = ("--by", "organisation", "--organisation", "2", "--day", "2026-03-03")
-        assert await told(*figures) == (await service.client.get(BASE + asked)).json()
-        listed = await told("--list", "never", "--reveal", "--subject", "fire_safety")
+        query = "?by=organisation&organisation=2&day=2026-03-03"
+        statistics_options = ("--by", "organisation", "--organisation", "2", "--day", "2026-03-03")
+        assert await command_json(*statistics_options) == (await service.client.get(BASE + query)).json()
+        listed = await command_json("--list", "never", "--reveal", "--subject", "fire_safety")
         assert [row["name"] for row in listed["rows"]] == ["@Mockford", "@Mockford"]

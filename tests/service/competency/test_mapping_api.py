@@ -21,16 +21,16 @@ async def test_mappings_are_drafted_checked_refused_and_discarded_by_http(serve:
     async with serve("competency") as service:
 
         async def call(method: str, path: str, status: int = 200, **options: Any) -> Any:
-            answer = await service.client.request(method, f"/v1/trusts/991/mappings{path}", **options)
-            assert answer.status_code == status, answer.text
-            return answer.json()
+            response = await service.client.request(method, f"/v1/trusts/991/mappings{path}", **options)
+            assert response.status_code == status, response.text
+            return response.json()
 
         empty = {"version": 0, "in_force": {}, "later": None, "draft": None}
         assert await call("GET", "") == empty
         assert await call("POST", "/draft", json={**REASON, "content": CONTENT}) == {"version": 1, "mappings": 1}
         assert (await call("GET", ""))["draft"]["content"] == CONTENT
-        found = await call("GET", "/check")
-        assert [(one["code"], one["level"]) for one in found["findings"]] == [("ME01", "error")]
+        check_result = await call("GET", "/check")
+        assert [(entry["code"], entry["level"]) for entry in check_result["findings"]] == [("ME01", "error")]
         assert "ME01" in (await call("POST", "/apply", 409, json=REASON))["detail"]
         assert (await call("GET", "/preview"))["changes"] == []
         assert await call("POST", "/discard", json=REASON) == {"discarded": 1}
@@ -41,11 +41,11 @@ async def test_mappings_are_drafted_checked_refused_and_discarded_by_http(serve:
         wrong = {**REASON, "content": {"mappings": [{"certification": "X"}]}}
         assert "mappings.0" in (await call("POST", "/draft", 409, json=wrong))["detail"]
         await call("POST", "/draft", 422, json={"who": "", "why": "", "content": CONTENT})
-        assert [one["action"] for one in await call("GET", "/history")] == ["discard", "draft"]
+        assert [entry["action"] for entry in await call("GET", "/history")] == ["discard", "draft"]
         assert (await call("GET", "/missing"), await call("GET", "/definitions")) == ([], [])
 
 
-async def test_an_empty_draft_is_applied_and_undone_by_http_and_another_trust_does_not_see_it(serve: Serve) -> None:
+async def test_empty_draft_is_applied_and_undone_for_its_own_trust_only(serve: Serve) -> None:
     async with serve("competency") as service:
         base = "/v1/trusts/992/mappings"
         await service.client.post(f"{base}/draft", json={**REASON, "content": {}})
@@ -58,15 +58,15 @@ async def test_an_empty_draft_is_applied_and_undone_by_http_and_another_trust_do
 
 
 def run(*arguments: str, code: int = 0) -> str:
-    done = run_cli(*arguments, code=code)
-    return done.stdout if code < 2 else done.stderr
+    result = run_cli(*arguments, code=code)
+    return result.stdout if code < 2 else result.stderr
 
 
 @pytest.fixture
 def folder(tmp_path: Path) -> Path:
     """A folder with the story's full file applied and only fire safety mapped."""
     trust = story.trust("999", {"driver": "files"})
-    trust["mappings"] = [one for one in trust["mappings"] if one["certification"] == "FIRE"]
+    trust["mappings"] = [entry for entry in trust["mappings"] if entry["certification"] == "FIRE"]
     (tmp_path / "bridge.yaml").write_text(yaml.safe_dump({"trusts": [trust]}))
     for name, content in story.files("999"):
         if name == story.FULL:
@@ -75,33 +75,33 @@ def folder(tmp_path: Path) -> Path:
     return tmp_path
 
 
-def test_from_nothing_to_a_checked_previewed_applied_and_undone_mapping_by_commands(folder: Path) -> None:
+def test_mapping_is_added_checked_previewed_applied_and_undone_by_cli(folder: Path) -> None:
     def mappings(command: str, *options: str, code: int = 0) -> str:
         return run("mappings", command, str(folder), *options, code=code)
 
     missing = json.loads(mappings("missing"))
-    (unmapped,) = [one for one in missing if one["name"] == story.SAFEGUARDING]
+    (unmapped,) = [entry for entry in missing if entry["name"] == story.SAFEGUARDING]
     mappings("add", "--competence-id", unmapped["competence_id"], "--certification", "SGA1", "--why", "a test")
     (configured,) = load_config(folder / "bridge.yaml").trusts
-    written = mappings("export")
-    assert mappings_from_yaml(written).mappings[0] == mappings_from_config(configured.mappings).mappings[0]
+    exported = mappings("export")
+    assert mappings_from_yaml(exported).mappings[0] == mappings_from_config(configured.mappings).mappings[0]
     assert json.loads(mappings("check"))["errors"] == 0
 
-    gained = [one for one in json.loads(mappings("preview"))["changes"] if one["direction"] == "to-lms"]
-    assert [(one["certification"], one["lose"]["people"]) for one in gained] == [("SGA1", 0)]
+    gained = [entry for entry in json.loads(mappings("preview"))["changes"] if entry["direction"] == "to-lms"]
+    assert [(entry["certification"], entry["lose"]["people"]) for entry in gained] == [("SGA1", 0)]
     applied = json.loads(mappings("apply", "--why", "agreed", "--now", "2026-03-02T07:00"))
     assert applied["people"] == gained[0]["gain"]["people"] == 1
-    assert story.SAFEGUARDING not in [one["name"] for one in json.loads(mappings("missing"))]
+    assert story.SAFEGUARDING not in [entry["name"] for entry in json.loads(mappings("missing"))]
     undone = json.loads(mappings("undo", "--why", "too early", "--now", "2026-03-02T08:00"))
     assert undone["people"] == 1
     first, *_ = json.loads(mappings("history"))
     assert (first["action"], first["why"]) == ("undo", "too early")
 
 
-def test_a_file_with_errors_becomes_a_draft_that_is_checked_with_exit_code_1_and_not_applied(folder: Path) -> None:
-    written = folder / "mappings.yaml"
-    written.write_text("mappings:\n  - {competence_id: 777, certification: X}\n", encoding="utf-8")
-    run("mappings", "import", str(folder), str(written), "--why", "a test")
+def test_imported_draft_with_errors_fails_the_check_and_is_not_applied(folder: Path) -> None:
+    mappings_file = folder / "mappings.yaml"
+    mappings_file.write_text("mappings:\n  - {competence_id: 777, certification: X}\n", encoding="utf-8")
+    run("mappings", "import", str(folder), str(mappings_file), "--why", "a test")
     assert json.loads(run("mappings", "check", str(folder), code=1))["errors"] == 1
     assert "ME01" in run("mappings", "apply", str(folder), "--why", "too fast", code=2)
     assert "mapping not found. Mappings in the draft: 1" in run(

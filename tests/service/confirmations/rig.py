@@ -39,34 +39,40 @@ def cmc(number: int) -> str:
     return f"CS_991_CST_CMC_202603{number:02d}_{number:08d}.DAT"
 
 
-def head(line: int = 2, number: int = FIRST, *, file: str = SENT, status: str = "SUCCESS", **said: str) -> Message:
+def file_header(
+    line: int = 2, number: int = FIRST, *, file: str = SENT, status: str = "SUCCESS", **overrides: str
+) -> Message:
     """Return a CFH record: the header of a file's confirmation."""
     counts = {"records_read": "1", "records_success": "1", "records_warning": "0", "records_failed": "0"}
     return _record(
-        "confirmation_file.upsert", number, line, {"confirmed_file": file, "file_status": status} | counts | said
+        "confirmation_file.upsert", number, line, {"confirmed_file": file, "file_status": status} | counts | overrides
     )
 
 
-def answer(
+def confirmation_line(
     reference: str = "R1",
     line: int = 3,
     number: int = FIRST,
     *,
     status: str = "SUCCESS",
     position: int = 1,
-    **said: str,
+    **overrides: str,
 ) -> Message:
     """Return a CFD record: the confirmation of one completion."""
     columns = {
         "echoed_reference": reference, "load_status": status, "record_position": str(position),
         "confirmed_record_type": "TCA",
     }  # fmt: skip
-    return _record("confirmation.upsert", number, line, columns | said)
+    return _record("confirmation.upsert", number, line, columns | overrides)
 
 
-def refusal(reference: str = "R1", line: int = 3, number: int = FIRST, code: str = "B201", **said: Any) -> Message:
+def rejection_line(
+    reference: str = "R1", line: int = 3, number: int = FIRST, code: str = "B201", **overrides: Any
+) -> Message:
     """Return a CFD record that rejects a completion."""
-    return answer(reference, line, number, status="FAIL", message_type="ERROR", message_code=code, **said)
+    return confirmation_line(
+        reference, line, number, status="FAIL", message_type="ERROR", message_code=code, **overrides
+    )
 
 
 def _record(kind: str, number: int, line: int, columns: dict[str, str]) -> Message:
@@ -76,90 +82,92 @@ def _record(kind: str, number: int, line: int, columns: dict[str, str]) -> Messa
     )  # fmt: skip
 
 
-def sent(reference: str = "R1", position: int = 1, *, file: str = SENT, **said: Any) -> Message:
+def completion_sent(reference: str = "R1", position: int = 1, *, file: str = SENT, **overrides: Any) -> Message:
     """A CompletionSent."""
-    about = {"person_id": "7", "key": f"K-{reference}", "competence_id": "100", "achieved_on": "2026-03-01"}
+    defaults = {"person_id": "7", "key": f"K-{reference}", "competence_id": "100", "achieved_on": "2026-03-01"}
     event = events.CompletionSent(
         vpd=VPD, cause=events.Cause("", "", 0), reference=reference, sent_file=file, position=position,
-        **(about | {"sent_at": SENT_AT} | said),
+        **(defaults | {"sent_at": SENT_AT} | overrides),
     )  # fmt: skip
-    return said_event(event)
+    return event_message(event)
 
 
-def complete(number: int = FIRST, records_: int = 2) -> Message:
+def file_completed(number: int = FIRST, records_: int = 2) -> Message:
     """The FileCompleted of a confirmation file."""
     cause = events.Cause("cmc", cmc(number), number)
-    return said_event(events.FileCompleted(vpd=VPD, cause=cause, status="complete", records=records_))
+    return event_message(events.FileCompleted(vpd=VPD, cause=cause, status="complete", records=records_))
 
 
-def said_event(event: events.Event) -> Message:
+def event_message(event: events.Event) -> Message:
     name = events.NAMES[type(event)]
     return Message(exchange=EVENTS, type=name, message_id=name, vpd=event.vpd, body=events.encode(event))
 
 
 @dataclass(slots=True)
-class Rig:
+class ConfirmationsRig:
     """One replica of the service and the events it published."""
 
     handlers: ConfirmationHandlers
-    watch: ConfirmationMonitor
+    monitor: ConfirmationMonitor
     work: UnitOfWorkFactory
     clock: FixedClock
     reader: TrustReader
-    told: list[events.Event] = field(default_factory=list)
-    dead: list[Message] = field(default_factory=list)
+    published: list[events.Event] = field(default_factory=list)
+    dead_letters: list[Message] = field(default_factory=list)
 
-    async def hear(self, *said: Message) -> None:
+    async def deliver(self, *messages: Message) -> None:
         """Handle messages one at a time."""
-        for message in said:
-            await self.together([message])
+        for message in messages:
+            await self.deliver_batch([message])
 
-    async def together(self, said: Sequence[Message]) -> None:
+    async def deliver_batch(self, messages: Sequence[Message]) -> None:
         """Handle messages in one batch per queue."""
-        answers = [one for one in said if one.exchange == RECORDS]
-        rest = [one for one in said if one.exchange != RECORDS]
-        if answers:
-            await self.handlers.on_records(answers)
-        if rest:
-            await self.handlers.on_events(rest)
+        record_messages = [message for message in messages if message.exchange == RECORDS]
+        event_messages = [message for message in messages if message.exchange != RECORDS]
+        if record_messages:
+            await self.handlers.on_records(record_messages)
+        if event_messages:
+            await self.handlers.on_events(event_messages)
 
-    async def look(self) -> None:
+    async def run_monitor(self) -> None:
         """Run the monitor until no work is left."""
-        while await self.watch.run():
+        while await self.monitor.run():
             pass
 
-    async def read(self, work: Any) -> Any:
+    async def read(self, query: Any) -> Any:
         async with self.reader.trust(VPD) as connection:
-            return await work(connection)
+            return await query(connection)
 
     async def items(self) -> dict[tuple[str, int], tuple[str, str]]:
         """State and code of each item, by file and position."""
-        found = await self.read(lambda connection: store.list_items(connection, VPD))
-        return {(one["sent"]["sent_file"], one["sent"]["position"]): (one["state"], one["code"]) for one in found}
+        result = await self.read(lambda connection: store.list_items(connection, VPD))
+        return {
+            (entry["sent"]["sent_file"], entry["sent"]["position"]): (entry["state"], entry["code"]) for entry in result
+        }
 
     async def rows(self, statement: str, **values: Any) -> list[tuple[Any, ...]]:
         async with self.work.engine.connect() as connection:
             return [tuple(row) for row in await connection.execute(text(statement), values)]
 
-    async def fate(self, line: int, number: int = FIRST) -> Fate:
+    async def line_outcome(self, line: int, number: int = FIRST) -> Fate:
         async with self.work.engine.connect() as connection:
             block = await OutcomeLedger("confirmations").get_block(connection, (VPD, cmc(number)), line)
         return block.get(line).fate if block else Fate.PENDING
 
-    async def odd(self) -> list[tuple[int, str]]:
+    async def anomalies(self) -> list[tuple[int, str]]:
         """Return the line and code of each unresolved anomaly."""
-        found, _ = await self.read(lambda connection: stats.list_anomalies(connection, VPD))
-        return [(one["line"], one["code"]) for one in found]
+        result, _ = await self.read(lambda connection: stats.list_anomalies(connection, VPD))
+        return [(entry["line"], entry["code"]) for entry in result]
 
-    def names(self) -> list[str]:
+    def pop_event_names(self) -> list[str]:
         """Return the names of the events published since the last call."""
-        told = [type(one).__name__ for one in self.told]
-        self.told.clear()
-        return told
+        event_names = [type(event).__name__ for event in self.published]
+        self.published.clear()
+        return event_names
 
-    async def adds_up(self) -> None:
+    async def assert_counts_add_up(self) -> None:
         """Assert that each file's counts match its items."""
-        wrong = await self.rows(
+        mismatches = await self.rows(
             "SELECT * FROM (SELECT vpd, sent_file, count(*) AS sent, count(*) FILTER (WHERE state = 'confirmed') AS c, "
             "count(*) FILTER (WHERE state = 'rejected') AS r, count(*) FILTER (WHERE state = 'open') AS o "
             "FROM confirmations.items GROUP BY 1, 2) i FULL JOIN "
@@ -167,16 +175,16 @@ class Rig:
             "USING (vpd, sent_file) WHERE i.sent IS DISTINCT FROM f.sent OR i.c IS DISTINCT FROM f.confirmed "
             "OR i.r IS DISTINCT FROM f.refused OR i.sent <> i.c + i.r + i.o"
         )
-        assert wrong == []
+        assert mismatches == []
 
 
-async def emptied(connection: AsyncConnection) -> None:
+async def clear_tables(connection: AsyncConnection) -> None:
     for table in store.METADATA.sorted_tables:
         await connection.execute(text(f"DELETE FROM {table.fullname}"))
 
 
 @asynccontextmanager
-async def rigged(
+async def running_rigs(
     database: str,
     passwords: Mapping[str, str],
     trust: Mapping[str, Any] | None = None,
@@ -184,38 +192,38 @@ async def rigged(
     detail: ConfirmationDetail = "every_record",
     replicas: int = 1,
     now: str = "2026-03-03T18:01",
-) -> AsyncIterator[list[Rig]]:
+) -> AsyncIterator[list[ConfirmationsRig]]:
     """Start replicas of the service on a database that is emptied first."""
     config = TrustConfig.model_validate({"vpd": VPD, **(trust or {})})
     engine = make_engine(as_role(database, "confirmations", passwords["confirmations"]), name="test", pool=4 * replicas)
-    told: list[events.Event] = []
-    dead: list[Message] = []
+    published: list[events.Event] = []
+    dead_letters: list[Message] = []
 
-    def note(message: Message) -> None:
+    def record_message(message: Message) -> None:
         if message.exchange == EVENTS:
-            told.append(events.decode(message.type, message.body))
+            published.append(events.decode(message.type, message.body))
         elif message.exchange == DEAD:
-            dead.append(message)
+            dead_letters.append(message)
 
-    broker = MemoryBroker(tap=note)
+    broker = MemoryBroker(tap=record_message)
     await broker.start()
     clock = FixedClock(datetime.fromisoformat(now))
     try:
         async with engine.begin() as connection:
-            await emptied(connection)
+            await clear_tables(connection)
         rigs = []
         for _ in range(replicas):
             work = UnitOfWorkFactory("confirmations", engine, broker, clock)
             handlers = ConfirmationHandlers(work, {VPD: detail})
             rigs.append(
-                Rig(
+                ConfirmationsRig(
                     handlers,
                     ConfirmationMonitor(work, [config]),
                     work,
                     clock,
                     TrustReader(engine, "confirmations"),
-                    told,
-                    dead,
+                    published,
+                    dead_letters,
                 )
             )
         yield rigs

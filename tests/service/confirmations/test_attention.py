@@ -5,21 +5,33 @@ from collections.abc import Mapping
 from services.confirmations.ledger import attention
 from shared.config import TrustConfig
 from shared.contracts.issues import IssueKind
-from tests.service.confirmations.rig import VPD, Rig, answer, complete, head, rigged, sent
+from tests.service.confirmations.rig import (
+    VPD,
+    ConfirmationsRig,
+    completion_sent,
+    confirmation_line,
+    file_completed,
+    file_header,
+    running_rigs,
+)
 
 
-async def told(rig: Rig) -> set[tuple[str, IssueKind, int]]:
+async def list_issues(rig: ConfirmationsRig) -> set[tuple[str, IssueKind, int]]:
     async with rig.work.engine.connect() as connection:
-        found = await attention.find_issues(connection, [TrustConfig(vpd=VPD), TrustConfig(vpd="992")], rig.clock.now())
-    return {(one.vpd, one.what, one.number) for one in found if one.number}
+        issues = await attention.find_issues(
+            connection, [TrustConfig(vpd=VPD), TrustConfig(vpd="992")], rig.clock.now()
+        )
+    return {(issue.vpd, issue.what, issue.number) for issue in issues if issue.number}
 
 
-async def test_overdue_and_odd_answers_need_somebody(module_database: str, passwords: Mapping[str, str]) -> None:
-    async with rigged(module_database, passwords) as (rig,):
-        await rig.hear(sent("R1"))
-        assert await told(rig) == set()
+async def test_overdue_and_unmatched_confirmations_need_attention(
+    module_database: str, passwords: Mapping[str, str]
+) -> None:
+    async with running_rigs(module_database, passwords) as (rig,):
+        await rig.deliver(completion_sent("R1"))
+        assert await list_issues(rig) == set()
         rig.clock.set(rig.clock.now().replace(day=9))
-        await rig.look()
-        await rig.hear(head(), answer("R7", position=2), complete())
-        await rig.look()
-        assert await told(rig) == {(VPD, IssueKind.ANSWERS_OVERDUE, 1), (VPD, IssueKind.ANSWERS_ODD, 1)}
+        await rig.run_monitor()
+        await rig.deliver(file_header(), confirmation_line("R7", position=2), file_completed())
+        await rig.run_monitor()
+        assert await list_issues(rig) == {(VPD, IssueKind.ANSWERS_OVERDUE, 1), (VPD, IssueKind.ANSWERS_ODD, 1)}

@@ -11,21 +11,21 @@ from shared.db.engine import make_engine
 from shared.db.migrate import build_alembic_config, migrate
 from tests.service.confirmations.rig import OTHER, SENT, VPD, cmc
 
-SENTS = {"R1": (SENT, 1), "R2": (SENT, 2), "R3": (SENT, 3), "R4": (OTHER, 1)}
+SENT_POSITIONS = {"R1": (SENT, 1), "R2": (SENT, 2), "R3": (SENT, 3), "R4": (OTHER, 1)}
 
 ANSWERS = [("R1", 3, "SUCCESS", ""), ("R2", 4, "FAIL", "B201"), ("R9", 5, "FAIL", "")]
 
 
-def before(connection: Connection) -> None:
+def downgrade_to_first_release(connection: Connection) -> None:
     command.downgrade(build_alembic_config("confirmations", connection), "confirmations_0001")
 
 
-def rows() -> list[dict[str, Any]]:
+def old_facts() -> list[dict[str, Any]]:
     """Return facts as the first release stored them: four items, one confirmed, one rejected, one in a failed file."""
     facts = [
         _fact("sent", reference, file, reference, (file, 1, position), person_id="7", key=f"K-{reference}",
               competence_id="100", achieved_on="2026-03-01", sent_file=file, position=position, reference=reference)
-        for reference, (file, position) in SENTS.items()
+        for reference, (file, position) in SENT_POSITIONS.items()
     ]  # fmt: skip
     facts += [
         _fact("answer", reference, cmc(1), reference, (cmc(1), 1, line), echoed_reference=reference,
@@ -50,25 +50,32 @@ def _fact(
 
 
 def item(reference: str, state: str, code: str, file: str, line: int) -> dict[str, Any]:
-    sent_file, position = SENTS[reference]
-    said = {
+    sent_file, position = SENT_POSITIONS[reference]
+    content = {
         "state": state, "code": code, "warning": False, "esr_record_id": "12" if state == "confirmed" else "",
         "sent": {"reference": reference, "sent_file": sent_file, "position": position},
         "version": {"file": file, "file_no": 1, "line": line} if file else None,
     }  # fmt: skip
-    return {"vpd": VPD, "reference": reference, "state": state, "code": code, "revision": 1, "item": json.dumps(said)}
+    return {
+        "vpd": VPD,
+        "reference": reference,
+        "state": state,
+        "code": code,
+        "revision": 1,
+        "item": json.dumps(content),
+    }
 
 
-async def test_what_was_sent_and_answered_before_is_carried_over(database: str, passwords: Mapping[str, str]) -> None:
+async def test_existing_items_and_confirmations_are_migrated(database: str, passwords: Mapping[str, str]) -> None:
     engine = make_engine(database, name="test")
     async with engine.begin() as connection:
-        await connection.run_sync(before)
+        await connection.run_sync(downgrade_to_first_release)
         await connection.execute(
             text(
                 "INSERT INTO confirmations.facts (vpd, entity, key, slice, owner, file, file_no, line, data) VALUES "
                 "(:vpd, :entity, :key, :slice, :owner, :file, :file_no, :line, CAST(:data AS jsonb))"
             ),
-            rows(),
+            old_facts(),
         )
         await connection.execute(
             text(
@@ -83,13 +90,13 @@ async def test_what_was_sent_and_answered_before_is_carried_over(database: str, 
         )  # fmt: skip
     await migrate(engine, passwords, ["confirmations"])
     async with engine.connect() as connection:
-        found = await connection.execute(
+        items = await connection.execute(
             text(
                 "SELECT reference, sent_file, position, state, code, own, answer_line, esr_record_id, "
                 "CAST(sent_on AS text) FROM confirmations.items ORDER BY 1"
             )
         )
-        assert [tuple(row) for row in found] == [
+        assert [tuple(row) for row in items] == [
             ("R1", SENT, 1, "confirmed", "", True, 3, "12", "2026-03-03"),
             ("R2", SENT, 2, "rejected", "B201", True, 4, "", "2026-03-03"),
             ("R3", SENT, 3, "open", "", False, 0, "", "2026-03-03"),

@@ -9,9 +9,17 @@ import pytest
 import yaml
 
 from tests.e2e import story
-from tests.service.confirmations.rig import OTHER, SENT, answer, complete, head, rigged, sent
+from tests.service.confirmations.rig import (
+    OTHER,
+    SENT,
+    completion_sent,
+    confirmation_line,
+    file_completed,
+    file_header,
+    running_rigs,
+)
 from tests.service.conftest import Serve
-from tests.service.harness import Running
+from tests.service.harness import RunningService
 from tests.support.cli import run_cli
 from tests.support.embedded import keep_database_running
 
@@ -21,9 +29,9 @@ LOADED, REFUSED = f"L{VPD}-0000000001", f"L{VPD}-0000000002"
 
 
 def run(*arguments: str | Path, code: int = 0) -> Any:
-    done = run_cli("completions", *arguments, code=code)
-    assert [name for name in ("Fern", "Rowan", "Sampleton", "Mockford") if name in done.output] == []
-    return json.loads(done.stdout) if not code else done.stderr
+    result = run_cli("completions", *arguments, code=code)
+    assert [name for name in ("Fern", "Rowan", "Sampleton", "Mockford") if name in result.output] == []
+    return json.loads(result.stdout) if not code else result.stderr
 
 
 @pytest.fixture(scope="module")
@@ -34,19 +42,19 @@ def folder(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Path]:
         story.put(folder, VPD, name, content)
     run_cli("once", str(folder), "--now", story.NOW, "--json", code=None)
     story.put(folder, VPD, story.ANSWERS, story.answers(VPD))
-    done = run_cli("once", str(folder), "--now", "2026-03-04T07:00", "--json", code=None)
-    told = json.loads(done.stdout)["trusts"][VPD]
-    assert (told["refused_by_esr"], told["answers_of_esr"]) == (
+    result = run_cli("once", str(folder), "--now", "2026-03-04T07:00", "--json", code=None)
+    report = json.loads(result.stdout)["trusts"][VPD]
+    assert (report["refused_by_esr"], report["answers_of_esr"]) == (
         {"B202": 1}, {"open": 0, "overdue": 0, "unmatched": 1}
     )  # fmt: skip
-    assert told["events"]["confirmations.ConfirmationUnmatched"] == 1
+    assert report["events"]["confirmations.ConfirmationUnmatched"] == 1
     with keep_database_running(folder):
         yield folder
 
 
-def test_items_are_listed_and_chosen(folder: Path) -> None:
+def test_items_are_listed_and_filtered(folder: Path) -> None:
     everything = run("list", folder)
-    assert [(one["sent"]["reference"], one["state"], one["code"]) for one in everything] == [
+    assert [(entry["sent"]["reference"], entry["state"], entry["code"]) for entry in everything] == [
         (LOADED, "confirmed", ""),
         (REFUSED, "rejected", "B202"),
     ]
@@ -58,13 +66,13 @@ def test_items_are_listed_and_chosen(folder: Path) -> None:
 
 
 def test_the_ledger_shows_a_completion_from_the_lms_to_now(folder: Path) -> None:
-    (found,) = run("show", folder, "--person", "9000002")["completions"]
-    assert (found["completed"]["certification"], found["completed"]["stream"]) == ("BLS", "lms")
-    (item,) = found["items"]
+    (completion,) = run("show", folder, "--person", "9000002")["completions"]
+    assert (completion["completed"]["certification"], completion["completed"]["stream"]) == ("BLS", "lms")
+    (item,) = completion["items"]
     assert (item["sent"]["reference"], item["answers"][0]["code"]) == (REFUSED, "B202")
-    assert (found["now"]["state"], found["now"]["code"]) == ("refused", "B202")
+    assert (completion["now"]["state"], completion["now"]["code"]) == ("refused", "B202")
     assert run("show", folder, "--file", SENT_FILE, "--limit", "1")["next"]
-    assert run("show", folder, "--key", found["key"])["completions"] == [found]
+    assert run("show", folder, "--key", completion["key"])["completions"] == [completion]
 
 
 def test_files_and_nights_add_up(folder: Path) -> None:
@@ -77,37 +85,51 @@ def test_files_and_nights_add_up(folder: Path) -> None:
     assert run("night", folder, "--until", "2026-03-01") == []
 
 
-def test_refusals_and_odd_answers_come_with_words(folder: Path) -> None:
+def test_rejections_and_anomalies_are_listed_with_their_codes(folder: Path) -> None:
     (refused,) = run("refused", folder)
     assert (refused["code"], refused["number"], refused["remedy"]) == ("B202", 1, "person")
-    (odd,) = run("unmatched", folder)["unmatched"]
-    assert (odd["code"], odd["reference"], odd["line"]) == ("C102", f"L{VPD}-0000009999", 5)
+    (anomaly,) = run("unmatched", folder)["unmatched"]
+    assert (anomaly["code"], anomaly["reference"], anomaly["line"]) == ("C102", f"L{VPD}-0000009999", 5)
 
 
-async def get(running: Running, path: str, status: int = 200) -> Any:
-    found = await running.client.get(f"/v1/trusts/991/completions/{path}")
-    assert found.status_code == status, found.text
-    return found.json()
+async def get(running: RunningService, path: str, status: int = 200) -> Any:
+    response = await running.client.get(f"/v1/trusts/991/completions/{path}")
+    assert response.status_code == status, response.text
+    return response.json()
 
 
-async def test_the_same_is_answered_by_http_in_pages(
+async def test_http_api_returns_the_same_data_in_pages(
     serve: Serve, module_database: str, passwords: Mapping[str, str]
 ) -> None:
-    async with rigged(module_database, passwords) as (rig,):
-        await rig.hear(sent("R1"), sent("R2", 2), sent("R3", file=OTHER), head(), answer(), answer("R9", 4), complete())
-        await rig.look()
+    async with running_rigs(module_database, passwords) as (rig,):
+        await rig.deliver(
+            completion_sent("R1"),
+            completion_sent("R2", 2),
+            completion_sent("R3", file=OTHER),
+            file_header(),
+            confirmation_line(),
+            confirmation_line("R9", 4),
+            file_completed(),
+        )
+        await rig.run_monitor()
     async with serve("confirmations") as running:
-        assert [one["file"] for one in (await get(running, "files"))["files"]] == [OTHER, SENT]
-        assert [one["file"] for one in (await get(running, f"files?file={SENT}"))["files"]] == [SENT]
+        assert [entry["file"] for entry in (await get(running, "files"))["files"]] == [OTHER, SENT]
+        assert [entry["file"] for entry in (await get(running, f"files?file={SENT}"))["files"]] == [SENT]
         first = await get(running, "files?limit=1")
-        assert [one["file"] for one in (await get(running, f"files?after={first['next']}"))["files"]] == [SENT]
+        assert [entry["file"] for entry in (await get(running, f"files?after={first['next']}"))["files"]] == [SENT]
         assert (await get(running, "nights"))[0]["sent"] == 3
         assert await get(running, "refused") == []
-        assert [one["code"] for one in (await get(running, "unmatched"))["unmatched"]] == ["C107", "C102"]
+        assert [entry["code"] for entry in (await get(running, "unmatched"))["unmatched"]] == ["C107", "C102"]
         page = await get(running, "ledger?limit=2")
-        assert [one["key"] for one in page["completions"]] == ["K-R1", "K-R2"]
+        assert [entry["key"] for entry in page["completions"]] == ["K-R1", "K-R2"]
         rest = await get(running, f"ledger?limit=2&after={page['next']}")
-        assert ([one["key"] for one in rest["completions"]], rest["next"]) == (["K-R3"], "")
+        assert ([entry["key"] for entry in rest["completions"]], rest["next"]) == (["K-R3"], "")
         assert len((await get(running, f"ledger?file={OTHER}"))["completions"]) == 1
-        for odd in ("files?after=odd", "ledger?after=odd", "unmatched?after=odd", "ledger?key=a%00b", "files?limit=0"):
-            await get(running, odd, 422)
+        for invalid_path in (
+            "files?after=odd",
+            "ledger?after=odd",
+            "unmatched?after=odd",
+            "ledger?key=a%00b",
+            "files?limit=0",
+        ):
+            await get(running, invalid_path, 422)

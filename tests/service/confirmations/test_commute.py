@@ -14,7 +14,16 @@ from services.confirmations.domain import ConfirmationDetail
 from shared import events
 from shared.events import NAMES
 from shared.messaging.message import Message
-from tests.service.confirmations.rig import OTHER, SENT, Rig, answer, complete, head, rigged, sent
+from tests.service.confirmations.rig import (
+    OTHER,
+    SENT,
+    ConfirmationsRig,
+    completion_sent,
+    confirmation_line,
+    file_completed,
+    file_header,
+    running_rigs,
+)
 
 EXAMPLES = max(10, settings.default.max_examples // 10)  # type: ignore[union-attr]
 
@@ -44,112 +53,126 @@ confirmations = st.lists(
 )
 
 
-def of_files(said: Sequence[Any]) -> list[list[Message]]:
+def build_files(file_specs: Sequence[Any]) -> list[list[Message]]:
     """Build the messages of each confirmation file, with its FileCompleted last."""
     files = []
-    for number, (first, below, again) in enumerate(said, start=1):
-        messages = [head(2, number, **first)]
-        messages += [answer(line=line, number=number, **one) for line, one in enumerate(below, start=3)]
-        if again is not None:
+    for number, (first, first_lines, repeat) in enumerate(file_specs, start=1):
+        messages = [file_header(2, number, **first)]
+        messages += [
+            confirmation_line(line=line, number=number, **columns) for line, columns in enumerate(first_lines, start=3)
+        ]
+        if repeat is not None:
             line = len(messages) + 2
-            messages.append(head(line, number, **again[0]))
-            messages += [answer(line=line + 1 + at, number=number, **one) for at, one in enumerate(again[1])]
-        files.append([*messages, complete(number, len(messages))])
+            messages.append(file_header(line, number, **repeat[0]))
+            messages += [
+                confirmation_line(line=line + 1 + offset, number=number, **columns)
+                for offset, columns in enumerate(repeat[1])
+            ]
+        files.append([*messages, file_completed(number, len(messages))])
     return files
 
 
-SENDINGS = [
-    sent("R1", 1), sent("R2", 2), sent("R3", 3, change="withdrawal"),
-    sent("R1", 1, file=OTHER, change="resend"), sent("R4", 2, file=OTHER, change="correction", replaces="R2"),
-]  # fmt: skip
+SENT_EVENTS = [
+    completion_sent("R1", 1),
+    completion_sent("R2", 2),
+    completion_sent("R3", 3, change="withdrawal"),
+    completion_sent("R1", 1, file=OTHER, change="resend"),
+    completion_sent("R4", 2, file=OTHER, change="correction", replaces="R2"),
+]
 
 
-def shuffled(files: Sequence[Sequence[Message]], dice: random.Random) -> list[Message]:
+def shuffled(files: Sequence[Sequence[Message]], rng: random.Random) -> list[Message]:
     """Shuffle all messages and duplicate some.
 
     FileCompleted stays after its file's lines, because ingest waits for every line's outcome.
     """
-    said = [*SENDINGS, *(message for file in files for message in file)]
-    said += dice.sample(said, len(said) // 3)
-    dice.shuffle(said)
+    messages = [*SENT_EVENTS, *(message for file in files for message in file)]
+    messages += rng.sample(messages, len(messages) // 3)
+    rng.shuffle(messages)
     for file in files:
         *lines, last = file
-        said = [one for one in said if one != last]
-        after = max(index for index, one in enumerate(said) if one in lines)
-        said.insert(dice.randint(after + 1, len(said)), last)
-    return said
+        messages = [candidate for candidate in messages if candidate != last]
+        after = max(index for index, candidate in enumerate(messages) if candidate in lines)
+        messages.insert(rng.randint(after + 1, len(messages)), last)
+    return messages
 
 
-async def played(
+async def run_scenario(
     database: str,
     passwords: Mapping[str, str],
     detail: ConfirmationDetail,
-    said: Sequence[Message],
-    dice: random.Random | None,
+    messages: Sequence[Message],
+    rng: random.Random | None,
 ) -> dict[str, Any]:
-    async with rigged(database, passwords, detail=detail, replicas=2) as rigs:
+    async with running_rigs(database, passwords, detail=detail, replicas=2) as rigs:
         first = rigs[0]
-        if dice is None:
-            await first.hear(*said)
+        if rng is None:
+            await first.deliver(*messages)
         else:
-            await _in_batches(rigs, list(said), dice)
+            await _in_batches(rigs, list(messages), rng)
         first.clock.set(datetime.fromisoformat("2026-04-01T12:00"))
-        await first.look()
-        await first.adds_up()
-        return await final(first)
+        await first.run_monitor()
+        await first.assert_counts_add_up()
+        return await final_state(first)
 
 
-async def _in_batches(rigs: Sequence[Rig], said: list[Message], dice: random.Random) -> None:
-    while said:
-        sizes = [dice.randint(1, 5) for _ in rigs]
-        together = _until_complete(said[: sum(sizes)])
-        batches = [together[: sizes[0]], together[sizes[0] :]]
-        del said[: len(together)]
-        await asyncio.gather(*(rig.together(batch) for rig, batch in zip(rigs, batches, strict=True)))
-        if dice.random() < 0.3:
-            rigs[0].clock.set(rigs[0].clock.now() + timedelta(hours=dice.randint(-6, 30)))
-            await asyncio.gather(*(rig.look() for rig in rigs))
-        await rigs[0].adds_up()
+async def _in_batches(rigs: Sequence[ConfirmationsRig], messages: list[Message], rng: random.Random) -> None:
+    while messages:
+        sizes = [rng.randint(1, 5) for _ in rigs]
+        chunk = _before_file_completed(messages[: sum(sizes)])
+        batches = [chunk[: sizes[0]], chunk[sizes[0] :]]
+        del messages[: len(chunk)]
+        await asyncio.gather(*(rig.deliver_batch(batch) for rig, batch in zip(rigs, batches, strict=True)))
+        if rng.random() < 0.3:
+            rigs[0].clock.set(rigs[0].clock.now() + timedelta(hours=rng.randint(-6, 30)))
+            await asyncio.gather(*(rig.run_monitor() for rig in rigs))
+        await rigs[0].assert_counts_add_up()
 
 
-def _until_complete(said: Sequence[Message]) -> Sequence[Message]:
+def _before_file_completed(messages: Sequence[Message]) -> Sequence[Message]:
     """Cut the batch before a FileCompleted, since the file's last lines may still be in flight."""
-    ends = (place for place, one in enumerate(said) if place and one.type == NAMES[events.FileCompleted])
-    return said[: next(ends, len(said))]
+    ends = (
+        index for index, candidate in enumerate(messages) if index and candidate.type == NAMES[events.FileCompleted]
+    )
+    return messages[: next(ends, len(messages))]
 
 
-async def final(rig: Rig) -> dict[str, Any]:
+async def final_state(rig: ConfirmationsRig) -> dict[str, Any]:
     """Return the items, each one's last event and the anomalies. Assert that no overdue item was reported twice."""
     last: dict[tuple[str, int], Any] = {}
-    for one in sorted((e for e in rig.told if isinstance(e, events.CompletionAnswer)), key=lambda e: e.revision):
-        last[one.sent_file, one.position] = (type(one).__name__, one.code, one.warning)
-    overdue = Counter((e.sent_file, e.position) for e in rig.told if isinstance(e, events.ConfirmationOverdue))
-    odd = Counter((e.cause.file, e.line, e.reason) for e in rig.told if isinstance(e, events.ConfirmationUnmatched))
-    answered = Counter((e.cause.file, e.sent_file) for e in rig.told if isinstance(e, events.CompletionFileAnswered))
+    for event in sorted((e for e in rig.published if isinstance(e, events.CompletionAnswer)), key=lambda e: e.revision):
+        last[event.sent_file, event.position] = (type(event).__name__, event.code, event.warning)
+    overdue = Counter((e.sent_file, e.position) for e in rig.published if isinstance(e, events.ConfirmationOverdue))
+    unmatched = Counter(
+        (e.cause.file, e.line, e.reason) for e in rig.published if isinstance(e, events.ConfirmationUnmatched)
+    )
+    answered = Counter(
+        (e.cause.file, e.sent_file) for e in rig.published if isinstance(e, events.CompletionFileAnswered)
+    )
     items = await rig.rows(
         "SELECT sent_file, position, reference, state, code, warning, own, answer_file, answer_line "
         "FROM confirmations.items ORDER BY 1, 2"
     )
-    assert set(overdue.values()) | set(odd.values()) <= {1}
+    assert set(overdue.values()) | set(unmatched.values()) <= {1}
     assert {(file, position) for file, position, _, state, *_ in items if state == "open"} <= set(overdue)
-    stands = {((row[3], row[4], row[5]) if row[3] != "open" else None) for row in items}
+    resolved_states = {((row[3], row[4], row[5]) if row[3] != "open" else None) for row in items}
     assert {("confirmed" if name == "CompletionConfirmed" else "rejected", *rest) for name, *rest in last.values()} == (
-        stands - {None}
+        resolved_states - {None}
     )
-    return {"items": items, "last": last, "odd": await rig.odd(), "answered": answered}
+    return {"items": items, "last": last, "odd": await rig.anomalies(), "answered": answered}
 
 
 @given(details, confirmations, st.integers(0, 2**32))
 @settings(max_examples=EXAMPLES)
-def test_what_is_heard_in_any_order_and_number_ends_the_same(
+def test_result_does_not_depend_on_order_or_duplicates(
     shared_database: str, passwords: Mapping[str, str], detail: ConfirmationDetail, said: Sequence[Any], seed: int
 ) -> None:
-    files, dice = of_files(said), random.Random(seed)
-    in_order = [*SENDINGS, *(message for file in files for message in file)]
+    files, rng = build_files(said), random.Random(seed)
+    in_order = [*SENT_EVENTS, *(message for file in files for message in file)]
 
     async def both() -> tuple[dict[str, Any], dict[str, Any]]:
-        expected = await played(shared_database, passwords, detail, in_order, None)
-        return await played(shared_database, passwords, detail, shuffled(files, dice), dice), expected
+        expected = await run_scenario(shared_database, passwords, detail, in_order, None)
+        return await run_scenario(shared_database, passwords, detail, shuffled(files, rng), rng), expected
 
-    found, expected = asyncio.run(both())
-    assert found == expected
+    actual, expected = asyncio.run(both())
+    assert actual == expected

@@ -28,10 +28,10 @@ def issue(what, number=1, code="", vpd="991"):
 
 
 @dataclass
-class Rig:
+class NotifierRig:
     work: UnitOfWorkFactory
     config: BridgeConfig | None = None
-    desk: Notifier | None = None
+    notifier: Notifier | None = None
     issues: dict = field(default_factory=lambda: {service: [] for service in PEERS})
     """By service; None if it is down."""
     own_issues: list = field(default_factory=list)
@@ -43,7 +43,7 @@ class Rig:
         trusts = [{"vpd": "991", "name": name, "notify": notify}, *others]
         console = {"address": "https://bridge.example"} | console
         self.config = BridgeConfig.model_validate({"trusts": trusts, "console": console})
-        self.desk = self.create_replica()
+        self.notifier = self.create_replica()
 
     def create_replica(self):
         async def read_own_issues(*_):
@@ -58,8 +58,8 @@ class Rig:
     async def advance(self, **delay):
         """Move the clock, poll, and deliver all that is due."""
         self.work.clock.moment += timedelta(**delay)
-        await self.desk.poll()
-        while await self.desk.run():
+        await self.notifier.poll()
+        while await self.notifier.run():
             pass
 
     def _create_app(self, service):
@@ -86,6 +86,6 @@ class Rig:
 async def open_rig(database, passwords):
     engine = make_engine(as_role(database, "console", passwords["console"]), name="test", pool=4)
     try:
-        yield Rig(UnitOfWorkFactory("console", engine, MemoryBroker(), FixedClock(MORNING)))
+        yield NotifierRig(UnitOfWorkFactory("console", engine, MemoryBroker(), FixedClock(MORNING)))
     finally:
         await engine.dispose()

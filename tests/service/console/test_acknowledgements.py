@@ -12,21 +12,21 @@ from services.console.notifications import store
 from services.console.notifications.notifier import Notifier
 from shared.common.metrics.snapshot import ACKNOWLEDGED
 from tests.e2e import story
-from tests.service.console.web.rig import NOON, web
+from tests.service.console.web.rig import NOON, open_console_rig
 from tests.support.cli import run_cli
 
 PAGE = "/trusts/991/acknowledge/answers-odd"
 
 
-def odd(number: int, latest=NOON):
+def unmatched_issue(number: int, latest=NOON):
     return [{"vpd": "991", "what": "answers-odd", "code": "", "number": number, "since": None, "latest": str(latest)}]
 
 
 @pytest.fixture
 async def console(module_database, passwords):
-    async with web(module_database, passwords["console"]) as opened:
+    async with open_console_rig(module_database, passwords["console"]) as opened:
         await opened.sign_in("operator")
-        opened.said["confirmations/attention"] = odd(3)
+        opened.responses["confirmations/attention"] = unmatched_issue(3)
         yield opened
 
 
@@ -55,7 +55,7 @@ async def test_the_page_acknowledges_with_a_reason_and_can_undo_it(console) -> N
 
     assert (await console.form(PAGE, PAGE, number="3", undo="yes", why="ESR asks")).status_code == 303
     assert await poll(console) == [("answers-odd", 3)]
-    assert [(who, action, why) for _, who, action, _, why in await console.deeds()][-2:] == [
+    assert [(who, action, why) for _, who, action, _, why in await console.audit_events()][-2:] == [
         ("person-1", "acknowledge", "<b>from before the restore</b>"),
         ("person-1", "undo acknowledgement", "ESR asks"),
     ]
@@ -73,41 +73,41 @@ async def test_a_viewer_cannot_acknowledge_and_an_unknown_kind_is_not_found(cons
 @pytest.mark.parametrize(
     ("history", "expected"),
     [
-        ([odd(3)], []),
-        ([odd(2)], []),
-        ([503, odd(3)], []),
-        ([odd(4)], [("answers-odd", 4)]),
-        ([odd(3, NOON + timedelta(hours=1))], [("answers-odd", 3)]),
-        ([odd(1), odd(2)], [("answers-odd", 2)]),
-        ([[], odd(1)], [("answers-odd", 1)]),
-        ([odd(4), odd(3)], [("answers-odd", 3)]),
+        ([unmatched_issue(3)], []),
+        ([unmatched_issue(2)], []),
+        ([503, unmatched_issue(3)], []),
+        ([unmatched_issue(4)], [("answers-odd", 4)]),
+        ([unmatched_issue(3, NOON + timedelta(hours=1))], [("answers-odd", 3)]),
+        ([unmatched_issue(1), unmatched_issue(2)], [("answers-odd", 2)]),
+        ([[], unmatched_issue(1)], [("answers-odd", 1)]),
+        ([unmatched_issue(4), unmatched_issue(3)], [("answers-odd", 3)]),
     ],
     ids=["same", "fewer", "outage", "more", "newer", "fewer, then more", "ended, then back", "more, then fewer"],
 )
-async def test_an_acknowledgement_covers_only_what_was_there(console, history, expected) -> None:
+async def test_acknowledgement_covers_only_existing_occurrences(console, history, expected) -> None:
     await console.form(PAGE, PAGE, number="3", why="from before the restore")
     for response in history:
-        console.said["confirmations/attention"] = response
+        console.responses["confirmations/attention"] = response
         issues = await poll(console)
     assert issues == expected
     assert [
-        (matter.what, matter.number) for matter in (await console.site.fetch_issues(console.site.config.trusts)).matters
+        (issue.what, issue.number) for issue in (await console.site.fetch_issues(console.site.config.trusts)).issues
     ] == expected
 
 
-def test_an_answer_to_a_file_that_was_never_sent_keeps_a_folder_red_only_until_it_is_acknowledged(tmp_path) -> None:
+def test_unmatched_confirmation_fails_a_folder_only_until_acknowledged(tmp_path) -> None:
     (tmp_path / "bridge.yaml").write_text(yaml.safe_dump({"trusts": [story.trust("999", {"driver": "files"})]}))
     story.put(tmp_path, "999", story.FULL, story.sample("999", story.FULL))
     story.put(tmp_path, "999", story.ANSWERS, story.answers("999"))
-    at = (str(tmp_path), "--now", "2026-03-02T06:00")
-    assert "[answers-odd]" in run_cli("once", *at, code=1).stdout
-    assert "answers-odd" in run_cli("acknowledge", *at, "duplicates", "--why", "test", code=2).stderr
+    arguments = (str(tmp_path), "--now", "2026-03-02T06:00")
+    assert "[answers-odd]" in run_cli("once", *arguments, code=1).stdout
+    assert "answers-odd" in run_cli("acknowledge", *arguments, "duplicates", "--why", "test", code=2).stderr
 
-    run_cli("acknowledge", *at, "answers-odd", "--why", "sent before the restore", code=0)
+    run_cli("acknowledge", *arguments, "answers-odd", "--why", "sent before the restore", code=0)
 
-    trust = json.loads(run_cli("once", *at, "--json", code=0).stdout)["trusts"]["999"]
+    trust = json.loads(run_cli("once", *arguments, "--json", code=0).stdout)["trusts"]["999"]
     assert [(issue["what"], issue["why"]) for issue in trust["acknowledged"]] == [
         ("answers-odd", "sent before the restore")
     ]
-    run_cli("acknowledge", *at, "answers-odd", "--undo", "--why", "ESR asks", code=0)
-    run_cli("status", *at, code=1)
+    run_cli("acknowledge", *arguments, "answers-odd", "--undo", "--why", "ESR asks", code=0)
+    run_cli("status", *arguments, code=1)

@@ -15,7 +15,7 @@ def format_series(vpd):
     return f'esrbridge_attention{{code="REFUSED",vpd="{vpd}",what="notifications-failing"}} 1.0'
 
 
-async def test_failing_channels_show_in_metrics_and_the_needs_list_until_a_test_succeeds(
+async def test_failing_channels_are_metrics_and_issues_until_a_test_succeeds(
     module_database, passwords, rabbitmq_url, tmp_path, monkeypatch
 ):
     monkeypatch.setattr("shared.platform.service.metrics_collector.COLLECT_INTERVAL_SECONDS", 0)

@@ -50,9 +50,9 @@ async def raise_and_resolve(rig):
 
 async def list_failing(rig):
     async with rig.work.reading() as connection:
-        matters = await failing_channels(connection, rig.config.trusts, rig.work.clock.now())
-    assert {matter.what for matter in matters} <= {IssueKind.NOTIFICATIONS_FAILING}
-    return [(matter.vpd, matter.code, matter.number) for matter in matters]
+        issues = await failing_channels(connection, rig.config.trusts, rig.work.clock.now())
+    assert {failure.what for failure in issues} <= {IssueKind.NOTIFICATIONS_FAILING}
+    return [(failure.vpd, failure.code, failure.number) for failure in issues]
 
 
 async def test_an_issue_is_mailed_once_and_so_is_its_resolution(rig, mailbox):
@@ -73,7 +73,7 @@ async def test_an_issue_is_mailed_once_and_so_is_its_resolution(rig, mailbox):
 
 
 @pytest.mark.parametrize("bad", [BAD, "zoë@trust.example"])
-async def test_a_refused_address_is_not_retried_and_its_colleague_gets_each_message_once(rig, mailbox, bad):
+async def test_refused_address_is_not_retried_and_others_get_each_message_once(rig, mailbox, bad):
     mailbox.replies[bad] = "550 5.1.1 no such user"
     rig.configure({"mail": [bad, GOOD]}, mail=mailbox.settings)
     await raise_and_resolve(rig)
@@ -154,8 +154,8 @@ async def test_a_hanging_channel_delays_no_other_and_no_replica_repeats_it(rig, 
 async def test_a_delivery_cut_off_by_a_shutdown_is_taken_over_at_once(rig, receiver, webhook, monkeypatch):
     monkeypatch.setattr("services.console.notifications.delivery.SHUTDOWN_GRACE_SECONDS", 0)
     rig.configure(webhook)
-    assert await rig.desk.start_due() == 1
-    await rig.desk.close()
+    assert await rig.notifier.start_due() == 1
+    await rig.notifier.close()
     assert await rig.create_replica().run() == 1
     assert len({payload["id"] for payload in receiver.payloads}) == 1
 
@@ -167,7 +167,7 @@ async def test_a_failure_ends_with_a_successful_test_or_when_the_recipient_is_re
     assert await list_failing(rig) == [("991", "REFUSED", 2)]
     del mailbox.replies[GOOD]
     reason = "recipient 2: the mail server returned 550 for the address"
-    assert await rig.desk.test_channels("991") == [{"place": "notify.0 (mail)", "sent": False, "reason": reason}]
+    assert await rig.notifier.test_channels("991") == [{"place": "notify.0 (mail)", "sent": False, "reason": reason}]
     assert await list_failing(rig) == [("991", "REFUSED", 1)]
     rig.configure({"mail": [GOOD]}, mail=mailbox.settings)
     assert await list_failing(rig) == []
@@ -175,7 +175,7 @@ async def test_a_failure_ends_with_a_successful_test_or_when_the_recipient_is_re
 
 async def test_each_channel_of_a_test_has_its_own_result(rig, webhook):
     rig.configure(webhook, {"mail": [GOOD]})
-    first, second = await rig.desk.test_channels("991")
+    first, second = await rig.notifier.test_channels("991")
     assert first == {"place": "notify.0 (webhook)", "sent": True, "reason": ""}
     assert (second["sent"], second["reason"]) == (False, "'console.mail' must be set to send e-mail")
 
@@ -200,12 +200,12 @@ async def test_the_summary_has_date_result_and_figures_in_its_subject(rig, mailb
         "ESR Bridge, Example Hospital, 5 Mar 2026: 1 issue needs attention (0 files, 0 records, 0 completions sent)",
         "ESR Bridge, Example Hospital, 6 Mar 2026: status unknown (0 completions sent)",
     ]
-    well, troubled, unknown = (message.get_content() for message in mailbox.received_by(GOOD))
-    assert "Records: 1,234, of which 1,231 applied and 3 failed." in well
-    assert "12 sent to ESR, 11 confirmed, 1 rejected." in well
-    assert "(212 in total)" in troubled
+    without_issues, with_issue, unknown = (message.get_content() for message in mailbox.received_by(GOOD))
+    assert "Records: 1,234, of which 1,231 applied and 3 failed." in without_issues
+    assert "12 sent to ESR, 11 confirmed, 1 rejected." in without_issues
+    assert "(212 in total)" in with_issue
     assert "ingest did not respond" in unknown
-    assert "Nothing needs attention" not in troubled + unknown
+    assert "Nothing needs attention" not in with_issue + unknown
 
 
 async def test_the_hosting_team_gets_one_summary_and_one_alert_for_all_trusts(rig, mailbox):
@@ -226,7 +226,7 @@ async def test_the_hosting_team_gets_one_summary_and_one_alert_for_all_trusts(ri
     assert not any("Trust 992" in message.get_content() for message in mailbox.received_by(GOOD))
 
 
-async def test_the_hosting_team_is_alerted_to_a_removed_trust_whose_issues_are_not_called_resolved(rig, mailbox):
+async def test_removed_trust_alerts_the_hosting_team_and_resolves_no_issue(rig, mailbox):
     console = {"mail": mailbox.settings, "notify": [{"mail": [HOST], "summary": ""}]}
     rig.configure({"mail": [GOOD], "summary": ""}, **console)
     rig.issues["ingest"] = [issue("feed-silent", vpd="992")]
@@ -254,7 +254,7 @@ async def test_a_failing_channel_of_the_hosting_team_is_no_trusts_issue(rig, mai
     assert await list_failing(rig) == []
 
 
-async def test_a_summary_does_not_call_a_night_without_a_file_well(rig, mailbox):
+async def test_summary_reports_a_night_without_files(rig, mailbox):
     rig.configure({"mail": [GOOD], "alerts": []}, mail=mailbox.settings)
     rig.files["991"] = [make_file(26, 999)]
     await rig.advance()
@@ -263,7 +263,7 @@ async def test_a_summary_does_not_call_a_night_without_a_file_well(rig, mailbox)
     ]
 
 
-async def test_an_acknowledged_issue_is_not_called_resolved(rig, mailbox):
+async def test_acknowledged_issue_is_not_reported_as_resolved(rig, mailbox):
     rig.configure({"mail": [GOOD], "summary": ""}, mail=mailbox.settings)
     rig.issues["ingest"] = [issue("feed-silent")]
     await rig.advance()

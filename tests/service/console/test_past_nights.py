@@ -14,8 +14,8 @@ from services.console.web.access.demo import DemoAccounts
 from shared.common.clock import LONDON
 from shared.contracts.ingest import FeedDay
 from shared.contracts.issues import Issue, IssueKind
-from tests.e2e.trusts import act, later, open_trust, put
-from tests.service.console.web.rig import NOON, web
+from tests.e2e.trusts import advance_clock, open_trust, perform_file_action, put
+from tests.service.console.web.rig import NOON, open_console_rig
 
 MORNING = datetime(2026, 3, 4, 7, tzinfo=LONDON)
 APPLIED = [FeedDay(vpd="991", day=date(2026, 3, 4), applied=True, issues={})]
@@ -23,7 +23,10 @@ APPLIED = [FeedDay(vpd="991", day=date(2026, 3, 4), applied=True, issues={})]
 
 @pytest.fixture
 async def connection(module_database, passwords):
-    async with web(module_database, passwords["console"]) as console, console.site.work.engine.connect() as opened:
+    async with (
+        open_console_rig(module_database, passwords["console"]) as console,
+        console.site.work.engine.connect() as opened,
+    ):
         yield opened
 
 
@@ -37,14 +40,14 @@ async def test_a_night_ends_at_noon_and_is_as_bad_as_its_worst_issue(connection)
     ]
     assert (today.day, today.state) == (date(2026, 3, 5), "act")
     assert (last.day, last.state) == (date(2026, 3, 4), "see")
-    assert {(matter.what, matter.number) for matter in last.matters} == {
+    assert {(issue.what, issue.number) for issue in last.issues} == {
         (IssueKind.FILE_LATE, 1),
         (IssueKind.MATCHES, 9),
     }
     assert before.state == "idle"
 
 
-async def test_a_night_was_well_only_if_its_file_was_applied(connection) -> None:
+async def test_night_is_good_only_if_its_file_was_applied(connection) -> None:
     nights = await history.list_nights(connection, ["991", "992"], APPLIED, MORNING)
     assert [nights[vpd][0].state for vpd in ("991", "992")] == ["good", "idle"]
     assert (await history.list_nights(connection, ["991"], None, MORNING))["991"][0].state == "unknown"
@@ -76,17 +79,17 @@ async def test_the_grid_comes_from_stored_files_although_no_console_was_running(
     with log_file(tmp_path):
         async with open_trust(tmp_path, "999", now="2026-03-02T06:00", calendar=calendar) as trust:
             put(trust, monday, 1, range(1, 4), full=True)
-            await trust.night()
-            later(trust, days=1)
+            await trust.run_night()
+            advance_clock(trust, days=1)
             put(trust, monday + timedelta(days=1), 2, [1])
-            await trust.night()
-            later(trust, days=2)  # Wednesday's file never comes, so Thursday's is held
+            await trust.run_night()
+            advance_clock(trust, days=2)  # Wednesday's file never comes, so Thursday's is held
             held = put(trust, monday + timedelta(days=3), 4, [2])
-            await trust.night()
-            later(trust, days=4)
+            await trust.run_night()
+            advance_clock(trust, days=4)
             expected = ["idle"] * 6 + ["good", "good", "see", "act", "see", "idle", "idle", "idle"]
             assert await read_grid(trust) == expected
 
-            await act(trust, "release", held)
-            await trust.night()
+            await perform_file_action(trust, "release", held)
+            await trust.run_night()
             assert await read_grid(trust) == expected  # applying it now does not make its night good

@@ -17,48 +17,48 @@ from shared.messaging.rabbitmq import RabbitBroker
 from shared.messaging.tracing.tracer import TRACER
 from shared.platform.bundles.bundle import decode_bundle
 from tests.e2e import feed
-from tests.integration.messaging.queues import depth_becomes, drain
+from tests.integration.messaging.queues import drain, wait_for_depth
 from tests.service.harness import running
 from tests.service.ingest.test_stalled import LONG_AGO
-from tests.service.ingest.test_turns import Ingest, ingest
+from tests.service.ingest.test_turns import SplitterRig, ingest
 from tests.support.waiting import eventually
 
 __all__ = ["ingest"]
 
-TURN = SplitLease("991", "F.DAT", "", "esr", "feed", 7, 10, FileOffset(), 0, datetime.now(UTC), bundled=True)
+LEASE = SplitLease("991", "F.DAT", "", "esr", "feed", 7, 10, FileOffset(), 0, datetime.now(UTC), bundled=True)
 
 
-async def let_in_bundled(ingest: Ingest, records: int) -> None:
+async def admit_bundled(ingest: SplitterRig, records: int) -> None:
     await ingest.broker.start()
-    await ingest.let_in("full", records)
-    await ingest.change("UPDATE ingest.files SET bundled = true")
+    await ingest.admit("full", records)
+    await ingest.execute("UPDATE ingest.files SET bundled = true")
 
 
-async def test_every_record_travels_in_a_bundle_once(ingest: Ingest) -> None:
-    await let_in_bundled(ingest, 3 * BUNDLE_SIZE + 7)
+async def test_every_record_is_sent_once_in_a_bundle(ingest: SplitterRig) -> None:
+    await admit_bundled(ingest, 3 * BUNDLE_SIZE + 7)
     await ingest.splitter().run()
-    bundles = [decode_bundle(one.body) for one in ingest.broker.bundles]
-    assert sorted(line for one in bundles for line in one.line) == list(range(1, 3 * BUNDLE_SIZE + 8))
-    assert max(len(one.line) for one in bundles) == BUNDLE_SIZE
-    assert {one.type for one in ingest.broker.bundles} == {"people.bundles"}
+    bundles = [decode_bundle(message.body) for message in ingest.broker.bundles]
+    assert sorted(line for bundle in bundles for line in bundle.line) == list(range(1, 3 * BUNDLE_SIZE + 8))
+    assert max(len(bundle.line) for bundle in bundles) == BUNDLE_SIZE
+    assert {message.type for message in ingest.broker.bundles} == {"people.bundles"}
     assert ingest.broker.records == []
 
 
-async def test_more_of_them_may_be_on_their_way_than_of_other_files(
-    ingest: Ingest, monkeypatch: pytest.MonkeyPatch
+async def test_bundled_files_have_a_higher_in_flight_limit(
+    ingest: SplitterRig, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(splitter, "MAX_IN_FLIGHT", 100)
-    await let_in_bundled(ingest, 1000)
+    await admit_bundled(ingest, 1000)
     assert await ingest.splitter().run() == 100 * BUNDLED_LIMIT_FACTOR
 
 
-async def test_the_records_of_one_that_stalls_are_sent_again_one_by_one(ingest: Ingest) -> None:
-    await let_in_bundled(ingest, 10)
+async def test_stalled_bundled_file_is_resent_as_single_records(ingest: SplitterRig) -> None:
+    await admit_bundled(ingest, 10)
     await ingest.splitter().run()
-    await ingest.change(LONG_AGO)
+    await ingest.execute(LONG_AGO)
     assert await StalledFileMonitor(ingest.work, ingest.broker).run() == 1
     await ingest.splitter().run()
-    assert ingest.sent() == list(range(1, 11))
+    assert ingest.sent_lines() == list(range(1, 11))
 
 
 def line(type_: str, **fields: str) -> SourceLine:
@@ -73,21 +73,21 @@ def line(type_: str, **fields: str) -> SourceLine:
         pytest.param(line("confirmation.upsert", confirmation_id="1"), id="of a service that takes no bundles"),
     ],
 )
-def test_a_record_travels_by_itself(one: SourceLine) -> None:
-    bundling = Bundler(TURN, 0)
-    assert not bundling.add(one)
-    assert bundling.flush() == []
+def test_ineligible_record_is_not_bundled(one: SourceLine) -> None:
+    bundler = Bundler(LEASE, 0)
+    assert not bundler.add(one)
+    assert bundler.flush() == []
 
 
-def test_a_record_travels_by_itself_when_its_trace_is_kept(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_traced_record_is_not_bundled(monkeypatch: pytest.MonkeyPatch) -> None:
     person = line("person.upsert", person_id="1")
-    assert Bundler(TURN, 0).add(person)
+    assert Bundler(LEASE, 0).add(person)
     monkeypatch.setattr(TRACER, "_sample_threshold", 2**64)
-    assert not Bundler(TURN, 0).add(person)
+    assert not Bundler(LEASE, 0).add(person)
 
 
 @pytest.mark.parametrize(("every_record", "records", "bundles"), [(False, 6, 1), (True, 12, 0)])
-async def test_the_second_full_file_travels_in_bundles_unless_every_record_is_wanted(
+async def test_second_full_file_is_bundled_unless_every_record_is_set(
     database: str,
     passwords: Mapping[str, str],
     rabbitmq_url: str,
@@ -99,26 +99,26 @@ async def test_the_second_full_file_travels_in_bundles_unless_every_record_is_wa
     engine, broker = make_engine(database, name="test"), RabbitBroker(rabbitmq_url)
     await broker.start()
     await broker.remember("ingest.mark")  # otherwise records in flight would be sent again
-    way = {"database": database, "password": passwords["ingest"], "broker": rabbitmq_url, "files": tmp_path}
+    service_args = {"database": database, "password": passwords["ingest"], "broker": rabbitmq_url, "files": tmp_path}
     folder = tmp_path / "991" / "from-esr"
     folder.mkdir(parents=True)
 
-    async def split(name: str) -> bool:
+    async def complete_if_split(name: str) -> bool:
         """Return whether the file has been split, and mark it complete because no consumer is running."""
-        done = text("UPDATE ingest.files SET status = 'complete' WHERE name = :name AND status = 'split'")
+        statement = text("UPDATE ingest.files SET status = 'complete' WHERE name = :name AND status = 'split'")
         async with engine.begin() as connection:
-            return bool((await connection.execute(done, {"name": name})).rowcount)
+            return bool((await connection.execute(statement, {"name": name})).rowcount)
 
     try:
-        async with running("ingest", every_record=every_record, **way):  # type: ignore[arg-type]
+        async with running("ingest", every_record=every_record, **service_args):  # type: ignore[arg-type]
             for day in (1, 2):
-                on = date(2026, 3, day)
-                name = feed.name("991", on, day, full=True)
-                (folder / name).write_bytes(feed.feed("991", on, day, feed.staff(range(1, 4)), full=True))
-                assert await eventually(lambda name=name: split(name))
+                file_date = date(2026, 3, day)
+                name = feed.name("991", file_date, day, full=True)
+                (folder / name).write_bytes(feed.feed("991", file_date, day, feed.staff(range(1, 4)), full=True))
+                assert await eventually(lambda name=name: complete_if_split(name))
             for queue, messages in (("people.records", records), ("people.bundles", bundles)):
                 await drain(broker, queue, messages)
-                await depth_becomes(broker, queue, 0)
+                await wait_for_depth(broker, queue, 0)
     finally:
         await broker.stop()
         await engine.dispose()

@@ -25,9 +25,9 @@ from shared.accounting import Fate
 from shared.config import BridgeConfig
 from shared.db.engine import make_engine
 from shared.db.ledger import OutcomeLedger
-from tests.integration.faulty_network import Network
+from tests.integration.faulty_network import FaultyNetwork
 from tests.service.conftest import Serve
-from tests.service.harness import Running, running
+from tests.service.harness import RunningService, running
 from tests.support.waiting import TIMEOUT_SECONDS
 
 CONFIG = BridgeConfig.model_validate(
@@ -41,37 +41,37 @@ CONFIG = BridgeConfig.model_validate(
 FIRE = {"competence_id": "3100001", "competence_name": "NHS|CSTF|Fire Safety - 2 Years|", "date_from": "2020-01-01"}
 
 
-def item(vpd: str, number: int, **more: object) -> dict[str, Any]:
+def item(vpd: str, number: int, **overrides: object) -> dict[str, Any]:
     return {
         "reference": f"r{number}",
         "user_idnumber": f"{vpd}-{9000000 + number}",
         "certification_idnumber": "FIRE",
         "completed_at": "2026-03-03T14:22:10+00:00",
         "expires_on": "2028-03-03",
-        **more,
+        **overrides,
     }
 
 
-async def post(running: Running, vpd: str, *items: object, status: int = 202) -> dict[str, Any]:
-    answer = await running.client.post(f"/v1/trusts/{vpd}/completions", json={"completions": items})
-    assert answer.status_code == status, answer.text
-    said: dict[str, Any] = answer.json()
-    return said
+async def post(running: RunningService, vpd: str, *items: object, status: int = 202) -> dict[str, Any]:
+    response = await running.client.post(f"/v1/trusts/{vpd}/completions", json={"completions": items})
+    assert response.status_code == status, response.text
+    result: dict[str, Any] = response.json()
+    return result
 
 
-async def get(running: Running, path: str, status: int = 200) -> Any:
-    answer = await running.client.get(path)
-    assert answer.status_code == status, answer.text
-    return answer.json()
+async def get(running: RunningService, path: str, status: int = 200) -> Any:
+    response = await running.client.get(path)
+    assert response.status_code == status, response.text
+    return response.json()
 
 
-async def adding_up(running: Running, url: str) -> dict[str, Any]:
+async def wait_for_outcomes(running: RunningService, url: str) -> dict[str, Any]:
     """Poll a receipt until every completion has an outcome."""
-    said: dict[str, Any] = await running.wait_for_json(url, lambda body: bool(body["adds_up"]))
-    return said
+    result: dict[str, Any] = await running.wait_for_json(url, lambda body: bool(body["adds_up"]))
+    return result
 
 
-def archived(folder: Path) -> list[str]:
+def archived_names(folder: Path) -> list[str]:
     return sorted(path.name for path in (folder / "archive").glob("*/*") if path.is_file())
 
 
@@ -81,7 +81,7 @@ def serve(database: str, passwords: Mapping[str, str], rabbitmq_url: str, tmp_pa
 
     def start(
         service: str, *, database: str = database, broker: str = rabbitmq_url
-    ) -> AbstractAsyncContextManager[Running]:
+    ) -> AbstractAsyncContextManager[RunningService]:
         password = passwords[service]
         return running(service, database=database, password=password, broker=broker, files=tmp_path, config=CONFIG)
 
@@ -105,12 +105,12 @@ def rows(database: str, passwords: Mapping[str, str]) -> Any:
 
 
 @asynccontextmanager
-async def bridge(serve: Serve, rows: Any, vpd: str, people: int) -> AsyncIterator[Running]:
+async def run_services(serve: Serve, rows: Any, vpd: str, people: int) -> AsyncIterator[RunningService]:
     """Run ingest and competency, with fire safety defined and people 9000001 ... known in the trust."""
     async with rows("competency") as connection:
         definition = {"entity": "competence", "key": "3100001", "slice": "", "owner": "", "data": FIRE}
-        place = {"file": "CS.DAT", "file_no": 1, "line": 2}
-        await connection.execute(insert(competency.FACTS).values(vpd=vpd, **definition, **place))
+        source = {"file": "CS.DAT", "file_no": 1, "line": 2}
+        await connection.execute(insert(competency.FACTS).values(vpd=vpd, **definition, **source))
         known = [
             {"vpd": vpd, "person_id": str(9000000 + number), "state": "employee", "revision": 1}
             for number in range(1, people + 1)
@@ -123,35 +123,33 @@ async def bridge(serve: Serve, rows: Any, vpd: str, people: int) -> AsyncIterato
 # --- accepted ---------------------------------------------------------------------------------------------------
 
 
-async def test_a_batch_is_taken_with_a_receipt_and_goes_the_way_of_every_file(serve: Serve, rows: Any) -> None:
-    async with bridge(serve, rows, "910", people=2) as running:
-        answer = await running.client.post(
+async def test_batch_gets_a_receipt_and_is_processed_like_a_file(serve: Serve, rows: Any) -> None:
+    async with run_services(serve, rows, "910", people=2) as running:
+        response = await running.client.post(
             "/v1/trusts/910/completions", json={"event": "done", "completions": [item("910", 1), item("910", 2)]}
         )
-        assert answer.status_code == 202
-        said = answer.json()
-        assert said == {
-            "receipt": said["receipt"],
+        assert response.status_code == 202
+        result = response.json()
+        assert result == {
+            "receipt": result["receipt"],
             "records": 2,
-            "status_url": f"/v1/trusts/910/receipts/{said['receipt']}",
+            "status_url": f"/v1/trusts/910/receipts/{result['receipt']}",
         }
-        assert answer.headers["location"] == said["status_url"]
-        found = await adding_up(running, said["status_url"])
+        assert response.headers["location"] == result["status_url"]
+        receipt = await wait_for_outcomes(running, result["status_url"])
         [file] = await get(running, "/v1/trusts/910/files")
-    assert (file["name"], file["status"], file["records"]) == (f"api-{said['receipt']}.csv", "complete", 2)
-    assert (found["status"], found["records"], found["accounted"]) == ("complete", 2, file["accounted"])
-    assert found["accounted"]["applied"] == 2
-    assert [(one["reference"], one["line"], one["fate"], one["rule"]) for one in found["completions"]] == [
+    assert (file["name"], file["status"], file["records"]) == (f"api-{result['receipt']}.csv", "complete", 2)
+    assert (receipt["status"], receipt["records"], receipt["accounted"]) == ("complete", 2, file["accounted"])
+    assert receipt["accounted"]["applied"] == 2
+    assert [(entry["reference"], entry["line"], entry["fate"], entry["rule"]) for entry in receipt["completions"]] == [
         ("r1", 2, "applied", "applied"),
         ("r2", 3, "applied", "applied"),
     ]
 
 
-async def test_a_receipt_tells_reference_by_reference_what_was_applied_parked_ignored_or_given_up(
-    serve: Serve, rows: Any
-) -> None:
-    async with bridge(serve, rows, "911", people=1) as running:
-        said = await post(
+async def test_receipt_reports_the_outcome_of_each_reference(serve: Serve, rows: Any) -> None:
+    async with run_services(serve, rows, "911", people=1) as running:
+        result = await post(
             running,
             "911",
             item("911", 1),
@@ -159,152 +157,146 @@ async def test_a_receipt_tells_reference_by_reference_what_was_applied_parked_ig
             item("911", 1, reference="r3", certification_idnumber="KNITTING"),
             item("911", 1, reference="r4", course_idnumber="C1"),
         )
-        found = await adding_up(running, said["status_url"])
-    fates = {one["reference"]: (one["fate"], one["rule"]) for one in found["completions"]}
+        receipt = await wait_for_outcomes(running, result["status_url"])
+    outcomes = {entry["reference"]: (entry["fate"], entry["rule"]) for entry in receipt["completions"]}
     # The fourth item is a later report of the same completion. The first is superseded, unless it was applied before
     # the fourth arrived.
-    assert fates.pop("r1") in {("superseded", "superseded"), ("applied", "applied")}
-    assert fates == {
+    assert outcomes.pop("r1") in {("superseded", "superseded"), ("applied", "applied")}
+    assert outcomes == {
         "r2": ("parked", "parked_person_unknown"),
         "r3": ("ignored", "ignored_unmapped_certification"),
         "r4": ("applied", "applied"),
     }
-    assert all(one["reason"] for one in found["completions"])
-    assert sum(found["accounted"].values()) == found["records"] == 4
-    assert sum(found["reasons"].values()) == 2
+    assert all(entry["reason"] for entry in receipt["completions"])
+    assert sum(receipt["accounted"].values()) == receipt["records"] == 4
+    assert sum(receipt["reasons"].values()) == 2
 
 
 async def test_the_same_batch_again_gives_the_same_receipt_and_no_second_file(serve: Serve, rows: Any) -> None:
-    async with bridge(serve, rows, "912", people=1) as running:
+    async with run_services(serve, rows, "912", people=1) as running:
         first = await post(running, "912", item("912", 1))
-        await adding_up(running, first["status_url"])
+        await wait_for_outcomes(running, first["status_url"])
         assert await post(running, "912", item("912", 1), item("912", 1)) == first
         [file] = await get(running, "/v1/trusts/912/files")
         assert (file["repeats"], file["accounted"]["applied"]) == (0, 1)
 
 
-async def test_what_was_taken_back_counts_again_when_the_first_batch_comes_once_more(serve: Serve, rows: Any) -> None:
-    async with bridge(serve, rows, "917", 2) as running:
-        one, other = item("917", 1), item("917", 2)
-        first = await post(running, "917", one)
-        taken_back = await post(running, "917", one | {"withdrawn": "yes"})
+async def test_resending_a_batch_after_a_withdrawal_applies_it_again(serve: Serve, rows: Any) -> None:
+    async with run_services(serve, rows, "917", 2) as running:
+        completion, other = item("917", 1), item("917", 2)
+        first = await post(running, "917", completion)
+        withdrawal = await post(running, "917", completion | {"withdrawn": "yes"})
         await post(running, "917", other)
-        again = await post(running, "917", one)
-        assert len({first["receipt"], taken_back["receipt"], again["receipt"]}) == 3
-        assert await post(running, "917", one) == again
-        assert (await adding_up(running, again["status_url"]))["accounted"]["applied"] == 1
+        again = await post(running, "917", completion)
+        assert len({first["receipt"], withdrawal["receipt"], again["receipt"]}) == 3
+        assert await post(running, "917", completion) == again
+        assert (await wait_for_outcomes(running, again["status_url"]))["accounted"]["applied"] == 1
     async with rows("ingest") as connection:
         files = await connection.execute(select(FILES.c.name).where(FILES.c.vpd == "917").order_by(FILES.c.number))
         names = [name.removeprefix("api-").removesuffix(".csv") for name in files.scalars()]
-    assert (names[0], names[1], names[3]) == (first["receipt"], taken_back["receipt"], again["receipt"])
+    assert (names[0], names[1], names[3]) == (first["receipt"], withdrawal["receipt"], again["receipt"])
 
 
-async def test_a_completion_that_comes_again_in_another_batch_is_unchanged_and_a_new_expiry_is_applied(
-    serve: Serve, rows: Any
-) -> None:
-    async with bridge(serve, rows, "913", people=3) as running:
-        await adding_up(running, (await post(running, "913", item("913", 1), item("913", 2)))["status_url"])
+async def test_repeated_completion_is_unchanged_but_a_new_expiry_applies(serve: Serve, rows: Any) -> None:
+    async with run_services(serve, rows, "913", people=3) as running:
+        await wait_for_outcomes(running, (await post(running, "913", item("913", 1), item("913", 2)))["status_url"])
         other = await post(running, "913", item("913", 1), item("913", 2, expires_on="2027-03-03"), item("913", 3))
-        found = await adding_up(running, other["status_url"])
-        assert [one["fate"] for one in found["completions"]] == ["unchanged", "applied", "applied"]
+        receipt = await wait_for_outcomes(running, other["status_url"])
+        assert [entry["fate"] for entry in receipt["completions"]] == ["unchanged", "applied", "applied"]
         # a different completion despite the same reference
         later = item("913", 1, completed_at="2026-03-04T09:00:00+00:00")
-        found = await adding_up(running, (await post(running, "913", later))["status_url"])
-        assert [one["fate"] for one in found["completions"]] == ["applied"]
+        receipt = await wait_for_outcomes(running, (await post(running, "913", later))["status_url"])
+        assert [entry["fate"] for entry in receipt["completions"]] == ["applied"]
     async with rows("competency") as connection:
         keys = (await connection.execute(competency.FACTS.select().where(competency.FACTS.c.owner == "9000001"))).all()
-    assert len([one for one in keys if one.vpd == "913"]) == 2
+    assert len([fact for fact in keys if fact.vpd == "913"]) == 2
 
 
-async def test_two_who_send_the_same_at_once_get_the_same_receipt_for_one_file(serve: Serve, tmp_path: Path) -> None:
+async def test_concurrent_identical_batches_share_one_receipt_and_file(serve: Serve, tmp_path: Path) -> None:
     async with serve("ingest") as running:
         items = [item("914", number) for number in range(300)]
-        said = await asyncio.gather(*(post(running, "914", *items) for _ in range(6)))
-        assert [one == said[0] for one in said] == [True] * 6
+        results = await asyncio.gather(*(post(running, "914", *items) for _ in range(6)))
+        assert [entry == results[0] for entry in results] == [True] * 6
         [file] = await get(running, "/v1/trusts/914/files")
-    assert file["sha256"].startswith(said[0]["receipt"])
-    [name] = archived(tmp_path)
+    assert file["sha256"].startswith(results[0]["receipt"])
+    [name] = archived_names(tmp_path)
     assert hashlib.sha256((tmp_path / "archive" / "914" / name).read_bytes()).hexdigest() == file["sha256"]
 
 
-async def test_a_receipt_is_told_in_pages(serve: Serve) -> None:
+async def test_receipt_is_paginated(serve: Serve) -> None:
     async with serve("ingest") as running:
-        said = await post(running, "915", *(item("915", number) for number in range(250)))
+        result = await post(running, "915", *(item("915", number) for number in range(250)))
         references: list[str] = []
         offset: int | None = 0
         sizes = []
         while offset is not None:
-            page = await get(running, f"{said['status_url']}?offset={offset}")
+            page = await get(running, f"{result['status_url']}?offset={offset}")
             sizes.append(len(page["completions"]))
-            references += [one["reference"] for one in page["completions"]]
+            references += [entry["reference"] for entry in page["completions"]]
             offset = page["next_offset"]
         assert page["records"] == 250
         assert sizes == [100, 100, 50]
         assert references == [f"r{number}" for number in range(250)]
-        page = await get(running, f"{said['status_url']}?offset=240&limit=5")
+        page = await get(running, f"{result['status_url']}?offset=240&limit=5")
         assert (page["completions"][0]["reference"], page["next_offset"]) == ("r240", 245)
-        assert (await get(running, f"{said['status_url']}?offset=240&limit=10"))["next_offset"] is None
-        for wrong in ("offset=-1", "limit=0", "limit=1001", "offset=x"):
-            await get(running, f"{said['status_url']}?{wrong}", 422)
+        assert (await get(running, f"{result['status_url']}?offset=240&limit=10"))["next_offset"] is None
+        for invalid_query in ("offset=-1", "limit=0", "limit=1001", "offset=x"):
+            await get(running, f"{result['status_url']}?{invalid_query}", 422)
 
 
-async def test_a_completion_without_fate_yet_is_pending_and_one_given_up_tells_its_code(
-    serve: Serve, rows: Any
-) -> None:
+async def test_receipt_shows_pending_and_dead_lettered_completions(serve: Serve, rows: Any) -> None:
     async with serve("ingest") as running:
-        said = await post(running, "916", item("916", 1), item("916", 2))
-        [first, _] = (await get(running, said["status_url"]))["completions"]
+        result = await post(running, "916", item("916", 1), item("916", 2))
+        [first, _] = (await get(running, result["status_url"]))["completions"]
         assert (first["fate"], first["rule"], first["reason"]) == ("pending", "pending", "not processed yet")
-        name = f"api-{said['receipt']}.csv"
+        name = f"api-{result['receipt']}.csv"
         async with rows("ingest") as connection:
             await OutcomeLedger("ingest").decide(connection, [(("916", name), 3, Fate.DEAD_LETTERED)])
             await connection.execute(insert(LINE_CODES).values(vpd="916", file=name, line=3, code="R902"))
-        [_, second] = (await get(running, said["status_url"]))["completions"]
+        [_, second] = (await get(running, result["status_url"]))["completions"]
     assert (second["fate"], second["code"]) == ("dead_lettered", "R902")
 
 
-async def test_a_receipt_whose_file_was_purged_still_tells_the_sums(serve: Serve, rows: Any) -> None:
-    async with bridge(serve, rows, "917", people=1) as running:
-        said = await post(running, "917", item("917", 1))
-        await adding_up(running, said["status_url"])
+async def test_receipt_of_a_purged_file_still_has_totals(serve: Serve, rows: Any) -> None:
+    async with run_services(serve, rows, "917", people=1) as running:
+        result = await post(running, "917", item("917", 1))
+        await wait_for_outcomes(running, result["status_url"])
         async with rows("ingest") as connection:
             await connection.execute(
                 update(FILES).where(FILES.c.vpd == "917").values(purged_at=datetime(2027, 3, 3, tzinfo=UTC))
             )
-        found = await get(running, said["status_url"])
-    assert (found["purged"], found["completions"], found["next_offset"]) == (True, [], None)
-    assert (found["records"], found["accounted"]["applied"]) == (1, 1)
+        receipt = await get(running, result["status_url"])
+    assert (receipt["purged"], receipt["completions"], receipt["next_offset"]) == (True, [], None)
+    assert (receipt["records"], receipt["accounted"]["applied"]) == (1, 1)
 
 
 async def test_a_receipt_belongs_to_its_trust(serve: Serve) -> None:
     async with serve("ingest") as running:
-        said = await post(running, "918", item("918", 1))
-        await get(running, said["status_url"])
-        await get(running, said["status_url"].replace("918", "919"), 404)
+        result = await post(running, "918", item("918", 1))
+        await get(running, result["status_url"])
+        await get(running, result["status_url"].replace("918", "919"), 404)
         await get(running, f"/v1/trusts/918/receipts/{'0' * 32}", 404)
         await get(running, "/v1/trusts/918/receipts/..%2Ffiles", 404)
         await get(running, f"/v1/trusts/918/receipts/{'_' * 32}", 422)
 
 
-async def test_the_most_a_batch_may_have_is_taken(serve: Serve) -> None:
+async def test_batch_of_the_maximum_size_is_accepted(serve: Serve) -> None:
     async with serve("ingest") as running:
-        said = await post(running, "920", *(item("920", number) for number in range(MAX_BATCH_RECORDS)))
-    assert said["records"] == MAX_BATCH_RECORDS
+        result = await post(running, "920", *(item("920", number) for number in range(MAX_BATCH_RECORDS)))
+    assert result["records"] == MAX_BATCH_RECORDS
 
 
 # --- refused ----------------------------------------------------------------------------------------------------
 
 
-async def nothing_taken(running: Running, vpd: str, folder: Path) -> None:
+async def assert_nothing_stored(running: RunningService, vpd: str, folder: Path) -> None:
     assert await get(running, f"/v1/trusts/{vpd}/files") == []
-    assert archived(folder) == []
+    assert archived_names(folder) == []
 
 
-async def test_a_batch_with_faults_is_refused_whole_and_every_fault_is_listed_without_values(
-    serve: Serve, tmp_path: Path
-) -> None:
+async def test_invalid_batch_is_rejected_listing_errors_without_values(serve: Serve, tmp_path: Path) -> None:
     async with serve("ingest") as running:
-        said = await post(
+        result = await post(
             running,
             "921",
             item("921", 1),
@@ -314,15 +306,15 @@ async def test_a_batch_with_faults_is_refused_whole_and_every_fault_is_listed_wi
             item("921", 4, method="Canary"),
             status=422,
         )
-        await nothing_taken(running, "921", tmp_path)
-    assert [(one["index"], one["field"], one["code"]) for one in said["faults"]] == [
+        await assert_nothing_stored(running, "921", tmp_path)
+    assert [(error["index"], error["field"], error["code"]) for error in result["faults"]] == [
         (1, "completed_at", "L103"),
         (2, "colour", "L105"),
         (2, "user_idnumber", "L102"),
         (4, "reference", "L106"),
     ]
-    assert all(one["text"] for one in said["faults"])
-    assert "Canary" not in str(said)
+    assert all(error["text"] for error in result["faults"])
+    assert "Canary" not in str(result)
 
 
 async def test_a_batch_with_impossible_dates_is_refused(serve: Serve) -> None:
@@ -338,27 +330,27 @@ async def test_a_batch_with_impossible_dates_is_refused(serve: Serve) -> None:
 
 
 @pytest.mark.parametrize("body", [b"", b"{", b'{"completions": []}', b"[" * 100_000, b"\xff\xfe{"])
-async def test_what_is_no_batch_at_all_is_l005(serve: Serve, body: bytes, tmp_path: Path) -> None:
+async def test_malformed_body_is_l005(serve: Serve, body: bytes, tmp_path: Path) -> None:
     async with serve("ingest") as running:
-        answer = await running.client.post("/v1/trusts/921/completions", content=body)
-        assert (answer.status_code, [one["code"] for one in answer.json()["faults"]]) == (422, ["L005"])
-        await nothing_taken(running, "921", tmp_path)
+        response = await running.client.post("/v1/trusts/921/completions", content=body)
+        assert (response.status_code, [error["code"] for error in response.json()["faults"]]) == (422, ["L005"])
+        await assert_nothing_stored(running, "921", tmp_path)
 
 
-async def test_a_trust_that_is_not_served_is_404_and_a_stranger_is_401(serve: Serve, tmp_path: Path) -> None:
+async def test_unknown_trust_is_404_and_a_bad_token_is_401(serve: Serve, tmp_path: Path) -> None:
     async with serve("ingest") as running:
         assert "trust" in (await post(running, "935", item("935", 1), status=404))["detail"]
         path = "/v1/trusts/921/completions"
         for headers in ({}, {"Authorization": "Bearer wrong"}):
-            answer = await running.stranger.post(path, json={"completions": [item("921", 1)]}, headers=headers)
-            assert answer.status_code == 401
-        await nothing_taken(running, "921", tmp_path)
+            response = await running.anonymous.post(path, json={"completions": [item("921", 1)]}, headers=headers)
+            assert response.status_code == 401
+        await assert_nothing_stored(running, "921", tmp_path)
 
 
-async def endless(read: list[int]) -> AsyncIterator[bytes]:
+async def oversized_body(chunk_sizes: list[int]) -> AsyncIterator[bytes]:
     """Yield a body ten times the size limit, with no declared length."""
     for _ in range(10 * MAX_BODY_BYTES // 65536):
-        read.append(65536)
+        chunk_sizes.append(65536)
         yield b" " * 65536
 
 
@@ -367,48 +359,44 @@ async def test_too_large_a_request_is_413_before_it_is_read_to_its_end(serve: Se
         items = [item("921", number) for number in range(MAX_BATCH_RECORDS + 1)]
         assert str(MAX_BATCH_RECORDS) in (await post(running, "921", *items, status=413))["detail"]
         path = "/v1/trusts/921/completions"
-        whole = await running.client.post(path, content=b" " * (MAX_BODY_BYTES + 1))
-        assert whole.status_code == 413
+        oversized = await running.client.post(path, content=b" " * (MAX_BODY_BYTES + 1))
+        assert oversized.status_code == 413
         padded = msgspec.json.encode({"completions": [item("921", 1)]}).ljust(MAX_BODY_BYTES)
-        await nothing_taken(running, "921", tmp_path)
+        await assert_nothing_stored(running, "921", tmp_path)
         assert (await running.client.post(path, content=padded)).status_code == 202
-        read: list[int] = []
-        answer = await running.client.post(path, content=endless(read))
-        assert answer.status_code == 413
-        assert sum(read) < 2 * MAX_BODY_BYTES
+        chunk_sizes: list[int] = []
+        response = await running.client.post(path, content=oversized_body(chunk_sizes))
+        assert response.status_code == 413
+        assert sum(chunk_sizes) < 2 * MAX_BODY_BYTES
 
 
 # --- crashes and outages ----------------------------------------------------------------------------------------
 
 
-async def test_while_the_database_is_away_nothing_is_taken_and_the_sender_is_told_to_try_again(
-    serve: Serve, database: str, tmp_path: Path
-) -> None:
-    async with Network(database) as network, serve("ingest", database=network.url) as running:
+async def test_database_outage_returns_503_and_stores_nothing(serve: Serve, database: str, tmp_path: Path) -> None:
+    async with FaultyNetwork(database) as network, serve("ingest", database=network.url) as running:
         await network.cut()
-        said = await post(running, "923", item("923", 1), status=503)
-        assert "Try again" in said["detail"]
-        assert archived(tmp_path) == []
+        result = await post(running, "923", item("923", 1), status=503)
+        assert "Try again" in result["detail"]
+        assert archived_names(tmp_path) == []
         assert (await running.client.get(f"/v1/trusts/923/receipts/{'0' * 32}")).status_code == 503
-        network.mend()
+        network.restore()
         await running.wait_for_json("/health/ready", lambda body: not body["waiting"])
-        said = await post(running, "923", item("923", 1))
-        assert (await get(running, said["status_url"]))["records"] == 1
+        result = await post(running, "923", item("923", 1))
+        assert (await get(running, result["status_url"]))["records"] == 1
 
 
-async def test_while_the_broker_is_away_a_batch_is_taken_all_the_same(
-    serve: Serve, rabbitmq_url: str, tmp_path: Path
-) -> None:
-    async with Network(rabbitmq_url) as network, serve("ingest", broker=network.url) as running:
+async def test_batch_is_accepted_during_a_broker_outage(serve: Serve, rabbitmq_url: str, tmp_path: Path) -> None:
+    async with FaultyNetwork(rabbitmq_url) as network, serve("ingest", broker=network.url) as running:
         await network.cut()
         async with asyncio.timeout(TIMEOUT_SECONDS):
-            said = await post(running, "924", item("924", 1))
-        assert len(archived(tmp_path)) == 1
-        network.mend()
-        await running.wait_for_json(said["status_url"], lambda body: body["status"] == "split")
+            result = await post(running, "924", item("924", 1))
+        assert len(archived_names(tmp_path)) == 1
+        network.restore()
+        await running.wait_for_json(result["status_url"], lambda body: body["status"] == "split")
 
 
-async def test_a_batch_that_cannot_be_archived_is_not_taken(serve: Serve, tmp_path: Path) -> None:
+async def test_batch_that_cannot_be_archived_is_rejected(serve: Serve, tmp_path: Path) -> None:
     (tmp_path / "archive").mkdir()
     (tmp_path / "archive" / "925").write_text("a file where a folder should be")
     async with serve("ingest") as running:
@@ -419,7 +407,7 @@ async def test_a_batch_that_cannot_be_archived_is_not_taken(serve: Serve, tmp_pa
         assert len(await get(running, "/v1/trusts/925/files")) == 1
 
 
-DYING = """
+CRASH_SCRIPT = """
     import asyncio, os, signal, sys
     from pathlib import Path
     from services.ingest.arrival import accept
@@ -452,7 +440,7 @@ DYING = """
 
 @pytest.mark.parametrize(("moment", "vpd"), [("after the archive", "926"), ("before the archive", "927")])
 @pytest.mark.system
-async def test_a_service_killed_before_its_commit_has_taken_nothing_and_takes_it_when_it_is_sent_again(
+async def test_crash_before_commit_stores_nothing_and_a_retry_succeeds(
     serve: Serve,
     rows: Any,
     database: str,
@@ -463,39 +451,35 @@ async def test_a_service_killed_before_its_commit_has_taken_nothing_and_takes_it
     vpd: str,
 ) -> None:
     arguments = (moment, database, passwords["ingest"], rabbitmq_url, str(tmp_path))
-    command = [sys.executable, "-c", textwrap.dedent(DYING), *arguments]
+    command = [sys.executable, "-c", textwrap.dedent(CRASH_SCRIPT), *arguments]
     died = await asyncio.to_thread(subprocess.run, command, timeout=300, check=False, capture_output=True)
     assert died.returncode == -9, died.stderr.decode()
-    assert len(archived(tmp_path)) == (moment == "after the archive")
-    async with bridge(serve, rows, vpd, people=1) as running:
+    assert len(archived_names(tmp_path)) == (moment == "after the archive")
+    async with run_services(serve, rows, vpd, people=1) as running:
         assert await get(running, f"/v1/trusts/{vpd}/files") == []
-        one = item(vpd, 1, expires_on=None)
-        said = await post(running, vpd, one)
-        assert (await adding_up(running, said["status_url"]))["accounted"]["applied"] == 1
-    [name] = archived(tmp_path)
-    assert name.startswith(said["receipt"])
+        completion = item(vpd, 1, expires_on=None)
+        result = await post(running, vpd, completion)
+        assert (await wait_for_outcomes(running, result["status_url"]))["accounted"]["applied"] == 1
+    [name] = archived_names(tmp_path)
+    assert name.startswith(result["receipt"])
 
 
-async def test_a_service_killed_after_its_answer_goes_on_with_what_it_took(
-    serve: Serve, rows: Any, tmp_path: Path
-) -> None:
+async def test_accepted_batch_is_processed_after_a_restart(serve: Serve, rows: Any, tmp_path: Path) -> None:
     async with serve("ingest") as running:
-        said = await post(running, "928", item("928", 1))  # the service stops straight afterwards
-    async with bridge(serve, rows, "928", people=1) as running:
-        assert (await adding_up(running, said["status_url"]))["accounted"]["applied"] == 1
+        result = await post(running, "928", item("928", 1))  # the service stops straight afterwards
+    async with run_services(serve, rows, "928", people=1) as running:
+        assert (await wait_for_outcomes(running, result["status_url"]))["accounted"]["applied"] == 1
 
 
-async def test_the_door_and_the_folder_do_not_take_each_others_files_for_their_own(
-    serve: Serve, rows: Any, tmp_path: Path
-) -> None:
+async def test_folder_file_named_like_a_receipt_does_not_replace_it(serve: Serve, rows: Any, tmp_path: Path) -> None:
     """A file dropped under a receipt's name is read in the native format, and rejected if the receipt came first."""
-    async with bridge(serve, rows, "929", people=1) as running:
-        said = await post(running, "929", item("929", 1))
-        await adding_up(running, said["status_url"])
+    async with run_services(serve, rows, "929", people=1) as running:
+        result = await post(running, "929", item("929", 1))
+        await wait_for_outcomes(running, result["status_url"])
         folder = tmp_path / "929" / "from-lms"
         folder.mkdir(parents=True)
-        (folder / f"api-{said['receipt']}.csv").write_bytes(b"not,ours\n1,2\n")
+        (folder / f"api-{result['receipt']}.csv").write_bytes(b"not,ours\n1,2\n")
         path = "/v1/trusts/929/files"
         files = await running.wait_for_json(path, lambda body: len(body) == 2 and body[0]["status"] != "received")
-        assert [(one["status"], one["code"]) for one in files] == [("quarantined", "L002"), ("complete", "")]
-        assert (await get(running, said["status_url"]))["status"] == "complete"
+        assert [(entry["status"], entry["code"]) for entry in files] == [("quarantined", "L002"), ("complete", "")]
+        assert (await get(running, result["status_url"]))["status"] == "complete"

@@ -16,25 +16,23 @@ COMPLETION = {
 }  # fmt: skip
 
 
-def put(folder: Path, name: str = FULL, content: bytes = FULL_BYTES) -> Path:
+def drop_file(folder: Path, name: str = FULL, content: bytes = FULL_BYTES) -> Path:
     path = folder / "991" / "from-esr" / name
     path.parent.mkdir(parents=True, exist_ok=True)
     path.write_bytes(content)
     return path
 
 
-async def test_a_full_archive_is_told_as_such_and_files_are_taken_once_there_is_room(
-    serve: Serve, tmp_path: Path
-) -> None:
+async def test_full_archive_is_reported_and_recovers_when_space_is_freed(serve: Serve, tmp_path: Path) -> None:
     archive = tmp_path / "archive"
     with full_disk(archive) as free_space:
         async with serve("ingest") as running:
-            put(tmp_path)
-            said = await running.wait_for_json("/health/ready", lambda body: bool(body["waiting"]))
-            assert said["waiting"] == {"door": "STORAGE_UNAVAILABLE"}
+            drop_file(tmp_path)
+            payload = await running.wait_for_json("/health/ready", lambda body: bool(body["waiting"]))
+            assert payload["waiting"] == {"door": "STORAGE_UNAVAILABLE"}
             assert (await running.client.get("/health/ready")).status_code == 503
             assert (await running.client.get("/v1/trusts/991/files")).json() == []
-            assert [one.name for one in archive.rglob("*.part")] == []
+            assert [part.name for part in archive.rglob("*.part")] == []
             refused = await running.client.post("/v1/trusts/991/completions", json={"completions": [COMPLETION]})
             assert (refused.status_code, refused.json()["detail"][:16]) == (503, "the disk is full")
             free_space()
@@ -42,34 +40,34 @@ async def test_a_full_archive_is_told_as_such_and_files_are_taken_once_there_is_
             await running.wait_for_json("/health/ready", lambda body: body["waiting"] == {})
 
 
-async def test_a_receipt_tells_what_it_can_when_the_archive_was_lost(serve: Serve, tmp_path: Path) -> None:
+async def test_receipt_keeps_its_totals_when_the_archive_is_lost(serve: Serve, tmp_path: Path) -> None:
     async with serve("ingest") as running:
-        taken = await running.client.post("/v1/trusts/992/completions", json={"completions": [COMPLETION]})
-        receipt = taken.json()["status_url"]
+        response = await running.client.post("/v1/trusts/992/completions", json={"completions": [COMPLETION]})
+        receipt = response.json()["status_url"]
         await running.wait_for_json(receipt, lambda body: body["status"] == "split")
         shutil.rmtree(tmp_path / "archive")
-        said = (await running.client.get(receipt)).json()
-        assert (said["purged"], said["records"], said["completions"]) == (True, 1, [])
+        payload = (await running.client.get(receipt)).json()
+        assert (payload["purged"], payload["records"], payload["completions"]) == (True, 1, [])
 
 
-async def test_a_trust_whose_folder_is_shut_keeps_no_other_from_its_confirmations_and_requests(
-    serve: Serve, tmp_path: Path
-) -> None:
-    shut = tmp_path / "991" / "to-esr"
-    shut.parent.mkdir()
-    shut.write_text("no folder")
+async def test_unwritable_folder_of_one_trust_does_not_block_others(serve: Serve, tmp_path: Path) -> None:
+    blocked = tmp_path / "991" / "to-esr"
+    blocked.parent.mkdir()
+    blocked.write_text("no folder")
     async with serve("ingest") as running:
         for vpd in ("991", "992"):
             inbox = tmp_path / vpd / "from-esr"
             inbox.mkdir(parents=True)
             (inbox / FULL.replace("991", vpd)).write_bytes(b"no file of ESR's")
-            asked = await running.client.post(f"/v1/trusts/{vpd}/snapshot-requests", json={"who": "sam", "why": "test"})
-            assert asked.status_code == 202
+            response = await running.client.post(
+                f"/v1/trusts/{vpd}/snapshot-requests", json={"who": "sam", "why": "test"}
+            )
+            assert response.status_code == 202
         await running.wait_for_json(
             "/health/ready", lambda body: body["waiting"].get("answers") == "STORAGE_UNAVAILABLE"
         )
         await running.wait_for_json("/v1/trusts/992/files", lambda body: body[0]["answered"])
         await running.wait_for_json("/v1/trusts/992/snapshot-requests", lambda body: body[0]["delivered"])
-        shut.unlink()
+        blocked.unlink()
         await running.wait_for_json("/health/ready", lambda body: "answers" not in body["waiting"])
-        assert len(list(shut.glob("*_CTC_*"))) == 1
+        assert len(list(blocked.glob("*_CTC_*"))) == 1

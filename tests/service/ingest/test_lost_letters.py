@@ -67,12 +67,12 @@ async def read_letters(trust: Trust):
 
 async def republish(trust: Trust):
     await trust.bridge.components["ingest"].retelling.request(VPD, "test", "the broker was emptied")
-    return await trust.night()
+    return await trust.run_night()
 
 
 async def test_every_dead_lettered_line_gets_its_dead_letter_back(trust: Trust) -> None:
     with losing_dead_letters(trust) as lost:
-        report = await trust.night()
+        report = await trust.run_night()
     assert (report["files"][0]["accounted"]["dead_lettered"], await read_letters(trust)) == (4, [])
 
     report = await republish(trust)
@@ -93,13 +93,13 @@ async def test_every_dead_lettered_line_gets_its_dead_letter_back(trust: Trust) 
 
 
 async def test_dead_letters_that_were_not_lost_stay_as_they_are(trust: Trust) -> None:
-    await trust.night()
+    await trust.run_night()
     discarded, corrected, *_ = await read_letters(trust)
     operator = DeadLetterCommands(trust.bridge.components["console"].work, "test")
     await operator.discard(VPD, discarded.id, "a test record")
     await operator.edit(VPD, corrected.id, {"date_of_birth": "1970-01-01"}, "typing error")
     await operator.replay(VPD, corrected.id, "corrected")
-    await trust.night()
+    await trust.run_night()
     before = await read_letters(trust)
     assert [row.state for row in before] == ["discarded", "resolved", "open", "open"]
 

@@ -27,34 +27,34 @@ from tests.service.console.web.rig import NOON
 async def work(
     module_database: str, passwords: Mapping[str, str]
 ) -> AsyncIterator[tuple[UnitOfWorkFactory, list[Message]]]:
-    engine, told = make_engine(as_role(module_database, "ingest", passwords["ingest"]), name="test", pool=6), []
-    broker = MemoryBroker(tap=told.append)
+    engine, published = make_engine(as_role(module_database, "ingest", passwords["ingest"]), name="test", pool=6), []
+    broker = MemoryBroker(tap=published.append)
     await broker.start()
-    yield UnitOfWorkFactory("ingest", engine, broker, FixedClock(NOON)), told
+    yield UnitOfWorkFactory("ingest", engine, broker, FixedClock(NOON)), published
     await engine.dispose()
 
 
-async def test_competencies_are_told_by_name_without_the_place_for_evidence(
+async def test_competencies_are_listed_except_the_evidence_competency(
     work: tuple[UnitOfWorkFactory, list[Message]], tmp_path: Path
 ) -> None:
     site = SandboxMoodle(tmp_path / "moodle.sqlite")
     framework, other = (site.competencies.add_framework(name) for name in ("OURS", "OTHERS"))
-    for place, name in ((framework, "FIRE"), (framework, "PRIOR"), (other, "ELSE")):
-        site.competencies.add(place, name)
+    for framework_id, name in ((framework, "FIRE"), (framework, "PRIOR"), (other, "ELSE")):
+        site.competencies.add(framework_id, name)
     (tmp_path / "token").write_text(TOKEN)
     lms: dict[str, Any] = {
         "driver": "moodle-rest", "url": "https://moodle.example", "token_file": str(tmp_path / "token"),
         "moodle": {"framework": framework, "evidence_competency": "PRIOR", "known_user": "x"},
     }  # fmt: skip
     trust, seconds = TrustConfig.model_validate({"vpd": "999", "lms": lms}), [0.0]
-    way = httpx2.ASGITransport(create_app(site))
+    transport = httpx2.ASGITransport(create_app(site))
     reader = FeedPoller(
         work[0],
         [trust],
         lambda *_: tmp_path,
         Moodle.feeds[1],
         pace=PollSettings(clock=lambda: seconds[0]),
-        transport=way,
+        transport=transport,
     )
 
     async def listed() -> list[list[str]]:
@@ -62,9 +62,11 @@ async def test_competencies_are_told_by_name_without_the_place_for_evidence(
         while await reader.run():
             pass
         assert reader.get_waiting() == {}
-        said = [events.decode(one.type, one.body) for one in work[1]]
+        decoded = [events.decode(message.type, message.body) for message in work[1]]
         return [
-            [two.idnumber for two in one.certifications] for one in said if isinstance(one, events.CertificationsListed)
+            [certification.idnumber for certification in event.certifications]
+            for event in decoded
+            if isinstance(event, events.CertificationsListed)
         ]
 
     assert await listed() == [["FIRE"]]

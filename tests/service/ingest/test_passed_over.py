@@ -3,16 +3,16 @@
 from pathlib import Path
 
 from tests.service.conftest import Serve
-from tests.service.ingest.test_disks import FULL, put
+from tests.service.ingest.test_disks import FULL, drop_file
 
 NAMES = (".hidden.DAT", f"{FULL}.filepart", f"{FULL}.PART", "a.crdownload", "a.tmp", "Thumbs.db", "desktop.ini", "~$a")
 LAST = "~~.txt"
 """Sorts after the other names, so they have all been scanned by the time it is picked up."""
 
 
-async def test_uploads_on_their_way_and_what_windows_leaves_are_passed_over(serve: Serve, tmp_path: Path) -> None:
+async def test_partial_uploads_and_windows_files_are_ignored(serve: Serve, tmp_path: Path) -> None:
     async with serve("ingest") as running:
         for name in (*NAMES, LAST, FULL):
-            put(tmp_path, name)
-        said = await running.wait_for_json("/v1/trusts/991/files", lambda body: len(body) > 1)
-        assert {one["name"] for one in said} == {FULL, LAST}
+            drop_file(tmp_path, name)
+        files = await running.wait_for_json("/v1/trusts/991/files", lambda body: len(body) > 1)
+        assert {file["name"] for file in files} == {FULL, LAST}

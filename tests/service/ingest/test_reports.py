@@ -37,7 +37,7 @@ FERN: Final = "999-1,FIRE,Certified,3 Mar 2026,3 Mar 2027"
 ROWAN: Final = "999-2,FIRE,Assigned,,"
 
 
-class Broker(MemoryBroker):
+class RecordingBroker(MemoryBroker):
     """A broker that records the messages it confirms."""
 
     durable = True
@@ -50,38 +50,38 @@ class Broker(MemoryBroker):
         self.fails = False
 
     async def publish(self, messages: Sequence[Message]) -> None:
-        told = [one for one in messages if one.exchange == LMS]
-        if told and self.fails:
+        published = [message for message in messages if message.exchange == LMS]
+        if published and self.fails:
             raise BrokerRefusedError("a queue is full")
-        self.records += told
-        self.letters += [one for one in messages if one.exchange == DEAD]
-        self.events += [one for one in messages if one.exchange == EVENTS]
+        self.records += published
+        self.letters += [message for message in messages if message.exchange == DEAD]
+        self.events += [message for message in messages if message.exchange == EVENTS]
 
     def take(self) -> list[Message]:
         """Return and clear the records published since the last call."""
-        taken, self.records = self.records, []
-        return taken
+        messages, self.records = self.records, []
+        return messages
 
 
-class Ingest:
+class ReportRig:
     """The splitter of one trust's reports."""
 
     def __init__(self, work: UnitOfWorkFactory, folder: Path) -> None:
         self.work = work
-        self.broker = Broker()
+        self.broker = RecordingBroker()
         work.outbox._broker = self.broker
         self._folder = folder
         self._number = 0
         self.sources = {(vpd, "lms"): LmsFileSource(CURRENT, vpd, {"history*": HISTORY}) for vpd in ("999", "998")}
 
-    async def come(self, *rows: str, name: str = "report", vpd: str = "999", heading: str = HEADING) -> str:
+    async def add_report(self, *rows: str, name: str = "report", vpd: str = "999", heading: str = HEADING) -> str:
         """Write a report, admit it as the validator would, and return its name."""
         name = f"{name}-{self._number + 1}.csv"
         (self._folder / name).write_text("\n".join((heading, *rows)), encoding="utf-8")
-        await self.let_in(name, vpd)
+        await self.admit(name, vpd)
         return name
 
-    async def let_in(self, name: str, vpd: str = "999") -> None:
+    async def admit(self, name: str, vpd: str = "999") -> None:
         """Admit an existing file as the validator would."""
         self._number += 1
         path = self._folder / name
@@ -105,37 +105,39 @@ class Ingest:
         """Restart splitting, as happens after the broker has lost its messages."""
         await FileSplitter(self.work, self.broker, self.sources, lambda _, name: self._folder / name, 60.0).start_over()
 
-    async def night(self, *rows: str, name: str = "report", vpd: str = "999") -> list[dict[str, str]]:
+    async def process_report(self, *rows: str, name: str = "report", vpd: str = "999") -> list[dict[str, str]]:
         """Add and split a report, and return the published rows."""
-        await self.come(*rows, name=name, vpd=vpd)
+        await self.add_report(*rows, name=name, vpd=vpd)
         await self.split()
-        return [msgspec.json.decode(one.body, type=dict[str, str]) for one in self.broker.take()]
+        return [msgspec.json.decode(message.body, type=dict[str, str]) for message in self.broker.take()]
 
     async def file(self, name: str) -> AnyRow:
         async with self.work.engine.connect() as connection:
             return (await connection.execute(select(FILES).where(FILES.c.name == name))).one()
 
-    async def accounted(self) -> None:
+    async def mark_complete(self) -> None:
         """Mark split files complete, as if the consumer had reported every line."""
         async with self.work.engine.begin() as connection:
             await connection.execute(text("UPDATE ingest.files SET status = 'complete' WHERE status = 'split'"))
 
-    async def fates(self, name: str) -> dict[Fate, int]:
-        return {Fate(int(fate)): number for fate, number in (await self.file(name)).fates.items()}
+    async def outcomes(self, name: str) -> dict[Fate, int]:
+        return {Fate(int(outcome)): number for outcome, number in (await self.file(name)).fates.items()}
 
 
 @pytest.fixture
-async def ingest(database: str, passwords: Mapping[str, str], tmp_path: Path) -> AsyncIterator[Ingest]:
+async def ingest(database: str, passwords: Mapping[str, str], tmp_path: Path) -> AsyncIterator[ReportRig]:
     engine = make_engine(as_role(database, "ingest", passwords["ingest"]), name="test")
-    work = UnitOfWorkFactory("ingest", engine, Broker(), FixedClock(datetime.fromisoformat("2026-03-02T06:00")))
+    work = UnitOfWorkFactory(
+        "ingest", engine, RecordingBroker(), FixedClock(datetime.fromisoformat("2026-03-02T06:00"))
+    )
     try:
-        yield Ingest(work, tmp_path)
+        yield ReportRig(work, tmp_path)
     finally:
         await engine.dispose()
 
 
-async def test_the_first_report_tells_of_everybody_also_of_those_who_completed_nothing(ingest: Ingest) -> None:
-    first, second = await ingest.night(FERN, ROWAN)
+async def test_first_report_publishes_all_rows_even_without_completions(ingest: ReportRig) -> None:
+    first, second = await ingest.process_report(FERN, ROWAN)
     assert first == {
         "user_idnumber": "999-1",
         "certification_idnumber": "FIRE",
@@ -149,47 +151,52 @@ async def test_the_first_report_tells_of_everybody_also_of_those_who_completed_n
     }  # fmt: skip
 
 
-async def test_a_report_that_says_the_same_is_accounted_for_and_tells_nothing(ingest: Ingest) -> None:
-    await ingest.night(FERN, ROWAN)
-    name = await ingest.come(ROWAN, FERN)  # in any order
+async def test_unchanged_report_completes_and_publishes_nothing(ingest: ReportRig) -> None:
+    await ingest.process_report(FERN, ROWAN)
+    name = await ingest.add_report(ROWAN, FERN)  # in any order
     await ingest.split()
     assert ingest.broker.take() == []
-    assert await ingest.fates(name) == {Fate.UNCHANGED: 2}
+    assert await ingest.outcomes(name) == {Fate.UNCHANGED: 2}
     assert (await ingest.file(name)).status == "complete"
 
 
-async def test_columns_in_another_order_are_no_change(ingest: Ingest) -> None:
-    await ingest.night(FERN)
-    await ingest.come("3 Mar 2027,3 Mar 2026,Certified,FIRE,999-1", heading=",".join(reversed(HEADING.split(","))))
+async def test_columns_in_another_order_are_no_change(ingest: ReportRig) -> None:
+    await ingest.process_report(FERN)
+    await ingest.add_report(
+        "3 Mar 2027,3 Mar 2026,Certified,FIRE,999-1", heading=",".join(reversed(HEADING.split(",")))
+    )
     await ingest.split()
     assert ingest.broker.take() == []
 
 
-async def test_a_report_that_gets_a_column_which_says_what_was_known_is_no_change(ingest: Ingest) -> None:
-    await ingest.come("999-1,FIRE,3 Mar 2026,3 Mar 2027", heading=HEADING.replace("Status,", ""))
+async def test_new_column_with_known_information_is_not_a_change(ingest: ReportRig) -> None:
+    await ingest.add_report("999-1,FIRE,3 Mar 2026,3 Mar 2027", heading=HEADING.replace("Status,", ""))
     await ingest.split()
     assert len(ingest.broker.take()) == 1
-    assert await ingest.night(FERN) == []
+    assert await ingest.process_report(FERN) == []
 
 
-async def test_a_row_that_changed_and_one_that_is_new_are_told_and_the_rest_is_unchanged(ingest: Ingest) -> None:
-    await ingest.night(FERN, ROWAN)
-    name = await ingest.come(FERN, "999-2,FIRE,Certified,4 Mar 2026,4 Mar 2027", "999-2,BLS,Assigned,,")
+async def test_only_changed_and_new_rows_are_published(ingest: ReportRig) -> None:
+    await ingest.process_report(FERN, ROWAN)
+    name = await ingest.add_report(FERN, "999-2,FIRE,Certified,4 Mar 2026,4 Mar 2027", "999-2,BLS,Assigned,,")
     await ingest.split()
-    told = ingest.broker.take()
-    assert [(one.type, one.line) for one in told] == [("certification.upsert", 3), ("certification.upsert", 4)]
-    assert await ingest.fates(name) == {Fate.UNCHANGED: 1}
+    published = ingest.broker.take()
+    assert [(message.type, message.line) for message in published] == [
+        ("certification.upsert", 3),
+        ("certification.upsert", 4),
+    ]
+    assert await ingest.outcomes(name) == {Fate.UNCHANGED: 1}
     assert (await ingest.file(name)).status == "split"  # the consumer reports the other outcomes
 
 
-async def test_what_changes_back_is_told_too(ingest: Ingest) -> None:
+async def test_row_that_changes_back_is_published(ingest: ReportRig) -> None:
     for row in (ROWAN, "999-2,FIRE,Certified,4 Mar 2026,4 Mar 2027", ROWAN):
-        assert len(await ingest.night(row)) == 1
+        assert len(await ingest.process_report(row)) == 1
 
 
-async def test_who_is_in_the_report_no_more_is_told_of_once_without_a_line(ingest: Ingest) -> None:
-    await ingest.night(FERN, ROWAN)
-    await ingest.come(FERN)
+async def test_removed_row_is_published_once_without_a_line_number(ingest: ReportRig) -> None:
+    await ingest.process_report(FERN, ROWAN)
+    await ingest.add_report(FERN)
     await ingest.split()
     (gone,) = ingest.broker.take()
     assert (gone.line, gone.type, gone.file_no, gone.stream) == (0, "certification.upsert", 2, "lms")
@@ -198,105 +205,107 @@ async def test_who_is_in_the_report_no_more_is_told_of_once_without_a_line(inges
     }  # fmt: skip
     fact = parse_fact(records.decode(gone))
     assert (fact.key, fact.slice, fact.owner, fact.version.order) == ("999-2|FIRE", "", "2", (2, 0))
-    assert await ingest.night(FERN) == []
-    assert [one["status"] for one in await ingest.night(FERN, ROWAN)] == ["assigned"]  # published again on return
+    assert await ingest.process_report(FERN) == []
+    assert [record["status"] for record in await ingest.process_report(FERN, ROWAN)] == [
+        "assigned"
+    ]  # published again on return
 
 
-async def test_an_empty_report_says_that_the_few_there_were_are_gone(ingest: Ingest) -> None:
-    await ingest.night(FERN, ROWAN)
-    assert [one["status"] for one in await ingest.night()] == ["gone", "gone"]
+async def test_empty_report_removes_a_small_number_of_rows(ingest: ReportRig) -> None:
+    await ingest.process_report(FERN, ROWAN)
+    assert [record["status"] for record in await ingest.process_report()] == ["gone", "gone"]
 
 
-async def test_a_report_that_leaves_out_many_is_believed_when_the_next_one_does_so_too(
-    ingest: Ingest, monkeypatch: pytest.MonkeyPatch
+async def test_many_removals_need_confirming_by_the_next_report(
+    ingest: ReportRig, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(report_diff, "MAX_REMOVED_ROWS", 1)
     rows = [f"999-{number},FIRE,Assigned,," for number in range(6)]
-    await ingest.night(*rows)
-    assert await ingest.night(*rows[:3]) == []  # truncated
-    assert await ingest.night(*rows) == []
-    assert await ingest.night(*rows[:3]) == []  # they were present in between
-    gone = await ingest.night(*rows[1:4])
-    assert [(one["user_idnumber"], one["status"]) for one in gone] == [("999-4", "gone"), ("999-5", "gone")]
-    assert await ingest.night(*rows[1:4]) == [gone[0] | {"user_idnumber": "999-0"}]
+    await ingest.process_report(*rows)
+    assert await ingest.process_report(*rows[:3]) == []  # truncated
+    assert await ingest.process_report(*rows) == []
+    assert await ingest.process_report(*rows[:3]) == []  # they were present in between
+    gone = await ingest.process_report(*rows[1:4])
+    assert [(record["user_idnumber"], record["status"]) for record in gone] == [("999-4", "gone"), ("999-5", "gone")]
+    assert await ingest.process_report(*rows[1:4]) == [gone[0] | {"user_idnumber": "999-0"}]
 
 
-async def test_a_row_at_fault_is_a_dead_letter_and_nobody_s_end(ingest: Ingest) -> None:
-    await ingest.night(FERN)
-    name = await ingest.come(FERN.replace("3 Mar 2026", "soon"))
+async def test_invalid_row_is_dead_lettered_not_treated_as_removed(ingest: ReportRig) -> None:
+    await ingest.process_report(FERN)
+    name = await ingest.add_report(FERN.replace("3 Mar 2026", "soon"))
     await ingest.split()
     assert ingest.broker.take() == []
-    assert [(one.code, one.line) for one in ingest.broker.letters] == [("L103", 2)]
-    assert await ingest.fates(name) == {Fate.DEAD_LETTERED: 1}
-    assert await ingest.night(FERN) == []
+    assert [(message.code, message.line) for message in ingest.broker.letters] == [("L103", 2)]
+    assert await ingest.outcomes(name) == {Fate.DEAD_LETTERED: 1}
+    assert await ingest.process_report(FERN) == []
 
 
-async def test_a_report_without_a_status_tells_of_completions_and_ends_nobody_who_has_none(ingest: Ingest) -> None:
+async def test_report_without_status_ignores_rows_with_no_completion(ingest: ReportRig) -> None:
     heading = HEADING.replace("Status,", "")
-    await ingest.come("999-1,FIRE,3 Mar 2026,", heading=heading)
+    await ingest.add_report("999-1,FIRE,3 Mar 2026,", heading=heading)
     await ingest.split()
-    assert [one.line for one in ingest.broker.take()] == [2]
-    name = await ingest.come("999-1,FIRE,,", heading=heading)
+    assert [message.line for message in ingest.broker.take()] == [2]
+    name = await ingest.add_report("999-1,FIRE,,", heading=heading)
     await ingest.split()
     assert ingest.broker.take() == []
-    assert await ingest.fates(name) == {Fate.IGNORED_NOT_USED: 1}
+    assert await ingest.outcomes(name) == {Fate.IGNORED_NOT_USED: 1}
 
 
-async def test_history_is_told_once_and_what_is_left_out_of_it_is_not_gone(ingest: Ingest) -> None:
+async def test_history_is_published_once_and_omissions_are_not_removals(ingest: ReportRig) -> None:
     rows = ["999-1,FIRE,,3 Mar 2025,3 Mar 2026", "999-1,FIRE,,3 Mar 2024,3 Mar 2025"]
-    assert [one["status"] for one in await ingest.night(*rows, name="history")] == ["history"] * 2
-    assert await ingest.night(*rows, name="history") == []
-    assert await ingest.night(name="history") == []
-    other = await ingest.night(*rows, "999-1,FIRE,,3 Mar 2024,10 Mar 2025", name="history")
-    assert [one["expires_on"] for one in other] == ["2025-03-10"]  # one completion, two expiries
+    assert [record["status"] for record in await ingest.process_report(*rows, name="history")] == ["history"] * 2
+    assert await ingest.process_report(*rows, name="history") == []
+    assert await ingest.process_report(name="history") == []
+    other = await ingest.process_report(*rows, "999-1,FIRE,,3 Mar 2024,10 Mar 2025", name="history")
+    assert [record["expires_on"] for record in other] == ["2025-03-10"]  # one completion, two expiries
 
 
-async def test_current_rows_and_history_are_compared_apart_and_so_are_trusts(ingest: Ingest) -> None:
-    await ingest.night(FERN)
-    assert len(await ingest.night("999-1,FIRE,,3 Mar 2026,3 Mar 2027", name="history")) == 1
-    assert len(await ingest.night(FERN.replace("999-", "998-"), vpd="998")) == 1
-    assert await ingest.night(FERN) == []
+async def test_current_rows_history_and_trusts_are_compared_separately(ingest: ReportRig) -> None:
+    await ingest.process_report(FERN)
+    assert len(await ingest.process_report("999-1,FIRE,,3 Mar 2026,3 Mar 2027", name="history")) == 1
+    assert len(await ingest.process_report(FERN.replace("999-", "998-"), vpd="998")) == 1
+    assert await ingest.process_report(FERN) == []
 
 
-async def test_two_rows_of_one_certification_in_a_file_are_both_told_the_later_last(ingest: Ingest) -> None:
+async def test_two_rows_of_one_certification_are_published_in_file_order(ingest: ReportRig) -> None:
     other = FERN.replace("3 Mar 2026", "4 Mar 2026")
-    await ingest.night(FERN)
-    told = await ingest.night(other, FERN)
-    assert [one["completed_at"][:10] for one in told] == ["2026-03-04", "2026-03-03"]
+    await ingest.process_report(FERN)
+    published = await ingest.process_report(other, FERN)
+    assert [record["completed_at"][:10] for record in published] == ["2026-03-04", "2026-03-03"]
 
 
-async def test_what_was_not_confirmed_is_told_by_the_next_attempt(ingest: Ingest) -> None:
-    await ingest.night(FERN)
-    await ingest.come(FERN, ROWAN)
+async def test_unconfirmed_rows_are_published_by_the_next_attempt(ingest: ReportRig) -> None:
+    await ingest.process_report(FERN)
+    await ingest.add_report(FERN, ROWAN)
     ingest.broker.fails = True
     with pytest.raises(BrokerRefusedError):
         await ingest.split()
     ingest.broker.fails = False
     await ingest.split()
-    assert [one.line for one in ingest.broker.take()] == [3]
+    assert [message.line for message in ingest.broker.take()] == [3]
 
 
-async def test_a_file_that_is_sent_again_because_the_broker_forgot_it_sends_the_same_messages(ingest: Ingest) -> None:
-    await ingest.night(FERN)
-    await ingest.accounted()
-    name = await ingest.come(FERN, ROWAN)
+async def test_resend_after_broker_loss_publishes_the_same_messages(ingest: ReportRig) -> None:
+    await ingest.process_report(FERN)
+    await ingest.mark_complete()
+    name = await ingest.add_report(FERN, ROWAN)
     await ingest.split()
     first = ingest.broker.take()
     await ingest.start_over()
     await ingest.split()
-    assert [one.message_id for one in ingest.broker.take()] == [one.message_id for one in first]
+    assert [message.message_id for message in ingest.broker.take()] == [message.message_id for message in first]
     assert len(first) == 1
-    assert await ingest.fates(name) == {Fate.UNCHANGED: 1}
+    assert await ingest.outcomes(name) == {Fate.UNCHANGED: 1}
 
 
-async def test_a_row_with_a_name_too_long_to_be_kept_is_told_each_time(ingest: Ingest) -> None:
+async def test_row_with_a_key_too_long_to_store_is_always_published(ingest: ReportRig) -> None:
     short, long = (f"999-{'й' * size},{'щ' * 250},Assigned,," for size in (240, 251))
-    odd = long.replace("й", "\U00010330").replace("щ", "\U00010331")
-    assert [len(await ingest.night(short)) for _ in range(2)] == [1, 0]
-    assert [len(await ingest.night(short, odd)) for _ in range(2)] == [1, 1]
+    too_long = long.replace("й", "\U00010330").replace("щ", "\U00010331")
+    assert [len(await ingest.process_report(short)) for _ in range(2)] == [1, 0]
+    assert [len(await ingest.process_report(short, too_long)) for _ in range(2)] == [1, 1]
 
 
-async def test_reports_that_lie_side_by_side_are_taken_in_the_order_they_were_written(ingest: Ingest) -> None:
+async def test_reports_found_together_are_ordered_by_modification_time(ingest: ReportRig) -> None:
     async with ingest.work.engine.begin() as connection:
         for name, mtime in (("A", 3), ("B", 1), ("C", 2)):
             arrival = store.Arrival("999", name, name, "lms", 1, mtime)
@@ -304,7 +313,7 @@ async def test_reports_that_lie_side_by_side_are_taken_in_the_order_they_were_wr
         assert [row.name for row in await store.list_unchecked(connection, ["999"])] == ["B", "C", "A"]
 
 
-async def test_years_in_totara_are_told_state_by_state_and_each_once(ingest: Ingest, tmp_path: Path) -> None:
+async def test_each_totara_state_over_several_years_is_published_once(ingest: ReportRig, tmp_path: Path) -> None:
     clock = FixedClock(datetime(2026, 6, 1, 9, tzinfo=LONDON))
     site = SandboxTotara(tmp_path / "totara.sqlite", clock=lambda: clock.now().timestamp())
     site.add_user(username="amy", idnumber="999-1")
@@ -317,10 +326,10 @@ async def test_years_in_totara_are_told_state_by_state_and_each_once(ingest: Ing
         for history in (False, True):
             name = f"{'history' if history else 'report'}-{day}.csv"
             if site.write_certification_report(tmp_path / name, history=history):
-                await ingest.let_in(name)
+                await ingest.admit(name)
         await ingest.split()
-        told = [msgspec.json.decode(one.body, type=dict[str, str]) for one in ingest.broker.take()]
-        return sorted((one["status"], one.get("completed_at", "")[:10]) for one in told)
+        published = [msgspec.json.decode(message.body, type=dict[str, str]) for message in ingest.broker.take()]
+        return sorted((record["status"], record.get("completed_at", "")[:10]) for record in published)
 
     def upload(day: str, due: str = "") -> None:
         text = f"username,certificationshortname,certificationidnumber,completiondate,duedate\namy,,FIRE,{day},{due}\n"
@@ -346,21 +355,21 @@ async def test_years_in_totara_are_told_state_by_state_and_each_once(ingest: Ing
 
 
 @pytest.mark.system
-async def test_a_report_of_110000_rows_that_says_the_same_publishes_no_message(ingest: Ingest) -> None:
+async def test_unchanged_report_of_110000_rows_publishes_nothing(ingest: ReportRig) -> None:
     rows = [
         f"999-{person},CERT{number:02d},Certified,3 Mar 2026,3 Mar 2027"
         for person in range(10_000)
         for number in range(11)
     ]
-    first = await ingest.come(*rows)
+    first = await ingest.add_report(*rows)
     while (await ingest.file(first)).status != "split":
         await ingest.split()
         async with ingest.work.engine.begin() as connection:  # as if the consumer had reported outcomes
             await connection.execute(text("UPDATE ingest.files SET fates = jsonb_build_object('16', position)"))
     assert len(ingest.broker.take()) == 110_000
-    name = await ingest.come(*rows)
+    name = await ingest.add_report(*rows)
     await ingest.split()
     assert ingest.broker.take() == []
-    assert await ingest.fates(name) == {Fate.UNCHANGED: 110_000}
+    assert await ingest.outcomes(name) == {Fate.UNCHANGED: 110_000}
     assert (await ingest.file(name)).status == "complete"
     assert len(rows) > 100 * CHUNK_RECORDS

@@ -8,14 +8,16 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.ingest.checking import roster
 from shared.db.engine import make_engine
-from tests.service.plans import most_rows, never_analysed
+from tests.service.plans import disable_autovacuum, max_rows_read
 
-MANY = 3_000
+PEOPLE_COUNT = 3_000
 VPD = "999"
 
 PEOPLE = "SELECT CAST(n AS text) AS person_id FROM generate_series(1, :many) n"
-HELD = f"INSERT INTO ingest.roster (vpd, person_id, file, file_no) SELECT :vpd, person_id, 'A', 1 FROM ({PEOPLE}) p"
-SAID = (
+INSERT_ROSTER = (
+    f"INSERT INTO ingest.roster (vpd, person_id, file, file_no) SELECT :vpd, person_id, 'A', 1 FROM ({PEOPLE}) p"
+)
+INSERT_MENTIONS = (
     f"INSERT INTO ingest.mentions (vpd, sha256, person_id, gone) SELECT :vpd, 'b', person_id, :gone FROM ({PEOPLE}) p"
 )
 
@@ -25,8 +27,8 @@ async def ingest(database: str) -> AsyncIterator[AsyncConnection]:
     """A connection whose tables have been emptied, as they are in production after each file is admitted."""
     engine = make_engine(database, name="test")
     async with engine.begin() as connection:
-        await never_analysed(connection, "ingest.mentions", "ingest.roster")
-        await connection.execute(text(SAID), {"vpd": VPD, "many": MANY, "gone": False})
+        await disable_autovacuum(connection, "ingest.mentions", "ingest.roster")
+        await connection.execute(text(INSERT_MENTIONS), {"vpd": VPD, "many": PEOPLE_COUNT, "gone": False})
     async with engine.begin() as connection:
         await connection.execute(text("DELETE FROM ingest.mentions"))
     async with engine.begin() as connection:
@@ -38,11 +40,11 @@ async def ingest(database: str) -> AsyncIterator[AsyncConnection]:
 
 @pytest.mark.parametrize("gone", [True, False])
 async def test_each_person_is_looked_up_once(ingest: AsyncConnection, gone: bool) -> None:
-    said: Mapping[str, object] = {"vpd": VPD, "many": MANY, "gone": gone}
-    for statement in (HELD, SAID):
-        await ingest.execute(text(statement), said)
+    params: Mapping[str, object] = {"vpd": VPD, "many": PEOPLE_COUNT, "gone": gone}
+    for statement in (INSERT_ROSTER, INSERT_MENTIONS):
+        await ingest.execute(text(statement), params)
     absence = await roster.count_absent(ingest, VPD, "b")
-    assert (absence.absent, absence.total) == (MANY * gone, MANY)
+    assert (absence.absent, absence.total) == (PEOPLE_COUNT * gone, PEOPLE_COUNT)
     for statement in (roster._ABSENCE, roster._REMOVE):
-        assert await most_rows(ingest, statement, {"vpd": VPD, "sha256": "b"}) <= MANY
-    assert (await roster.count_absent(ingest, VPD, "b")).total == MANY * (not gone)
+        assert await max_rows_read(ingest, statement, {"vpd": VPD, "sha256": "b"}) <= PEOPLE_COUNT
+    assert (await roster.count_absent(ingest, VPD, "b")).total == PEOPLE_COUNT * (not gone)

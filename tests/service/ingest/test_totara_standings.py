@@ -19,15 +19,15 @@ from shared.config import TrustConfig
 from shared.events import CertificationsListed, decode
 from shared.lms.products.totara.product import Totara
 from shared.network.transport.poller import PollSettings
-from tests.service.ingest.test_reports import Ingest, ingest
+from tests.service.ingest.test_reports import ReportRig, ingest
 
 __all__ = ["ingest"]
 
 
-class Site:
+class TotaraRig:
     """A Totara site with users, and a poller for it."""
 
-    def __init__(self, rig: Ingest, folder: Path) -> None:
+    def __init__(self, rig: ReportRig, folder: Path) -> None:
         self.rig = rig
         self.clock = rig.work.clock
         assert isinstance(self.clock, FixedClock)
@@ -46,7 +46,7 @@ class Site:
         self.archive = folder / "archive"
         self.archive.mkdir()
 
-    async def told(self) -> list[tuple[str, str, str]]:
+    async def poll(self) -> list[tuple[str, str, str]]:
         """Poll the site and return the rows that are published as a result."""
         transport = httpx2.ASGITransport(create_app(self.totara))
         reader = FeedPoller(
@@ -65,54 +65,56 @@ class Site:
             await connection.execute(delete(FILES).where(FILES.c.status == "received"))
         for row in rows:
             (self.rig._folder / row.name).write_bytes((self.archive / row.sha256).read_bytes())
-            await self.rig.let_in(row.name)
+            await self.rig.admit(row.name)
             await self.rig.split()
-        said = [msgspec.json.decode(one.body, type=dict[str, str]) for one in self.rig.broker.take()]
-        return sorted((one["user_idnumber"], one["status"], one.get("completed_at", "")[:10]) for one in said)
+        records = [msgspec.json.decode(message.body, type=dict[str, str]) for message in self.rig.broker.take()]
+        return sorted(
+            (record["user_idnumber"], record["status"], record.get("completed_at", "")[:10]) for record in records
+        )
 
 
 @pytest.fixture
-def site(ingest: Ingest, tmp_path: Path) -> Site:
-    return Site(ingest, tmp_path)
+def site(ingest: ReportRig, tmp_path: Path) -> TotaraRig:
+    return TotaraRig(ingest, tmp_path)
 
 
-async def test_everything_is_told_once_and_then_what_changes(site: Site) -> None:
+async def test_first_poll_publishes_everything_then_only_changes(site: TotaraRig) -> None:
     for user in ("u1", "u2", "other"):
         site.totara.assign(user, "FIRE")
     site.totara.learner_completes("u1", "FIRE")
     first = [("999-1", "certified", "2026-03-02"), ("999-2", "assigned", "")]
-    assert await site.told() == first
-    assert await site.told() == []
+    assert await site.poll() == first
+    assert await site.poll() == []
     site.clock.set(site.clock.now() + timedelta(days=340))
     site.totara.cron()
-    assert await site.told() == [("999-1", "history", "2026-03-02"), ("999-1", "window-open", "2026-03-02")]
+    assert await site.poll() == [("999-1", "history", "2026-03-02"), ("999-1", "window-open", "2026-03-02")]
     site.totara.unassign("u2", "FIRE")
-    assert await site.told() == [("999-2", "gone", "")]
+    assert await site.poll() == [("999-2", "gone", "")]
 
 
-async def test_a_site_that_does_not_know_the_cursor_tells_everything_and_shows_who_is_gone(site: Site) -> None:
+async def test_unknown_cursor_causes_a_full_read_that_finds_removals(site: TotaraRig) -> None:
     for user in ("u1", "u2"):
         site.totara.assign(user, "FIRE")
-    assert len(await site.told()) == 2
+    assert len(await site.poll()) == 2
     site.totara.unassign("u2", "FIRE")
     plugin = SandboxPlugin(site.totara._path, site.totara.settings, site.totara._now)
     site.totara._engine._resolvers |= plugin.resolvers  # as after the site's database was restored
-    assert await site.told() == [("999-2", "gone", "")]
+    assert await site.poll() == [("999-2", "gone", "")]
 
 
-async def test_the_certifications_of_the_site_are_told_when_they_change(site: Site) -> None:
+async def test_certification_list_is_published_when_it_changes(site: TotaraRig) -> None:
     async def listed() -> list[tuple[int, list[str]]]:
-        said = [decode(one.type, one.body) for one in site.rig.broker.events]
+        decoded = [decode(message.type, message.body) for message in site.rig.broker.events]
         site.rig.broker.events.clear()
         return [
-            (one.number, [each.idnumber for each in one.certifications])
-            for one in said
-            if isinstance(one, CertificationsListed)
+            (event.number, [certification.idnumber for certification in event.certifications])
+            for event in decoded
+            if isinstance(event, CertificationsListed)
         ]
 
-    await site.told()
+    await site.poll()
     assert await listed() == [(1, ["FIRE"])]
     site.totara.add_certification("MOVING")
-    await site.told()
-    await site.told()
+    await site.poll()
+    await site.poll()
     assert await listed() == [(2, ["FIRE", "MOVING"])]

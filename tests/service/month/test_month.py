@@ -13,8 +13,8 @@ from pathlib import Path
 
 import pytest
 
-from tests.service.month.audit import faults_of_books, faults_of_files
-from tests.service.month.world import FIRST_DAY, World
+from tests.service.month.audit import check_consistency, check_sent_files
+from tests.service.month.world import FIRST_DAY, Simulation
 
 TRUSTS = int(os.environ.get("ESRBRIDGE_TEST_TRUSTS", "2"))
 DAYS = int(os.environ.get("ESRBRIDGE_TEST_DAYS", "6"))
@@ -26,30 +26,30 @@ CALM_DAYS = 9
 SETTINGS = {"completions": {"answer_days": 1, "resend_after_days": 1, "resends": 2, "rows_per_file": 7}}
 
 
-async def test_a_month_of_mishaps_ends_with_every_item_settled_and_both_books_equal(
+async def test_month_of_faults_ends_with_all_items_final_and_consistent(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    world = World(tmp_path, TRUSTS, PEOPLE, SEED)
+    world = Simulation(tmp_path, TRUSTS, PEOPLE, SEED)
     world.configure(SETTINGS)
     try:
-        with world.deaths.among_us(monkeypatch):
-            await _live(world)
+        with world.crashes.installed(monkeypatch):
+            await _simulate(world)
     finally:
         await world.close()
-    happened = Counter(one.split()[0] for trust in world.trusts for one in trust.post.injected_faults)
-    deaths = Counter(world.deaths.struck)
-    print(f"{TRUSTS} trusts, {DAYS} rough days: {dict(happened)}; deaths: {dict(deaths)}")  # noqa: T201 - summary of a long run
-    assert happened
-    assert deaths
+    injected = Counter(fault.split()[0] for trust in world.trusts for fault in trust.transport.injected_faults)
+    crashes = Counter(world.crashes.crashed_at)
+    print(f"{TRUSTS} trusts, {DAYS} rough days: {dict(injected)}; deaths: {dict(crashes)}")  # noqa: T201 - summary of a long run
+    assert injected
+    assert crashes
 
 
-async def _live(world: World) -> None:
+async def _simulate(world: Simulation) -> None:
     for number in range(DAYS + CALM_DAYS):
-        rough = number < DAYS
-        world.rough(rough)
-        await world.day(FIRST_DAY + timedelta(days=number), learning=rough)
+        with_faults = number < DAYS
+        world.set_faults(with_faults)
+        await world.simulate_day(FIRST_DAY + timedelta(days=number), learning=with_faults)
         for trust in world.trusts:
-            assert faults_of_files(trust) == []
+            assert check_sent_files(trust) == []
     bridge = await world.open()
     for trust in world.trusts:
-        assert await faults_of_books(bridge, trust) == [], trust.post.injected_faults
+        assert await check_consistency(bridge, trust) == [], trust.transport.injected_faults

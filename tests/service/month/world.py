@@ -36,39 +36,46 @@ from shared.messaging.message import Message
 FIRST_DAY: Final = date(2026, 10, 12)
 """The clocks go back on 25 October: the month has a day of 25 hours."""
 
-SPANS: Final = {"commit": 600, "publish": 100, "published": 100, "ack": 100, "file": 12, "file stands": 12}
+MAX_POINTS_BETWEEN_CRASHES: Final = {
+    "commit": 600,
+    "publish": 100,
+    "published": 100,
+    "ack": 100,
+    "file": 12,
+    "file stands": 12,
+}
 """For each kind of crash point, the most that are passed before the next crash, per two trusts."""
 
 
-class Death(BaseException):
+class SimulatedCrash(BaseException):
     """A simulated crash of the process."""
 
 
-class Deaths:
+class CrashInjector:
     """Raises crashes at random points: around commits, publishes, acknowledgements and file writes."""
 
-    def __init__(self, dice: Random, trusts: int) -> None:
-        self._dice = dice
-        self._rarer = max(1, trusts // 2)
+    def __init__(self, rng: Random, trusts: int) -> None:
+        self._rng = rng
+        self._scale = max(1, trusts // 2)
         self._kind = ""
-        self._left = 0
-        self.struck: list[str] = []
-        self.on = False
+        self._remaining = 0
+        self.crashed_at: list[str] = []
+        self.enabled = False
 
     def reach(self, kind: str) -> None:
         """Pass a crash point, raising ``SimulatedCrash`` if it is the chosen one."""
-        if not self.on:
+        if not self.enabled:
             return
-        if self._left == 0:
-            self._kind = self._dice.choice(list(SPANS))
-            self._left = self._dice.randint(1, SPANS[self._kind] * self._rarer)
-        self._left -= kind == self._kind
-        if self._left == 0:
-            self.struck.append(kind)
-            raise Death
+        if self._remaining == 0:
+            self._kind = self._rng.choice(list(MAX_POINTS_BETWEEN_CRASHES))
+            self._remaining = self._rng.randint(1, MAX_POINTS_BETWEEN_CRASHES[self._kind] * self._scale)
+        self._remaining -= kind == self._kind
+        if self._remaining == 0:
+            self.crashed_at.append(kind)
+            raise SimulatedCrash
 
     @contextmanager
-    def among_us(self, monkeypatch: pytest.MonkeyPatch) -> Iterator[None]:
+    def installed(self, monkeypatch: pytest.MonkeyPatch) -> Iterator[None]:
         """Patch the crash points into the broker, the database and file writing."""
         publish, ack, put = MemoryBroker.publish, MemorySubscription.ack, shared.common.atomic_files.stream_atomically
 
@@ -77,9 +84,9 @@ class Deaths:
             await publish(broker, messages)
             self.reach("published")
 
-        async def fatal_ack(held: MemorySubscription) -> None:
+        async def fatal_ack(subscription: MemorySubscription) -> None:
             self.reach("ack")
-            await ack(held)
+            await ack(subscription)
 
         def fatal_put(path: Path, write: object) -> None:
             self.reach("file")
@@ -101,7 +108,7 @@ class Deaths:
 
 
 @dataclass(frozen=True, slots=True)
-class Learnt:
+class LmsCompletion:
     """A completion in the LMS, as last exported."""
 
     person: str
@@ -124,18 +131,18 @@ class Learnt:
 
 
 @dataclass(slots=True)
-class Trust:
+class SimulatedTrust:
     """One trust: its ESR, its transport and the completions in its LMS."""
 
     vpd: str
     esr: SandboxEsr
-    post: UnreliableTransport
-    learnt: dict[str, Learnt] = field(default_factory=dict)
+    transport: UnreliableTransport
+    completions: dict[str, LmsCompletion] = field(default_factory=dict)
     exports: int = 0
-    sent_again: set[str] = field(default_factory=set)
+    resent: set[str] = field(default_factory=set)
     """References that the operator has resent."""
 
-    def export(self, folder: Path, rows: Sequence[Learnt]) -> None:
+    def export(self, folder: Path, rows: Sequence[LmsCompletion]) -> None:
         """Write a completion file of the LMS."""
         if not rows:
             return
@@ -143,7 +150,7 @@ class Trust:
         text = io.StringIO(newline="")
         writer = csv.DictWriter(text, (*FIELDS, WITHDRAWN), restval="")
         writer.writeheader()
-        writer.writerows(one.row for one in rows)
+        writer.writerows(completion.row for completion in rows)
         inbox = folder / self.vpd / "from-lms"
         inbox.mkdir(parents=True, exist_ok=True)
         part = inbox / ".completions.part"
@@ -151,42 +158,42 @@ class Trust:
         part.rename(inbox / f"completions-{self.exports:04d}.csv")
 
 
-class World:
+class Simulation:
     """The whole simulation. ``simulate_day`` runs one day; ``set_faults`` turns faults and crashes on or off."""
 
     def __init__(self, folder: Path, trusts: int, people: int, seed: int) -> None:
         self.folder = folder
-        self.dice = Random(seed)
-        self.deaths = Deaths(Random(seed + 1), trusts)
+        self.rng = Random(seed)
+        self.crashes = CrashInjector(Random(seed + 1), trusts)
         self.clock = FixedClock(datetime.combine(FIRST_DAY, time(6), LONDON))
-        self.trusts = [self._trust(str(901 + number), people, seed) for number in range(trusts)]
+        self.trusts = [self._create_trust(str(901 + number), people, seed) for number in range(trusts)]
         self._stack = AsyncExitStack()
         self.bridge: Bridge | None = None
         self.opened = 0
 
-    def _trust(self, vpd: str, people: int, seed: int) -> Trust:
-        there = self.folder / "esr" / vpd
-        esr = SandboxEsr(there / "esr.sqlite", vpd, seed=seed)
+    def _create_trust(self, vpd: str, people: int, seed: int) -> SimulatedTrust:
+        esr_folder = self.folder / "esr" / vpd
+        esr = SandboxEsr(esr_folder / "esr.sqlite", vpd, seed=seed)
         esr.populate(people, FIRST_DAY)
-        esr.write_full(there / "from-esr", FIRST_DAY)
-        here = self.folder / vpd
+        esr.write_full(esr_folder / "from-esr", FIRST_DAY)
+        bridge_folder = self.folder / vpd
         for name in ("from-esr", "from-lms", "to-esr"):
-            (here / name).mkdir(parents=True)
-        return Trust(vpd, esr, UnreliableTransport(here, there, Random(f"{seed} {vpd}")))
+            (bridge_folder / name).mkdir(parents=True)
+        return SimulatedTrust(vpd, esr, UnreliableTransport(bridge_folder, esr_folder, Random(f"{seed} {vpd}")))
 
     def configure(self, settings: Mapping[str, object]) -> None:
         """Write ``bridge.yaml``: the same settings for every trust."""
         trusts = [
-            {"vpd": one.vpd, "mappings": default_mappings(), "lms": {"driver": "files"}, **settings}
-            for one in self.trusts
+            {"vpd": trust.vpd, "mappings": default_mappings(), "lms": {"driver": "files"}, **settings}
+            for trust in self.trusts
         ]
         (self.folder / "bridge.yaml").write_text(yaml.safe_dump({"trusts": trusts}))
 
-    def rough(self, on: bool) -> None:
+    def set_faults(self, enabled: bool) -> None:
         """Turn transport faults and crashes on or off."""
-        self.deaths.on = on
+        self.crashes.enabled = enabled
         for trust in self.trusts:
-            trust.post.fault_rates = FREQUENT_FAULTS if on else NO_FAULTS
+            trust.transport.fault_rates = FREQUENT_FAULTS if enabled else NO_FAULTS
 
     async def open(self) -> Bridge:
         """Return the running bridge, starting one if necessary."""
@@ -203,39 +210,39 @@ class World:
         await self._stack.aclose()
         self._stack = AsyncExitStack()
 
-    async def work(self) -> None:
+    async def run_until_idle(self) -> None:
         """Run the bridge until it is idle, restarting it after each crash."""
         while True:
             try:
                 await (await self.open()).until_idle(at_once=False)
-            except* Death:
-                await self._bury()
+            except* SimulatedCrash:
+                await self._clean_up_crash()
             else:
                 return
 
-    async def _bury(self) -> None:
-        was_on, self.deaths.on = self.deaths.on, False
+    async def _clean_up_crash(self) -> None:
+        was_enabled, self.crashes.enabled = self.crashes.enabled, False
         await self.close()
-        self.deaths.on = was_on
+        self.crashes.enabled = was_enabled
 
-    async def day(self, day: date, *, learning: bool = True) -> None:
+    async def simulate_day(self, day: date, *, learning: bool = True) -> None:
         """Simulate one day, from ESR's early-morning run to the cut-off."""
         for trust in self.trusts:
-            self._esr_by_night(trust, day)
-        await self._at(day, time(7, 5))
-        await self._at(day, time(10, 30))
+            self._run_esr_overnight(trust, day)
+        await self._run_at(day, time(7, 5))
+        await self._run_at(day, time(10, 30))
         if learning:
             for trust in self.trusts:
                 self._learn(trust, day)
-        await self._at(day, time(13))
+        await self._run_at(day, time(13))
         await self._operate()
-        await self._at(day, time(18, 1))
+        await self._run_at(day, time(18, 1))
         for trust in self.trusts:
-            trust.post.transfer(_local(day, time(18, 30)))
+            trust.transport.transfer(_local(day, time(18, 30)))
 
-    async def _at(self, day: date, hour: time) -> None:
+    async def _run_at(self, day: date, hour: time) -> None:
         self.clock.set(datetime.combine(day, hour, LONDON))
-        await self.work()
+        await self.run_until_idle()
 
     async def _operate(self) -> None:
         """Act as the operator: resend each open case once, then abandon it. Retry after a crash."""
@@ -244,53 +251,59 @@ class World:
                 bridge = await self.open()
                 try:
                     await self._operate_for(bridge, trust)
-                except Death:
-                    await self._bury()
+                except SimulatedCrash:
+                    await self._clean_up_crash()
                 else:
                     break
 
-    async def _operate_for(self, bridge: Bridge, trust: Trust) -> None:
+    async def _operate_for(self, bridge: Bridge, trust: SimulatedTrust) -> None:
         async with bridge.readers["outbound"].trust(trust.vpd) as connection:
             cases = await list_open_cases(connection, trust.vpd)
-        desk = CompletionCommands(bridge.components["outbound"].work, "an operator")
+        commands = CompletionCommands(bridge.components["outbound"].work, "an operator")
         for case in cases:
             reference = case["reference"]
-            if reference and reference not in trust.sent_again:
-                await desk.resend(trust.vpd, "ESR was asked", reference=reference)
-                trust.sent_again.add(reference)
+            if reference and reference not in trust.resent:
+                await commands.resend(trust.vpd, "ESR was asked", reference=reference)
+                trust.resent.add(reference)
             else:
                 key = {"person_id": case["person_id"], "key": case["key"]}
-                await desk.decide(trust.vpd, "settle", "ESR will not have it", **key)
+                await commands.decide(trust.vpd, "settle", "ESR will not have it", **key)
 
-    def _esr_by_night(self, trust: Trust, day: date) -> None:
-        there = trust.post.esr_folder
+    def _run_esr_overnight(self, trust: SimulatedTrust, day: date) -> None:
+        esr_folder = trust.transport.esr_folder
         if day > FIRST_DAY:
-            trust.esr.write_changes(there / "from-esr", day, with_faults=False)
-        trust.esr.confirm_completions(there / "to-esr", there / "from-esr", _local(day, time(6, 12)))
-        trust.post.clear_esr_inbox()
-        trust.post.transfer(_local(day, time(7)))
+            trust.esr.write_changes(esr_folder / "from-esr", day, with_faults=False)
+        trust.esr.confirm_completions(esr_folder / "to-esr", esr_folder / "from-esr", _local(day, time(6, 12)))
+        trust.transport.clear_esr_inbox()
+        trust.transport.transfer(_local(day, time(7)))
 
-    def _learn(self, trust: Trust, day: date) -> None:
+    def _learn(self, trust: SimulatedTrust, day: date) -> None:
         """Export new completions, if any employees remain, and correct or withdraw some earlier ones."""
-        told: list[Learnt] = []
+        completions: list[LmsCompletion] = []
         employees = trust.esr.inspect().people("employee")
-        certifications = [one["certification"] for one in default_mappings()]
-        for _ in range(self.dice.randint(0, 4) if employees else 0):
-            person = f"{trust.vpd}-{self.dice.choice(employees)}"
-            moment = datetime.combine(day, time(9, self.dice.randrange(60)), LONDON)
-            expires = day + timedelta(days=self.dice.choice([365, 730])) if self.dice.random() < 0.5 else None
-            told.append(Learnt(person, self.dice.choice(certifications), moment, expires))
-        changed = self.dice.sample(sorted(trust.learnt), min(len(trust.learnt), self.dice.randint(0, 2)))
-        told += [self._changed(trust.learnt[known], day) for known in changed]
-        for one in told:
-            trust.learnt[one.row["reference"]] = one
-        trust.export(self.folder, told)
+        certifications = [mapping["certification"] for mapping in default_mappings()]
+        for _ in range(self.rng.randint(0, 4) if employees else 0):
+            person = f"{trust.vpd}-{self.rng.choice(employees)}"
+            completed_at = datetime.combine(day, time(9, self.rng.randrange(60)), LONDON)
+            expires = day + timedelta(days=self.rng.choice([365, 730])) if self.rng.random() < 0.5 else None
+            completions.append(LmsCompletion(person, self.rng.choice(certifications), completed_at, expires))
+        changed = self.rng.sample(sorted(trust.completions), min(len(trust.completions), self.rng.randint(0, 2)))
+        completions += [self._amend(trust.completions[reference], day) for reference in changed]
+        for completion in completions:
+            trust.completions[completion.row["reference"]] = completion
+        trust.export(self.folder, completions)
 
-    def _changed(self, one: Learnt, day: date) -> Learnt:
-        if self.dice.random() < 0.4:
-            return Learnt(one.person, one.certification, one.at, one.expires, withdrawn=not one.withdrawn)
-        expires = day + timedelta(days=self.dice.choice([300, 400, 500]))
-        return Learnt(one.person, one.certification, one.at, expires, one.withdrawn)
+    def _amend(self, completion: LmsCompletion, day: date) -> LmsCompletion:
+        if self.rng.random() < 0.4:
+            return LmsCompletion(
+                completion.person,
+                completion.certification,
+                completion.at,
+                completion.expires,
+                withdrawn=not completion.withdrawn,
+            )
+        expires = day + timedelta(days=self.rng.choice([300, 400, 500]))
+        return LmsCompletion(completion.person, completion.certification, completion.at, expires, completion.withdrawn)
 
 
 def _local(day: date, hour: time) -> datetime:

@@ -39,7 +39,7 @@ FILE = 7
 FEED = Cause("feed", "CS_999_CST_CSC_20260303_00000007.DAT", FILE)
 NOON = datetime(2026, 3, 3, 12)  # noqa: DTZ001 - UK local time
 
-_SAID: Mapping[PersonState, type[PersonEvent]] = {
+_EVENT_BY_STATE: Mapping[PersonState, type[PersonEvent]] = {
     "unknown": events.EmployeeTerminated,
     "out_of_scope": events.ApplicantWithdrawn,
     "applicant": events.ApplicantOffered,
@@ -49,9 +49,9 @@ _SAID: Mapping[PersonState, type[PersonEvent]] = {
 }
 
 
-def somebody(person_id: str = "9000001", state: PersonState = "employee", **details: Any) -> Person:
+def make_person(person_id: str = "9000001", state: PersonState = "employee", **details: Any) -> Person:
     """Return an invented person."""
-    told: dict[str, Any] = {
+    defaults: dict[str, Any] = {
         "employee_number": f"2{person_id}",
         "first_name": "Fern",
         "last_name": "Placeholder",
@@ -59,13 +59,13 @@ def somebody(person_id: str = "9000001", state: PersonState = "employee", **deta
         "birth_date": "1990-02-01",
         "revision": 1,
     }
-    return Person(person_id=person_id, state=state, **(told | details))
+    return Person(person_id=person_id, state=state, **(defaults | details))
 
 
-async def wait(engine: AsyncEngine, seconds: float) -> None:
+async def advance_site_time(engine: AsyncEngine, seconds: float) -> None:
     """Simulate elapsed time by moving the timestamps in ``outbound.sites`` back."""
-    moments = ("kept_until", "waits_until", "calls_until", "news_at")
-    earlier = ", ".join(f"{name} = {name} - make_interval(secs => {seconds})" for name in moments)
+    columns = ("kept_until", "waits_until", "calls_until", "news_at")
+    earlier = ", ".join(f"{name} = {name} - make_interval(secs => {seconds})" for name in columns)
     async with engine.begin() as connection:
         await connection.execute(text(f"UPDATE outbound.sites SET {earlier}"))
 
@@ -80,62 +80,64 @@ class OutboundBench:
     site: LmsDrivers
     handlers: OutboundHandlers
     reconciler: Reconciler
-    said: list[Event] = field(default_factory=list)
+    published: list[Event] = field(default_factory=list)
     """Every event that ``outbound`` published."""
 
-    async def hear(self, *told: Event) -> None:
+    async def handle_events(self, *incoming: Event) -> None:
         """Handle events."""
         await self.handlers.on_events(
             [
                 Message(
                     exchange=EVENTS,
-                    type=events.NAMES[type(one)],
+                    type=events.NAMES[type(event)],
                     message_id=str(number),
                     vpd=VPD,
-                    body=events.encode(one),
+                    body=events.encode(event),
                 )
-                for number, one in enumerate(told)
+                for number, event in enumerate(incoming)
             ]
         )
 
-    async def tell(self, *people: Person, file_no: int = FILE) -> None:
+    async def send_people(self, *people: Person, file_no: int = FILE) -> None:
         """Handle an event for each person, then the completion of their source file."""
         cause = msgspec.structs.replace(FEED, file_no=file_no)
-        await self.hear(*(_SAID[person.state](vpd=VPD, cause=cause, person=person) for person in people))
-        await self.hear(events.FileCompleted(vpd=VPD, cause=cause, status="completed", records=len(people)))
+        await self.handle_events(
+            *(_EVENT_BY_STATE[person.state](vpd=VPD, cause=cause, person=person) for person in people)
+        )
+        await self.handle_events(events.FileCompleted(vpd=VPD, cause=cause, status="completed", records=len(people)))
 
-    async def settle(self) -> int:
+    async def reconcile(self) -> int:
         """Reconcile until nothing is left to do and return the amount of work done."""
         total = 0
         while done := await self.reconciler.run():
             total += done
         return total
 
-    async def night(self, *people: Person) -> None:
+    async def sync_people(self, *people: Person) -> None:
         """Send the people, then reconcile."""
-        await self.tell(*people)
-        await self.settle()
+        await self.send_people(*people)
+        await self.reconcile()
 
-    def later(self, **time: int) -> None:
+    def advance_clock(self, **delta: int) -> None:
         """Advance the business clock."""
-        self.clock.set(self.clock.now() + timedelta(**time))
+        self.clock.set(self.clock.now() + timedelta(**delta))
 
-    async def wait(self, seconds: float) -> None:
+    async def advance_backoff(self, seconds: float) -> None:
         """Simulate elapsed time for backoffs, which use the database's clock."""
-        await wait(self.work.engine, seconds)
+        await advance_site_time(self.work.engine, seconds)
 
     def account(self, person_id: str = "9000001") -> dict[str, Any]:
         """Return the person's account in the LMS."""
-        found = self.lms.account(f"{VPD}-{person_id}")
-        assert found is not None
-        return found
+        account_row = self.lms.account(f"{VPD}-{person_id}")
+        assert account_row is not None
+        return account_row
 
-    def of(self, kind: type[Event]) -> list[Any]:
+    def events_of(self, kind: type[Event]) -> list[Any]:
         """Return the events of a kind that ``outbound`` published."""
-        return [one for one in self.said if type(one) is kind]
+        return [event for event in self.published if type(event) is kind]
 
     @property
-    def desk(self) -> AccountCommands:
+    def commands(self) -> AccountCommands:
         """The account commands, run as an operator."""
         return AccountCommands(self.work, "a.nother")
 
@@ -156,11 +158,11 @@ async def outbound_bench(
     trust = TrustConfig.model_validate({"vpd": VPD, "lms": settings, "accounts": dict(accounts or {})})
     url = make_url(database).set(username=login("outbound"), password=passwords["outbound"])
     engine = make_engine(url.render_as_string(hide_password=False), name="tests", pool=6)
-    said: list[Event] = []
+    published: list[Event] = []
 
     def tap(message: Message) -> None:
         if message.exchange == EVENTS:
-            said.append(events.decode(message.type, message.body))
+            published.append(events.decode(message.type, message.body))
 
     broker = MemoryBroker(tap=tap)
     await broker.start()
@@ -170,12 +172,14 @@ async def outbound_bench(
     driver = SandboxDriver("http://lms", "token", httpx2.ASGITransport(create_app(sandbox, token="token")))
     site = LmsDrivers(driver, driver, learning(driver))
 
-    async def made() -> LmsDrivers:
+    async def get_drivers() -> LmsDrivers:
         return site
 
-    reconciler = Reconciler(work, [TrustReconciler(work, trust, made, lambda: directory)])
+    reconciler = Reconciler(work, [TrustReconciler(work, trust, get_drivers, lambda: directory)])
     try:
-        yield OutboundBench(work, clock, sandbox, site, OutboundHandlers(work, {VPD: trust.accounts}), reconciler, said)
+        yield OutboundBench(
+            work, clock, sandbox, site, OutboundHandlers(work, {VPD: trust.accounts}), reconciler, published
+        )
     finally:
         await reconciler.stop()
         await site.close()

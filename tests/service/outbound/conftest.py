@@ -9,11 +9,11 @@ import pytest
 
 from tests.service.outbound.bench import OutboundBench, outbound_bench
 
-Open = Callable[..., AbstractAsyncContextManager[OutboundBench]]
+BenchFactory = Callable[..., AbstractAsyncContextManager[OutboundBench]]
 
 
 @pytest.fixture
-def bench(database: str, passwords: Mapping[str, str], tmp_path: Path) -> Open:
+def bench(database: str, passwords: Mapping[str, str], tmp_path: Path) -> BenchFactory:
     def open_(**settings: Any) -> AbstractAsyncContextManager[OutboundBench]:
         return outbound_bench(database, passwords, tmp_path, **settings)
 

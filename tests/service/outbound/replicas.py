@@ -27,14 +27,14 @@ from shared.lms.products.sandbox.writer import SandboxDriver
 from shared.messaging.memory import MemoryBroker
 from shared.messaging.message import Message
 from shared.messaging.topology import EVENTS
-from tests.service.outbound.bench import _SAID, NOON, somebody, wait
+from tests.service.outbound.bench import _EVENT_BY_STATE, NOON, advance_site_time, make_person
 
-CLAIM = 15.0
+LEASE_SECONDS = 15.0
 
 FERN, ROWAN = (
-    somebody(key, email=f"{name}@trust.example") for key, name in (("9000001", "fern"), ("9000002", "rowan"))
+    make_person(key, email=f"{name}@trust.example") for key, name in (("9000001", "fern"), ("9000002", "rowan"))
 )
-MakeSite = Callable[[TrustConfig], Awaitable[LmsDrivers]]
+DriversFactory = Callable[[TrustConfig], Awaitable[LmsDrivers]]
 
 
 @dataclass
@@ -45,39 +45,43 @@ class Replica:
     handlers: OutboundHandlers
     reconciler: Reconciler
 
-    async def tell(self, vpd: str, *people: Person, file_no: int = 7) -> None:
+    async def send_people(self, vpd: str, *people: Person, file_no: int = 7) -> None:
         """Handle an event for each person, then the completion of their source file."""
         cause = Cause("feed", f"F{file_no}", file_no)
-        told: list[Event] = [_SAID[person.state](vpd=vpd, cause=cause, person=person) for person in people]
-        told.append(events.FileCompleted(vpd=vpd, cause=cause, status="completed", records=len(people)))
+        incoming: list[Event] = [
+            _EVENT_BY_STATE[person.state](vpd=vpd, cause=cause, person=person) for person in people
+        ]
+        incoming.append(events.FileCompleted(vpd=vpd, cause=cause, status="completed", records=len(people)))
         await self.handlers.on_events(
             [
-                Message(exchange=EVENTS, type=events.NAMES[type(one)], message_id="1", vpd=vpd, body=events.encode(one))
-                for one in told
+                Message(
+                    exchange=EVENTS, type=events.NAMES[type(event)], message_id="1", vpd=vpd, body=events.encode(event)
+                )
+                for event in incoming
             ]
         )
 
-    async def settle(self) -> int:
+    async def reconcile(self) -> int:
         """Reconcile until nothing is left to do and return the amount of work done."""
         total = 0
         while done := await self.reconciler.run():
             total += done
         return total
 
-    async def dies(self) -> None:
+    async def crash(self) -> None:
         """Simulate a crash by cancelling all running tasks."""
-        at_work = list(self.reconciler._tasks.values())
-        for task in at_work:
+        running_tasks = list(self.reconciler._tasks.values())
+        for task in running_tasks:
             task.cancel()
-        await asyncio.gather(*at_work, return_exceptions=True)
+        await asyncio.gather(*running_tasks, return_exceptions=True)
 
-    async def takes_over(self) -> int:
+    async def take_over(self) -> int:
         """Let the other replicas' leases expire, then reconcile."""
-        await wait(self.work.engine, CLAIM)
-        return await self.settle()
+        await advance_site_time(self.work.engine, LEASE_SECONDS)
+        return await self.reconcile()
 
 
-async def _nowhere(trust: TrustConfig) -> LmsDrivers:
+async def _no_drivers(trust: TrustConfig) -> LmsDrivers:
     raise AssertionError(f"nobody is to speak to the LMS of {trust.vpd}")
 
 
@@ -86,7 +90,7 @@ async def replicas(
     database: str,
     passwords: Mapping[str, str],
     trusts: Sequence[TrustConfig],
-    make: MakeSite = _nowhere,
+    make: DriversFactory = _no_drivers,
     number: int = 2,
 ) -> AsyncIterator[list[Replica]]:
     """Start processes that serve the same trusts."""
@@ -97,50 +101,52 @@ async def replicas(
         broker = MemoryBroker()
         await broker.start()
         work = UnitOfWorkFactory("outbound", engine, broker, FixedClock(NOON))
-        parts = [TrustReconciler(work, trust, lambda trust=trust: make(trust)) for trust in trusts]  # type: ignore[misc]
-        reconciler = Reconciler(work, parts, claim_seconds=CLAIM)
-        started.append(Replica(work, OutboundHandlers(work, {one.vpd: one.accounts for one in trusts}), reconciler))
+        reconcilers = [TrustReconciler(work, trust, lambda trust=trust: make(trust)) for trust in trusts]  # type: ignore[misc]
+        reconciler = Reconciler(work, reconcilers, claim_seconds=LEASE_SECONDS)
+        started.append(
+            Replica(work, OutboundHandlers(work, {served.vpd: served.accounts for served in trusts}), reconciler)
+        )
     try:
         yield started
     finally:
-        for one in started:
-            await one.reconciler.stop()
-            await one.work.engine.dispose()
+        for replica in started:
+            await replica.reconciler.stop()
+            await replica.work.engine.dispose()
 
 
-class Door(httpx2.AsyncBaseTransport):
+class BlockableTransport(httpx2.AsyncBaseTransport):
     """An in-process transport to an LMS that counts requests and can block them."""
 
     def __init__(self, app: object) -> None:
-        self._behind = httpx2.ASGITransport(app)  # type: ignore[arg-type]
+        self._inner = httpx2.ASGITransport(app)  # type: ignore[arg-type]
         self.calls = 0
-        self.asked = asyncio.Event()
-        self.open = asyncio.Event()
-        self.open.set()
+        self.called = asyncio.Event()
+        self.unblocked = asyncio.Event()
+        self.unblocked.set()
 
     async def handle_async_request(self, request: httpx2.Request) -> httpx2.Response:
         self.calls += 1
-        self.asked.set()
-        await self.open.wait()
-        return await self._behind.handle_async_request(request)
+        self.called.set()
+        await self.unblocked.wait()
+        return await self._inner.handle_async_request(request)
 
 
-class Lms:
+class TrustLmsSet:
     """A simple LMS for each trust."""
 
     def __init__(self, folder: Path, *vpds: str) -> None:
         self.trusts = [TrustConfig.model_validate({"vpd": vpd}) for vpd in vpds]
         self.sites = {vpd: SandboxLms(folder / f"{vpd}.sqlite", vpd) for vpd in vpds}
-        self.doors = {vpd: Door(create_app(site, token="token")) for vpd, site in self.sites.items()}
+        self.transports = {vpd: BlockableTransport(create_app(site, token="token")) for vpd, site in self.sites.items()}
 
-    async def make(self, trust: TrustConfig) -> LmsDrivers:
-        driver = SandboxDriver("http://lms", "token", self.doors[trust.vpd])
+    async def make_drivers(self, trust: TrustConfig) -> LmsDrivers:
+        driver = SandboxDriver("http://lms", "token", self.transports[trust.vpd])
         return LmsDrivers(driver, driver, driver)
 
     def accounts(self, vpd: str) -> list[str]:
         return [account["idnumber"] for account in self.sites[vpd].accounts()]
 
 
-def renamed(person: Person, revision: int, **values: str) -> Person:
+def revised(person: Person, revision: int, **values: str) -> Person:
     """Return the next revision of a person, with the given changes."""
     return msgspec.structs.replace(person, revision=revision, **values)

@@ -43,16 +43,16 @@ from tests.service.outbound.bench import NOON
 EXAMPLES = max(8, settings.default.max_examples // 10)  # type: ignore[union-attr]
 PHASES = tuple(Phase) if os.environ.get("ESRBRIDGE_TEST_SHRINK", "1") == "1" else (Phase.generate,)
 REPLICAS = 3
-PEOPLE_TOLD_AT_ONCE = 2
+REPUBLISH_PAGE_SIZE = 2
 
 seeds = st.integers(0, 2**32 - 1)
 
 
-class FailedError(Exception):
+class SimulatedError(Exception):
     """A simulated failure in the middle of a unit of work."""
 
 
-class Gates(RuleBasedStateMachine):
+class BarrierMachine(RuleBasedStateMachine):
     """One trust's files in sequence, and all their messages in flight."""
 
     engines: ClassVar[Mapping[str, AsyncEngine]]
@@ -62,31 +62,33 @@ class Gates(RuleBasedStateMachine):
     @initialize()
     def begin(self) -> None:
         self.vpd = str(next(self.trusts))
-        self.run_(self._forget_other_trusts())
-        self.said: list[Message] = []
-        self.heard: list[Message] = []
-        self.fates: list[Message] = []
+        self.run_(self._clear_republish_requests())
+        self.queued_events: list[Message] = []
+        self.handled_events: list[Message] = []
+        self.queued_outcomes: list[Message] = []
         self.lines: dict[int, list[int]] = {}
         """Each file's lines that have no outcome yet."""
         self.people: dict[str, tuple[int, int]] = {}
         """Each person's latest revision and the file it came from."""
-        self.given_up: dict[str, int] = defaultdict(int)
+        self.dead_lettered: dict[str, int] = defaultdict(int)
         """Revisions that cannot be applied and are dead-lettered."""
-        self.rests: dict[int, dict[str, int]] = {}
+        self.required: dict[int, dict[str, int]] = {}
         """The revisions that must be applied before each file's barrier opens: those published by its last line."""
         broker = MemoryBroker(tap=self._publish)
         self.run_(broker.start())
-        works = {
+        factories = {
             name: UnitOfWorkFactory(name, engine, broker, FixedClock(NOON)) for name, engine in self.engines.items()
         }
-        self.work = works["people"]
-        self.accountant = FileAccountant(works["ingest"])
-        self.outbound = [OutboundHandlers(works["outbound"], {}) for _ in range(REPLICAS)]
-        self.consumers = [Consumer(broker, QUEUE, one.on_events, one.dead_letter_event) for one in self.outbound]
+        self.work = factories["people"]
+        self.accountant = FileAccountant(factories["ingest"])
+        self.outbound = [OutboundHandlers(factories["outbound"], {}) for _ in range(REPLICAS)]
+        self.consumers = [
+            Consumer(broker, QUEUE, handlers.on_events, handlers.dead_letter_event) for handlers in self.outbound
+        ]
         trusts = [TrustConfig(vpd=self.vpd)]
-        self.telling = {
-            "people": StateRepublisher(self.work, broker, trusts, {"people": self._tell_again}, PEOPLE),
-            "ingest": StateRepublisher(works["ingest"], broker, trusts, {"files": publish_files}, INGEST),
+        self.republishers = {
+            "people": StateRepublisher(self.work, broker, trusts, {"people": self._republish_page}, PEOPLE),
+            "ingest": StateRepublisher(factories["ingest"], broker, trusts, {"files": publish_files}, INGEST),
         }
 
     def run_(self, work: Coroutine[Any, Any, Any]) -> Any:
@@ -94,155 +96,159 @@ class Gates(RuleBasedStateMachine):
 
     def _publish(self, message: Message) -> None:
         if message.exchange == OUTCOMES:
-            self.fates.append(message)
+            self.queued_outcomes.append(message)
         elif message.exchange == EVENTS:
-            self.said.append(message)
+            self.queued_events.append(message)
 
     @rule(records=st.integers(1, 6))
-    def a_file_comes(self, records: int) -> None:
+    def receive_file(self, records: int) -> None:
         if not self.run_(
-            self._all("SELECT name FROM ingest.files WHERE vpd = :vpd AND status <> 'complete'", "ingest")
+            self._fetch_all("SELECT name FROM ingest.files WHERE vpd = :vpd AND status <> 'complete'", "ingest")
         ):
             number = len(self.lines) + 1
             self.lines[number] = list(range(2, records + 2))
             self.run_(self._add_file(number, records))
 
     @rule(seed=seeds, units=st.integers(1, 3))
-    def people_settles_lines(self, seed: int, units: int) -> None:
+    def people_processes_lines(self, seed: int, units: int) -> None:
         """Run several ``people`` workers concurrently. One may fail, leaving its lines unprocessed."""
-        dice, number = Random(seed), len(self.lines)
+        rng, number = Random(seed), len(self.lines)
         if not self.lines:
             return
-        left = self.lines[number]
-        dice.shuffle(left)
-        shares = [[left.pop() for _ in range(min(len(left), dice.randint(0, 3)))] for _ in range(units)]
-        who = [f"{unit}{dice.randrange(3)}" for unit in range(units) for _ in range(dice.randrange(4))]
-        news = [[one for one in who if one.startswith(str(unit))] for unit in range(units)]
-        failed = dice.choice([None, None, dice.randrange(units)])
-        self.run_(self._settle_all(number, shares, news, failed))
+        remaining = self.lines[number]
+        rng.shuffle(remaining)
+        shares = [[remaining.pop() for _ in range(min(len(remaining), rng.randint(0, 3)))] for _ in range(units)]
+        person_ids = [f"{unit}{rng.randrange(3)}" for unit in range(units) for _ in range(rng.randrange(4))]
+        changed = [[person_id for person_id in person_ids if person_id.startswith(str(unit))] for unit in range(units)]
+        failed = rng.choice([None, None, rng.randrange(units)])
+        self.run_(self._process_all(number, shares, changed, failed))
         if failed is not None:
-            left += shares[failed]
-        if not left and number not in self.rests:
-            self.rests[number] = {person: revision for person, (revision, of) in self.people.items() if of == number}
+            remaining += shares[failed]
+        if not remaining and number not in self.required:
+            self.required[number] = {
+                person: revision for person, (revision, file_number) in self.people.items() if file_number == number
+            }
 
     @rule(seed=seeds)
-    def a_day_changes_somebody(self, seed: int) -> None:
+    def person_changes_by_date(self, seed: int) -> None:
         """``people`` publishes a change to a person without processing a line of the source file."""
         if self.lines:
-            self.run_(self._settle(len(self.lines), [], [f"{Random(seed).randrange(3)}1"], fails=False))
+            self.run_(self._process(len(self.lines), [], [f"{Random(seed).randrange(3)}1"], fails=False))
 
     @rule(seed=seeds)
-    def ingest_hears_of_fates(self, seed: int) -> None:
-        dice = Random(seed)
-        some = _some(self.fates, dice)
-        self.run_(self.accountant.on_outcomes([*some, *dice.sample(some, len(some) // 2)]))
+    def ingest_consumes_outcomes(self, seed: int) -> None:
+        rng = Random(seed)
+        sample = _take_sample(self.queued_outcomes, rng)
+        self.run_(self.accountant.on_outcomes([*sample, *rng.sample(sample, len(sample) // 2)]))
 
     @rule(seed=seeds)
-    def replicas_of_outbound_hear_events(self, seed: int) -> None:
+    def outbound_consumes_events(self, seed: int) -> None:
         """Each replica handles a batch concurrently, including some messages that were handled before."""
-        dice = Random(seed)
-        batches = [_some(self.said, dice) for _ in range(dice.randint(1, REPLICAS))]
-        self.heard += [message for batch in batches for message in batch]
-        batches = [[*batch, *dice.sample(self.heard, min(2, len(self.heard)))] for batch in batches]
-        self.run_(self._hear(batches))
+        rng = Random(seed)
+        batches = [_take_sample(self.queued_events, rng) for _ in range(rng.randint(1, REPLICAS))]
+        self.handled_events += [message for batch in batches for message in batch]
+        batches = [[*batch, *rng.sample(self.handled_events, min(2, len(self.handled_events)))] for batch in batches]
+        self.run_(self._consume(batches))
 
     @rule()
-    def outbound_looks_at_its_gates(self) -> None:
+    def outbound_checks_barriers(self) -> None:
         self.run_(self.outbound[0].barrier_opener.open())
 
     @rule()
-    def the_broker_loses_everything(self) -> None:
+    def broker_loses_everything(self) -> None:
         """Every service republishes its state, and the records of the file in progress are sent again."""
-        self.said.clear()
-        self.fates.clear()
+        self.queued_events.clear()
+        self.queued_outcomes.clear()
         for number, lines in self.lines.items():
             if number == len(self.lines):
                 lines[:] = range(2, self.run_(self._records(number)) + 2)
-        for telling in self.telling.values():
-            self.run_(telling.request(self.vpd, "a.nother", "the broker is empty"))
+        for republisher in self.republishers.values():
+            self.run_(republisher.request(self.vpd, "a.nother", "the broker is empty"))
 
     @rule(service=st.sampled_from(["people", "ingest"]))
-    def a_service_tells_a_page_again(self, service: str) -> None:
-        self.run_(self.telling[service].run())
+    def service_republishes_page(self, service: str) -> None:
+        self.run_(self.republishers[service].run())
 
     @invariant()
-    def open_gates_have_everything_behind_them(self) -> None:
+    def open_barriers_are_complete(self) -> None:
         if not hasattr(self, "vpd"):
             return
-        upto = self.run_(self._upto())
-        folded = dict(self.run_(self._all("SELECT person_id, revision FROM outbound.accounts WHERE vpd = :vpd")))
+        upto = self.run_(self._open_up_to())
+        applied = dict(self.run_(self._fetch_all("SELECT person_id, revision FROM outbound.accounts WHERE vpd = :vpd")))
         for number in range(1, upto + 1):
-            assert number in self.rests, f"the gate of file {number} is open before all its lines have a fate"
-            for person, revision in self.rests[number].items():
-                known = max(folded.get(person, 0), self.given_up[person])
-                assert known >= revision, f"file {number}: {person} is at {known}, not {revision}; {self.rests}"
+            assert number in self.required, f"the gate of file {number} is open before all its lines have a fate"
+            for person, revision in self.required[number].items():
+                known = max(applied.get(person, 0), self.dead_lettered[person])
+                assert known >= revision, f"file {number}: {person} is at {known}, not {revision}; {self.required}"
 
     def teardown(self) -> None:
         """Drain everything and check that all barriers open without a timeout."""
         if not getattr(self, "lines", None):
             return
         for seed in range(100):
-            self.people_settles_lines(seed, 1)
-            self.a_service_tells_a_page_again("people")
-            self.a_service_tells_a_page_again("ingest")
-            self.run_(self.accountant.on_outcomes([self.fates.pop() for _ in range(len(self.fates))]))
-            self.run_(self._hear([[self.said.pop() for _ in range(len(self.said))]]))
-            self.outbound_looks_at_its_gates()
-            self.open_gates_have_everything_behind_them()
-            if self.run_(self._upto()) == len(self.lines):
+            self.people_processes_lines(seed, 1)
+            self.service_republishes_page("people")
+            self.service_republishes_page("ingest")
+            self.run_(
+                self.accountant.on_outcomes([self.queued_outcomes.pop() for _ in range(len(self.queued_outcomes))])
+            )
+            self.run_(self._consume([[self.queued_events.pop() for _ in range(len(self.queued_events))]]))
+            self.outbound_checks_barriers()
+            self.open_barriers_are_complete()
+            if self.run_(self._open_up_to()) == len(self.lines):
                 break
-        rows = self.run_(self._all("SELECT * FROM outbound.waiting WHERE vpd = :vpd"))
-        assert (self.run_(self._upto()), rows) == (len(self.lines), [])
+        rows = self.run_(self._fetch_all("SELECT * FROM outbound.waiting WHERE vpd = :vpd"))
+        assert (self.run_(self._open_up_to()), rows) == (len(self.lines), [])
 
-    async def _settle_all(
-        self, number: int, shares: Sequence[list[int]], news: Sequence[list[str]], failed: int | None
+    async def _process_all(
+        self, number: int, shares: Sequence[list[int]], changed: Sequence[list[str]], failed: int | None
     ) -> None:
-        units = enumerate(zip(shares, news, strict=True))
+        units = enumerate(zip(shares, changed, strict=True))
         await asyncio.gather(
-            *(self._settle(number, lines, people, fails=unit == failed) for unit, (lines, people) in units)
+            *(self._process(number, lines, people, fails=unit == failed) for unit, (lines, people) in units)
         )
 
-    async def _settle(self, number: int, lines: Sequence[int], people: Sequence[str], *, fails: bool) -> None:
-        before, given_up = dict(self.people), dict(self.given_up)
+    async def _process(self, number: int, lines: Sequence[int], people: Sequence[str], *, fails: bool) -> None:
+        before, dead_lettered = dict(self.people), dict(self.dead_lettered)
         try:
             async with self.work.unit() as unit:
                 for person in people:
                     self.people[person] = (self.people.get(person, (0, 0))[0] + 1, number)
-                    self._tell(unit, person)
+                    self._emit_person(unit, person)
                 for line in lines:
                     unit.set_record_outcome(self._record(number, line), Fate.APPLIED)
                 _fail(fails)
-        except FailedError:
+        except SimulatedError:
             for person in set(people):
-                for known, held in ((self.people, before), (self.given_up, given_up)):
+                for known, snapshot in ((self.people, before), (self.dead_lettered, dead_lettered)):
                     known.pop(person, None)
-                    known.update({person: held[person]} if person in held else {})
+                    known.update({person: snapshot[person]} if person in snapshot else {})
 
-    def _tell(self, unit: UnitOfWork, person: str, file: str | None = None) -> None:
+    def _emit_person(self, unit: UnitOfWork, person: str, file: str | None = None) -> None:
         revision, number = self.people[person]
         broken = (revision + number) % 5 == 0  # PostgreSQL rejects NUL in text, so this event cannot be applied
         if broken:
-            self.given_up[person] = max(revision, self.given_up[person])
-        said = Person(person_id=person, state="employee", revision=revision, last_name="\0" if broken else "Sample")
-        cause = Cause("feed", _name(number) if file is None else file, number)
-        unit.emit(events.EmployeeChanged(vpd=self.vpd, cause=cause, person=said), person, revision)
+            self.dead_lettered[person] = max(revision, self.dead_lettered[person])
+        details = Person(person_id=person, state="employee", revision=revision, last_name="\0" if broken else "Sample")
+        cause = Cause("feed", _file_name(number) if file is None else file, number)
+        unit.emit(events.EmployeeChanged(vpd=self.vpd, cause=cause, person=details), person, revision)
 
-    async def _tell_again(self, unit: UnitOfWork, vpd: str, after: str, limit: int) -> str:
+    async def _republish_page(self, unit: UnitOfWork, vpd: str, after: str, limit: int) -> str:
         assert vpd == self.vpd
-        assert limit > PEOPLE_TOLD_AT_ONCE
-        page = sorted(person for person in self.people if person > after)[:PEOPLE_TOLD_AT_ONCE]
+        assert limit > REPUBLISH_PAGE_SIZE
+        page = sorted(person for person in self.people if person > after)[:REPUBLISH_PAGE_SIZE]
         for person in page:
-            self._tell(unit, person, file="")
-        return page[-1] if len(page) == PEOPLE_TOLD_AT_ONCE else ""
+            self._emit_person(unit, person, file="")
+        return page[-1] if len(page) == REPUBLISH_PAGE_SIZE else ""
 
-    async def _hear(self, batches: Sequence[Sequence[Message]]) -> None:
+    async def _consume(self, batches: Sequence[Sequence[Message]]) -> None:
         pairs = zip(self.consumers, batches, strict=False)
         await asyncio.gather(*(consumer.settle(batch, Progress(QUEUE)) for consumer, batch in pairs if batch))
 
     def _record(self, number: int, line: int) -> Message:
         return Message(
             exchange=RECORDS, type="person.upsert", message_id=f"{number}-{line}", vpd=self.vpd, body=b"{}",
-            stream="feed", file=_name(number), file_no=number, line=line,
+            stream="feed", file=_file_name(number), file_no=number, line=line,
         )  # fmt: skip
 
     async def _add_file(self, number: int, records: int) -> None:
@@ -252,59 +258,61 @@ class Gates(RuleBasedStateMachine):
                     "INSERT INTO ingest.files (vpd, name, sha256, origin, size, mtime_ns, received_at, status, stream, "
                     "number, records) VALUES (:vpd, :name, '', 'esr', 1, 1, now(), 'split', 'feed', :number, :records)"
                 ),
-                {"vpd": self.vpd, "name": _name(number), "number": number, "records": records},
+                {"vpd": self.vpd, "name": _file_name(number), "number": number, "records": records},
             )
 
-    async def _forget_other_trusts(self) -> None:
+    async def _clear_republish_requests(self) -> None:
         """Delete republish requests left over from earlier examples."""
         for service in ("people", "ingest"):
             async with self.engines[service].begin() as connection:
                 await connection.execute(text(f"DELETE FROM {service}.retellings"))
 
     async def _records(self, number: int) -> int:
-        rows = await self._all(f"SELECT records FROM ingest.files WHERE vpd = :vpd AND number = {number}", "ingest")
+        rows = await self._fetch_all(
+            f"SELECT records FROM ingest.files WHERE vpd = :vpd AND number = {number}", "ingest"
+        )
         return int(rows[0][0])
 
-    async def _upto(self) -> int:
-        return sum(number for (number,) in await self._all("SELECT upto FROM outbound.gates WHERE vpd = :vpd"))
+    async def _open_up_to(self) -> int:
+        return sum(number for (number,) in await self._fetch_all("SELECT upto FROM outbound.gates WHERE vpd = :vpd"))
 
-    async def _all(self, query: str, service: str = "outbound") -> list[Any]:
+    async def _fetch_all(self, query: str, service: str = "outbound") -> list[Any]:
         async with self.engines[service].connect() as connection:
             return [tuple(row) for row in await connection.execute(text(query), {"vpd": self.vpd})]
 
 
 def _fail(fails: bool) -> None:
     if fails:
-        raise FailedError
+        raise SimulatedError
 
 
-def _name(number: int) -> str:
+def _file_name(number: int) -> str:
     return f"CS_999_CST_CSC_20260303_{number:08}.DAT"
 
 
-def _some(waiting: list[Message], dice: Random) -> list[Message]:
+def _take_sample(waiting: list[Message], rng: Random) -> list[Message]:
     """Remove and return a random sample of messages from a queue."""
-    dice.shuffle(waiting)
-    return [waiting.pop() for _ in range(min(len(waiting), dice.randrange(6)))]
+    rng.shuffle(waiting)
+    return [waiting.pop() for _ in range(min(len(waiting), rng.randrange(6)))]
 
 
 @pytest.fixture
 def engines(database: str, passwords: Mapping[str, str]) -> Iterator[None]:
     with asyncio.Runner() as loop:
-        made = {}
+        by_service = {}
         for service in ("people", "ingest", "outbound"):
             url = make_url(database).set(username=login(service), password=passwords[service])
-            made[service] = make_engine(url.render_as_string(hide_password=False), name="tests", pool=10)
-        Gates.engines, Gates.loop, Gates.trusts = made, loop, count(1000)
+            by_service[service] = make_engine(url.render_as_string(hide_password=False), name="tests", pool=10)
+        BarrierMachine.engines, BarrierMachine.loop, BarrierMachine.trusts = by_service, loop, count(1000)
         yield
-        for engine in made.values():
+        for engine in by_service.values():
             loop.run(engine.dispose())
 
 
 @pytest.mark.usefixtures("engines")
 def test_a_gate_opens_when_all_of_its_file_is_folded_and_always_in_the_end() -> None:
     run_state_machine_as_test(
-        Gates,
+        BarrierMachine,
         settings=settings(
             max_examples=EXAMPLES,
             stateful_step_count=60,

@@ -9,10 +9,10 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.outbound.learning import pending
 from shared.db.engine import make_engine
-from tests.service.plans import most_rows, never_analysed
+from tests.service.plans import disable_autovacuum, max_rows_read
 
 PEOPLE = 3_000
-EACH = 3
+DELIVERIES_PER_PERSON = 3
 ROWS = 100
 
 ACCOUNTS = """
@@ -32,22 +32,22 @@ FROM generate_series(1, :people) n, generate_series(1, :each) k
 async def outbound(database: str) -> AsyncIterator[AsyncConnection]:
     engine = make_engine(database, name="test")
     async with engine.begin() as connection:
-        await never_analysed(connection, "outbound.accounts", "outbound.deliveries")
+        await disable_autovacuum(connection, "outbound.accounts", "outbound.deliveries")
     async with engine.connect() as connection:
         await connection.execute(text(ACCOUNTS), {"people": PEOPLE})
-        await connection.execute(text(DELIVERIES), {"people": PEOPLE, "each": EACH})
+        await connection.execute(text(DELIVERIES), {"people": PEOPLE, "each": DELIVERIES_PER_PERSON})
         yield connection
     await engine.dispose()
 
 
 @pytest.mark.parametrize("known", [True, False])
-async def test_a_batch_does_not_read_all_that_is_wanted(outbound: AsyncConnection, known: bool) -> None:
+async def test_batch_does_not_read_all_pending_rows(outbound: AsyncConnection, known: bool) -> None:
     if known:
         await outbound.execute(text("ANALYZE outbound.accounts, outbound.deliveries"))
-    said = {"vpd": "999", "day": "2026-03-03", "rows": ROWS}
-    assert await most_rows(outbound, pending._PENDING, said) <= 2 * ROWS
+    params = {"vpd": "999", "day": "2026-03-03", "rows": ROWS}
+    assert await max_rows_read(outbound, pending._PENDING, params) <= 2 * ROWS
 
 
-async def test_people_come_whole_and_what_is_withdrawn_first(outbound: AsyncConnection) -> None:
+async def test_batch_takes_people_in_turn_with_withdrawals_first(outbound: AsyncConnection) -> None:
     rows = await pending.load_pending_deliveries(outbound, "999", date(2026, 3, 3), 5)
     assert [(row.person_id, row.key) for row in rows] == [("1", "2"), ("10", "2"), ("1", "3"), ("10", "3"), ("1", "1")]

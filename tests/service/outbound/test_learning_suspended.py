@@ -8,30 +8,30 @@ from sqlalchemy import text
 from shared import events
 from shared.lms.products.sandbox.writer import SandboxDriver
 from shared.lms.writer_port import Certification, Evidence, Finding, OperationResult
-from tests.service.outbound.bench import FEED, VPD, OutboundBench, outbound_bench, somebody
-from tests.service.outbound.conftest import Open
+from tests.service.outbound.bench import FEED, VPD, OutboundBench, make_person, outbound_bench
+from tests.service.outbound.conftest import BenchFactory
 
 
-class Guarded:
+class RejectsSuspendedDriver:
     """Records nothing for suspended accounts, as the driver for Moodle does."""
 
     def __init__(self, driver: SandboxDriver) -> None:
         self._driver = driver
-        self.asked = 0
+        self.calls = 0
 
     async def record_completion(self, certifications: Sequence[Certification]) -> list[OperationResult]:
-        answers = []
-        for one in certifications:
-            self.asked += 1
-            found = await self._driver.find_account(one.idnumber)
-            refused = found is not None and found.suspended
-            taken = (
+        results = []
+        for certification in certifications:
+            self.calls += 1
+            account = await self._driver.find_account(certification.idnumber)
+            refused = account is not None and account.suspended
+            outcome = (
                 [OperationResult("rejected", "account-suspended")]
                 if refused
-                else await self._driver.record_completion([one])
+                else await self._driver.record_completion([certification])
             )
-            answers += taken
-        return answers
+            results += outcome
+        return results
 
     async def add_evidence(self, evidence: Sequence[Evidence]) -> list[OperationResult]:
         return await self._driver.add_evidence(evidence)
@@ -56,42 +56,46 @@ async def state(outbound: OutboundBench) -> tuple[str, str]:
         return row.state, row.code
 
 
-async def test_what_was_refused_for_a_suspended_account_is_told_when_it_is_opened_again(
+async def test_rejected_training_is_resent_after_reactivation(
     database: str, passwords: Mapping[str, str], tmp_path: Path
 ) -> None:
-    made: list[Guarded] = []
+    drivers: list[RejectsSuspendedDriver] = []
 
-    def learning(driver: SandboxDriver) -> Guarded:
-        made.append(Guarded(driver))
-        return made[0]
+    def learning(driver: SandboxDriver) -> RejectsSuspendedDriver:
+        drivers.append(RejectsSuspendedDriver(driver))
+        return drivers[0]
 
     async with outbound_bench(database, passwords, tmp_path, learning=learning) as outbound:
         outbound.lms.add_certification("FIRE", "Fire", 12)
-        await outbound.night(somebody())
-        await outbound.night(somebody(state="leaver", revision=2, termination_date="2026-03-01"))
+        await outbound.sync_people(make_person())
+        await outbound.sync_people(make_person(state="leaver", revision=2, termination_date="2026-03-01"))
         assert outbound.account()["suspended"]
-        await outbound.hear(achieved())
-        await outbound.settle()
+        await outbound.handle_events(achieved())
+        await outbound.reconcile()
         assert await state(outbound) == ("refused", "account-suspended")
-        await outbound.night(somebody(state="leaver", revision=3, termination_date="2026-03-01", last_name="Other"))
-        assert made[0].asked == 1
+        await outbound.sync_people(
+            make_person(state="leaver", revision=3, termination_date="2026-03-01", last_name="Other")
+        )
+        assert drivers[0].calls == 1
 
-        await outbound.night(somebody(revision=4))
+        await outbound.sync_people(make_person(revision=4))
         assert not outbound.account()["suspended"]
         assert await state(outbound) == ("delivered", "certified")
-        assert [one["completed_on"] for one in outbound.lms.certifications()["current"]] == ["2026-02-01"]
+        assert [certification["completed_on"] for certification in outbound.lms.certifications()["current"]] == [
+            "2026-02-01"
+        ]
 
 
-async def test_what_somebody_has_learnt_follows_them_when_two_records_turn_out_to_be_one_human(bench: Open) -> None:
+async def test_training_follows_a_person_when_duplicates_are_merged(bench: BenchFactory) -> None:
     async with bench() as outbound:
         outbound.lms.add_certification("FIRE", "Fire", 12)
         leaver = {"state": "leaver", "termination_date": "2026-03-01"}
-        await outbound.night(somebody(), somebody("9000777", email="new@trust.example"))
-        await outbound.hear(achieved())
-        await outbound.settle()
-        await outbound.night(somebody(revision=2, same_as="9000777", **leaver))
-        assert {one["idnumber"] for one in outbound.lms.certifications()["current"]} == {
+        await outbound.sync_people(make_person(), make_person("9000777", email="new@trust.example"))
+        await outbound.handle_events(achieved())
+        await outbound.reconcile()
+        await outbound.sync_people(make_person(revision=2, same_as="9000777", **leaver))
+        assert {certification["idnumber"] for certification in outbound.lms.certifications()["current"]} == {
             "999-9000001", "999-9000777",
         }  # fmt: skip
-        asked = await outbound.settle()
-        assert asked == 0
+        work_done = await outbound.reconcile()
+        assert work_done == 0

@@ -4,8 +4,8 @@ from sqlalchemy import text
 
 from shared import events
 from shared.lms.products.sandbox.writer import SandboxDriver
-from tests.service.outbound.bench import FEED, VPD, OutboundBench, somebody
-from tests.service.outbound.conftest import Open
+from tests.service.outbound.bench import FEED, VPD, OutboundBench, make_person
+from tests.service.outbound.conftest import BenchFactory
 
 
 def evidence(key: str = "12000001") -> events.EvidenceRecorded:
@@ -22,7 +22,7 @@ def achieved(day: str = "2026-02-01", key: str = "12000002") -> events.Competenc
     )  # fmt: skip
 
 
-def gone(key: str, *, withdraw: bool) -> events.CompetenceWithdrawn:
+def withdrawal(key: str, *, withdraw: bool) -> events.CompetenceWithdrawn:
     return events.CompetenceWithdrawn(vpd=VPD, cause=FEED, person_id="9000001", key=key, revision=2, withdraw=withdraw)
 
 
@@ -32,54 +32,58 @@ async def states(outbound: OutboundBench) -> dict[str, tuple[str, str]]:
         return {row.key: (row.state, row.code) for row in rows}
 
 
-async def delivered(outbound: OutboundBench) -> None:
+async def deliver_training(outbound: OutboundBench) -> None:
     outbound.lms.add_certification("FIRE", "Fire", 12)
-    await outbound.night(somebody())
-    await outbound.hear(evidence(), achieved("2025-02-01", "12000000"), achieved())
-    await outbound.settle()
+    await outbound.sync_people(make_person())
+    await outbound.handle_events(evidence(), achieved("2025-02-01", "12000000"), achieved())
+    await outbound.reconcile()
 
 
-async def test_what_esr_deleted_stays_in_the_lms_unless_the_trust_says_otherwise(bench: Open) -> None:
+async def test_deleted_achievement_stays_in_the_lms_by_default(bench: BenchFactory) -> None:
     async with bench() as outbound:
-        await delivered(outbound)
-        await outbound.hear(gone("12000001", withdraw=False), gone("12000002", withdraw=False))
-        await outbound.settle()
+        await deliver_training(outbound)
+        await outbound.handle_events(withdrawal("12000001", withdraw=False), withdrawal("12000002", withdraw=False))
+        await outbound.reconcile()
         assert len(outbound.lms.evidence()) == 1
-        assert [one["completed_on"] for one in outbound.lms.certifications()["current"]] == ["2026-02-01"]
-        now = {key: state for key, (state, _) in (await states(outbound)).items()}
-        assert now == {"12000000": "delivered", "12000001": "withdrawn", "12000002": "withdrawn"}
+        assert [certification["completed_on"] for certification in outbound.lms.certifications()["current"]] == [
+            "2026-02-01"
+        ]
+        current = {key: state for key, (state, _) in (await states(outbound)).items()}
+        assert current == {"12000000": "delivered", "12000001": "withdrawn", "12000002": "withdrawn"}
 
 
-async def test_where_the_trust_wants_it_the_lms_gives_back_and_what_was_before_stands_again(bench: Open) -> None:
+async def test_withdrawal_restores_the_previous_completion(bench: BenchFactory) -> None:
     async with bench() as outbound:
-        await delivered(outbound)
-        await outbound.hear(gone("12000001", withdraw=True), gone("12000002", withdraw=True))
-        await outbound.settle()
+        await deliver_training(outbound)
+        await outbound.handle_events(withdrawal("12000001", withdraw=True), withdrawal("12000002", withdraw=True))
+        await outbound.reconcile()
         assert outbound.lms.evidence() == []
-        assert [one["completed_on"] for one in outbound.lms.certifications()["current"]] == ["2025-02-01"]
+        assert [certification["completed_on"] for certification in outbound.lms.certifications()["current"]] == [
+            "2025-02-01"
+        ]
         assert (await states(outbound))["12000002"][0] == "withdrawn"
-        assert len(outbound.of(events.CertificationDelivered)) == 3
+        assert len(outbound.events_of(events.CertificationDelivered)) == 3
 
 
-async def test_what_was_not_delivered_yet_is_simply_not_delivered(bench: Open) -> None:
+async def test_achievement_withdrawn_before_delivery_is_not_sent(bench: BenchFactory) -> None:
     async with bench() as outbound:
-        await outbound.tell(somebody())
-        await outbound.hear(evidence(), gone("12000001", withdraw=True))
-        await outbound.settle()
+        await outbound.send_people(make_person())
+        await outbound.handle_events(evidence(), withdrawal("12000001", withdraw=True))
+        await outbound.reconcile()
         assert outbound.lms.evidence() == []
         assert (await states(outbound)) == {"12000001": ("withdrawn", "")}
 
 
-async def test_a_withdrawal_that_is_heard_before_the_achievement_asks_nothing_of_the_lms(bench: Open) -> None:
+async def test_withdrawal_received_before_the_achievement_sends_nothing(bench: BenchFactory) -> None:
     async with bench() as outbound:
-        await outbound.night(somebody())
-        await outbound.hear(gone("12000001", withdraw=True))
-        await outbound.hear(evidence())
-        await outbound.settle()
+        await outbound.sync_people(make_person())
+        await outbound.handle_events(withdrawal("12000001", withdraw=True))
+        await outbound.handle_events(evidence())
+        await outbound.reconcile()
         assert outbound.lms.evidence() == []
 
 
-class OnlyTakes:
+class NoWithdrawalDriver:
     """A driver that can record training but not withdraw it."""
 
     def __init__(self, driver: SandboxDriver) -> None:
@@ -87,11 +91,11 @@ class OnlyTakes:
         self.record_completion, self.add_evidence = driver.record_completion, driver.add_evidence
 
 
-async def test_an_lms_that_gives_nothing_back_is_reported(bench: Open) -> None:
-    async with bench(learning=OnlyTakes) as outbound:
-        await delivered(outbound)
-        await outbound.hear(gone("12000001", withdraw=True))
-        assert await outbound.settle() == 1
+async def test_lms_that_cannot_withdraw_is_reported(bench: BenchFactory) -> None:
+    async with bench(learning=NoWithdrawalDriver) as outbound:
+        await deliver_training(outbound)
+        await outbound.handle_events(withdrawal("12000001", withdraw=True))
+        assert await outbound.reconcile() == 1
         assert (await states(outbound))["12000001"] == ("delivered", "cannot-withdraw")
-        (failed,) = outbound.of(events.DeliveryFailed)
+        (failed,) = outbound.events_of(events.DeliveryFailed)
         assert (failed.subject, failed.code) == ("12000001", "cannot-withdraw")

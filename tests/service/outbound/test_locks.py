@@ -19,13 +19,13 @@ Engines = tuple[AsyncEngine, AsyncEngine]
 async def engines(database: str, passwords: Mapping[str, str]) -> AsyncIterator[Engines]:
     """Engines for two separate processes."""
     url = as_role(database, "outbound", passwords["outbound"])
-    made = make_engine(url, name="tests", pool=2), make_engine(url, name="tests", pool=2)
-    yield made
-    for engine in made:
+    pair = make_engine(url, name="tests", pool=2), make_engine(url, name="tests", pool=2)
+    yield pair
+    for engine in pair:
         await engine.dispose()
 
 
-async def test_locks_of_many_trusts_take_one_connection_and_each_is_let_go_by_itself(engines: Engines) -> None:
+async def test_locks_share_one_connection_and_are_released_separately(engines: Engines) -> None:
     ours, theirs = (TrustLocks(engine, "work") for engine in engines)
     async with ours.hold("901") as first, ours.hold("902") as second:
         async with ours.hold("903") as third, ours.hold("904") as fourth:
@@ -40,7 +40,7 @@ async def test_locks_of_many_trusts_take_one_connection_and_each_is_let_go_by_it
         assert free
 
 
-async def test_they_are_the_locks_that_earlier_releases_hold_for_a_transaction(engines: Engines) -> None:
+async def test_locks_conflict_with_transaction_locks_of_older_releases(engines: Engines) -> None:
     locks = TrustLocks(engines[0], "work")
     async with trust_lock(engines[1], "work", "901") as theirs, locks.hold("901") as ours, locks.hold("902") as other:
         assert (theirs, ours, other) == (True, False, True)
@@ -48,9 +48,7 @@ async def test_they_are_the_locks_that_earlier_releases_hold_for_a_transaction(e
         assert (ours, theirs) == (True, False)
 
 
-async def test_a_lost_connection_frees_every_lock_and_the_next_one_is_held_on_another(
-    engines: Engines, database: str
-) -> None:
+async def test_lost_connection_frees_all_locks_and_is_replaced(engines: Engines, database: str) -> None:
     ours, theirs = (TrustLocks(engine, "work") for engine in engines)
     admin = make_engine(database, name="admin", pool=2)
     async with ours.hold("901"):
@@ -64,7 +62,7 @@ async def test_a_lost_connection_frees_every_lock_and_the_next_one_is_held_on_an
     await admin.dispose()
 
 
-async def test_who_is_cancelled_lets_go(engines: Engines) -> None:
+async def test_cancelled_task_releases_its_lock(engines: Engines) -> None:
     ours, theirs = (TrustLocks(engine, "work") for engine in engines)
     held = asyncio.Event()
 

@@ -14,15 +14,15 @@ from shared import events
 from shared.contracts.issues import IssueKind
 from shared.db.engine import TrustReader
 from shared.lms.writer_port import DeferredResult
-from tests.service.outbound.accounts.conftest import many, suspended
-from tests.service.outbound.accounts.test_attention import told
-from tests.service.outbound.accounts.test_jobs import FOLLOW, job, organisation
-from tests.service.outbound.bench import VPD, OutboundBench, somebody
-from tests.service.outbound.conftest import Open
-from tests.service.outbound.test_learning_withdrawn import OnlyTakes, achieved, states
+from tests.service.outbound.accounts.conftest import count_suspended, make_people
+from tests.service.outbound.accounts.test_attention import current_issues
+from tests.service.outbound.accounts.test_jobs import WITH_JOBS, job, organisation
+from tests.service.outbound.bench import VPD, OutboundBench, make_person
+from tests.service.outbound.conftest import BenchFactory
+from tests.service.outbound.test_learning_withdrawn import NoWithdrawalDriver, achieved, states
 
 
-class Refusing:
+class RefusingLms:
     """An LMS that refuses certain operations until ``code`` is cleared, and counts the refusals."""
 
     def __init__(self, outbound: OutboundBench, monkeypatch: pytest.MonkeyPatch, *operations: str) -> None:
@@ -31,160 +31,162 @@ class Refusing:
         self.code = "not-today"
         self.only: list[str] | None = None
         """The accounts to refuse, or None for all."""
-        self.asked = 0
+        self.refused_count = 0
         monkeypatch.setattr(outbound.lms, "apply", self)
 
     def __call__(self, operations: Sequence[Any]) -> list[SandboxResult]:
         refuses = [
-            self.code and one.operation in self._operations and (self.only is None or one.idnumber in self.only)
-            for one in operations
+            self.code
+            and operation.operation in self._operations
+            and (self.only is None or operation.idnumber in self.only)
+            for operation in operations
         ]
-        self.asked += sum(map(bool, refuses))
+        self.refused_count += sum(map(bool, refuses))
         return [
-            SandboxResult(status="rejected", code=self.code, reason="no") if no else self._apply([one])[0]
-            for one, no in zip(operations, refuses, strict=True)
+            SandboxResult(status="rejected", code=self.code, reason="no") if is_refused else self._apply([operation])[0]
+            for operation, is_refused in zip(operations, refuses, strict=True)
         ]
 
 
-async def test_an_account_is_made_the_day_after_the_lms_was_put_right(
-    bench: Open, monkeypatch: pytest.MonkeyPatch
+async def test_account_is_created_the_day_after_the_lms_is_fixed(
+    bench: BenchFactory, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     async with bench() as outbound:
-        lms = Refusing(outbound, monkeypatch, "ensure_account")
-        await outbound.night(somebody())
-        assert lms.asked == 1
+        lms = RefusingLms(outbound, monkeypatch, "ensure_account")
+        await outbound.sync_people(make_person())
+        assert lms.refused_count == 1
         lms.code = ""
-        await outbound.settle()
+        await outbound.reconcile()
         assert outbound.lms.accounts() == []
-        outbound.later(days=1)
-        await outbound.settle()
+        outbound.advance_clock(days=1)
+        await outbound.reconcile()
         assert not outbound.account()["suspended"]
 
 
-async def test_a_refusal_is_told_once_however_often_it_is_repeated_and_again_when_the_reason_is_another(
-    bench: Open, monkeypatch: pytest.MonkeyPatch
+async def test_refusal_is_published_again_only_when_its_code_changes(
+    bench: BenchFactory, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     async with bench() as outbound:
-        lms = Refusing(outbound, monkeypatch, "ensure_account")
-        await outbound.night(somebody())
+        lms = RefusingLms(outbound, monkeypatch, "ensure_account")
+        await outbound.sync_people(make_person())
         for code in ("not-today", "not-today", "email-invalid", "email-invalid"):
             lms.code = code
-            outbound.later(days=1)
-            await outbound.settle()
-        assert lms.asked == 5
-        assert [one.code for one in outbound.of(events.DeliveryFailed)] == ["not-today", "email-invalid"]
+            outbound.advance_clock(days=1)
+            await outbound.reconcile()
+        assert lms.refused_count == 5
+        assert [failure.code for failure in outbound.events_of(events.DeliveryFailed)] == ["not-today", "email-invalid"]
 
 
-async def test_each_reason_is_put_to_the_test_by_a_few_and_all_follow_when_the_lms_takes_one(
-    bench: Open, monkeypatch: pytest.MonkeyPatch
+async def test_sample_is_retried_daily_and_the_rest_follow_on_success(
+    bench: BenchFactory, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(refusals, "DAILY_SAMPLE_SIZE", 1)
     async with bench() as outbound:
-        lms = Refusing(outbound, monkeypatch, "ensure_account")
-        await outbound.night(*many(5))
-        outbound.later(days=1)
-        await outbound.settle()
-        assert lms.asked == 5 + 1
+        lms = RefusingLms(outbound, monkeypatch, "ensure_account")
+        await outbound.sync_people(*make_people(5))
+        outbound.advance_clock(days=1)
+        await outbound.reconcile()
+        assert lms.refused_count == 5 + 1
         lms.code = ""
-        outbound.later(days=1)
-        await outbound.settle()
+        outbound.advance_clock(days=1)
+        await outbound.reconcile()
         assert len(outbound.lms.accounts()) == 5
 
 
-async def test_what_is_refused_again_is_not_tried_after_each_that_is_taken(
-    bench: Open, monkeypatch: pytest.MonkeyPatch
+async def test_repeated_refusal_is_not_retried_after_every_success(
+    bench: BenchFactory, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     async with bench(lms={"batch": 1}) as outbound:
-        lms = Refusing(outbound, monkeypatch, "ensure_account")
-        await outbound.night(*many(8))
+        lms = RefusingLms(outbound, monkeypatch, "ensure_account")
+        await outbound.sync_people(*make_people(8))
         lms.only = [f"{VPD}-{9_000_000 + number}" for number in range(0, 8, 2)]
-        outbound.later(days=1)
-        await outbound.settle()
+        outbound.advance_clock(days=1)
+        await outbound.reconcile()
         assert len(outbound.lms.accounts()) == 4
-        assert lms.asked <= 8 + 4 + 4  # the first night, the next day, and a retry after the first success
+        assert lms.refused_count <= 8 + 4 + 4  # the first night, the next day, and a retry after the first success
 
 
-async def test_accounts_that_could_not_be_closed_do_not_keep_those_of_others_open(
-    bench: Open, monkeypatch: pytest.MonkeyPatch
+async def test_refused_suspensions_do_not_block_other_suspensions(
+    bench: BenchFactory, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     async with bench(accounts={"max_suspensions_always": 4}) as outbound:
-        await outbound.night(*many(20))
-        lms = Refusing(outbound, monkeypatch, "suspend")
-        await outbound.night(*many(4, "leaver", 2, termination_date="2026-03-02"))
-        assert (lms.asked, suspended(outbound)) == (4, 0)
+        await outbound.sync_people(*make_people(20))
+        lms = RefusingLms(outbound, monkeypatch, "suspend")
+        await outbound.sync_people(*make_people(4, "leaver", 2, termination_date="2026-03-02"))
+        assert (lms.refused_count, count_suspended(outbound)) == (4, 0)
         lms.code = ""
-        outbound.later(days=1)
-        await outbound.night(*many(7, "leaver", 3, termination_date="2026-03-02")[4:])
-        assert suspended(outbound) == 7
-        assert outbound.of(events.SuspensionsHeld) == []
+        outbound.advance_clock(days=1)
+        await outbound.sync_people(*make_people(7, "leaver", 3, termination_date="2026-03-02")[4:])
+        assert count_suspended(outbound) == 7
+        assert outbound.events_of(events.SuspensionsHeld) == []
 
 
-async def test_a_refused_change_does_not_keep_an_account_open_beyond_its_day(
-    bench: Open, monkeypatch: pytest.MonkeyPatch
-) -> None:
+async def test_refused_update_does_not_delay_a_suspension(bench: BenchFactory, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(refusals, "DAILY_SAMPLE_SIZE", 0)
     async with bench(accounts={"suspend_after_days": 30}) as outbound:
-        await outbound.night(somebody())
-        Refusing(outbound, monkeypatch, "update_account")
-        await outbound.night(somebody("9000001", "leaver", revision=2, termination_date="2026-03-02", last_name="New"))
+        await outbound.sync_people(make_person())
+        RefusingLms(outbound, monkeypatch, "update_account")
+        await outbound.sync_people(
+            make_person("9000001", "leaver", revision=2, termination_date="2026-03-02", last_name="New")
+        )
         assert not outbound.account()["suspended"]
-        outbound.later(days=31)
-        await outbound.settle()
+        outbound.advance_clock(days=31)
+        await outbound.reconcile()
         assert outbound.account()["suspended"]
 
 
-async def test_organisations_and_jobs_come_the_day_after_the_lms_was_put_right(
-    bench: Open, monkeypatch: pytest.MonkeyPatch
+async def test_organisations_and_jobs_sync_the_day_after_a_fix(
+    bench: BenchFactory, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    async with bench(accounts=FOLLOW) as outbound:
-        lms = Refusing(outbound, monkeypatch, "put_hierarchy", "put_job")
-        await outbound.hear(organisation("O1"))
-        await outbound.night(somebody(jobs=(job("41"),)))
-        outbound.later(days=1)
-        await outbound.settle()
-        assert sorted(one.subject for one in outbound.of(events.DeliveryFailed)) == [
+    async with bench(accounts=WITH_JOBS) as outbound:
+        lms = RefusingLms(outbound, monkeypatch, "put_hierarchy", "put_job")
+        await outbound.handle_events(organisation("O1"))
+        await outbound.sync_people(make_person(jobs=(job("41"),)))
+        outbound.advance_clock(days=1)
+        await outbound.reconcile()
+        assert sorted(failure.subject for failure in outbound.events_of(events.DeliveryFailed)) == [
             "jobs of 9000001", "organisation O1",
         ]  # fmt: skip
         lms.code = ""
-        outbound.later(days=1)
-        await outbound.settle()
-        assert [one["organisation"] for one in outbound.lms.jobs()] == ["999-O1"]
+        outbound.advance_clock(days=1)
+        await outbound.reconcile()
+        assert [assignment["organisation"] for assignment in outbound.lms.jobs()] == ["999-O1"]
 
 
-async def test_refused_training_needs_somebody_all_the_time_until_the_lms_takes_it(
-    bench: Open, monkeypatch: pytest.MonkeyPatch
+async def test_refused_training_needs_attention_until_it_is_accepted(
+    bench: BenchFactory, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     async with bench() as outbound:
-        await outbound.night(somebody())
-        await outbound.hear(achieved())
-        await outbound.settle()
+        await outbound.sync_people(make_person())
+        await outbound.handle_events(achieved())
+        await outbound.reconcile()
         refusal = (IssueKind.LEARNING_REFUSED, 1, (await states(outbound))["12000002"][1])
-        assert await told(outbound) == {refusal}
+        assert await current_issues(outbound) == {refusal}
         async with outbound.work.engine.begin() as connection:
             await refusals.retry_all(connection, VPD)
-        assert await told(outbound) == {refusal}
-        await outbound.settle()
-        assert await told(outbound) == {refusal}
+        assert await current_issues(outbound) == {refusal}
+        await outbound.reconcile()
+        assert await current_issues(outbound) == {refusal}
         outbound.lms.add_certification("FIRE", "Fire", 12)
-        outbound.later(days=1)
-        await outbound.settle()
-        assert await told(outbound) == set()
+        outbound.advance_clock(days=1)
+        await outbound.reconcile()
+        assert await current_issues(outbound) == set()
         assert (await states(outbound))["12000002"][0] == "delivered"
-        assert len(outbound.of(events.DeliveryFailed)) == 1
+        assert len(outbound.events_of(events.DeliveryFailed)) == 1
 
 
-async def try_the_site(outbound: OutboundBench) -> None:
+async def request_retry(outbound: OutboundBench) -> None:
     """Call the retry endpoint, as the console does after an operator has fixed the LMS."""
     app = FastAPI()
     app.include_router(
         make_people_router(outbound.work, TrustReader(outbound.work.engine, "outbound"), outbound.reconciler)
     )
     async with httpx2.AsyncClient(transport=httpx2.ASGITransport(app), base_url="http://outbound") as client:
-        done = await client.post(f"/v1/trusts/{VPD}/site/try", json={"who": "a.nother", "why": "FIRE was added"})
-        assert done.status_code == 200
+        response = await client.post(f"/v1/trusts/{VPD}/site/try", json={"who": "a.nother", "why": "FIRE was added"})
+        assert response.status_code == 200
 
 
-class Importing(OnlyTakes):
+class DeferredDriver(NoWithdrawalDriver):
     """A driver that reports its results later, as an import does."""
 
     async def fetch_deferred_results(self) -> list[DeferredResult]:
@@ -194,15 +196,15 @@ class Importing(OnlyTakes):
         pass
 
 
-async def test_where_refusals_are_known_only_later_somebody_has_to_say_that_the_lms_was_put_right(bench: Open) -> None:
-    async with bench(learning=Importing) as outbound:
-        await outbound.night(somebody())
-        await outbound.hear(achieved())
-        await outbound.settle()
+async def test_lms_with_deferred_results_is_retried_only_on_request(bench: BenchFactory) -> None:
+    async with bench(learning=DeferredDriver) as outbound:
+        await outbound.sync_people(make_person())
+        await outbound.handle_events(achieved())
+        await outbound.reconcile()
         outbound.lms.add_certification("FIRE", "Fire", 12)
-        outbound.later(days=1)
-        await outbound.settle()
+        outbound.advance_clock(days=1)
+        await outbound.reconcile()
         assert (await states(outbound))["12000002"][0] == "refused"
-        await try_the_site(outbound)
-        await outbound.settle()
+        await request_retry(outbound)
+        await outbound.reconcile()
         assert (await states(outbound))["12000002"][0] == "delivered"

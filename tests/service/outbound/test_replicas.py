@@ -14,162 +14,170 @@ from services.outbound.lms.circuit import MAX_BACKOFF_SECONDS
 from services.outbound.lms.drivers import LmsDrivers
 from shared.config import TrustConfig
 from shared.lms.products.totara.graphql.writer import TotaraGraphql
-from tests.service.outbound.bench import somebody, wait
-from tests.service.outbound.replicas import CLAIM, FERN, ROWAN, Door, Lms, renamed, replicas
+from tests.service.outbound.bench import advance_site_time, make_person
+from tests.service.outbound.replicas import (
+    FERN,
+    LEASE_SECONDS,
+    ROWAN,
+    BlockableTransport,
+    TrustLmsSet,
+    replicas,
+    revised,
+)
 from tests.unit.shared.lms.conformance import rig_totara
 
-PEOPLE = [somebody(str(9_000_100 + number)) for number in range(20)]
+PEOPLE = [make_person(str(9_000_100 + number)) for number in range(20)]
 
 
-def made_in(site: SandboxTotara) -> list[str]:
+def created_accounts(site: SandboxTotara) -> list[str]:
     return [user["idnumber"] for user in site.users() if user["idnumber"].startswith("901-")]
 
 
-class Silent(Door):
+class HangingTransport(BlockableTransport):
     """A transport that hangs once the site has created accounts."""
 
     def __init__(self, site: SandboxTotara) -> None:
         super().__init__(totara_app(site))
         self._site = site
-        self.fell = asyncio.Event()
+        self.hung = asyncio.Event()
 
     async def handle_async_request(self, request: httpx2.Request) -> httpx2.Response:
-        answer = await super().handle_async_request(request)
-        if made_in(self._site):
-            self.fell.set()
+        response = await super().handle_async_request(request)
+        if created_accounts(self._site):
+            self.hung.set()
             await asyncio.Event().wait()
-        return answer
+        return response
 
 
-async def test_an_lms_that_hangs_keeps_no_other_trust_waiting_and_everything_is_done_in_the_end(
+async def test_hanging_lms_blocks_no_other_trust_and_catches_up(
     database: str, passwords: Mapping[str, str], tmp_path: Path
 ) -> None:
     vpds = [str(vpd) for vpd in range(901, 913)]
-    lms = Lms(tmp_path, *vpds)
-    async with replicas(database, passwords, lms.trusts, lms.make, 1) as [one]:
+    lms = TrustLmsSet(tmp_path, *vpds)
+    async with replicas(database, passwords, lms.trusts, lms.make_drivers, 1) as [first]:
         for vpd in vpds:
-            await one.tell(vpd, FERN)
-        lms.doors["901"].open.clear()
+            await first.send_people(vpd, FERN)
+        lms.transports["901"].unblocked.clear()
         while not all(lms.accounts(vpd) for vpd in vpds[1:]):
-            assert await one.reconciler.run() > 0
+            assert await first.reconciler.run() > 0
         assert lms.accounts("901") == []
-        await one.tell("902", ROWAN, file_no=8)
+        await first.send_people("902", ROWAN, file_no=8)
         while len(lms.accounts("902")) < 2:
-            assert await one.reconciler.run() > 0
-        lms.doors["901"].open.set()
-        await one.settle()
+            assert await first.reconciler.run() > 0
+        lms.transports["901"].unblocked.set()
+        await first.reconcile()
         assert lms.accounts("901") == ["901-9000001"]
 
 
-async def test_what_a_process_leaves_in_the_middle_another_finishes_and_makes_nothing_twice(
+async def test_replica_finishes_a_crashed_sync_without_duplicates(
     database: str, passwords: Mapping[str, str], tmp_path: Path
 ) -> None:
     site = rig_totara.new_site(tmp_path)
-    silent = Silent(site)
-    doors = [silent, Door(totara_app(site))]
+    silent = HangingTransport(site)
+    transports = [silent, BlockableTransport(totara_app(site))]
 
     async def make(_: TrustConfig) -> LmsDrivers:
-        door = doors.pop(0)
+        transport = transports.pop(0)
         return LmsDrivers(
-            TotaraGraphql(rig_totara.GRAPHQL, lambda: site.settings.client_secret, transport=door), None, None
+            TotaraGraphql(rig_totara.GRAPHQL, lambda: site.settings.client_secret, transport=transport), None, None
         )
 
-    async with replicas(database, passwords, [TrustConfig.model_validate({"vpd": "901"})], make) as [one, other]:
-        await one.tell("901", *PEOPLE)
-        run = asyncio.create_task(one.settle())
-        await silent.fell.wait()
+    async with replicas(database, passwords, [TrustConfig.model_validate({"vpd": "901"})], make) as [first, other]:
+        await first.send_people("901", *PEOPLE)
+        run = asyncio.create_task(first.reconcile())
+        await silent.hung.wait()
         run.cancel()
-        await one.dies()
-        assert await other.settle() == 0
-        await other.takes_over()
-        assert sorted(made_in(site)) == sorted(f"901-{person.person_id}" for person in PEOPLE)
+        await first.crash()
+        assert await other.reconcile() == 0
+        await other.take_over()
+        assert sorted(created_accounts(site)) == sorted(f"901-{person.person_id}" for person in PEOPLE)
         async with other.work.engine.connect() as connection:
             assert await connection.scalar(text("SELECT count(*) FROM outbound.accounts WHERE NOT dirty")) == len(
                 PEOPLE
             )
 
 
-async def test_a_failure_that_is_no_lms_s_is_passed_on_and_keeps_no_other_trust_waiting(
+async def test_unexpected_error_is_raised_and_blocks_no_other_trust(
     database: str, passwords: Mapping[str, str], tmp_path: Path
 ) -> None:
-    lms = Lms(tmp_path, "901", "902")
+    lms = TrustLmsSet(tmp_path, "901", "902")
 
     async def make(trust: TrustConfig) -> LmsDrivers:
         if trust.vpd == "901":
             raise ZeroDivisionError
-        return await lms.make(trust)
+        return await lms.make_drivers(trust)
 
-    async with replicas(database, passwords, lms.trusts, make, 1) as [one]:
+    async with replicas(database, passwords, lms.trusts, make, 1) as [first]:
         for vpd in ("901", "902"):
-            await one.tell(vpd, FERN)
+            await first.send_people(vpd, FERN)
         failures = 0
         while not lms.accounts("902"):
             try:
-                await one.reconciler.run()
+                await first.reconciler.run()
             except ZeroDivisionError:
                 failures += 1
         with pytest.raises(ZeroDivisionError):
-            await one.settle()
+            await first.reconcile()
         assert failures < 20
 
 
-async def test_a_site_that_is_to_be_left_alone_is_left_alone_by_every_process_also_by_a_new_one(
+async def test_backoff_is_shared_by_all_replicas_including_new_ones(
     database: str, passwords: Mapping[str, str], tmp_path: Path
 ) -> None:
-    lms = Lms(tmp_path, "901")
-    async with replicas(database, passwords, lms.trusts, lms.make, 3) as [one, other, new]:
-        await one.tell("901", FERN)
+    lms = TrustLmsSet(tmp_path, "901")
+    async with replicas(database, passwords, lms.trusts, lms.make_drivers, 3) as [first, other, new]:
+        await first.send_people("901", FERN)
         lms.sites["901"].set_outage(True)
         for _ in range(8):
-            await wait(one.work.engine, MAX_BACKOFF_SECONDS)
-            await one.settle()
-        asked = lms.doors["901"].calls
+            await advance_site_time(first.work.engine, MAX_BACKOFF_SECONDS)
+            await first.reconcile()
+        calls_before = lms.transports["901"].calls
         lms.sites["901"].set_outage(False)
         for process in (other, new):
-            assert await process.takes_over() == 0
-            assert process.reconciler.waiting == one.reconciler.waiting == {"901": "LMS_UNAVAILABLE"}
-        assert lms.doors["901"].calls == asked
-        await wait(one.work.engine, MAX_BACKOFF_SECONDS)
-        await new.settle()
+            assert await process.take_over() == 0
+            assert process.reconciler.waiting == first.reconciler.waiting == {"901": "LMS_UNAVAILABLE"}
+        assert lms.transports["901"].calls == calls_before
+        await advance_site_time(first.work.engine, MAX_BACKOFF_SECONDS)
+        await new.reconcile()
         assert lms.accounts("901") == ["901-9000001"]
-        for process in (one, other, new):
-            assert await process.settle() == 0
+        for process in (first, other, new):
+            assert await process.reconcile() == 0
             assert process.reconciler.waiting == {}
 
 
-async def test_a_site_stays_with_the_process_that_knows_it_while_that_shows_signs_of_life(
+async def test_site_stays_with_the_replica_that_renews_its_lease(
     database: str, passwords: Mapping[str, str], tmp_path: Path
 ) -> None:
-    lms = Lms(tmp_path, "901")
-    made: list[str] = []
+    lms = TrustLmsSet(tmp_path, "901")
+    created_for: list[str] = []
 
     async def make(trust: TrustConfig) -> LmsDrivers:
-        made.append(trust.vpd)
-        return await lms.make(trust)
+        created_for.append(trust.vpd)
+        return await lms.make_drivers(trust)
 
-    async with replicas(database, passwords, lms.trusts, make) as [one, other]:
-        await one.settle()
+    async with replicas(database, passwords, lms.trusts, make) as [first, other]:
+        await first.reconcile()
         for revision in range(1, 6):
             # Longer than a lease and without work, so that only its renewal keeps the site with this process.
             for _ in range(3):
-                await wait(one.work.engine, CLAIM / 2)
-                one.reconciler._next_renewal = 0.0
-                assert await one.reconciler.run() == 0
-            await other.tell("901", renamed(FERN, revision, last_name=f"Name{revision}"), file_no=revision)
-            assert await other.settle() == 0
-            assert await one.settle() == 1
+                await advance_site_time(first.work.engine, LEASE_SECONDS / 2)
+                first.reconciler._next_renewal = 0.0
+                assert await first.reconciler.run() == 0
+            await other.send_people("901", revised(FERN, revision, last_name=f"Name{revision}"), file_no=revision)
+            assert await other.reconcile() == 0
+            assert await first.reconcile() == 1
             assert lms.sites["901"].accounts()[0]["lastname"] == f"Name{revision}"
-        assert len(made) == 1
+        assert len(created_for) == 1
 
 
-async def test_a_process_that_stops_leaves_its_sites_to_others_at_once(
+async def test_stopping_replica_releases_its_leases_immediately(
     database: str, passwords: Mapping[str, str], tmp_path: Path
 ) -> None:
-    lms = Lms(tmp_path, "901")
-    async with replicas(database, passwords, lms.trusts, lms.make) as [one, other]:
-        await one.settle()
-        await one.tell("901", FERN)
-        assert await other.settle() == 0
-        await one.reconciler.stop()
-        await other.settle()
+    lms = TrustLmsSet(tmp_path, "901")
+    async with replicas(database, passwords, lms.trusts, lms.make_drivers) as [first, other]:
+        await first.reconcile()
+        await first.send_people("901", FERN)
+        assert await other.reconcile() == 0
+        await first.reconciler.stop()
+        await other.reconcile()
         assert lms.accounts("901") == ["901-9000001"]

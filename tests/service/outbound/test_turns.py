@@ -14,11 +14,20 @@ from shared.lms.products.moodle.writer import MoodleRest
 from shared.lms.products.sandbox.writer import SandboxDriver
 from shared.lms.products.totara.graphql.writer import TotaraGraphql
 from shared.lms.throttle import RateLimitedTransport
-from tests.service.outbound.replicas import CLAIM, FERN, ROWAN, Door, Lms, MakeSite, renamed, replicas
+from tests.service.outbound.replicas import (
+    FERN,
+    LEASE_SECONDS,
+    ROWAN,
+    BlockableTransport,
+    DriversFactory,
+    TrustLmsSet,
+    replicas,
+    revised,
+)
 from tests.unit.shared.lms.conformance import rig_moodle, rig_totara
 
 
-def paced(lms: Lms) -> tuple[MakeSite, list[float]]:
+def rate_limited(lms: TrustLmsSet) -> tuple[DriversFactory, list[float]]:
     """Return a factory for drivers limited to one call a minute, and a list that records their waits."""
     slept: list[float] = []
 
@@ -26,9 +35,9 @@ def paced(lms: Lms) -> tuple[MakeSite, list[float]]:
         slept.append(seconds)
 
     async def make(trust: TrustConfig) -> LmsDrivers:
-        way = RateLimitedTransport(lms.doors[trust.vpd], 1, sleep=sleep)
-        driver = SandboxDriver("http://lms", "token", way)
-        return LmsDrivers(driver, driver, driver, way)
+        transport = RateLimitedTransport(lms.transports[trust.vpd], 1, sleep=sleep)
+        driver = SandboxDriver("http://lms", "token", transport)
+        return LmsDrivers(driver, driver, driver, transport)
 
     return make, slept
 
@@ -36,87 +45,87 @@ def paced(lms: Lms) -> tuple[MakeSite, list[float]]:
 async def test_calls_are_counted_over_all_processes(
     database: str, passwords: Mapping[str, str], tmp_path: Path
 ) -> None:
-    lms = Lms(tmp_path, "901")
-    make, slept = paced(lms)
-    async with replicas(database, passwords, lms.trusts, make) as [one, other]:
+    lms = TrustLmsSet(tmp_path, "901")
+    make, slept = rate_limited(lms)
+    async with replicas(database, passwords, lms.trusts, make) as [first, other]:
         for number in range(1, 4):
-            await one.tell("901", renamed(FERN, number, last_name=f"Name{number}"), file_no=number)
-            await one.settle()
-        assert lms.doors["901"].calls == 3
+            await first.send_people("901", revised(FERN, number, last_name=f"Name{number}"), file_no=number)
+            await first.reconcile()
+        assert lms.transports["901"].calls == 3
         slept.clear()
-        await one.tell("901", ROWAN, file_no=4)
-        await other.takes_over()
-        assert 3 * 60 - CLAIM - 20 < slept[0] < 3 * 70
+        await first.send_people("901", ROWAN, file_no=4)
+        await other.take_over()
+        assert 3 * 60 - LEASE_SECONDS - 20 < slept[0] < 3 * 70
 
 
-async def test_after_a_process_that_ended_in_the_middle_the_site_is_given_time_for_what_it_may_have_asked(
+async def test_rate_limit_allows_for_calls_by_a_crashed_process(
     database: str, passwords: Mapping[str, str], tmp_path: Path
 ) -> None:
-    lms = Lms(tmp_path, "901")
-    make, slept = paced(lms)
-    async with replicas(database, passwords, lms.trusts, make) as [one, other]:
-        await one.settle()
-        await one.tell("901", FERN)
-        lms.doors["901"].asked.clear()
-        lms.doors["901"].open.clear()
-        run = asyncio.create_task(one.settle())
-        await lms.doors["901"].asked.wait()
+    lms = TrustLmsSet(tmp_path, "901")
+    make, slept = rate_limited(lms)
+    async with replicas(database, passwords, lms.trusts, make) as [first, other]:
+        await first.reconcile()
+        await first.send_people("901", FERN)
+        lms.transports["901"].called.clear()
+        lms.transports["901"].unblocked.clear()
+        run = asyncio.create_task(first.reconcile())
+        await lms.transports["901"].called.wait()
         run.cancel()
-        await one.dies()
+        await first.crash()
         slept.clear()
-        lms.doors["901"].open.set()
-        await other.takes_over()
+        lms.transports["901"].unblocked.set()
+        await other.take_over()
         assert lms.accounts("901") == ["901-9000001"]
         assert 50 < slept[0] <= 60
 
 
-async def test_processes_that_work_in_turns_decide_nothing_by_what_a_site_was_before_another_s_turn_in_totara(
+async def test_stale_totara_cache_is_not_used_after_a_handover(
     database: str, passwords: Mapping[str, str], tmp_path: Path
 ) -> None:
     site = rig_totara.new_site(tmp_path)
     site.settings.emails_shown = True
 
     async def make(_: TrustConfig) -> LmsDrivers:
-        door = Door(totara_app(site))
+        transport = BlockableTransport(totara_app(site))
         return LmsDrivers(
-            TotaraGraphql(rig_totara.GRAPHQL, lambda: site.settings.client_secret, transport=door), None, None
+            TotaraGraphql(rig_totara.GRAPHQL, lambda: site.settings.client_secret, transport=transport), None, None
         )
 
     trust = TrustConfig.model_validate({"vpd": "901"})
-    async with replicas(database, passwords, [trust], make) as [one, other]:
-        await one.tell("901", FERN, ROWAN)
-        await one.settle()
-        await one.tell("901", renamed(FERN, 2, email="new@trust.example"), file_no=8)
-        await other.takes_over()
+    async with replicas(database, passwords, [trust], make) as [first, other]:
+        await first.send_people("901", FERN, ROWAN)
+        await first.reconcile()
+        await first.send_people("901", revised(FERN, 2, email="new@trust.example"), file_no=8)
+        await other.take_over()
         # Her old e-mail address is free, although the first process last saw it in use.
-        await one.tell("901", renamed(ROWAN, 3, email=FERN.email), file_no=9)
-        await one.takes_over()
+        await first.send_people("901", revised(ROWAN, 3, email=FERN.email), file_no=9)
+        await first.take_over()
         emails = {user["idnumber"]: user["email"] for user in site.users()}
         assert emails["901-9000001"] == "new@trust.example"
         assert emails["901-9000002"] == FERN.email
 
 
-async def test_processes_that_work_in_turns_decide_nothing_by_what_a_site_was_before_another_s_turn_in_moodle(
+async def test_stale_moodle_cache_is_not_used_after_a_handover(
     database: str, passwords: Mapping[str, str], tmp_path: Path
 ) -> None:
-    site = rig_moodle.furnished(tmp_path)
+    site = rig_moodle.create_site(tmp_path)
 
     async def make(_: TrustConfig) -> LmsDrivers:
-        door = Door(moodle_app(site))
-        return LmsDrivers(MoodleRest(rig_moodle.settings(), (), lambda: TOKEN, transport=door), None, None)
+        transport = BlockableTransport(moodle_app(site))
+        return LmsDrivers(MoodleRest(rig_moodle.settings(), (), lambda: TOKEN, transport=transport), None, None)
 
     def middle_name() -> Any:
-        (found,) = [one for one in site.accounts() if one["idnumber"] == "901-9000001"]
-        return found["middlename"]
+        (account,) = [row for row in site.accounts() if row["idnumber"] == "901-9000001"]
+        return account["middlename"]
 
     trust = TrustConfig.model_validate({"vpd": "901"})
-    async with replicas(database, passwords, [trust], make) as [one, other]:
-        await one.tell("901", renamed(FERN, 1, middle_names="Ann"))
-        await one.settle()
-        await one.tell("901", renamed(FERN, 2, middle_names="Bea"), file_no=8)
-        await other.takes_over()
+    async with replicas(database, passwords, [trust], make) as [first, other]:
+        await first.send_people("901", revised(FERN, 1, middle_names="Ann"))
+        await first.reconcile()
+        await first.send_people("901", revised(FERN, 2, middle_names="Bea"), file_no=8)
+        await other.take_over()
         assert middle_name() == "Bea"
         # Moodle never returns middle names, and this is the value that the first process last sent.
-        await one.tell("901", renamed(FERN, 3, middle_names="Ann"), file_no=9)
-        await one.takes_over()
+        await first.send_people("901", revised(FERN, 3, middle_names="Ann"), file_no=9)
+        await first.take_over()
         assert middle_name() == "Ann"

@@ -7,54 +7,56 @@ from sqlalchemy import text
 
 from tests.service.people.rig import (
     TODAY,
-    Rig,
-    Said,
+    PeopleRig,
+    RawRecord,
     application,
     assignment,
-    gone,
-    listed,
+    deletion,
+    non_staff_record,
     organisation,
     person,
     position,
 )
 
 DAYS = [TODAY + timedelta(days=offset) for offset in range(-3, 4)]
-LAST = DAYS[-1] + timedelta(days=1)
+FINAL_DAY = DAYS[-1] + timedelta(days=1)
 
 
-def history(draw: random.Random, length: int) -> list[Said]:
+def random_history(rng: random.Random, length: int) -> list[RawRecord]:
     """Generate records for a few people, positions and organisations, including corrections and deletions."""
 
-    def day() -> str:
-        return draw.choice(DAYS).isoformat()
+    def random_day() -> str:
+        return rng.choice(DAYS).isoformat()
 
-    def one() -> Said:
-        who, post, days = draw.choice("1234"), draw.choice(["P1", "P2"]), {"effective_start": day()}
-        same = {"date_of_birth": "1990-01-15", "ni_number": draw.choice(["", "QQ123456C"])}
-        name, kind = draw.choice(["Mockford", "Rowan"]), draw.choice(["EMP", "APL", "EX_EMP", "EMP_APL"])
-        return draw.choice(
+    def random_record() -> RawRecord:
+        person_id, position_id, days = rng.choice("1234"), rng.choice(["P1", "P2"]), {"effective_start": random_day()}
+        identity = {"date_of_birth": "1990-01-15", "ni_number": rng.choice(["", "QQ123456C"])}
+        name, kind = rng.choice(["Mockford", "Rowan"]), rng.choice(["EMP", "APL", "EX_EMP", "EMP_APL"])
+        return rng.choice(
             [
-                person(who, kind, **same, **days, last_name=name),
-                person(who, "EMP", **days, actual_termination_date=day()),
-                assignment(who, draw.choice("89"), **days, position_id=post),
-                assignment(who, "8", **days, effective_end=day(), organisation_id="O1"),
-                application(who, **days),
-                position(post, draw.choice(["Nurse", "Matron"]), effective_from=day()),
-                position(post, "Guest", effective_from=day(), effective_to=day()),
-                organisation("O1", draw.choice(["Ward 1", "Ward 2"]), effective_from=day()),
-                listed(draw.choice(["V1", "V2"]), start=day(), end=day(), organisation_id="O1", **same),
-                gone("person", "person_id", who),
-                gone("assignment", "assignment_id", draw.choice("89")),
-                gone("position", "position_id", post),
-                gone("organisation", "organisation_id", "O1"),
-                gone("non_staff", "reference", "V1"),
+                person(person_id, kind, **identity, **days, last_name=name),
+                person(person_id, "EMP", **days, actual_termination_date=random_day()),
+                assignment(person_id, rng.choice("89"), **days, position_id=position_id),
+                assignment(person_id, "8", **days, effective_end=random_day(), organisation_id="O1"),
+                application(person_id, **days),
+                position(position_id, rng.choice(["Nurse", "Matron"]), effective_from=random_day()),
+                position(position_id, "Guest", effective_from=random_day(), effective_to=random_day()),
+                organisation("O1", rng.choice(["Ward 1", "Ward 2"]), effective_from=random_day()),
+                non_staff_record(
+                    rng.choice(["V1", "V2"]), start=random_day(), end=random_day(), organisation_id="O1", **identity
+                ),
+                deletion("person", "person_id", person_id),
+                deletion("assignment", "assignment_id", rng.choice("89")),
+                deletion("position", "position_id", position_id),
+                deletion("organisation", "organisation_id", "O1"),
+                deletion("non_staff", "reference", "V1"),
             ]
         )
 
-    return [one() for _ in range(length)]
+    return [random_record() for _ in range(length)]
 
 
-async def emptied(rig: Rig) -> None:
+async def clear_tables(rig: PeopleRig) -> None:
     async with rig.work.engine.begin() as connection:
         for table in ("people", "facts", "deletions", "hierarchy", "duplicates", "again", "line_fates"):
             await connection.execute(text(f"DELETE FROM people.{table}"))

@@ -34,12 +34,12 @@ from shared.messaging.message import Message
 from shared.messaging.topology import EVENTS, LMS, RECORDS
 from tests.service.people import history_learning
 
-OF_THE_LMS: Final = ("completion.", "certification.")
-LEARNING: Final = (*OF_THE_LMS, "compet")
+LMS_TYPES: Final = ("completion.", "certification.")
+LEARNING_TYPES: Final = (*LMS_TYPES, "compet")
 """Prefixes of the record types that ``competency`` handles; ``LMS_TYPES`` are those from the LMS."""
 PEOPLE: Final = ("9000001", "9000002", "9000003")
 FIRST_DAY: Final = date(2026, 3, 2)
-MOST_ROUNDS: Final = 200
+MAX_PASSES: Final = 200
 """Reconciliation passes within which a trust of three people must become idle."""
 POLICY: Final = {
     "max_suspensions_percent": 100,
@@ -54,7 +54,7 @@ _APPLYING = ("Offered Post Conditional", "Offer Accepted", "Application Withdraw
 
 
 @dataclass(frozen=True, slots=True)
-class File:
+class HistoryFile:
     """A file of a history: its number, the day it was written, and its records as (type, columns)."""
 
     number: int
@@ -65,118 +65,129 @@ class File:
         """Return its records as messages to a service of a trust."""
         return [
             Message(
-                exchange=LMS if kind.startswith(OF_THE_LMS) else RECORDS,
+                exchange=LMS if kind.startswith(LMS_TYPES) else RECORDS,
                 type=kind,
                 message_id=f"{self.number}/{line}",
                 vpd=vpd,
                 body=records.encode({name: value.format(vpd=vpd) for name, value in columns.items()}),
-                stream="lms" if kind.startswith(OF_THE_LMS) else "feed",
+                stream="lms" if kind.startswith(LMS_TYPES) else "feed",
                 file=f"FILE_{self.number:08}.DAT",
                 file_no=self.number,
                 line=line,
             )
             for line, (kind, columns) in enumerate(self.records, start=2)
-            if (service == "competency") == kind.startswith(LEARNING)
+            if (service == "competency") == kind.startswith(LEARNING_TYPES)
         ]
 
 
-def write_file(dice: Random, number: int, day: date) -> File:
+def random_file(rng: Random, number: int, day: date) -> HistoryFile:
     """Generate a file of up to 60 records about people, assignments, org units and training."""
-    makers = [_person, _person, _assignment, _assignment, _assignment, _gone, _place, _learning, _learning, _learning]
-    return File(
-        number, day, tuple(dice.choice(makers)(dice, day) for _ in range(dice.randrange(1, dice.choice((13, 13, 60)))))
+    makers = [
+        _person,
+        _person,
+        _assignment,
+        _assignment,
+        _assignment,
+        _deletion,
+        _org_unit,
+        _learning,
+        _learning,
+        _learning,
+    ]
+    return HistoryFile(
+        number, day, tuple(rng.choice(makers)(rng, day) for _ in range(rng.randrange(1, rng.choice((13, 13, 60)))))
     )
 
 
-def last_file(number: int, day: date) -> File:
+def last_file(number: int, day: date) -> HistoryFile:
     """Return a file that defines every competence, in case some are still undefined."""
-    return File(number, day, tuple(history_learning.definition(key) for key in history_learning.NAMES))
+    return HistoryFile(number, day, tuple(history_learning.definition(key) for key in history_learning.NAMES))
 
 
-def _person(dice: Random, day: date) -> tuple[str, dict[str, str]]:
-    person = dice.choice(PEOPLE)
-    said = {
+def _person(rng: Random, day: date) -> tuple[str, dict[str, str]]:
+    person = rng.choice(PEOPLE)
+    columns = {
         "person_id": person,
-        "effective_start": _around(dice, day),
-        "system_person_type": dice.choice(("EMP", "EMP", "APL", "EMP_APL", "EX_EMP", "EX_APL", "CWK")),
-        "last_name": dice.choice(("Placeholder", "Mockford", "Specimen")),
-        "first_name": dice.choice(("Fern", "Rowan")),
-        "employee_number": dice.choice(("", f"2{person}")),
-        "hire_date": _around(dice, day),
-        "effective_end": dice.choice(("", "", "4712-12-31", _around(dice, day))),
-        "actual_termination_date": dice.choice(("", "", "", _around(dice, day))),
-        "office_email": dice.choice(("", f"p{person}@trust.example")),
+        "effective_start": _date_near(rng, day),
+        "system_person_type": rng.choice(("EMP", "EMP", "APL", "EMP_APL", "EX_EMP", "EX_APL", "CWK")),
+        "last_name": rng.choice(("Placeholder", "Mockford", "Specimen")),
+        "first_name": rng.choice(("Fern", "Rowan")),
+        "employee_number": rng.choice(("", f"2{person}")),
+        "hire_date": _date_near(rng, day),
+        "effective_end": rng.choice(("", "", "4712-12-31", _date_near(rng, day))),
+        "actual_termination_date": rng.choice(("", "", "", _date_near(rng, day))),
+        "office_email": rng.choice(("", f"p{person}@trust.example")),
     }
-    return "person.upsert", _filled(said)
+    return "person.upsert", _non_empty(columns)
 
 
-def _assignment(dice: Random, day: date) -> tuple[str, dict[str, str]]:
-    person = dice.choice(PEOPLE)
-    owner = person if dice.random() < 0.95 else dice.choice(PEOPLE)
-    kind = dice.choice(("E", "E", "A"))
-    status = dice.choice(_EMPLOYED if kind == "E" else _APPLYING)
-    said = {
+def _assignment(rng: Random, day: date) -> tuple[str, dict[str, str]]:
+    person = rng.choice(PEOPLE)
+    owner = person if rng.random() < 0.95 else rng.choice(PEOPLE)
+    kind = rng.choice(("E", "E", "A"))
+    status = rng.choice(_EMPLOYED if kind == "E" else _APPLYING)
+    columns = {
         "person_id": owner,
-        "assignment_id": f"{person}{dice.randrange(2)}",
-        "effective_start": _around(dice, day),
-        "effective_end": dice.choice(("", "", "4712-12-31", _around(dice, day))),
+        "assignment_id": f"{person}{rng.randrange(2)}",
+        "effective_start": _date_near(rng, day),
+        "effective_end": rng.choice(("", "", "4712-12-31", _date_near(rng, day))),
         "assignment_type": kind,
         "system_assignment_status": "TERM_ASSIGN" if status == "Terminated" else "ACTIVE_ASSIGN",
         "user_assignment_status": status,
-        "primary_assignment": dice.choice(("", "Y", "N")),
-        "organisation_id": dice.choice(("", "O1", "O2")),
-        "position_id": dice.choice(("", "P1", "P2")),
-        "grade": dice.choice(("", "Band 5", "Band 6")),
-        "supervisor_person_id": dice.choice(("", *PEOPLE)),
+        "primary_assignment": rng.choice(("", "Y", "N")),
+        "organisation_id": rng.choice(("", "O1", "O2")),
+        "position_id": rng.choice(("", "P1", "P2")),
+        "grade": rng.choice(("", "Band 5", "Band 6")),
+        "supervisor_person_id": rng.choice(("", *PEOPLE)),
     }
-    return "assignment.upsert", _filled(said)
+    return "assignment.upsert", _non_empty(columns)
 
 
-def _gone(dice: Random, day: date) -> tuple[str, dict[str, str]]:
+def _deletion(rng: Random, day: date) -> tuple[str, dict[str, str]]:
     del day
-    person = dice.choice(PEOPLE)
-    if dice.random() < 0.3:
+    person = rng.choice(PEOPLE)
+    if rng.random() < 0.3:
         return "person.delete", {"person_id": person}
-    return "assignment.delete", {"assignment_id": f"{person}{dice.randrange(2)}"}
+    return "assignment.delete", {"assignment_id": f"{person}{rng.randrange(2)}"}
 
 
-def _place(dice: Random, day: date) -> tuple[str, dict[str, str]]:
-    number = dice.randrange(1, 3)
-    if dice.random() < 0.5:
-        said = {
+def _org_unit(rng: Random, day: date) -> tuple[str, dict[str, str]]:
+    number = rng.randrange(1, 3)
+    if rng.random() < 0.5:
+        columns = {
             "position_id": f"P{number}",
-            "effective_from": _around(dice, day),
-            "position_name": dice.choice(("1|Porter|Estates|Porter", "2|Nurse|Nursing|Nurse")),
+            "effective_from": _date_near(rng, day),
+            "position_name": rng.choice(("1|Porter|Estates|Porter", "2|Nurse|Nursing|Nurse")),
         }
-        return dice.choice((("position.upsert", said), ("position.delete", {"position_id": f"P{number}"})))
-    said = {
+        return rng.choice((("position.upsert", columns), ("position.delete", {"position_id": f"P{number}"})))
+    columns = {
         "organisation_id": f"O{number}",
-        "organisation_name": dice.choice(("Ward", "Theatre")),
+        "organisation_name": rng.choice(("Ward", "Theatre")),
         "effective_from": "2020-01-01",
-        "parent_organisation_id": dice.choice(("", "O1")) if number == 2 else "",
+        "parent_organisation_id": rng.choice(("", "O1")) if number == 2 else "",
     }
-    return "organisation.upsert", _filled(said)
+    return "organisation.upsert", _non_empty(columns)
 
 
-def _learning(dice: Random, day: date) -> tuple[str, dict[str, str]]:
+def _learning(rng: Random, day: date) -> tuple[str, dict[str, str]]:
     del day
-    kind = dice.random()
+    kind = rng.random()
     if kind < 0.1:
-        return history_learning.definition(dice.choice(list(history_learning.NAMES)))
+        return history_learning.definition(rng.choice(list(history_learning.NAMES)))
     if kind < 0.15:
-        return history_learning.element_gone(dice, PEOPLE)
-    return (history_learning.element if kind < 0.6 else history_learning.completion)(dice, PEOPLE)
+        return history_learning.element_deletion(rng, PEOPLE)
+    return (history_learning.element if kind < 0.6 else history_learning.completion)(rng, PEOPLE)
 
 
-def _around(dice: Random, day: date) -> str:
-    return (day + timedelta(days=dice.choice((-400, -30, -2, -1, 0, 0, 1, 2, 10, 60)))).isoformat()
+def _date_near(rng: Random, day: date) -> str:
+    return (day + timedelta(days=rng.choice((-400, -30, -2, -1, 0, 0, 1, 2, 10, 60)))).isoformat()
 
 
-def _filled(said: Mapping[str, str]) -> dict[str, str]:
-    return {name: value for name, value in said.items() if value}
+def _non_empty(columns: Mapping[str, str]) -> dict[str, str]:
+    return {name: value for name, value in columns.items() if value}
 
 
-def trust_of(vpd: str) -> TrustConfig:
+def trust_config(vpd: str) -> TrustConfig:
     """Return the settings of a trust in these histories."""
     lms = {"driver": "sandbox", "url": "http://lms"}
     return TrustConfig.model_validate({"vpd": vpd, "lms": lms, "accounts": POLICY})
@@ -200,17 +211,21 @@ class Stage:
     clock: FixedClock
     work: UnitOfWorkFactory
     competency_engine: AsyncEngine
-    said: list[Message] = field(default_factory=list)
-    news: list[Message] = field(default_factory=list)
+    for_outbound: list[Message] = field(default_factory=list)
+    for_competency: list[Message] = field(default_factory=list)
 
     @classmethod
     async def open(cls, vpd: str, engines: Mapping[str, AsyncEngine], folder: Path) -> "Stage":
         """Create the services for a new, empty trust."""
-        trust, clock = trust_of(vpd), FixedClock(datetime.combine(FIRST_DAY, time(6)))
-        said, news = list[Message](), list[Message]()
-        brokers = [MemoryBroker(tap=_to(said, news)), MemoryBroker(tap=_to(said)), MemoryBroker()]
-        for one in brokers:
-            await one.start()
+        trust, clock = trust_config(vpd), FixedClock(datetime.combine(FIRST_DAY, time(6)))
+        for_outbound, for_competency = list[Message](), list[Message]()
+        brokers = [
+            MemoryBroker(tap=_tap_into(for_outbound, for_competency)),
+            MemoryBroker(tap=_tap_into(for_outbound)),
+            MemoryBroker(),
+        ]
+        for memory_broker in brokers:
+            await memory_broker.start()
         lms = SandboxLms(folder / f"lms-{vpd}.sqlite", vpd)
         for names in history_learning.CERTIFICATIONS.values():
             for name in names:
@@ -218,24 +233,38 @@ class Stage:
         driver = SandboxDriver("http://lms", "t", httpx2.ASGITransport(create_app(lms, token="t")))
         site = LmsDrivers(driver, driver, driver)
         names = ("people", "competency", "outbound")
-        works = {
+        factories = {
             name: UnitOfWorkFactory(name, engines[name], broker, clock)
             for name, broker in zip(names, brokers, strict=True)
         }
-        work, config = works["outbound"], BridgeConfig(trusts=(trust,))
-        people, competency = PeopleHandlers(works["people"], config), CompetencyHandlers(works["competency"], config)
+        work, config = factories["outbound"], BridgeConfig(trusts=(trust,))
+        people, competency = (
+            PeopleHandlers(factories["people"], config),
+            CompetencyHandlers(factories["competency"], config),
+        )
         outbound = OutboundHandlers(work, {vpd: trust.accounts})
 
         async def make() -> LmsDrivers:
             return site
 
         reconciler = Reconciler(work, [TrustReconciler(work, trust, make)])
-        await _map(competency, vpd)
+        await _apply_mappings(competency, vpd)
         return cls(
-            vpd, people, competency, outbound, reconciler, lms, site, clock, work, engines["competency"], said, news
+            vpd,
+            people,
+            competency,
+            outbound,
+            reconciler,
+            lms,
+            site,
+            clock,
+            work,
+            engines["competency"],
+            for_outbound,
+            for_competency,
         )
 
-    def on(self, day: date) -> None:
+    def set_day(self, day: date) -> None:
         """Set the clock to 06:00 on a business day."""
         self.clock.set(datetime.combine(day, time(6)))
 
@@ -246,7 +275,7 @@ class Stage:
 
     async def reconcile(self) -> None:
         """Reconcile the LMS. Raise AssertionError if that does not terminate."""
-        for _ in range(MOST_ROUNDS):
+        for _ in range(MAX_PASSES):
             if not await self.reconciler.run():
                 return
         raise AssertionError("the same work is found to do again and again")
@@ -260,14 +289,14 @@ class Stage:
             message = Message(exchange=EVENTS, type=name, message_id=name, vpd=self.vpd, body=events.encode(event))
             await self.outbound.on_events([message])
 
-    async def pass_on(self) -> None:
+    async def deliver_events(self) -> None:
         """Deliver all queued events, in order."""
-        news, self.news[:] = list(self.news), []
-        if news:
-            await self.competency.on_events(news)
-        said, self.said[:] = list(self.said), []
-        if said:
-            await self.outbound.on_events(said)
+        for_competency, self.for_competency[:] = list(self.for_competency), []
+        if for_competency:
+            await self.competency.on_events(for_competency)
+        for_outbound, self.for_outbound[:] = list(self.for_outbound), []
+        if for_outbound:
+            await self.outbound.on_events(for_outbound)
 
     async def accounts(self) -> dict[str, Any]:
         """Return the active accounts, with employees' jobs and whether each account is due for suspension.
@@ -296,61 +325,68 @@ class Stage:
         }
 
 
-def alike(ours: Mapping[str, Any], theirs: Mapping[str, Any]) -> bool:
+def accounts_match(ours: Mapping[str, Any], theirs: Mapping[str, Any]) -> bool:
     """Return whether two runs ended with equivalent accounts.
 
     An account that was never created is equivalent to a suspended one, or to a leaver's that is due for suspension.
     """
-    alone = [(ours.get(one) or theirs[one])["closing"] for one in ours.keys() ^ theirs.keys()]
-    return all(alone) and all(ours[one] == theirs[one] for one in ours.keys() & theirs.keys())
+    unpaired = [(ours.get(person_id) or theirs[person_id])["closing"] for person_id in ours.keys() ^ theirs.keys()]
+    return all(unpaired) and all(ours[person_id] == theirs[person_id] for person_id in ours.keys() & theirs.keys())
 
 
-async def _map(competency: CompetencyHandlers, vpd: str) -> None:
+async def _apply_mappings(competency: CompetencyHandlers, vpd: str) -> None:
     """Define the mapped competences and apply the mappings."""
-    first = File(1, FIRST_DAY, tuple(map(history_learning.definition, (history_learning.FIRE, history_learning.SAFE))))
+    first = HistoryFile(
+        1, FIRST_DAY, tuple(map(history_learning.definition, (history_learning.FIRE, history_learning.SAFE)))
+    )
     await competency.on_records(first.messages(vpd, "competency"))
     await competency.mapping_commands.save_draft(vpd, history_learning.MAPPINGS, "tests", "they are trained in the LMS")
     await competency.mapping_commands.apply(vpd, "tests", "checked")
 
 
-def _to(*heard: list[Message]) -> Callable[[Message], None]:
+def _tap_into(*queues: list[Message]) -> Callable[[Message], None]:
     def tap(message: Message) -> None:
         if message.exchange == EVENTS:
-            for one in heard:
-                one.append(message)
+            for queue in queues:
+                queue.append(message)
 
     return tap
 
 
-async def check_learning(stage: Stage, open_accounts: Iterable[str]) -> None:
+async def check_learning(trust_stage: Stage, open_accounts: Iterable[str]) -> None:
     """Assert the training invariants for people with an active account."""
-    known = await history_learning.read(stage.competency_engine, stage.work.engine, stage.vpd)
+    known = await history_learning.read(trust_stage.competency_engine, trust_stage.work.engine, trust_stage.vpd)
     for person in open_accounts:
-        idnumber = f"{stage.vpd}-{person}"
-        current = {one["certification"]: one["completed_on"] for one in stage.lms.certifications(idnumber)["current"]}
-        evidence = [one["completed_on"] for one in stage.lms.evidence(idnumber)]
+        idnumber = f"{trust_stage.vpd}-{person}"
+        current = {
+            row["certification"]: row["completed_on"] for row in trust_stage.lms.certifications(idnumber)["current"]
+        }
+        evidence = [row["completed_on"] for row in trust_stage.lms.evidence(idnumber)]
         history_learning.check(known.get(person, history_learning.Learning()), current, evidence)
 
 
-async def live_in_order(stage: Stage, files: Sequence[File], until: date) -> None:
+async def replay_in_order(trust_stage: Stage, files: Sequence[HistoryFile], until: date) -> None:
     """Replay a history normally: each file once, complete, and on its own day."""
     for file in files:
-        stage.on(file.day)
-        await stage.tick()
-        for service, handle in (("people", stage.people.on_records), ("competency", stage.competency.on_records)):
-            if messages := file.messages(stage.vpd, service):
+        trust_stage.set_day(file.day)
+        await trust_stage.tick()
+        for service, handle in (
+            ("people", trust_stage.people.on_records),
+            ("competency", trust_stage.competency.on_records),
+        ):
+            if messages := file.messages(trust_stage.vpd, service):
                 await handle(messages)
-        await stage.tick()
-        await stage.pass_on()
-        await stage.complete([file.number])
-        await stage.reconcile()
-    stage.on(until)
-    await finish(stage, [file.number for file in files])
+        await trust_stage.tick()
+        await trust_stage.deliver_events()
+        await trust_stage.complete([file.number])
+        await trust_stage.reconcile()
+    trust_stage.set_day(until)
+    await finish(trust_stage, [file.number for file in files])
 
 
-async def finish(stage: Stage, numbers: Sequence[int]) -> None:
+async def finish(trust_stage: Stage, numbers: Sequence[int]) -> None:
     """Finish all outstanding work."""
-    await stage.tick()
-    await stage.pass_on()
-    await stage.complete(numbers)
-    await stage.reconcile()
+    await trust_stage.tick()
+    await trust_stage.deliver_events()
+    await trust_stage.complete(numbers)
+    await trust_stage.reconcile()

@@ -24,54 +24,56 @@ CERTIFICATIONS: Final = {FIRE: ("FIRE", "DRILL"), SAFE: ("IPC",), LOCAL: ()}
 
 MAPPINGS: Final = MappingSet(
     mappings=tuple(
-        MappingRow(competence_id=key, certification=one) for key, names in CERTIFICATIONS.items() for one in names
+        MappingRow(competence_id=key, certification=certification)
+        for key, names in CERTIFICATIONS.items()
+        for certification in names
     )
 )
 START: Final = date(2024, 1, 1)
 
-Said = tuple[str, dict[str, str]]
+RawRecord = tuple[str, dict[str, str]]
 
 
-def definition(key: str) -> Said:
+def definition(key: str) -> RawRecord:
     """Return a record that defines a competence, possibly again."""
     return "competence.upsert", {"competence_id": key, "competence_name": NAMES[key], "date_from": "2020-01-01"}
 
 
-def element(dice: Random, people: Sequence[str]) -> Said:
+def element(rng: Random, people: Sequence[str]) -> RawRecord:
     """Return a random ESR achievement record."""
-    person, number = dice.choice(people), dice.randrange(12)
+    person, number = rng.choice(people), rng.randrange(12)
     competence = list(NAMES)[number % 3]
-    said = {
+    columns = {
         "competency_element_id": f"{person}{number:02}",
         "competency_type": "PERSONAL",
         "competency_status": "ACHIEVED",
         "competency_name": NAMES[competence],
-        "competence_id": dice.choice((competence, "")),
+        "competence_id": rng.choice((competence, "")),
         "person_id": person,
         "date_from": (START + timedelta(days=number // 3 * 100)).isoformat(),
-        "last_update": f"2026-01-{dice.randrange(1, 29):02}",
+        "last_update": f"2026-01-{rng.randrange(1, 29):02}",
     }
-    return "competency_element.upsert", {name: value for name, value in said.items() if value}
+    return "competency_element.upsert", {name: value for name, value in columns.items() if value}
 
 
-def element_gone(dice: Random, people: Sequence[str]) -> Said:
+def element_deletion(rng: Random, people: Sequence[str]) -> RawRecord:
     """Return a record that deletes a random achievement."""
-    key = f"{dice.choice(people)}{dice.randrange(12):02}"
+    key = f"{rng.choice(people)}{rng.randrange(12):02}"
     return "competency_element.delete", {"competency_element_id": key}
 
 
-def completion(dice: Random, people: Sequence[str]) -> Said:
+def completion(rng: Random, people: Sequence[str]) -> RawRecord:
     """Return a random LMS completion, from a file or a report, on a date that may match an ESR achievement."""
-    certification = dice.choice(("FIRE", "DRILL", "IPC", "COOKING"))
-    day = START + timedelta(days=dice.choice((0, 100, 150, 200, 300, 350)))
-    said = {
-        "user_idnumber": f"{{vpd}}-{dice.choice(people)}",
+    certification = rng.choice(("FIRE", "DRILL", "IPC", "COOKING"))
+    day = START + timedelta(days=rng.choice((0, 100, 150, 200, 300, 350)))
+    columns = {
+        "user_idnumber": f"{{vpd}}-{rng.choice(people)}",
         "certification_idnumber": certification,
         "completed_at": f"{day}T10:00:00",
     }
-    if dice.random() < 0.5:
-        return "completion.upsert", said | {"reference": "r"}
-    return "certification.upsert", said | {"status": dice.choice(("certified", "window-open", "history"))}
+    if rng.random() < 0.5:
+        return "completion.upsert", columns | {"reference": "r"}
+    return "certification.upsert", columns | {"status": rng.choice(("certified", "window-open", "history"))}
 
 
 @dataclass
@@ -82,27 +84,27 @@ class Learning:
     """Dates of achievements in ESR, by competence."""
     completed: dict[str, list[str]] = field(default_factory=lambda: defaultdict(list))
     """Dates of completions reported by the LMS, by certification."""
-    told: list[tuple[str, str]] = field(default_factory=list)
+    sent: list[tuple[str, str]] = field(default_factory=list)
     """Competence and date of each completion sent to ESR."""
     deleted: bool = False
 
 
 async def read(engine: AsyncEngine, outbound: AsyncEngine, vpd: str) -> Mapping[str, Learning]:
     """Return everyone's training as stored by ``competency`` and ``outbound``."""
-    found: dict[str, Learning] = defaultdict(Learning)
+    by_person: dict[str, Learning] = defaultdict(Learning)
     async with engine.connect() as connection:
         for row in await connection.execute(_LIVE, {"vpd": vpd}):
             data = row.data
             if row.entity == "competency_element":
-                found[row.owner].achieved[_competence(data)].append(data["date_from"])
+                by_person[row.owner].achieved[_competence(data)].append(data["date_from"])
             elif row.entity in ("completion", "certification") and data.get("completed_at"):
-                found[row.owner].completed[data["certification_idnumber"]].append(data["completed_at"][:10])
+                by_person[row.owner].completed[data["certification_idnumber"]].append(data["completed_at"][:10])
         for row in await connection.execute(_DELETED, {"vpd": vpd}):
-            found[row.key[:-2]].deleted = True
+            by_person[row.key[:-2]].deleted = True
     async with outbound.connect() as connection:
-        for row in await connection.execute(_TOLD, {"vpd": vpd}):
-            found[row.person_id].told.append((row.content["competence_id"], row.content["achieved_on"]))
-    return found
+        for row in await connection.execute(_SENT, {"vpd": vpd}):
+            by_person[row.person_id].sent.append((row.content["competence_id"], row.content["achieved_on"]))
+    return by_person
 
 
 def check(person: Learning, current: Mapping[str, str], evidence: Iterable[str]) -> None:
@@ -115,13 +117,13 @@ def check(person: Learning, current: Mapping[str, str], evidence: Iterable[str])
             assert shown >= newest, "the LMS lacks an achievement"
             assert shown == newest or person.deleted, "the LMS holds what nobody ever achieved"
     assert set(person.achieved.get(LOCAL, ())) <= set(evidence), "evidence is lost"
-    assert len(person.told) == len(set(person.told)), "ESR was told twice"
+    assert len(person.sent) == len(set(person.sent)), "ESR was told twice"
     for certification, days in person.completed.items():
         for competence in (key for key, names in CERTIFICATIONS.items() if certification in names):
             newest = max(days)
-            held = person.achieved.get(competence, [])
-            known = {newest} & {*held, *(day for key, day in person.told if key == competence)}
-            assert known or newest < max(held, default=""), "ESR lacks a completion"
+            in_esr = person.achieved.get(competence, [])
+            known = {newest} & {*in_esr, *(day for key, day in person.sent if key == competence)}
+            assert known or newest < max(in_esr, default=""), "ESR lacks a completion"
 
 
 def _competence(data: Mapping[str, Any]) -> str:
@@ -136,4 +138,4 @@ _LIVE: Final = text(
 _DELETED: Final = text(
     "SELECT d.key FROM competency.deletions d WHERE d.vpd = :vpd AND d.entity = 'competency_element'"
 )
-_TOLD: Final = text("SELECT person_id, content FROM outbound.completions WHERE vpd = :vpd")
+_SENT: Final = text("SELECT person_id, content FROM outbound.completions WHERE vpd = :vpd")

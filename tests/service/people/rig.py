@@ -25,24 +25,24 @@ from shared.messaging.topology import DEAD, EVENTS, LMS, RECORDS
 VPD = "991"
 TODAY = date(2026, 3, 3)
 
-Said = tuple[str, dict[str, str]]
+RawRecord = tuple[str, dict[str, str]]
 """Type of a record (``person.upsert``) and its columns."""
 
 
 @dataclass(slots=True)
-class Rig:
+class PeopleRig:
     """One replica of the service and the messages it has published."""
 
     people: PeopleHandlers
     work: UnitOfWorkFactory
     clock: FixedClock
-    told: list[Event] = field(default_factory=list)
+    published: list[Event] = field(default_factory=list)
     dead: list[Message] = field(default_factory=list)
-    sent_on: list[Message] = field(default_factory=list)
+    forwarded: list[Message] = field(default_factory=list)
     """Records from bundles that were forwarded for individual handling."""
     file_no: int = 0
 
-    def messages(self, *said: Said, vpd: str = VPD, file_no: int = 0) -> list[Message]:
+    def messages(self, *entries: RawRecord, vpd: str = VPD, file_no: int = 0) -> list[Message]:
         """Make the messages of a file of these records."""
         self.file_no = file_no or self.file_no + 1
         return [
@@ -57,23 +57,23 @@ class Rig:
                 file_no=self.file_no,
                 line=line,
             )
-            for line, (kind, columns) in enumerate(said, start=1)
+            for line, (kind, columns) in enumerate(entries, start=1)
         ]
 
-    async def take(self, *said: Said, vpd: str = VPD, file_no: int = 0) -> None:
+    async def process(self, *entries: RawRecord, vpd: str = VPD, file_no: int = 0) -> None:
         """Handle a file and all the work that follows from it."""
-        await self.people.on_records(self.messages(*said, vpd=vpd, file_no=file_no))
-        await self.settle()
+        await self.people.on_records(self.messages(*entries, vpd=vpd, file_no=file_no))
+        await self.run_until_idle()
 
-    async def settle(self) -> None:
+    async def run_until_idle(self) -> None:
         """Run the periodic tick until no work is pending."""
         while await self.people.tick():
             pass
 
-    async def on(self, day: date) -> None:
+    async def advance_to(self, day: date) -> None:
         """Advance to a day and process what is due."""
         self.clock.set(datetime.combine(day, time(6)))
-        await self.settle()
+        await self.run_until_idle()
 
     async def person(self, person_id: str, vpd: str = VPD) -> Person:
         async with self.work.engine.begin() as connection:
@@ -81,10 +81,10 @@ class Rig:
 
     async def rows(self, table: str, columns: str) -> list[tuple[Any, ...]]:
         async with self.work.engine.connect() as connection:
-            found = await connection.execute(text(f"SELECT {columns} FROM people.{table} ORDER BY {columns}"))
-            return [tuple(row) for row in found]
+            result = await connection.execute(text(f"SELECT {columns} FROM people.{table} ORDER BY {columns}"))
+            return [tuple(row) for row in result]
 
-    async def final(self) -> dict[str, list[tuple[Any, ...]]]:
+    async def snapshot(self) -> dict[str, list[tuple[Any, ...]]]:
         """Return all derived state, excluding what depends on intermediate states."""
         pairs = await self.rows("duplicates", "vpd, person_id, other_person_id, agree, state")
         return {
@@ -94,14 +94,14 @@ class Rig:
             "again": await self.rows("again", "vpd, person_id"),
         }
 
-    def names(self) -> list[str]:
+    def take_events(self) -> list[str]:
         """Return and clear the published events, each as its name and subject."""
-        told = [f"{type(one).__name__} {_about(one)}" for one in self.told]
-        self.told.clear()
-        return told
+        descriptions = [f"{type(event).__name__} {_subject(event)}" for event in self.published]
+        self.published.clear()
+        return descriptions
 
 
-def _about(event: Event) -> str:
+def _subject(event: Event) -> str:
     if isinstance(event, PersonEvent):
         return event.person.person_id
     if isinstance(event, HierarchyChanged):
@@ -112,38 +112,38 @@ def _about(event: Event) -> str:
 
 
 @asynccontextmanager
-async def rigged(
+async def people_rigs(
     database: str, passwords: Mapping[str, str], trust: Mapping[str, Any] | None = None, *, replicas: int = 1
-) -> AsyncIterator[list[Rig]]:
+) -> AsyncIterator[list[PeopleRig]]:
     """Start replicas of the service on a database."""
     config = BridgeConfig.model_validate({"trusts": [{"vpd": VPD, **(trust or {})}, {"vpd": "992"}]})
     engine = make_engine(as_role(database, "people", passwords["people"]), name="test", pool=4 * replicas)
-    told: list[Event] = []
+    published: list[Event] = []
     dead: list[Message] = []
-    sent_on: list[Message] = []
+    forwarded: list[Message] = []
 
-    def note(message: Message) -> None:
+    def tap(message: Message) -> None:
         if message.exchange == EVENTS:
-            told.append(decode(message.type, message.body))
+            published.append(decode(message.type, message.body))
         elif message.exchange == DEAD:
             dead.append(message)
         elif message.exchange == RECORDS:
-            sent_on.append(message)
+            forwarded.append(message)
 
-    broker = MemoryBroker(tap=note)
+    broker = MemoryBroker(tap=tap)
     await broker.start()
     clock = FixedClock(datetime.combine(TODAY, time(6)))
     try:
         rigs = []
         for _ in range(replicas):
             work = UnitOfWorkFactory("people", engine, broker, clock)
-            rigs.append(Rig(PeopleHandlers(work, config), work, clock, told, dead, sent_on))
+            rigs.append(PeopleRig(PeopleHandlers(work, config), work, clock, published, dead, forwarded))
         yield rigs
     finally:
         await engine.dispose()
 
 
-def person(person_id: str = "1", kind: str = "EMP", **said: str) -> Said:
+def person(person_id: str = "1", kind: str = "EMP", **overrides: str) -> RawRecord:
     return "person.upsert", {
         "person_id": person_id,
         "effective_start": "2020-01-01",
@@ -151,11 +151,11 @@ def person(person_id: str = "1", kind: str = "EMP", **said: str) -> Said:
         "user_person_type": "x",
         "last_name": f"Placeholder{person_id}",
         "first_name": "Zoë",
-        **said,
+        **overrides,
     }
 
 
-def assignment(person_id: str = "1", key: str = "", **said: str) -> Said:
+def assignment(person_id: str = "1", key: str = "", **overrides: str) -> RawRecord:
     return "assignment.upsert", {
         "person_id": person_id,
         "assignment_id": key or f"8{person_id}",
@@ -164,41 +164,41 @@ def assignment(person_id: str = "1", key: str = "", **said: str) -> Said:
         "user_assignment_status": "Active Assignment",
         "system_assignment_status": "ACTIVE_ASSIGN",
         "assignment_number": f"A{person_id}",
-        **said,
+        **overrides,
     }
 
 
-def application(person_id: str = "1", **said: str) -> Said:
+def application(person_id: str = "1", **overrides: str) -> RawRecord:
     offered = {"assignment_type": "A", "user_assignment_status": "Offer Accepted", "system_assignment_status": "OFFER"}
-    return assignment(person_id, f"7{person_id}", **(offered | said))
+    return assignment(person_id, f"7{person_id}", **(offered | overrides))
 
 
-def position(key: str = "P1", name: str = "Nurse", **said: str) -> Said:
-    return "position.upsert", {"position_id": key, "effective_from": "2020-01-01", "position_name": name, **said}
+def position(key: str = "P1", name: str = "Nurse", **overrides: str) -> RawRecord:
+    return "position.upsert", {"position_id": key, "effective_from": "2020-01-01", "position_name": name, **overrides}
 
 
-def organisation(key: str = "O1", name: str = "Ward 1", **said: str) -> Said:
+def organisation(key: str = "O1", name: str = "Ward 1", **overrides: str) -> RawRecord:
     return "organisation.upsert", {
-        "organisation_id": key, "effective_from": "2020-01-01", "organisation_name": name, **said,
+        "organisation_id": key, "effective_from": "2020-01-01", "organisation_name": name, **overrides,
     }  # fmt: skip
 
 
-def listed(reference: str = "V1", **said: str) -> Said:
+def non_staff_record(reference: str = "V1", **overrides: str) -> RawRecord:
     return "non_staff.upsert", {
         "reference": reference,
         "kind": "volunteer",
         "first_name": "Orla",
         "last_name": f"Specimen{reference}",
         "start": "2026-01-01",
-        **said,
+        **overrides,
     }
 
 
-def gone(entity: str, column: str, key: str) -> Said:
+def deletion(entity: str, column: str, key: str) -> RawRecord:
     return f"{entity}.delete", {column: key}
 
 
-def in_batches(said: Sequence[Message], size: int) -> list[list[Message]]:
+def in_batches(messages: Sequence[Message], size: int) -> list[list[Message]]:
     """Split messages into batches."""
-    taken = iter(said)
-    return list(iter(lambda: list(itertools.islice(taken, size)), []))
+    remaining = iter(messages)
+    return list(iter(lambda: list(itertools.islice(remaining, size)), []))

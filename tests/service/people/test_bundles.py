@@ -15,8 +15,8 @@ from shared.accounting import Fate
 from shared.errors import RecordError
 from shared.messaging.message import Message
 from shared.platform.bundles.unchanged_filter import UnchangedRecordFilter
-from tests.service.people.draws import LAST, emptied, history
-from tests.service.people.rig import VPD, Rig, Said, assignment, gone, person, rigged
+from tests.service.people.draws import FINAL_DAY, clear_tables, random_history
+from tests.service.people.rig import VPD, PeopleRig, RawRecord, assignment, deletion, people_rigs, person
 
 QUEUE = "people.bundles"
 STORED = "entity, key, slice, owner, file, file_no, line, data"
@@ -25,7 +25,7 @@ STORED = "entity, key, slice, owner, file, file_no, line, data"
 def bundled(messages: Sequence[Message]) -> list[Message]:
     """Put the records of one file into bundles, as ``ingest`` does."""
     first = messages[0]
-    turn = SplitLease(
+    lease = SplitLease(
         VPD,
         first.file,
         "",
@@ -38,29 +38,29 @@ def bundled(messages: Sequence[Message]) -> list[Message]:
         datetime.now(UTC),
         bundled=True,
     )
-    made = Bundler(turn, first.timestamp)
-    for one in messages:
-        assert made.add(SourceLine(one.line, one.type, dict(records.decode(one).fields), FileOffset()))
-    return made.flush()
+    bundler = Bundler(lease, first.timestamp)
+    for message in messages:
+        assert bundler.add(SourceLine(message.line, message.type, dict(records.decode(message).fields), FileOffset()))
+    return bundler.flush()
 
 
-async def take_bundled(rig: Rig, messages: Sequence[Message]) -> list[int]:
+async def process_bundled(rig: PeopleRig, messages: Sequence[Message]) -> list[int]:
     """Handle a file in bundles and return the line numbers that were forwarded individually."""
-    known = UnchangedRecordFilter("people", rig.work)
+    record_filter = UnchangedRecordFilter("people", rig.work)
     for bundle in bundled(messages):
-        await known.on_bundles([bundle])
-    sent_on = rig.sent_on.copy()
-    rig.sent_on.clear()
-    if sent_on:
-        await rig.people.on_records(sent_on)
-    await rig.settle()
-    return [one.line for one in sent_on]
+        await record_filter.on_bundles([bundle])
+    forwarded = rig.forwarded.copy()
+    rig.forwarded.clear()
+    if forwarded:
+        await rig.people.on_records(forwarded)
+    await rig.run_until_idle()
+    return [message.line for message in forwarded]
 
 
-async def fates(rig: Rig, file_no: int) -> dict[int, Fate]:
+async def line_outcomes(rig: PeopleRig, file_no: int) -> dict[int, Fate]:
     async with rig.work.engine.connect() as connection:
         blocks = await rig.work.ledger.list_blocks(connection, (VPD, f"F{file_no:04d}.DAT"))
-    return {one.line: one.fate for block in blocks for one in block.lines()}
+    return {outcome.line: outcome.fate for block in blocks for outcome in block.lines()}
 
 
 @pytest.fixture
@@ -68,107 +68,105 @@ def small_bundles(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(bundling, "BUNDLE_SIZE", 7)
 
 
-async def test_what_is_known_is_unchanged_and_has_the_version_of_the_last_file(
+async def test_known_records_are_unchanged_and_get_the_new_version(
     module_database: str, passwords: Mapping[str, str]
 ) -> None:
-    async with rigged(module_database, passwords) as (rig,):
-        await emptied(rig)
-        await rig.take(person(), assignment(), person("2"))
-        rig.told.clear()
-        assert await take_bundled(rig, rig.messages(person("2"), person(), assignment())) == []
-        assert await fates(rig, 2) == dict.fromkeys((1, 2, 3), Fate.UNCHANGED)
+    async with people_rigs(module_database, passwords) as (rig,):
+        await clear_tables(rig)
+        await rig.process(person(), assignment(), person("2"))
+        rig.published.clear()
+        assert await process_bundled(rig, rig.messages(person("2"), person(), assignment())) == []
+        assert await line_outcomes(rig, 2) == dict.fromkeys((1, 2, 3), Fate.UNCHANGED)
         assert await rig.rows("facts", "entity, key, file_no, line") == [
             ("assignment", "81", 2, 3),
             ("person", "1", 2, 2),
             ("person", "2", 2, 1),
         ]
-        assert rig.told == []
+        assert rig.published == []
 
 
-async def test_what_is_new_different_or_deleted_is_sent_on_by_itself(
-    module_database: str, passwords: Mapping[str, str]
-) -> None:
-    async with rigged(module_database, passwords) as (rig,):
-        await emptied(rig)
-        await rig.take(person(), person("2"), person("3"))
-        await rig.take(gone("person", "person_id", "3"))
-        rig.told.clear()
+async def test_new_changed_or_deleted_records_are_forwarded(module_database: str, passwords: Mapping[str, str]) -> None:
+    async with people_rigs(module_database, passwords) as (rig,):
+        await clear_tables(rig)
+        await rig.process(person(), person("2"), person("3"))
+        await rig.process(deletion("person", "person_id", "3"))
+        rig.published.clear()
         full = rig.messages(person(), person("2", last_name="Canary"), person("3"), person("4"))
-        assert await take_bundled(rig, full) == [2, 3, 4]
-        assert await fates(rig, 3) == {1: Fate.UNCHANGED, 2: Fate.APPLIED, 3: Fate.APPLIED, 4: Fate.APPLIED}
+        assert await process_bundled(rig, full) == [2, 3, 4]
+        assert await line_outcomes(rig, 3) == {1: Fate.UNCHANGED, 2: Fate.APPLIED, 3: Fate.APPLIED, 4: Fate.APPLIED}
 
 
-async def test_a_record_that_is_sent_on_is_the_message_that_would_have_been_sent(
+async def test_forwarded_record_equals_the_unbundled_message(
     module_database: str, passwords: Mapping[str, str]
 ) -> None:
-    async with rigged(module_database, passwords) as (rig,):
-        await emptied(rig)
+    async with people_rigs(module_database, passwords) as (rig,):
+        await clear_tables(rig)
         messages = rig.messages(person(), assignment())
         await UnchangedRecordFilter("people", rig.work).on_bundles(bundled(messages))
-        assert [(one.type, one.body, one.line) for one in rig.sent_on] == [
-            (one.type, one.body, one.line) for one in messages
+        assert [(message.type, message.body, message.line) for message in rig.forwarded] == [
+            (message.type, message.body, message.line) for message in messages
         ]
 
 
 async def test_a_bundle_that_comes_again_changes_nothing(module_database: str, passwords: Mapping[str, str]) -> None:
-    async with rigged(module_database, passwords) as (rig,):
-        await emptied(rig)
-        await rig.take(person(), assignment())
+    async with people_rigs(module_database, passwords) as (rig,):
+        await clear_tables(rig)
+        await rig.process(person(), assignment())
         full = rig.messages(person(), assignment(), person("2"))
-        await take_bundled(rig, full)
-        stands = await rig.rows("facts", STORED), await fates(rig, 2)
-        await take_bundled(rig, full)
-        assert (await rig.rows("facts", STORED), await fates(rig, 2)) == stands
+        await process_bundled(rig, full)
+        before = await rig.rows("facts", STORED), await line_outcomes(rig, 2)
+        await process_bundled(rig, full)
+        assert (await rig.rows("facts", STORED), await line_outcomes(rig, 2)) == before
 
 
-async def test_a_late_bundle_of_an_older_file_does_not_take_back_the_version(
+async def test_late_bundle_of_an_older_file_keeps_the_newer_version(
     module_database: str, passwords: Mapping[str, str]
 ) -> None:
-    async with rigged(module_database, passwords) as (rig,):
-        await emptied(rig)
-        await rig.take(person())
+    async with people_rigs(module_database, passwords) as (rig,):
+        await clear_tables(rig)
+        await rig.process(person())
         older, newer = rig.messages(person()), rig.messages(person())
-        await take_bundled(rig, newer)
-        assert await take_bundled(rig, older) == [1]
+        await process_bundled(rig, newer)
+        assert await process_bundled(rig, older) == [1]
         assert await rig.rows("facts", "file_no") == [(3,)]
-        assert await fates(rig, 2) == {1: Fate.SUPERSEDED}
+        assert await line_outcomes(rig, 2) == {1: Fate.SUPERSEDED}
 
 
-async def test_what_a_file_says_twice_is_counted_once_for_each_line(
+async def test_repeated_record_gets_an_outcome_for_each_line(
     module_database: str, passwords: Mapping[str, str]
 ) -> None:
-    async with rigged(module_database, passwords) as (rig,):
-        await emptied(rig)
-        await rig.take(person())
-        await take_bundled(rig, rig.messages(person(), person()))
+    async with people_rigs(module_database, passwords) as (rig,):
+        await clear_tables(rig)
+        await rig.process(person())
+        await process_bundled(rig, rig.messages(person(), person()))
         assert await rig.rows("facts", "file_no, line") == [(2, 2)]
-        assert await fates(rig, 2) == {1: Fate.SUPERSEDED, 2: Fate.UNCHANGED}
+        assert await line_outcomes(rig, 2) == {1: Fate.SUPERSEDED, 2: Fate.UNCHANGED}
 
 
-async def test_a_bundle_that_cannot_be_handled_is_taken_apart_and_no_record_lost(
+async def test_failed_bundle_is_unpacked_without_losing_records(
     module_database: str, passwords: Mapping[str, str]
 ) -> None:
-    async with rigged(module_database, passwords) as (rig,):
-        await emptied(rig)
+    async with people_rigs(module_database, passwords) as (rig,):
+        await clear_tables(rig)
         messages = rig.messages(person(), assignment())
         (bundle,) = bundled(messages)
         await UnchangedRecordFilter("people", rig.work).handle_failure(bundle, QUEUE, RecordError("R901", "odd"))
-        assert [one.body for one in rig.sent_on] == [one.body for one in messages]
+        assert [message.body for message in rig.forwarded] == [message.body for message in messages]
         assert rig.dead == []
 
 
-async def test_what_is_no_bundle_is_dead_lettered(module_database: str, passwords: Mapping[str, str]) -> None:
-    async with rigged(module_database, passwords) as (rig,):
-        odd = Message(exchange="esr.bundles", type=QUEUE, message_id="odd", vpd=VPD, body=b"{}")
-        await UnchangedRecordFilter("people", rig.work).handle_failure(odd, QUEUE, RecordError("R901", "odd"))
-        assert [(one.queue, one.code) for one in rig.dead] == [(QUEUE, "R901")]
+async def test_malformed_bundle_is_dead_lettered(module_database: str, passwords: Mapping[str, str]) -> None:
+    async with people_rigs(module_database, passwords) as (rig,):
+        malformed = Message(exchange="esr.bundles", type=QUEUE, message_id="odd", vpd=VPD, body=b"{}")
+        await UnchangedRecordFilter("people", rig.work).handle_failure(malformed, QUEUE, RecordError("R901", "odd"))
+        assert [(message.queue, message.code) for message in rig.dead] == [(QUEUE, "R901")]
 
 
-def full_file(draw: random.Random, before: Sequence[Said]) -> list[Said]:
+def full_file(rng: random.Random, before: Sequence[RawRecord]) -> list[RawRecord]:
     """Return a full file that could follow this history: mostly unchanged records, shuffled, with some changes."""
-    said = [one for one in before if draw.random() < 0.8] + history(draw, 9)
-    draw.shuffle(said)
-    return [one for one in said if one[0].endswith(".upsert") and one[0] != "non_staff.upsert"]
+    entries = [entry for entry in before if rng.random() < 0.8] + random_history(rng, 9)
+    rng.shuffle(entries)
+    return [entry for entry in entries if entry[0].endswith(".upsert") and entry[0] != "non_staff.upsert"]
 
 
 @pytest.mark.usefixtures("small_bundles")
@@ -176,20 +174,20 @@ def full_file(draw: random.Random, before: Sequence[Said]) -> list[Said]:
 async def test_a_full_file_in_bundles_ends_as_one_whose_records_come_one_by_one(
     module_database: str, passwords: Mapping[str, str], seed: int
 ) -> None:
-    draw = random.Random(seed)
-    before = history(draw, 30)
-    full = full_file(draw, before)
-    ends = []
+    rng = random.Random(seed)
+    before = random_history(rng, 30)
+    full = full_file(rng, before)
+    results = []
     for in_bundles in (False, True):
-        async with rigged(module_database, passwords) as (rig,):
-            await emptied(rig)
-            await rig.take(*before)
+        async with people_rigs(module_database, passwords) as (rig,):
+            await clear_tables(rig)
+            await rig.process(*before)
             messages = rig.messages(*full)
             if in_bundles:
-                assert len(await take_bundled(rig, messages)) < len(messages)
+                assert len(await process_bundled(rig, messages)) < len(messages)
             else:
                 await rig.people.on_records(messages)
-            await rig.on(LAST)
-            ends.append((await rig.final(), await rig.rows("facts", STORED)))
-            assert set(await fates(rig, 2)) == {one.line for one in messages}
-    assert ends[0] == ends[1]
+            await rig.advance_to(FINAL_DAY)
+            results.append((await rig.snapshot(), await rig.rows("facts", STORED)))
+            assert set(await line_outcomes(rig, 2)) == {message.line for message in messages}
+    assert results[0] == results[1]

@@ -12,21 +12,21 @@ from esrbridge.embedded import as_role
 from services.people import schema
 from shared.db.engine import make_engine
 from tests.service.conftest import Serve
-from tests.service.harness import Running
+from tests.service.harness import RunningService
 from tests.support.cli import run_cli
 from tests.support.embedded import copied_bridge
 
 VPD = "999"
 WHO = {"who": "sam", "why": "checked"}
-LIST = (
+NON_STAFF_CSV = (
     "reference,kind,first_name,last_name,birth_date,start\n"
     "V1,volunteer,Orla,Mockford,1990-01-15,2026-01-01\nV2,bank,Orla,Mockford,1990-01-15,2026-02-01\n"
 )
 
 
 def run(*arguments: str | Path, code: int | None = 0) -> Any:
-    done = run_cli("people", *arguments, code=code or 0)
-    return json.loads(done.stdout) if code == 0 else done.stderr
+    result = run_cli("people", *arguments, code=code or 0)
+    return json.loads(result.stdout) if code == 0 else result.stderr
 
 
 @pytest.fixture(scope="module")
@@ -34,9 +34,9 @@ def prepared_folder(tmp_path_factory: pytest.TempPathFactory) -> Path:
     folder = tmp_path_factory.mktemp("people")
     (folder / "bridge.yaml").write_text(f'trusts: [{{vpd: "{VPD}"}}]\n')
     (folder / VPD / "from-trust").mkdir(parents=True)
-    (folder / VPD / "from-trust" / "list.csv").write_text(LIST)
-    done = run_cli("once", str(folder), "--now", "2026-03-03T06:00", "--json", code=None)
-    assert json.loads(done.stdout)["trusts"][VPD]["people"] == {"non_staff": 2}
+    (folder / VPD / "from-trust" / "list.csv").write_text(NON_STAFF_CSV)
+    result = run_cli("once", str(folder), "--now", "2026-03-03T06:00", "--json", code=None)
+    assert json.loads(result.stdout)["trusts"][VPD]["people"] == {"non_staff": 2}
     return folder
 
 
@@ -46,7 +46,7 @@ def folder(prepared_folder: Path, tmp_path: Path) -> Iterator[Path]:
         yield copy
 
 
-def test_a_list_of_the_trust_is_taken_and_accounted_for_and_its_people_are_shown(folder: Path) -> None:
+def test_people_from_a_non_staff_list_are_shown_masked(folder: Path) -> None:
     (shown,) = run("show", folder, "N-V1")
     assert (shown["state"], shown["kind"], shown["birth_date"]) == ("non_staff", "volunteer", "***")
     assert shown["facts"][0]["file"] == "list.csv"
@@ -58,7 +58,7 @@ def test_a_list_of_the_trust_is_taken_and_accounted_for_and_its_people_are_shown
     assert "no one in this trust" in run("show", folder, "7", code=2)
 
 
-def test_suspected_duplicates_are_listed_masked_decided_and_taken_back(folder: Path) -> None:
+def test_duplicates_are_listed_masked_decided_and_undone(folder: Path) -> None:
     (pair,) = run("duplicates", folder)
     assert (pair["agree"], pair["people"][0]) == (
         ["birth_date", "last_name"], {"person_id": "N-V1", "state": "non_staff"},
@@ -83,27 +83,39 @@ def test_a_restriction_is_shown_and_applied(folder: Path) -> None:
     assert run("restriction", "show", folder)["waiting"] is None
 
 
-async def get(service: Running, path: str, status: int = 200) -> Any:
-    answer = await service.client.get(f"/v1/trusts/991{path}")
-    assert answer.status_code == status, answer.text
-    return answer.json()
+async def get(service: RunningService, path: str, status: int = 200) -> Any:
+    response = await service.client.get(f"/v1/trusts/991{path}")
+    assert response.status_code == status, response.text
+    return response.json()
 
 
-async def test_the_same_by_http_and_only_with_a_token(
+async def test_http_api_offers_the_same_and_requires_a_token(
     serve: Serve, module_database: str, passwords: Mapping[str, str]
 ) -> None:
     engine = make_engine(as_role(module_database, "people", passwords["people"]), name="test")
     rows = [
-        {"vpd": "991", "person_id": one, "state": "employee", "revision": 1, "file_no": 1, "employee_number": "20001",
-         "person": {"person_id": one, "state": "employee", "employee_number": "20001", "ni_number": "QQ123456C",
-                    "email": "orla@trust.example"}}
-        for one in ("1", "2")
-    ]  # fmt: skip
+        {
+            "vpd": "991",
+            "person_id": person_id,
+            "state": "employee",
+            "revision": 1,
+            "file_no": 1,
+            "employee_number": "20001",
+            "person": {
+                "person_id": person_id,
+                "state": "employee",
+                "employee_number": "20001",
+                "ni_number": "QQ123456C",
+                "email": "orla@trust.example",
+            },
+        }
+        for person_id in ("1", "2")
+    ]
     async with engine.begin() as connection:
         await connection.execute(insert(schema.PEOPLE), rows)
     await engine.dispose()
     async with serve("people") as service:
-        assert [one["person_id"] for one in await get(service, "/people?q=20001")] == ["1", "2"]
+        assert [entry["person_id"] for entry in await get(service, "/people?q=20001")] == ["1", "2"]
         masked = await get(service, "/people/1")
         assert (masked["ni_number"], masked["email"], masked["employee_number"]) == ("***", "***", "20001")
         assert (await get(service, "/people/1?reveal=true"))["ni_number"] == "QQ123456C"
@@ -117,11 +129,11 @@ async def test_the_same_by_http_and_only_with_a_token(
         assert (decided.status_code, decided.json()["state"]) == (200, "same")
         assert (await get(service, "/duplicates?state=same"))[0]["who"] == "sam"
         for path in ("/duplicates", "/restriction", "/people/due"):
-            assert (await service.stranger.get(f"/v1/trusts/991{path}")).status_code == 401
+            assert (await service.anonymous.get(f"/v1/trusts/991{path}")).status_code == 401
 
 
-async def test_people_by_http_are_taken_once_and_the_receipt_tells_their_fate(serve: Serve) -> None:
-    someone = {
+async def test_posting_non_staff_is_idempotent_and_returns_a_receipt(serve: Serve) -> None:
+    student = {
         "reference": "V9",
         "kind": "student",
         "first_name": "Orla",
@@ -130,30 +142,30 @@ async def test_people_by_http_are_taken_once_and_the_receipt_tells_their_fate(se
     }
     async with serve("ingest") as service:
         post = service.client.post
-        first = await post("/v1/trusts/991/non-staff", json={"people": [someone]})
-        again = await post("/v1/trusts/991/non-staff", json={"people": [someone]})
+        first = await post("/v1/trusts/991/non-staff", json={"people": [student]})
+        again = await post("/v1/trusts/991/non-staff", json={"people": [student]})
         assert (first.status_code, first.json()) == (202, again.json())
-        told = (await service.client.get(first.json()["status_url"])).json()
-        assert (told["records"], [one["reference"] for one in told["people"]]) == (1, ["V9"])
-        refused = await post("/v1/trusts/991/non-staff", json={"people": [someone | {"kind": "ghost"}]})
+        receipt = (await service.client.get(first.json()["status_url"])).json()
+        assert (receipt["records"], [entry["reference"] for entry in receipt["people"]]) == (1, ["V9"])
+        refused = await post("/v1/trusts/991/non-staff", json={"people": [student | {"kind": "ghost"}]})
         assert (refused.status_code, refused.json()["faults"][0]["field"]) == (422, "kind")
-        assert (await post("/v1/trusts/909/non-staff", json={"people": [someone]})).status_code == 404
+        assert (await post("/v1/trusts/909/non-staff", json={"people": [student]})).status_code == 404
 
 
-def test_everything_held_of_one_person_is_handed_out_with_a_reason(folder: Path, tmp_path: Path) -> None:
-    said = run("file", folder, "N-V1", "--why", "request 12")
-    assert said["person_id"] == "N-V1"
-    parts = {one["service"]: {part["name"] for part in one["sections"]} for one in said["services"]}
+def test_subject_access_export_needs_a_reason(folder: Path, tmp_path: Path) -> None:
+    export = run("file", folder, "N-V1", "--why", "request 12")
+    assert export["person_id"] == "N-V1"
+    parts = {entry["service"]: {part["name"] for part in entry["sections"]} for entry in export["services"]}
     assert {"facts", "people", "duplicates"} <= parts["people"]
-    assert "Mockford" in json.dumps(said)
-    assert "N-V2" not in json.dumps([part for part in said["services"][0]["sections"] if part["name"] == "people"])
+    assert "Mockford" in json.dumps(export)
+    assert "N-V2" not in json.dumps([part for part in export["services"][0]["sections"] if part["name"] == "people"])
     run("file", folder, "N-V1", "--why", "request 12", "--format", "csv", "--output", tmp_path / "file.csv", code=None)
     assert not (tmp_path / "file.csv").stat().st_mode & 0o007
     assert "people,facts,1,data.last_name,Mockford" in (tmp_path / "file.csv").read_text(encoding="utf-8")
     assert "no data found for that person ID" in run("file", folder, "N-V9", "--why", "request 12", code=2)
     assert "--why" in run("file", folder, "N-V1", "--why", " ", code=2)
-    done = run_cli("status", str(folder), "--now", "2026-03-03T06:00", "--json", code=None)
-    assert done.exit_code == 1  # only a silent feed or suspected duplicates, as checked below
-    assert {one["what"] for one in json.loads(done.stdout)["trusts"][VPD]["needs_somebody"]} <= {
+    result = run_cli("status", str(folder), "--now", "2026-03-03T06:00", "--json", code=None)
+    assert result.exit_code == 1  # only a silent feed or suspected duplicates, as checked below
+    assert {entry["what"] for entry in json.loads(result.stdout)["trusts"][VPD]["needs_somebody"]} <= {
         "duplicates", "feed-silent", "file-late",
     }  # fmt: skip

@@ -7,61 +7,61 @@ from datetime import timedelta
 
 import pytest
 
-from tests.service.people.draws import DAYS, LAST, emptied, history
+from tests.service.people.draws import DAYS, FINAL_DAY, clear_tables, random_history
 from tests.service.people.rig import (
-    Said,
+    RawRecord,
     in_batches,
-    rigged,
+    people_rigs,
 )
 
 
-async def played(
-    database: str, passwords: Mapping[str, str], said: Sequence[Said], draw: random.Random | None
+async def replay(
+    database: str, passwords: Mapping[str, str], entries: Sequence[RawRecord], rng: random.Random | None
 ) -> dict[str, list[tuple[object, ...]]]:
     """Replay a history in order or, given ``rng``, shuffled with duplicates, in batches, on two replicas."""
-    async with rigged(database, passwords, replicas=2) as rigs:
+    async with people_rigs(database, passwords, replicas=2) as rigs:
         first = rigs[0]
-        await emptied(first)
-        messages = first.messages(*said)
+        await clear_tables(first)
+        messages = first.messages(*entries)
         batches = in_batches(messages, 1)
-        if draw is not None:
-            doubled = [*messages, *draw.sample(messages, len(messages) // 3)]
-            draw.shuffle(doubled)
-            batches = in_batches(doubled, draw.randint(1, 9))
+        if rng is not None:
+            doubled = [*messages, *rng.sample(messages, len(messages) // 3)]
+            rng.shuffle(doubled)
+            batches = in_batches(doubled, rng.randint(1, 9))
         for number, pair in enumerate(zip(batches[::2], [*batches[1::2], []], strict=False)):
-            if draw is None:
+            if rng is None:
                 for batch in pair:
                     await first.people.on_records(batch)
             else:
                 await asyncio.gather(*(rig.people.on_records(batch) for rig, batch in zip(rigs, pair, strict=True)))
                 if number % 3 == 0:
                     await asyncio.gather(*(rig.people.tick() for rig in rigs))
-        await first.on(LAST)
-        return await first.final()
+        await first.advance_to(FINAL_DAY)
+        return await first.snapshot()
 
 
 @pytest.mark.parametrize("seed", range(12))
 async def test_the_order_in_which_records_come_does_not_matter(
     module_database: str, passwords: Mapping[str, str], seed: int
 ) -> None:
-    draw = random.Random(seed)
-    said = history(draw, 40)
-    in_order = await played(module_database, passwords, said, None)
+    rng = random.Random(seed)
+    entries = random_history(rng, 40)
+    in_order = await replay(module_database, passwords, entries, None)
     assert in_order["again"] == []
-    assert await played(module_database, passwords, said, draw) == in_order
+    assert await replay(module_database, passwords, entries, rng) == in_order
 
 
 async def test_days_that_pass_one_by_one_or_all_at_once_end_the_same(
     module_database: str, passwords: Mapping[str, str]
 ) -> None:
-    said = history(random.Random(99), 60)
-    ends = []
-    for days in ([LAST], [DAYS[0] + timedelta(days=offset) for offset in range(len(DAYS) + 1)]):
-        async with rigged(module_database, passwords) as (rig,):
-            await emptied(rig)
+    entries = random_history(random.Random(99), 60)
+    results = []
+    for days in ([FINAL_DAY], [DAYS[0] + timedelta(days=offset) for offset in range(len(DAYS) + 1)]):
+        async with people_rigs(module_database, passwords) as (rig,):
+            await clear_tables(rig)
             rig.clock.set(rig.clock.moment.replace(day=1, month=1))
-            await rig.take(*said)
+            await rig.process(*entries)
             for day in days:
-                await rig.on(day)
-            ends.append(await rig.final())
-    assert ends[0] == ends[1]
+                await rig.advance_to(day)
+            results.append(await rig.snapshot())
+    assert results[0] == results[1]

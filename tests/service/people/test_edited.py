@@ -7,25 +7,25 @@ import msgspec
 import pytest
 
 from shared import records
-from tests.service.people.rig import assignment, person, rigged
+from tests.service.people.rig import assignment, people_rigs, person
 
 
-async def test_an_edited_record_replaces_the_original_that_was_stored_and_could_not_be_derived_from(
+async def test_edit_replaces_a_stored_record_whose_derivation_failed(
     database: str, passwords: Mapping[str, str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     def fail(*_: Any) -> None:
         raise RuntimeError
 
-    async with rigged(database, passwords) as (rig,):
-        await rig.take(person("1"), person("2"))
-        (wrong,) = rig.messages(assignment("1", "81", effective_start="2062-01-01"))
+    async with people_rigs(database, passwords) as (rig,):
+        await rig.process(person("1"), person("2"))
+        (original,) = rig.messages(assignment("1", "81", effective_start="2062-01-01"))
         with monkeypatch.context() as patch:
             patch.setattr(rig.people.deriver, "update_people", fail)
             with pytest.raises(RuntimeError):
-                await rig.people.on_records([wrong])
-        edited = msgspec.structs.replace(wrong, body=records.encode(assignment("2", "81")[1]), replay=1)
+                await rig.people.on_records([original])
+        edited = msgspec.structs.replace(original, body=records.encode(assignment("2", "81")[1]), replay=1)
         await rig.people.on_records([edited])
-        await rig.settle()
+        await rig.run_until_idle()
         stored = [row for row in await rig.rows("facts", "entity, slice, owner") if row[0] == "assignment"]
         assert stored == [("assignment", "2020-01-01", "2")]
         assert [job.assignment_id for job in (await rig.person("2")).jobs] == ["81"]

@@ -12,12 +12,22 @@ from services.people.record_parsing import parse_deletion, parse_fact
 from shared import records
 from shared.db.facts import FactStore
 from shared.errors import DecisionError
-from tests.service.people.rig import VPD, Rig, Said, application, assignment, listed, person, position, rigged
+from tests.service.people.rig import (
+    VPD,
+    PeopleRig,
+    RawRecord,
+    application,
+    assignment,
+    non_staff_record,
+    people_rigs,
+    person,
+    position,
+)
 
 BANK: Mapping[str, Any] = {"people": {"exclude": {"payrolls": ["Bank"]}}}
 
 
-def staff() -> list[Said]:
+def staff() -> list[RawRecord]:
     return [
         person("1"), assignment("1", payroll_name="Monthly"),
         person("2"), assignment("2", payroll_name="bank"),
@@ -26,87 +36,87 @@ def staff() -> list[Said]:
     ]  # fmt: skip
 
 
-async def states(rig: Rig) -> dict[str, str]:
+async def states(rig: PeopleRig) -> dict[str, str]:
     return dict(await rig.rows("people", "person_id, state"))
 
 
 async def test_the_first_restriction_is_applied_at_once(database: str, passwords: Mapping[str, str]) -> None:
-    async with rigged(database, passwords, BANK) as (rig,):
-        await rig.take(*staff())
+    async with people_rigs(database, passwords, BANK) as (rig,):
+        await rig.process(*staff())
         assert await states(rig) == {"1": "employee", "2": "out_of_scope", "3": "out_of_scope", "4": "employee"}
-        assert rig.names() == ["EmployeeHired 1", "EmployeeHired 4"]
-        told = await rig.people.commands.show_restriction(VPD, 10)
-    assert told["applied"]["content"] == {"exclude": {"payrolls": ["Bank"]}}
-    assert (told["applied"]["who"], told["waiting"], told["effect"]) == ("bridge.yaml", None, {})
+        assert rig.take_events() == ["EmployeeHired 1", "EmployeeHired 4"]
+        status = await rig.people.commands.show_restriction(VPD, 10)
+    assert status["applied"]["content"] == {"exclude": {"payrolls": ["Bank"]}}
+    assert (status["applied"]["who"], status["waiting"], status["effect"]) == ("bridge.yaml", None, {})
 
 
-async def test_a_changed_restriction_waits_shows_its_effect_and_is_applied_with_who_and_why(
+async def test_changed_restriction_is_previewed_then_applied_and_audited(
     database: str, passwords: Mapping[str, str]
 ) -> None:
-    async with rigged(database, passwords) as (rig,):
-        await rig.take(*staff())
-    async with rigged(database, passwords, BANK) as (rig,):
+    async with people_rigs(database, passwords) as (rig,):
+        await rig.process(*staff())
+    async with people_rigs(database, passwords, BANK) as (rig,):
         rig.file_no = 7
-        await rig.take(person("5"), assignment("5", payroll_name="Bank"))
+        await rig.process(person("5"), assignment("5", payroll_name="Bank"))
         assert (await states(rig))["5"] == "employee"
-        told = await rig.people.commands.show_restriction(VPD, 2)
-        assert (told["applied"]["content"], told["waiting"]) == ({}, {"exclude": {"payrolls": ["Bank"]}})
-        assert told["effect"] == {
+        status = await rig.people.commands.show_restriction(VPD, 2)
+        assert (status["applied"]["content"], status["waiting"]) == ({}, {"exclude": {"payrolls": ["Bank"]}})
+        assert status["effect"] == {
             "employee to out_of_scope": {"people": 2, "person_ids": ["2", "5"]},
             "applicant to out_of_scope": {"people": 1, "person_ids": ["3"]},
         }
-        rig.names()
+        rig.take_events()
         assert (await rig.people.commands.apply_restriction(VPD, "sam", "bank staff have their own LMS"))["people"] == 5
-        await rig.settle()
-        assert sorted(rig.names()) == ["ApplicantWithdrawn 3", "EmployeeTerminated 2", "EmployeeTerminated 5"]
+        await rig.run_until_idle()
+        assert sorted(rig.take_events()) == ["ApplicantWithdrawn 3", "EmployeeTerminated 2", "EmployeeTerminated 5"]
         again = await rig.people.commands.show_restriction(VPD, 2)
         assert (again["waiting"], again["applied"]["why"]) == (None, "bank staff have their own LMS")
-        assert [(one["who"], one["action"]) for one in again["history"]] == [("sam", "restrict")]
+        assert [(entry["who"], entry["action"]) for entry in again["history"]] == [("sam", "restrict")]
         with pytest.raises(DecisionError):
             await rig.people.commands.apply_restriction(VPD, "sam", "once more")
 
 
 async def test_a_restriction_widened_again_brings_people_back(database: str, passwords: Mapping[str, str]) -> None:
-    async with rigged(database, passwords, BANK) as (rig,):
-        await rig.take(*staff())
-    async with rigged(database, passwords) as (rig,):
+    async with people_rigs(database, passwords, BANK) as (rig,):
+        await rig.process(*staff())
+    async with people_rigs(database, passwords) as (rig,):
         await rig.people.commands.apply_restriction(VPD, "sam", "all of them")
-        await rig.settle()
-        assert sorted(rig.names()) == ["ApplicantOffered 3", "EmployeeHired 2"]
+        await rig.run_until_idle()
+        assert sorted(rig.take_events()) == ["ApplicantOffered 3", "EmployeeHired 2"]
 
 
-async def test_a_restriction_by_staff_group_follows_the_post(database: str, passwords: Mapping[str, str]) -> None:
-    wanted = {"people": {"include": {"staff_groups": ["Nursing"]}}}
-    async with rigged(database, passwords, wanted) as (rig,):
-        await rig.take(person(), assignment(position_id="P1"), position(job_staff_group="Estates"))
+async def test_restriction_by_staff_group_follows_the_position(database: str, passwords: Mapping[str, str]) -> None:
+    settings = {"people": {"include": {"staff_groups": ["Nursing"]}}}
+    async with people_rigs(database, passwords, settings) as (rig,):
+        await rig.process(person(), assignment(position_id="P1"), position(job_staff_group="Estates"))
         assert (await states(rig))["1"] == "out_of_scope"
-        await rig.take(position(job_staff_group="Nursing"))
+        await rig.process(position(job_staff_group="Nursing"))
         assert (await states(rig))["1"] == "employee"
 
 
-async def test_those_whom_a_trust_adds_itself_are_not_restricted(database: str, passwords: Mapping[str, str]) -> None:
-    async with rigged(database, passwords, {"people": {"include": {"payrolls": ["Monthly"]}}}) as (rig,):
-        await rig.take(listed())
+async def test_non_staff_are_not_restricted(database: str, passwords: Mapping[str, str]) -> None:
+    async with people_rigs(database, passwords, {"people": {"include": {"payrolls": ["Monthly"]}}}) as (rig,):
+        await rig.process(non_staff_record())
         assert await states(rig) == {"N-V1": "non_staff"}
 
 
-async def test_a_restriction_is_applied_after_those_are_derived_who_are_at_it_under_the_old_one(
+async def test_applying_a_restriction_waits_for_running_derivations(
     database: str, passwords: Mapping[str, str]
 ) -> None:
-    async with rigged(database, passwords) as (one,), rigged(database, passwords, BANK) as (other,):
-        await one.take(person("0"), assignment("0", payroll_name="Bank"))
+    async with people_rigs(database, passwords) as (first,), people_rigs(database, passwords, BANK) as (other,):
+        await first.process(person("0"), assignment("0", payroll_name="Bank"))
         batch = records.sort_out(
-            one.messages(person("1"), assignment("1", payroll_name="Bank")), parse_fact, parse_deletion
+            first.messages(person("1"), assignment("1", payroll_name="Bank")), parse_fact, parse_deletion
         )
-        await FactStore("people").commit(one.work.engine, batch, store.enqueue_former_owners)
-        async with one.work.unit() as unit:
-            rules = await one.people.deriver.lock_rules(unit, [VPD])
+        await FactStore("people").commit(first.work.engine, batch, store.enqueue_former_owners)
+        async with first.work.unit() as unit:
+            rules = await first.people.deriver.lock_rules(unit, [VPD])
             applying = asyncio.create_task(
                 other.people.commands.apply_restriction(VPD, "sam", "bank staff learn elsewhere")
             )
             await asyncio.wait([applying], timeout=0.5)
             assert not applying.done()
-            await one.people.deriver.update_people(unit, rules, {(VPD, "1"): NO_CAUSE})
+            await first.people.deriver.update_people(unit, rules, {(VPD, "1"): NO_CAUSE})
         assert (await applying)["people"] == 2
-        await other.settle()
-        assert await states(one) == {"0": "out_of_scope", "1": "out_of_scope"}
+        await other.run_until_idle()
+        assert await states(first) == {"0": "out_of_scope", "1": "out_of_scope"}

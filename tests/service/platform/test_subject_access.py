@@ -22,7 +22,7 @@ from services.people import subject_access as people
 from services.people.schema import METADATA as PEOPLE
 from shared.db.engine import TrustReader, make_engine
 from shared.platform.subject_access import PersonalDataTable, add_export_route
-from tests.integration.db.test_migrations import row
+from tests.integration.db.test_migrations import sample_row
 
 SERVICES: Final = {
     "people": (PEOPLE, people.PERSONAL_DATA),
@@ -32,7 +32,7 @@ SERVICES: Final = {
     "ingest": (INGEST, ingest.PERSONAL_DATA),
 }
 
-OF_NOBODY: Final = {
+IMPERSONAL_TABLES: Final = {
     "people": {"hierarchy", "restrictions", "told"},
     "competency": {
         "mapping_versions", "mapping_state", "mapping_actions", "missing", "comparisons", "listings", "told", "gates",
@@ -49,99 +49,107 @@ OF_NOBODY: Final = {
 }  # fmt: skip
 """Tables of org units, files, rules and counters. ``outfiles`` keeps whole files for a time, like the archive."""
 
-OF_ALL_SERVICES: Final = {"outbox", "line_fates", "nights", "night_runs", "retellings", "facts", "deletions"}
+COMMON_TABLES: Final = {"outbox", "line_fates", "nights", "night_runs", "retellings", "facts", "deletions"}
 """Tables that services have in common; the last two contain personal data."""
 
 each_service = pytest.mark.parametrize("service", list(SERVICES))
 
 
 @each_service
-def test_of_every_table_somebody_has_decided_whether_it_speaks_of_people(service: str) -> None:
-    metadata, held = SERVICES[service]
-    told = {one.table.name for one in held}
-    silent = OF_NOBODY[service] | (OF_ALL_SERVICES - {"facts", "deletions"})
-    assert told & silent == set()
-    assert {table.name for table in metadata.tables.values()} - told - silent == set()
+def test_every_table_is_classified_as_personal_or_not(service: str) -> None:
+    metadata, tables = SERVICES[service]
+    exported = {entry.table.name for entry in tables}
+    impersonal = IMPERSONAL_TABLES[service] | (COMMON_TABLES - {"facts", "deletions"})
+    assert exported & impersonal == set()
+    assert {table.name for table in metadata.tables.values()} - exported - impersonal == set()
 
 
-def about(table: Table, person: str) -> dict[str, Any]:
+def row_about(table: Table, person: str) -> dict[str, Any]:
     """Return a row about a person, using whichever identifying columns the table has."""
-    named = {name: f"{name}-{person}" for name in ("reference", "key", "sent_file", "file", "lms_id", "certification")}
-    named |= {"person_id": person, "owner": person, "human": person, "user_idnumber": f"991-{person}"}
-    named |= {"key": f"user/991-{person}"} if table.name == "site_memory" else {}
+    identifiers = {
+        name: f"{name}-{person}" for name in ("reference", "key", "sent_file", "file", "lms_id", "certification")
+    }
+    identifiers |= {"person_id": person, "owner": person, "human": person, "user_idnumber": f"991-{person}"}
+    identifiers |= {"key": f"user/991-{person}"} if table.name == "site_memory" else {}
     subject = f"0 {person}" if table.name == "actions" else person
-    said = row(table, "991") | {name: value for name, value in named.items() if name in table.c}
-    return said | ({"subject": subject} if "subject" in table.c else {})
+    values = sample_row(table, "991") | {name: value for name, value in identifiers.items() if name in table.c}
+    return values | ({"subject": subject} if "subject" in table.c else {})
 
 
-async def put(database: str, held: Sequence[PersonalDataTable], *persons: str) -> None:
+async def insert_rows(database: str, tables: Sequence[PersonalDataTable], *person_ids: str) -> None:
     engine = make_engine(database, name="test", pool=2)
     async with engine.begin() as connection:
-        for one in held:
-            for person in persons:
-                await connection.execute(insert(one.table).values(about(one.table, person)))
+        for entry in tables:
+            for person in person_ids:
+                await connection.execute(insert(entry.table).values(row_about(entry.table, person)))
     await engine.dispose()
 
 
-async def asked(database: str, password: str, service: str, vpd: str, person: str) -> dict[str, Any]:
+async def fetch_export(database: str, password: str, service: str, vpd: str, person: str) -> dict[str, Any]:
     """Fetch a person's export from a service's route."""
     engine = make_engine(as_role(database, service, password), name="test", pool=2)
     app = FastAPI()
     app.include_router(add_export_route(APIRouter(), service, TrustReader(engine, service), SERVICES[service][1]))
     try:
         async with httpx2.AsyncClient(transport=httpx2.ASGITransport(app), base_url="http://x") as client:
-            answer = await client.get(f"/v1/trusts/{vpd}/people/{person}/file")
-        assert answer.status_code == 200
-        return dict(answer.json())
+            response = await client.get(f"/v1/trusts/{vpd}/people/{person}/file")
+        assert response.status_code == 200
+        return dict(response.json())
     finally:
         await engine.dispose()
 
 
 @each_service
-async def test_a_file_holds_every_row_about_the_person_and_none_about_another(
+async def test_export_has_every_row_about_the_person_and_no_others(
     database: str, passwords: Mapping[str, str], service: str
 ) -> None:
-    held = SERVICES[service][1]
-    await put(database, held, "seven", "eight")
-    said = await asked(database, passwords[service], service, "991", "seven")
-    assert said["service"] == service
-    assert [(one["name"], len(one["rows"])) for one in said["sections"]] == [(one.table.name, 1) for one in held]
-    assert "eight" not in str(said)
-    for one, section in zip(held, said["sections"], strict=True):
-        texts = {column.name for column in one.table.c if isinstance(column.type, Text)} - {
+    tables = SERVICES[service][1]
+    await insert_rows(database, tables, "seven", "eight")
+    export = await fetch_export(database, passwords[service], service, "991", "seven")
+    assert export["service"] == service
+    assert [(entry["name"], len(entry["rows"])) for entry in export["sections"]] == [
+        (entry.table.name, 1) for entry in tables
+    ]
+    assert "eight" not in str(export)
+    for entry, section in zip(tables, export["sections"], strict=True):
+        texts = {column.name for column in entry.table.c if isinstance(column.type, Text)} - {
             "vpd",
-            *one.excluded_columns,
+            *entry.excluded_columns,
         }
         assert texts <= section["rows"][0].keys()
-        assert not {"vpd", *one.excluded_columns} & section["rows"][0].keys()
-    assert (await asked(database, passwords[service], service, "991", "nobody"))["sections"] == []
-    assert (await asked(database, passwords[service], service, "991", "no%2Fbody"))["sections"] == []
-    assert (await asked(database, passwords[service], service, "992", "seven"))["sections"] == []
+        assert not {"vpd", *entry.excluded_columns} & section["rows"][0].keys()
+    assert (await fetch_export(database, passwords[service], service, "991", "nobody"))["sections"] == []
+    assert (await fetch_export(database, passwords[service], service, "991", "no%2Fbody"))["sections"] == []
+    assert (await fetch_export(database, passwords[service], service, "992", "seven"))["sections"] == []
 
 
-async def test_accounts_that_may_be_other_peoples_are_not_told_of(database: str, passwords: Mapping[str, str]) -> None:
-    await put(database, outbound.PERSONAL_DATA, "seven")
-    said = await asked(database, passwords["outbound"], "outbound", "991", "seven")
-    rows = {one["name"]: one["rows"][0] for one in said["sections"]}
+async def test_export_omits_candidate_accounts_of_other_people(database: str, passwords: Mapping[str, str]) -> None:
+    await insert_rows(database, outbound.PERSONAL_DATA, "seven")
+    export = await fetch_export(database, passwords["outbound"], "outbound", "991", "seven")
+    rows = {entry["name"]: entry["rows"][0] for entry in export["sections"]}
     assert rows["matches"]["reason"] == "x"
     assert not {"candidates", "excluded"} & rows["matches"].keys()
     assert "details" not in rows["decisions"]
 
 
-async def test_both_records_of_a_pair_tell_of_it(database: str, passwords: Mapping[str, str]) -> None:
-    pairs = [one for one in people.PERSONAL_DATA if one.table.name in ("duplicates", "actions")]
+async def test_duplicate_pair_is_in_the_export_of_both_people(database: str, passwords: Mapping[str, str]) -> None:
+    pairs = [entry for entry in people.PERSONAL_DATA if entry.table.name in ("duplicates", "actions")]
     engine = make_engine(database, name="test", pool=2)
     async with engine.begin() as connection:
-        for one in pairs:
-            said = about(one.table, "1") | ({"other_person_id": "2"} if one.table.name == "duplicates" else {})
-            await connection.execute(insert(one.table).values(said | ({"subject": "1 2"} if "subject" in said else {})))
+        for entry in pairs:
+            values = row_about(entry.table, "1") | (
+                {"other_person_id": "2"} if entry.table.name == "duplicates" else {}
+            )
+            await connection.execute(
+                insert(entry.table).values(values | ({"subject": "1 2"} if "subject" in values else {}))
+            )
     await engine.dispose()
     for person, number in (("1", 2), ("2", 2), ("12", 0), ("1 2", 0)):
-        told = await asked(database, passwords["people"], "people", "991", person)
-        assert (person, len(told["sections"])) == (person, number)
+        export = await fetch_export(database, passwords["people"], "people", "991", person)
+        assert (person, len(export["sections"])) == (person, number)
 
 
-def test_the_staff_numbers_of_a_person_are_those_that_facts_name() -> None:
+def test_staff_numbers_come_from_facts() -> None:
     facts = {
         "name": "facts",
         "rows": [{"data": {"employee_number": "E1", "last_name": "Q"}}, {"data": {"assignment_number": " "}}],
@@ -150,6 +158,6 @@ def test_the_staff_numbers_of_a_person_are_those_that_facts_name() -> None:
     assert list_staff_numbers([facts, other]) == {"E1"}
 
 
-def test_a_row_is_told_value_by_value_without_what_is_empty() -> None:
-    said = {"a": "x", "b": {"c": [1, {"d": "y"}], "e": {}}, "f": None, "g": "", "h": False}
-    assert list(flatten(said)) == [("a", "x"), ("b.c.1", "1"), ("b.c.2.d", "y"), ("h", "false")]
+def test_flatten_lists_each_value_and_skips_empty_ones() -> None:
+    values = {"a": "x", "b": {"c": [1, {"d": "y"}], "e": {}}, "f": None, "g": "", "h": False}
+    assert list(flatten(values)) == [("a", "x"), ("b.c.1", "1"), ("b.c.2.d", "y"), ("h", "false")]

@@ -18,7 +18,7 @@ from sqlalchemy.ext.asyncio import AsyncEngine
 from shared.common.clock import LONDON
 from shared.db.engine import make_engine
 from shared.db.migrate import login
-from tests.service.years.world import COMPETENCES, FIRST_DAY, VPD, Element, World, make_world
+from tests.service.years.world import COMPETENCES, FIRST_DAY, VPD, Element, Simulation, make_world
 
 PEOPLE = int(os.environ.get("ESRBRIDGE_TEST_PEOPLE", "8"))
 DAYS = int(os.environ.get("ESRBRIDGE_TEST_DAYS", "500"))
@@ -27,16 +27,16 @@ SEED = int(os.environ.get("ESRBRIDGE_TEST_SEED", "0"))
 
 @pytest.fixture
 async def engines(database: str, passwords: Mapping[str, str]) -> AsyncIterator[Mapping[str, AsyncEngine]]:
-    made = {}
+    by_service = {}
     for service in ("competency", "outbound"):
         url = make_url(database).set(username=login(service), password=passwords[service])
-        made[service] = make_engine(url.render_as_string(hide_password=False), name="tests", pool=6)
-    yield made
-    for engine in made.values():
+        by_service[service] = make_engine(url.render_as_string(hide_password=False), name="tests", pool=6)
+    yield by_service
+    for engine in by_service.values():
         await engine.dispose()
 
 
-async def test_after_years_of_nights_all_hold_the_same_dates_and_nothing_came_twice(
+async def test_dates_agree_with_no_duplicates_after_years_of_syncing(
     engines: Mapping[str, AsyncEngine], tmp_path: Path
 ) -> None:
     world = await make_world(engines, tmp_path, PEOPLE, SEED)
@@ -44,77 +44,81 @@ async def test_after_years_of_nights_all_hold_the_same_dates_and_nothing_came_tw
         day = FIRST_DAY + timedelta(days=number)
         if number:
             world.learn(day, 0.04)
-        await world.night(day, history=number % 7 == 0)
+        await world.run_night(day, history=number % 7 == 0)
     for number in range(DAYS, DAYS + 3):  # no new training; let pending work finish
-        await world.night(FIRST_DAY + timedelta(days=number), history=True)
+        await world.run_night(FIRST_DAY + timedelta(days=number), history=True)
     decided = await decisions(engines["competency"])
-    nothing_came_twice(world)
-    in_esr, in_lms = elements(world), records(world)
+    assert_no_duplicates(world)
+    in_esr, in_lms = esr_elements_by_person(world), lms_records_by_person(world)
     for person in world.people:
         for competence, certification in COMPETENCES.items():
-            same_dates(in_esr[person, competence], in_lms[person, certification], decided[person], certification)
+            assert_same_dates(in_esr[person, competence], in_lms[person, certification], decided[person], certification)
 
 
-def nothing_came_twice(world: World) -> None:
-    esr = Counter((one.person, one.competence, one.achieved) for one in world.esr)
+def assert_no_duplicates(world: Simulation) -> None:
+    esr = Counter((item.person, item.competence, item.achieved) for item in world.esr)
     assert [key for key, times in esr.items() if times > 1] == []
     assert [row for row, times in Counter(world.uploaded).items() if times > 1] == []
-    evidence = Counter((one["userid"], one["idnumber"], one["completiondate"]) for one in world.totara.evidence())
+    evidence = Counter((item["userid"], item["idnumber"], item["completiondate"]) for item in world.totara.evidence())
     assert [key for key, times in evidence.items() if times > 1] == []
-    assert [one for one in world.totara.imports() if one["importerror"]] == []
+    assert [item for item in world.totara.imports() if item["importerror"]] == []
     assert world.totara.events("certification_failure_to_recertify") == []
 
 
-def same_dates(
-    mine: list[Element], records: Mapping[date, date], decided: list[Mapping[str, Any]], certification: str
+def assert_same_dates(
+    esr_elements: list[Element], records: Mapping[date, date], decided: list[Mapping[str, Any]], certification: str
 ) -> None:
     """Compare ESR's elements with ``records``, Totara's current and past completion dates and expiries."""
-    by_day = {one.achieved: one for one in mine}
-    said = {
-        (one["source"], one["achieved_on"]): one
-        for one in decided
-        if one["certification"] == certification and one["verdict"] != "removed"
+    by_day = {item.achieved: item for item in esr_elements}
+    by_source = {
+        (item["source"], item["achieved_on"]): item
+        for item in decided
+        if item["certification"] == certification and item["verdict"] != "removed"
     }
     for day, expires in records.items():
-        assert ("lms", day.isoformat()) in said, "the bridge does not know a completion"
-        if said["lms", day.isoformat()]["verdict"] == "to_esr" and by_day[day].sent:
+        assert ("lms", day.isoformat()) in by_source, "the bridge does not know a completion"
+        if by_source["lms", day.isoformat()]["verdict"] == "to_esr" and by_day[day].sent:
             assert by_day[day].until == expires, "ESR was told another expiry"
     for day, element in by_day.items():
-        one = said["esr", day.isoformat()]
-        if one["verdict"] in ("certification", "mirror"):
-            warned = any(warning.startswith("RW01") for warning in one["warnings"])
+        decision = by_source["esr", day.isoformat()]
+        if decision["verdict"] in ("certification", "mirror"):
+            warned = any(warning.startswith("RW01") for warning in decision["warnings"])
             assert day in records, "an achievement is not in the LMS"
             assert warned or records[day] == element.until, "the LMS shows another expiry, and nobody was warned"
-    if mine and records:
-        current = max(one.achieved for one in mine if said["esr", one.achieved.isoformat()]["verdict"] != "evidence")
+    if esr_elements and records:
+        current = max(
+            item.achieved
+            for item in esr_elements
+            if by_source["esr", item.achieved.isoformat()]["verdict"] != "evidence"
+        )
         assert max(records) == current, "one side holds something newer"
 
 
-def elements(world: World) -> Mapping[tuple[str, str], list[Element]]:
-    found: dict[tuple[str, str], list[Element]] = defaultdict(list)
-    for one in world.esr:
-        found[one.person, one.competence].append(one)
-    return found
+def esr_elements_by_person(world: Simulation) -> Mapping[tuple[str, str], list[Element]]:
+    grouped: dict[tuple[str, str], list[Element]] = defaultdict(list)
+    for item in world.esr:
+        grouped[item.person, item.competence].append(item)
+    return grouped
 
 
-def records(world: World) -> Mapping[tuple[str, str], dict[date, date]]:
+def lms_records_by_person(world: Simulation) -> Mapping[tuple[str, str], dict[date, date]]:
     """Return expiry by completion date, per person and certification; current records override history."""
-    found: dict[tuple[str, str], dict[date, date]] = defaultdict(dict)
+    grouped: dict[tuple[str, str], dict[date, date]] = defaultdict(dict)
     for row in [*world.totara.history(), *world.totara.completions()]:
         if row["completed"]:
             person = row["user_idnumber"].removeprefix(f"{VPD}-")
-            found[person, row["certification"]][day_of(row["completed"])] = day_of(row["expires"])
-    return found
+            grouped[person, row["certification"]][day_of(row["completed"])] = day_of(row["expires"])
+    return grouped
 
 
-def day_of(moment: int) -> date:
-    return datetime.fromtimestamp(moment, LONDON).date()
+def day_of(timestamp: int) -> date:
+    return datetime.fromtimestamp(timestamp, LONDON).date()
 
 
 async def decisions(engine: AsyncEngine) -> Mapping[str, list[Mapping[str, Any]]]:
-    found: dict[str, list[Mapping[str, Any]]] = defaultdict(list)
+    grouped: dict[str, list[Mapping[str, Any]]] = defaultdict(list)
     async with engine.connect() as connection:
         rows = await connection.execute(text("SELECT person_id, verdict, decision FROM competency.decisions"))
         for row in rows:
-            found[row.person_id].append(row.decision | {"verdict": row.verdict})
-    return found
+            grouped[row.person_id].append(row.decision | {"verdict": row.verdict})
+    return grouped

@@ -42,7 +42,7 @@ from shared.lms.writer_port import Account
 from shared.messaging.memory import MemoryBroker
 from shared.messaging.message import Message
 from shared.messaging.topology import EVENTS, LMS, RECORDS
-from tests.service.outbound.bench import wait
+from tests.service.outbound.bench import advance_site_time
 from tests.unit.shared.lms.conformance.rig_totara import new_graphql
 
 VPD: Final = "999"
@@ -61,14 +61,21 @@ MINIMUM: Final = "6 months"
 
 MAPPINGS: Final = MappingSet.model_validate(
     {
-        "mappings": [{"competence_id": key, "certification": one} for key, one in COMPETENCES.items()],
+        "mappings": [
+            {"competence_id": key, "certification": certification} for key, certification in COMPETENCES.items()
+        ],
         "renewals": [
-            {"certification": one, "method": method, "active": "1 year", "window": WINDOW,
-             "minimum": MINIMUM if method == "fixed" else ""}
-            for one, method in METHODS.items()
+            {
+                "certification": certification,
+                "method": method,
+                "active": "1 year",
+                "window": WINDOW,
+                "minimum": MINIMUM if method == "fixed" else "",
+            }
+            for certification, method in METHODS.items()
         ],
     }
-)  # fmt: skip
+)
 
 
 @dataclass(frozen=True, slots=True)
@@ -84,10 +91,10 @@ class Element:
 
 
 @dataclass
-class World:
+class Simulation:
     """The state of the whole simulation."""
 
-    dice: Random
+    rng: Random
     people: Sequence[str]
     clock: FixedClock
     totara: SandboxTotara
@@ -96,10 +103,10 @@ class World:
     outbound: OutboundHandlers
     reconciler: Reconciler
     engine: AsyncEngine
-    said: list[Message]
+    queued_events: list[Message]
     esr: list[Element] = field(default_factory=list)
-    held: set[tuple[str, str, date]] = field(default_factory=set)
-    told_to_competency: int = 0
+    achievement_keys: set[tuple[str, str, date]] = field(default_factory=set)
+    elements_read: int = 0
     file_no: int = 10
     rows: dict[tuple[str, ...], str] = field(default_factory=dict)
     uploaded: list[tuple[str, ...]] = field(default_factory=list)
@@ -107,64 +114,64 @@ class World:
 
     # By day
 
-    def at(self, day: date, hour: int) -> None:
+    def set_time(self, day: date, hour: int) -> None:
         """Set the clock to an hour of a day."""
         self.clock.set(datetime.combine(day, time(hour), LONDON))
 
-    def learn(self, day: date, eagerness: float) -> None:
+    def learn(self, day: date, renewal_rate: float) -> None:
         """Renew some due certifications in the LMS, and add a few ESR achievements whether due or not."""
-        self.at(day, 10)
+        self.set_time(day, 10)
         for row in self.totara.completions():
-            if row["state"] == "certified" or self.dice.random() > eagerness:
+            if row["state"] == "certified" or self.rng.random() > renewal_rate:
                 continue
-            moment = int(self.clock.now().timestamp()) + self.dice.randrange(20_000)
-            self.totara.learner_completes(row["username"], row["certification"], moment)
+            timestamp = int(self.clock.now().timestamp()) + self.rng.randrange(20_000)
+            self.totara.learner_completes(row["username"], row["certification"], timestamp)
         for person in self.people:
-            if self.dice.random() < eagerness / 20:
-                self.achieve(person, self.dice.choice(list(COMPETENCES)), day)
+            if self.rng.random() < renewal_rate / 20:
+                self.achieve(person, self.rng.choice(list(COMPETENCES)), day)
 
     def achieve(self, person: str, competence: str, day: date) -> None:
         """Add an ESR achievement that is valid for a year, at most once a day."""
-        if (person, competence, day) not in self.held:
+        if (person, competence, day) not in self.achievement_keys:
             self._load(person, competence, day, _a_year_after(day), sent=False)
 
     def _load(self, person: str, competence: str, day: date, until: date, *, sent: bool) -> None:
-        self.held.add((person, competence, day))
+        self.achievement_keys.add((person, competence, day))
         self.esr.append(Element(f"{70_000_000 + len(self.esr)}", person, competence, day, until, sent))
 
     # By night
 
-    async def night(self, day: date, *, history: bool) -> None:
+    async def run_night(self, day: date, *, history: bool) -> None:
         """Run Totara's cron, then the bridge: read the reports and ESR's file, upload, and send to ESR."""
-        self.at(day, 21)
+        self.set_time(day, 21)
         self.totara.cron()
-        self.at(day, 22)
+        self.set_time(day, 22)
         self.file_no += 1
         await self._read_reports(history=history)
         await self._read_esr()
-        await self._act()
-        await self._tell_esr(day)
+        await self._sync_lms()
+        await self._send_to_esr(day)
 
     async def _read_reports(self, *, history: bool) -> None:
-        said = []
-        for older in (True, False) if history else (False,):
-            for row in csv.DictReader(io.StringIO(self.totara.certification_report(history=older).decode())):
-                told = _as_record(row, older=older)
+        entries = []
+        for is_history in (True, False) if history else (False,):
+            for row in csv.DictReader(io.StringIO(self.totara.certification_report(history=is_history).decode())):
+                record = _as_record(row, is_history=is_history)
                 key = (
-                    told["user_idnumber"],
-                    told["certification_idnumber"],
-                    told.get("completed_at", "") if older else "now",
+                    record["user_idnumber"],
+                    record["certification_idnumber"],
+                    record.get("completed_at", "") if is_history else "now",
                 )
-                if self.rows.get(key) != str(told):
-                    self.rows[key] = str(told)
-                    said.append(("certification.upsert", told))
-        await self.hear(said)
+                if self.rows.get(key) != str(record):
+                    self.rows[key] = str(record)
+                    entries.append(("certification.upsert", record))
+        await self.send_records(entries)
 
     async def _read_esr(self) -> None:
-        new, self.told_to_competency = self.esr[self.told_to_competency :], len(self.esr)
-        await self.hear([("competency_element.upsert", _as_element(one)) for one in new])
+        new, self.elements_read = self.esr[self.elements_read :], len(self.esr)
+        await self.send_records([("competency_element.upsert", _as_element(element)) for element in new])
 
-    async def hear(self, said: Sequence[tuple[str, Mapping[str, str]]]) -> None:
+    async def send_records(self, entries: Sequence[tuple[str, Mapping[str, str]]]) -> None:
         """Send records to ``competency`` in batches of 500."""
         messages = [
             Message(
@@ -178,26 +185,26 @@ class World:
                 file_no=self.file_no,
                 line=line,
             )
-            for line, (kind, columns) in enumerate(said, start=2)
+            for line, (kind, columns) in enumerate(entries, start=2)
         ]
         for start in range(0, len(messages), 500):
             await self.competency.on_records(messages[start : start + 500])
         while await self.competency.tick():
             pass
 
-    async def _act(self) -> None:
-        said, self.said[:] = list(self.said), []
-        if not said:
+    async def _sync_lms(self) -> None:
+        pending_events, self.queued_events[:] = list(self.queued_events), []
+        if not pending_events:
             return
         for stream in ("feed", "lms"):
             cause = events.Cause(stream, f"F{self.file_no}", self.file_no)
-            said.append(_message(events.FileCompleted(vpd=VPD, cause=cause, status="completed", records=1)))
-        await self.outbound.on_events(said)
+            pending_events.append(_message(events.FileCompleted(vpd=VPD, cause=cause, status="completed", records=1)))
+        await self.outbound.on_events(pending_events)
         for _ in range(1000):
-            await wait(self.engine, BUSY_BACKOFF_SECONDS)  # let the drop folder backoff pass
+            await advance_site_time(self.engine, BUSY_BACKOFF_SECONDS)  # let the drop folder backoff pass
             done_now = await self.reconciler.run()
-            taken = self._upload()
-            if not done_now and not taken and not self.reconciler.waiting:
+            uploaded = self._upload()
+            if not done_now and not uploaded and not self.reconciler.waiting:
                 return
             self.clock.set(self.clock.now() + timedelta(seconds=3))
         raise AssertionError("the night has no end")
@@ -217,49 +224,49 @@ class World:
                 self.clock.set(self.clock.now() + timedelta(seconds=60))
         return bool(files)
 
-    async def _tell_esr(self, day: date) -> None:
+    async def _send_to_esr(self, day: date) -> None:
         """Load sendable completions into ESR, which calculates the expiry if none is given."""
         async with self.engine.begin() as connection:
             keys = await store.lock_pending(connection, VPD, day, ("", ""), 10_000)
             for row in await store.load_cases(connection, VPD, keys):
-                following = decide_next_step(row.desired, row.items, row.person_summary, POLICY, day)
-                if following.change is None or row.state != "waiting":
+                next_step = decide_next_step(row.desired, row.items, row.person_summary, POLICY, day)
+                if next_step.change is None or row.state != "waiting":
                     continue
-                await connection.execute(_TAKE, {"person_id": row.person_id, "key": row.key})
-                achieved = date.fromisoformat(following.content.achieved_on)
-                said = following.content.expires_on
-                until = date.fromisoformat(said) if said else _a_year_after(achieved)
-                self._load(row.person_id, following.content.competence_id, achieved, until, sent=True)
+                await connection.execute(_MARK_CONFIRMED, {"person_id": row.person_id, "key": row.key})
+                achieved = date.fromisoformat(next_step.content.achieved_on)
+                expires_on = next_step.content.expires_on
+                until = date.fromisoformat(expires_on) if expires_on else _a_year_after(achieved)
+                self._load(row.person_id, next_step.content.competence_id, achieved, until, sent=True)
 
 
-def _as_record(row: Mapping[str, str], *, older: bool) -> dict[str, str]:
-    told = {
+def _as_record(row: Mapping[str, str], *, is_history: bool) -> dict[str, str]:
+    record = {
         "user_idnumber": row["User ID Number"],
         "certification_idnumber": row["Certification ID Number"],
-        "status": "history" if older else _STATUS[row["Status"], row["Renewal Status"]],
+        "status": "history" if is_history else _STATUS[row["Status"], row["Renewal Status"]],
     }
     if row["Completion Date"]:
-        told["completed_at"] = _moment(row["Completion Date"]).isoformat()
-        told["expires_on"] = _moment(row["Expiry Date"]).date().isoformat()
-        told["window_opens_on"] = _moment(row["Window Open Date"]).date().isoformat()
-    return told
+        record["completed_at"] = _parse_time(row["Completion Date"]).isoformat()
+        record["expires_on"] = _parse_time(row["Expiry Date"]).date().isoformat()
+        record["window_opens_on"] = _parse_time(row["Window Open Date"]).date().isoformat()
+    return record
 
 
 @cache
-def _moment(shown: str) -> datetime:
+def _parse_time(shown: str) -> datetime:
     return datetime.strptime(shown, "%d %b %Y at %H:%M").replace(tzinfo=LONDON)
 
 
-def _as_element(one: Element) -> dict[str, str]:
+def _as_element(element: Element) -> dict[str, str]:
     return {
-        "competency_element_id": one.key,
+        "competency_element_id": element.key,
         "competency_type": "PERSONAL",
         "competency_status": "ACHIEVED",
-        "competency_name": NAMES[one.competence],
-        "competence_id": one.competence,
-        "person_id": one.person,
-        "date_from": one.achieved.isoformat(),
-        "date_to": one.until.isoformat(),
+        "competency_name": NAMES[element.competence],
+        "competence_id": element.competence,
+        "person_id": element.person,
+        "date_from": element.achieved.isoformat(),
+        "date_to": element.until.isoformat(),
     }
 
 
@@ -282,63 +289,63 @@ _STATUS: Final = {
     ("Expired", "Renewal expired"): "expired",
 }
 
-_TAKE: Final = text(
+_MARK_CONFIRMED: Final = text(
     "UPDATE outbound.completions SET state = 'confirmed', look_on = NULL WHERE (person_id, key) = (:person_id, :key)"
 )
 
 
 async def make_world(
-    engines: Mapping[str, AsyncEngine], folder: Path, people: int, seed: int, *, brought: float = 0.5
-) -> World:
+    engines: Mapping[str, AsyncEngine], folder: Path, people: int, seed: int, *, prior_share: float = 0.5
+) -> Simulation:
     """Start with everyone employed and assigned; a share has earlier achievements."""
-    dice, clock = Random(seed), FixedClock(datetime.combine(FIRST_DAY, time(6), LONDON))
-    said: list[Message] = []
+    rng, clock = Random(seed), FixedClock(datetime.combine(FIRST_DAY, time(6), LONDON))
+    queued_events: list[Message] = []
 
     def tap(message: Message) -> None:
         if message.exchange == EVENTS:
-            said.append(message)
+            queued_events.append(message)
 
     brokers = [MemoryBroker(tap=tap), MemoryBroker()]
     for broker in brokers:
         await broker.start()
     totara = SandboxTotara(folder / "totara.sqlite", clock=lambda: clock.now().timestamp())
-    for one, method in METHODS.items():
-        totara.add_certification(one, method, window=WINDOW, minimum=MINIMUM if method == "fixed" else "")  # type: ignore[arg-type]
+    for certification, method in METHODS.items():
+        totara.add_certification(certification, method, window=WINDOW, minimum=MINIMUM if method == "fixed" else "")  # type: ignore[arg-type]
     ready = folder / "ready"
     ready.mkdir(parents=True)
     work = UnitOfWorkFactory("outbound", engines["outbound"], brokers[1], clock)
 
-    async def held(idnumber: str) -> Account | None:
+    async def last_accepted(idnumber: str) -> Account | None:
         async with engines["outbound"].connect() as connection:
             return await pending.load_last_accepted(connection, VPD, idnumber)
 
-    upload = CompletionUpload(CompletionUploadSettings(), VPD, LocalDropFolder(ready, ready), clock, held)
+    upload = CompletionUpload(CompletionUploadSettings(), VPD, LocalDropFolder(ready, ready), clock, last_accepted)
 
-    async def site() -> LmsDrivers:
+    async def get_drivers() -> LmsDrivers:
         return LmsDrivers(new_graphql(totara), None, upload)
 
     trust = TrustConfig.model_validate({"vpd": VPD})
     competency = CompetencyHandlers(
         UnitOfWorkFactory("competency", engines["competency"], brokers[0], clock), BridgeConfig(trusts=(trust,))
     )
-    world = World(
-        dice,
+    world = Simulation(
+        rng,
         [f"{9_000_001 + number}" for number in range(people)],
         clock,
         totara,
         ready,
         competency,
         OutboundHandlers(work, {VPD: trust.accounts}),
-        Reconciler(work, [TrustReconciler(work, trust, site)]),
+        Reconciler(work, [TrustReconciler(work, trust, get_drivers)]),
         engines["outbound"],
-        said,
+        queued_events,
     )
-    await _begin(world, brought)
+    await _seed(world, prior_share)
     return world
 
 
-async def _begin(world: World, brought: float) -> None:
-    await world.hear(
+async def _seed(world: Simulation, prior_share: float) -> None:
+    await world.send_records(
         [
             ("competence.upsert", {"competence_id": key, "competence_name": name, "date_from": "2020-01-01",
                                    "renewal_period_frequency": "1", "renewal_period_units": "Year"})
@@ -349,15 +356,15 @@ async def _begin(world: World, brought: float) -> None:
     await world.competency.mapping_commands.apply(VPD, "tests", "checked")
     hired = [_message(_hired(person, world.file_no)) for person in world.people]
     await world.competency.on_events(hired)
-    world.said += hired
-    await world._act()
+    world.queued_events += hired
+    await world._sync_lms()
     for person in world.people:
         user = world.totara.user(f"{VPD}-{person}")
         assert user is not None
         for key, certification in COMPETENCES.items():
             world.totara.assign(user["username"], certification)
-            if world.dice.random() < brought:
-                world.achieve(person, key, FIRST_DAY - timedelta(days=world.dice.randrange(500)))
+            if world.rng.random() < prior_share:
+                world.achieve(person, key, FIRST_DAY - timedelta(days=world.rng.randrange(500)))
 
 
 def _hired(person: str, file_no: int) -> events.EmployeeHired:

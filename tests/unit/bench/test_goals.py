@@ -5,7 +5,7 @@ from typing import Any
 import pytest
 
 from bench.national import report
-from bench.national.goals import Goal, judge
+from bench.national.goals import Goal, evaluate_goals
 
 
 def _run(records: int, seconds: float, mib: float) -> dict[str, Any]:
@@ -19,65 +19,65 @@ def _run(records: int, seconds: float, mib: float) -> dict[str, Any]:
     }
 
 
-def _results(**other: Any) -> dict[str, Any]:
+def _results(**overrides: Any) -> dict[str, Any]:
     whole = [_run(100_000, 25, 120), _run(1_000_000, 250, 130)]
     peers = {"faststream": {"per second": 195.0}, "celery": {"per second": 100.0}}
     limits = {"publish per second": 19_000.0, "consume per second": 90_000.0, "copy per second": 60_000.0}
-    return {"whole": whole, "alone": _run(100_000, 25, 120), "peers": peers, "limits": limits} | other
+    return {"whole": whole, "alone": _run(100_000, 25, 120), "peers": peers, "limits": limits} | overrides
 
 
 def _verdicts(results: dict[str, Any]) -> dict[str, str]:
-    return {goal.what: goal.verdict for goal in judge(results)}
+    return {goal.label: goal.verdict for goal in evaluate_goals(results)}
 
 
-def test_the_whole_is_compared_with_the_peer_and_with_the_limit_by_the_run_nobody_listens_to() -> None:
-    said = {goal.what: goal for goal in judge(_results())}
+def test_unobserved_run_is_compared_with_peers_and_broker_limit() -> None:
+    goals = {goal.label: goal for goal in evaluate_goals(_results())}
 
-    assert said["the whole, against faststream"] == Goal(
+    assert goals["the whole, against faststream"] == Goal(
         "the whole, against faststream", "at least 20 times", "20.5 times", met=True
     )
-    assert said["the whole, against celery"].met is None
-    assert said["the whole, against raw confirmed publishing"].measured == "0.211"
-    assert said["25 million records"].measured == "in 1.7 hours"
-    assert said["25 million records"].met is False
+    assert goals["the whole, against celery"].met is None
+    assert goals["the whole, against raw confirmed publishing"].measured == "0.211"
+    assert goals["25 million records"].measured == "in 1.7 hours"
+    assert goals["25 million records"].met is False
 
 
-def test_a_slower_whole_misses_the_goals() -> None:
-    said = _verdicts(_results(alone=_run(100_000, 30, 130)))
+def test_slower_pipeline_misses_the_goals() -> None:
+    verdicts = _verdicts(_results(alone=_run(100_000, 30, 130)))
 
-    assert said["the whole, against faststream"] == "**not met**"
-    assert said["the whole, against raw confirmed publishing"] == "**not met**"
+    assert verdicts["the whole, against faststream"] == "**not met**"
+    assert verdicts["the whole, against raw confirmed publishing"] == "**not met**"
 
 
-def test_memory_is_the_bridges_own_and_flat_means_flat() -> None:
-    said = _verdicts(_results())
+def test_memory_goals_check_size_and_growth_of_bridge_processes() -> None:
+    verdicts = _verdicts(_results())
     grown = _verdicts(_results(whole=[_run(100_000, 25, 120), _run(1_000_000, 250, 290)]))
     large = _verdicts(_results(whole=[_run(100_000, 25, 310), _run(1_000_000, 250, 310)]))
-    what = "memory of a process over 1,000,000 records"
+    goal_name = "memory of a process over 1,000,000 records"
 
-    assert (said[what], said["the same, flat"]) == ("met", "met")
-    assert (grown[what], grown["the same, flat"]) == ("met", "**not met**")
-    assert (large[what], large["the same, flat"]) == ("**not met**", "met")
+    assert (verdicts[goal_name], verdicts["the same, flat"]) == ("met", "met")
+    assert (grown[goal_name], grown["the same, flat"]) == ("met", "**not met**")
+    assert (large[goal_name], large["the same, flat"]) == ("**not met**", "met")
 
 
 def test_cost_per_record_grows_by_fifteen_percent_at_most() -> None:
-    what = "cost per record, 100,000 to 1,000,000"
+    goal_name = "cost per record, 100,000 to 1,000,000"
 
-    assert _verdicts(_results(whole=[_run(100_000, 25, 120), _run(1_000_000, 287, 120)]))[what] == "met"
-    assert _verdicts(_results(whole=[_run(100_000, 25, 120), _run(1_000_000, 288, 120)]))[what] == "**not met**"
-    assert _verdicts(_results(whole=[_run(100_000, 25, 120), _run(1_000_000, 200, 120)]))[what] == "met"
+    assert _verdicts(_results(whole=[_run(100_000, 25, 120), _run(1_000_000, 287, 120)]))[goal_name] == "met"
+    assert _verdicts(_results(whole=[_run(100_000, 25, 120), _run(1_000_000, 288, 120)]))[goal_name] == "**not met**"
+    assert _verdicts(_results(whole=[_run(100_000, 25, 120), _run(1_000_000, 200, 120)]))[goal_name] == "met"
 
 
-def test_what_a_small_run_holds_is_open_and_what_it_misses_is_missed() -> None:
+def test_small_run_can_miss_a_goal_but_not_meet_it() -> None:
     small = [_run(100_000, 25, 120), _run(300_000, 75, 130)]
     dead = {"letters": 5_000, "of first": 0.7, "of first, with the plan": 0.6}
 
-    said = _verdicts(_results(whole=small, **{"dead letters": dead}))
+    verdicts = _verdicts(_results(whole=small, **{"dead letters": dead}))
     missed = _verdicts(_results(**{"dead letters": dead | {"of first, with the plan": 0.59}}))
 
-    assert said["memory of a process over 300,000 records"] == "open"
-    assert said["cost per record, 100,000 to 300,000"] == "open"
-    assert said["replay of 5,000, against first processing"] == "open"
+    assert verdicts["memory of a process over 300,000 records"] == "open"
+    assert verdicts["cost per record, 100,000 to 300,000"] == "open"
+    assert verdicts["replay of 5,000, against first processing"] == "open"
     assert missed["replay of 5,000, against first processing"] == "**not met**"
 
 
@@ -96,19 +96,19 @@ def test_memory_at_rest_is_judged_over_a_week(days: float, grown: float, verdict
 )
 def test_memory_over_nights_is_judged_with_a_week_of_all_trusts(days, trusts, grown, verdict):
     nights = {"days": days, "trusts": trusts, "MiB": {"people": [60.0, 60.0 + grown]}}
-    what = f"memory of a process over {days} nights of {trusts} trusts at rest"
+    goal_name = f"memory of a process over {days} nights of {trusts} trusts at rest"
 
-    assert _verdicts({"nights": nights}) == {what: verdict}
+    assert _verdicts({"nights": nights}) == {goal_name: verdict}
 
 
 def test_latency_beside_a_full_file_is_measured_against_quiet() -> None:
     latency = {"records": 300, "full file": 999_992, "quiet": {"p99 ms": 400.0}, "beside": {"p99 ms": 1_200.0}}
     slow = latency | {"beside": {"p99 ms": 1_201.0}}
-    what = "the same beside a full file of 999,992"
+    goal_name = "the same beside a full file of 999,992"
 
     assert _verdicts(_results(latency=latency))["changes file of 300, p99 quiet"] == "met"
-    assert _verdicts(_results(latency=latency))[what] == "met"
-    assert _verdicts(_results(latency=slow))[what] == "**not met**"
+    assert _verdicts(_results(latency=latency))[goal_name] == "met"
+    assert _verdicts(_results(latency=slow))[goal_name] == "**not met**"
     smaller = _verdicts(_results(latency=latency | {"full file": 60_000}))
     assert smaller["the same beside a full file of 60,000"] == "open"
 
@@ -118,8 +118,8 @@ def test_stages_that_were_not_run_have_no_goal_and_no_table() -> None:
         ("at", "cores", "processor", "memory GiB", "system", "python", "rabbitmq", "postgresql", "load"), "?"
     )
 
-    assert judge({}) == []
-    assert "| Goal |" not in report.text({"machine": machine})
-    assert report.text({"machine": machine} | _results()).index("| Goal |") < report.text(
+    assert evaluate_goals({}) == []
+    assert "| Goal |" not in report.format_report({"machine": machine})
+    assert report.format_report({"machine": machine} | _results()).index("| Goal |") < report.format_report(
         {"machine": machine} | _results()
     ).index("| What |")

@@ -2,33 +2,33 @@
 
 import pytest
 
-from bench.search.asking import Asked, percentile
-from bench.search.report import BEGIN, END, Results, put, table
+from bench.search.asking import QueryTiming, percentile
+from bench.search.report import BEGIN, END, Results, format_table, replace_section
 
-FIGURES = Results(
-    1_000, 5_000, "18", 0.5, [Asked("letters", "open", 2.04, 9.0), Asked("letters", "all", 300.0, 1_234.5)]
+RESULTS = Results(
+    1_000, 5_000, "18", 0.5, [QueryTiming("letters", "open", 2.04, 9.0), QueryTiming("letters", "all", 300.0, 1_234.5)]
 )
 
 
 @pytest.mark.parametrize(("number", "place"), [(1, 1), (2, 2), (20, 19), (40, 38), (100, 95)])
-def test_the_percentile_is_the_least_value_that_the_share_does_not_exceed(number: int, place: int) -> None:
-    assert percentile([float(one) for one in range(number, 0, -1)]) == place
+def test_percentile_uses_the_nearest_rank(number: int, place: int) -> None:
+    assert percentile([float(value) for value in range(number, 0, -1)]) == place
 
 
-def test_the_table_counts_what_meets_the_goal_and_marks_what_does_not() -> None:
-    said = table(FIGURES)
-    assert "Of 2 questions" in said
-    assert "1 are answered within 300 ms" in said
-    assert said.splitlines()[-2:] == ["| letters | open | 2.0 | 9.0 |", "| letters | all | **300** | **1234** |"]
+def test_table_counts_goals_met_and_highlights_misses() -> None:
+    markdown = format_table(RESULTS)
+    assert "Of 2 questions" in markdown
+    assert "1 are answered within 300 ms" in markdown
+    assert markdown.splitlines()[-2:] == ["| letters | open | 2.0 | 9.0 |", "| letters | all | **300** | **1234** |"]
 
 
-def test_the_table_stands_between_its_marks_and_is_replaced_the_next_time() -> None:
+def test_table_replaces_the_text_between_its_markers() -> None:
     document = f"before\n{BEGIN}\nold\n{END}\nafter\n"
-    once = put(document, "new\n")
+    once = replace_section(document, "new\n")
     assert once == f"before\n{BEGIN}\n\nnew\n\n{END}\nafter\n"
-    assert put(once, "new\n") == once
+    assert replace_section(once, "new\n") == once
 
 
 def test_a_document_without_the_marks_is_left_alone() -> None:
     with pytest.raises(SystemExit, match="no place"):
-        put("nothing here", "new")
+        replace_section("nothing here", "new")

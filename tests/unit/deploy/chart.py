@@ -37,26 +37,26 @@ def rendered(values="{}"):
     with helm.Chart.load(CHART) as chart:
         files = chart.render(yaml.safe_load(values), name=NAME, namespace="trusts")
     texts = [text for name, text in files.items() if not name.endswith(".txt")]
-    return [found for text in texts for found in yaml.safe_load_all(text) if found]
+    return [resource for text in texts for resource in yaml.safe_load_all(text) if resource]
 
 
 def of_kind(kind, values="{}"):
     """The objects of a kind, by name."""
-    return {found["metadata"]["name"]: found for found in rendered(values) if found["kind"] == kind}
+    return {resource["metadata"]["name"]: resource for resource in rendered(values) if resource["kind"] == kind}
 
 
 def pods(values="{}"):
     """Return the pod templates, by component."""
-    made = [*of_kind("Deployment", values).values(), *of_kind("Job", values).values()]
-    templates = [one["spec"]["template"] for one in made]
-    return {one["metadata"]["labels"]["app.kubernetes.io/component"]: one for one in templates}
+    workloads = [*of_kind("Deployment", values).values(), *of_kind("Job", values).values()]
+    templates = [workload["spec"]["template"] for workload in workloads]
+    return {template["metadata"]["labels"]["app.kubernetes.io/component"]: template for template in templates}
 
 
 def selects(selector, labels):
     """Return whether a selector matches the labels."""
-    wanted = selector.get("matchLabels", {})
+    match_labels = selector.get("matchLabels", {})
     terms = selector.get("matchExpressions", ())
     assert all(term["operator"] == "In" for term in terms)
-    return all(labels.get(key) == value for key, value in wanted.items()) and all(
+    return all(labels.get(key) == value for key, value in match_labels.items()) and all(
         labels.get(term["key"]) in term["values"] for term in terms
     )

@@ -11,25 +11,25 @@ from shared.platform.service.runtime import STARTUP_TIMEOUT_SECONDS
 from shared.platform.service.web import health_routes
 from tests.unit.deploy.chart import CHART, NAME, VALUES, of_kind, pods, rendered, selects
 
-OF_OPERATORS = {"ScaledObject", "TriggerAuthentication", "ServiceMonitor", "PrometheusRule", "HTTPRoute"}
+CUSTOM_KINDS = {"ScaledObject", "TriggerAuthentication", "ServiceMonitor", "PrometheusRule", "HTTPRoute"}
 """Custom resource kinds, which Kubernetes has no built-in schema for."""
 
 each_values = pytest.mark.parametrize("values", VALUES.values(), ids=VALUES.keys())
 
 
 @each_values
-def test_helm_finds_no_fault_in_the_chart(values):
+def test_chart_passes_helm_lint(values):
     report = helm.lint(CHART, yaml.safe_load(values), strict=True)
     assert report["errors"] == []
-    assert [found["error"] for found in report["messages"] if found["severity"] > 1] == []
+    assert [message["error"] for message in report["messages"] if message["severity"] > 1] == []
 
 
 @each_values
 @pytest.mark.parametrize("version", ["1.27", kubernetes_validate.latest_version()])
-def test_every_object_is_as_kubernetes_wants_it(values, version):
-    for one in rendered(values):
-        if one["kind"] not in OF_OPERATORS:
-            kubernetes_validate.validate(one, version, strict=True)
+def test_every_object_matches_the_kubernetes_schema(values, version):
+    for resource in rendered(values):
+        if resource["kind"] not in CUSTOM_KINDS:
+            kubernetes_validate.validate(resource, version, strict=True)
 
 
 @each_values
@@ -37,7 +37,7 @@ def test_no_object_holds_a_secret(values):
     assert of_kind("Secret", values) == {}
     for pod in pods(values).values():
         for container in pod["spec"]["containers"]:
-            assert {tuple(one) for one in container["env"]} == {("name", "value")}
+            assert {tuple(variable) for variable in container["env"]} == {("name", "value")}
     assert "postgresql://" not in str(rendered(values))
     assert "amqp" not in str(rendered(values))
 
@@ -62,7 +62,7 @@ def test_every_container_is_confined(values):
 
 
 @pytest.mark.parametrize("service", SERVICES)
-def test_a_service_is_asked_what_it_answers_and_has_time_to_find_its_neighbours(service):
+def test_probes_use_real_routes_and_allow_for_the_startup_timeout(service):
     [container] = pods()[service]["spec"]["containers"]
     offered = {route.path for route in health_routes(service, None, None, None).routes}
     probes = {name: container[f"{name}Probe"] for name in ("startup", "liveness", "readiness")}
@@ -73,27 +73,27 @@ def test_a_service_is_asked_what_it_answers_and_has_time_to_find_its_neighbours(
 
 
 @each_values
-def test_the_database_is_migrated_first_and_with_nothing_that_the_chart_makes_later(values):
+def test_migration_hook_runs_first_and_needs_no_chart_resources(values):
     [job] = of_kind("Job", values).values()
     assert job["metadata"]["annotations"]["helm.sh/hook"] == "pre-install,pre-upgrade"
     spec = job["spec"]["template"]["spec"]
-    made = {one["metadata"]["name"] for one in rendered(values)}
+    chart_objects = {resource["metadata"]["name"] for resource in rendered(values)}
     for volume in spec["volumes"]:
         sources = [volume, *volume.get("projected", {}).get("sources", ())]
         used = {source[kind]["name"] for source in sources for kind in ("secret", "configMap") if kind in source}
-        assert used & made == set()
+        assert used & chart_objects == set()
         assert "persistentVolumeClaim" not in volume
     assert "serviceAccountName" not in spec
 
 
-def test_the_migration_can_be_left_to_somebody_else():
+def test_migration_job_can_be_disabled():
     assert of_kind("Job", "migrate: {enabled: false}") == {}
 
 
-def test_other_settings_of_the_trusts_restart_no_pod():
-    one, other = ("config: {files: {bridge.yaml: one}}", "config: {files: {bridge.yaml: other}}")
-    assert of_kind("ConfigMap", one) != of_kind("ConfigMap", other)
-    assert of_kind("Deployment", one) == of_kind("Deployment", other)
+def test_changing_trust_settings_restarts_no_pod():
+    first, second = ("config: {files: {bridge.yaml: one}}", "config: {files: {bridge.yaml: other}}")
+    assert of_kind("ConfigMap", first) != of_kind("ConfigMap", second)
+    assert of_kind("Deployment", first) == of_kind("Deployment", second)
     for pod in pods().values():
         for mount in pod["spec"]["containers"][0]["volumeMounts"]:
             assert "subPath" not in mount  # a subPath mount is not updated in a running pod
@@ -111,37 +111,51 @@ def test_only_services_that_use_a_volume_have_it():
 
 
 @each_values
-def test_every_selector_finds_the_pods_it_is_about(values):
+def test_every_selector_matches_the_intended_pods(values):
     labels = {name: pod["metadata"]["labels"] for name, pod in pods(values).items()}
 
-    def found(selector):
-        return {name for name, own in labels.items() if selects(selector, own)}
+    def selected(selector):
+        return {name for name, candidate in labels.items() if selects(selector, candidate)}
 
-    for service, one in of_kind("Service", values).items():
-        assert found({"matchLabels": one["spec"]["selector"]}) == {service}
+    for service, resource in of_kind("Service", values).items():
+        assert selected({"matchLabels": resource["spec"]["selector"]}) == {service}
     for kind in ("Deployment", "PodDisruptionBudget"):
-        for name, one in of_kind(kind, values).items():
-            assert found(one["spec"]["selector"]) == {name.removeprefix(f"{NAME}-")}
-    for one in of_kind("NetworkPolicy", values).values():
-        assert found(one["spec"]["podSelector"])
-    for one in of_kind("ServiceMonitor", values).values():
-        made = of_kind("Service", values)
-        assert len([1 for own in made.values() if selects(one["spec"]["selector"], own["metadata"]["labels"])]) == 6
+        for name, resource in of_kind(kind, values).items():
+            assert selected(resource["spec"]["selector"]) == {name.removeprefix(f"{NAME}-")}
+    for resource in of_kind("NetworkPolicy", values).values():
+        assert selected(resource["spec"]["podSelector"])
+    for resource in of_kind("ServiceMonitor", values).values():
+        chart_objects = of_kind("Service", values)
+        assert (
+            len(
+                [
+                    1
+                    for candidate in chart_objects.values()
+                    if selects(resource["spec"]["selector"], candidate["metadata"]["labels"])
+                ]
+            )
+            == 6
+        )
 
 
 @each_values
-def test_a_service_of_one_replica_keeps_no_node_from_being_emptied(values):
-    scaled = {name: one["spec"]["minReplicaCount"] for name, one in of_kind("ScaledObject", values).items()}
-    least = {name: one["spec"].get("replicas", scaled.get(name)) for name, one in of_kind("Deployment", values).items()}
-    assert of_kind("PodDisruptionBudget", values).keys() == {name for name, number in least.items() if number > 1}
+def test_single_replica_service_has_no_disruption_budget(values):
+    scaled = {name: resource["spec"]["minReplicaCount"] for name, resource in of_kind("ScaledObject", values).items()}
+    min_replicas = {
+        name: resource["spec"].get("replicas", scaled.get(name))
+        for name, resource in of_kind("Deployment", values).items()
+    }
+    assert of_kind("PodDisruptionBudget", values).keys() == {
+        name for name, number in min_replicas.items() if number > 1
+    }
 
 
 @each_values
-def test_replicas_follow_the_very_queues_that_a_service_consumes(values):
+def test_autoscaling_uses_the_queues_that_each_service_consumes(values):
     owned = {service: {queue.name for queue in QUEUES if queue.owner == service} for service in SERVICES}
-    for name, one in of_kind("ScaledObject", values).items():
-        triggers = one["spec"]["triggers"]
+    for name, resource in of_kind("ScaledObject", values).items():
+        triggers = resource["spec"]["triggers"]
         queues = {trigger["metadata"]["queueName"] for trigger in triggers if trigger["type"] == "rabbitmq"}
         assert queues == owned[name.removeprefix(f"{NAME}-")]
         assert {type(value) for trigger in triggers for value in trigger["metadata"].values()} == {str}
-        assert "replicas" not in of_kind("Deployment", values)[one["spec"]["scaleTargetRef"]["name"]]["spec"]
+        assert "replicas" not in of_kind("Deployment", values)[resource["spec"]["scaleTargetRef"]["name"]]["spec"]

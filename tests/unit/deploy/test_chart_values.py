@@ -17,7 +17,7 @@ from shared.db.releases import SERVICES
 from shared.settings.environment import Settings, load_settings
 from tests.unit.deploy.chart import CHART, EVERYTHING, HELM, ROOT, VALUES, of_kind, pods, rendered, selects
 
-OF_THE_CHART = {"database_url", "broker_url", "api_token", "config", "files", "archive", "port", "public_port"}
+SET_BY_CHART = {"database_url", "broker_url", "api_token", "config", "files", "archive", "port", "public_port"}
 """Settings that follow from what the chart mounts and opens."""
 
 
@@ -39,7 +39,7 @@ OF_THE_CHART = {"database_url", "broker_url", "api_token", "config", "files", "a
         ("ingress: {enabled: true}", "ingress.host is missing"),
     ],
 )
-def test_a_wrong_value_is_refused_in_a_sentence_that_names_it(values, said):
+def test_invalid_value_is_rejected_with_its_name(values, said):
     with pytest.raises(helm.HelmError) as refused:
         rendered(values)
     assert said in str(refused.value)
@@ -48,12 +48,14 @@ def test_a_wrong_value_is_refused_in_a_sentence_that_names_it(values, said):
 def test_every_setting_of_a_service_can_be_given_and_no_other():
     with helm.Chart.load(CHART) as chart:
         allowed = set(chart.schema["$defs"]["env"]["propertyNames"]["then"]["enum"])
-    known = {f"ESRBRIDGE_{name.upper()}" for name in Settings.model_fields.keys() - OF_THE_CHART - {"now"}}
+    known = {f"ESRBRIDGE_{name.upper()}" for name in Settings.model_fields.keys() - SET_BY_CHART - {"now"}}
     assert allowed == known | {f"ESRBRIDGE_DEAD_{name.upper()}" for name in DeadLetterLimits.model_fields}
 
 
-def test_a_service_has_what_holds_for_all_and_what_holds_for_it():
-    env = {one["name"]: one["value"] for one in pods(EVERYTHING)["people"]["spec"]["containers"][0]["env"]}
+def test_service_env_combines_defaults_and_its_own_values():
+    env = {
+        variable["name"]: variable["value"] for variable in pods(EVERYTHING)["people"]["spec"]["containers"][0]["env"]
+    }
     assert env == {
         "ESRBRIDGE_SECRETS_DIR": "/run/esrbridge",
         "ESRBRIDGE_CA_FILE": "/run/authorities/ca.crt",
@@ -68,12 +70,14 @@ def test_a_service_has_what_holds_for_all_and_what_holds_for_it():
 @pytest.fixture
 def secrets():
     """Secrets as they are made before an installation, by name."""
-    made = subprocess.run([HELM / "make-secrets", "db.example:5432/esrbridge"], capture_output=True, check=True)
+    result = subprocess.run([HELM / "make-secrets", "db.example:5432/esrbridge"], capture_output=True, check=True)
     others = {"esrbridge-admin": {"database_url": "postgresql://a@b/c"}, "esrbridge-broker": {"broker_url": "amqp://b"}}
-    return others | {one["metadata"]["name"]: one["stringData"] for one in yaml.safe_load_all(made.stdout)}
+    return others | {
+        resource["metadata"]["name"]: resource["stringData"] for resource in yaml.safe_load_all(result.stdout)
+    }
 
 
-def lay_out(pod, secrets, folder):
+def write_secrets(pod, secrets, folder):
     """Write the secret files that a pod would have mounted."""
     [login] = [volume for volume in pod["spec"]["volumes"] if volume["name"] == "login"]
     for source in login["projected"]["sources"]:
@@ -83,7 +87,7 @@ def lay_out(pod, secrets, folder):
 
 @pytest.mark.parametrize("service", SERVICES)
 def test_a_service_finds_its_settings_in_what_its_pod_mounts(service, secrets, tmp_path, monkeypatch):
-    lay_out(pods()[service], secrets, tmp_path)
+    write_secrets(pods()[service], secrets, tmp_path)
     monkeypatch.setenv("ESRBRIDGE_SECRETS_DIR", str(tmp_path))
     monkeypatch.setenv("ESRBRIDGE_CONFIG", "/etc/esrbridge/bridge.yaml")
     settings = load_settings()
@@ -94,50 +98,55 @@ def test_a_service_finds_its_settings_in_what_its_pod_mounts(service, secrets, t
 
 
 def test_the_migration_finds_its_passwords_in_what_its_pod_mounts(secrets, tmp_path):
-    lay_out(pods()["migrate"], secrets, tmp_path)
+    write_secrets(pods()["migrate"], secrets, tmp_path)
     url, passwords = service_passwords({"ESRBRIDGE_SECRETS_DIR": str(tmp_path)})
     assert url == "postgresql://a@b/c"
     assert passwords == {service: secrets["esrbridge-database"][f"{service}_password"] for service in SERVICES}
 
 
-def reaches(policies, one, other):
+def can_connect(policies, source, target):
     """Return whether the source pod may connect to the target pod's HTTP port."""
 
-    def allowed(direction, peers, own, their):
-        concerned = [p["spec"] for p in policies if direction in p["spec"]["policyTypes"]]
-        rules = [r for p in concerned if selects(p["podSelector"], own) for r in p.get(direction.lower(), ())]
+    def allowed(direction, peers, own_labels, peer_labels):
+        applicable = [p["spec"] for p in policies if direction in p["spec"]["policyTypes"]]
+        rules = [r for p in applicable if selects(p["podSelector"], own_labels) for r in p.get(direction.lower(), ())]
         return any(
             {"port": 8000} in rule["ports"]
-            and any("podSelector" in peer and selects(peer["podSelector"], their) for peer in rule.get(peers, ()))
+            and any("podSelector" in peer and selects(peer["podSelector"], peer_labels) for peer in rule.get(peers, ()))
             for rule in rules
         )
 
-    return allowed("Egress", "to", one, other) and allowed("Ingress", "from", other, one)
+    return allowed("Egress", "to", source, target) and allowed("Ingress", "from", target, source)
 
 
-def test_the_console_may_ask_every_service_and_nobody_else_may():
+def test_only_the_console_may_call_other_services():
     policies = of_kind("NetworkPolicy").values()
     labels = {name: pod["metadata"]["labels"] for name, pod in pods().items()}
-    pairs = {(one, other) for one in labels for other in SERVICES if reaches(policies, labels[one], labels[other])}
+    pairs = {
+        (source, target)
+        for source in labels
+        for target in SERVICES
+        if can_connect(policies, labels[source], labels[target])
+    }
     assert pairs == {("console", service) for service in SERVICES}
 
 
 def test_the_chart_carries_every_alert_and_dashboard_of_the_project(tmp_path):
-    there = ROOT / "deploy" / "monitoring"
-    rules = [yaml.safe_load(path.read_text("utf-8")) for path in sorted(there.glob("*.rules.yml"))]
-    assert [one["spec"] for one in of_kind("PrometheusRule", EVERYTHING).values()] == rules
-    shown = [
+    monitoring_dir = ROOT / "deploy" / "monitoring"
+    rules = [yaml.safe_load(path.read_text("utf-8")) for path in sorted(monitoring_dir.glob("*.rules.yml"))]
+    assert [resource["spec"] for resource in of_kind("PrometheusRule", EVERYTHING).values()] == rules
+    dashboards = [
         text
-        for name, one in of_kind("ConfigMap", EVERYTHING).items()
+        for name, resource in of_kind("ConfigMap", EVERYTHING).items()
         if "dashboard" in name
-        for text in one["data"].values()
+        for text in resource["data"].values()
     ]
-    assert shown == [path.read_text("utf-8") for path in sorted(there.glob("*.dashboard.json"))]
+    assert dashboards == [path.read_text("utf-8") for path in sorted(monitoring_dir.glob("*.dashboard.json"))]
     with tarfile.open(helm.package(CHART, destination=tmp_path)) as packed:
-        assert {f"esrbridge/monitoring/{path.name}" for path in there.iterdir()} <= set(packed.getnames())
+        assert {f"esrbridge/monitoring/{path.name}" for path in monitoring_dir.iterdir()} <= set(packed.getnames())
 
 
-def test_chart_and_project_are_of_one_release():
+def test_chart_version_matches_the_project_version():
     project = tomllib.loads((ROOT / "pyproject.toml").read_text("utf-8"))["project"]["version"]
     chart = yaml.safe_load((CHART / "Chart.yaml").read_text("utf-8"))
     assert chart["appVersion"] == project
@@ -147,16 +156,18 @@ def test_chart_and_project_are_of_one_release():
 @pytest.mark.parametrize("values", VALUES.values(), ids=VALUES.keys())
 def test_the_example_of_postgresql_has_connections_for_every_replica(values):
     [cluster] = yaml.safe_load_all((HELM / "examples" / "postgresql.yaml").read_text("utf-8"))
-    most = {name: one["spec"]["maxReplicaCount"] for name, one in of_kind("ScaledObject", values).items()}
-    fixed = {name: one["spec"].get("replicas", 0) for name, one in of_kind("Deployment", values).items()}
-    replicas = [(fixed | most)[name] for name in fixed]
-    while_replaced = sum(number + -(-number // 4) for number in replicas)
+    max_replicas = {
+        name: resource["spec"]["maxReplicaCount"] for name, resource in of_kind("ScaledObject", values).items()
+    }
+    fixed = {name: resource["spec"].get("replicas", 0) for name, resource in of_kind("Deployment", values).items()}
+    replicas = [(fixed | max_replicas)[name] for name in fixed]
+    during_rollout = sum(number + -(-number // 4) for number in replicas)
     pool = make_engine("postgresql://somebody@db.example/esrbridge", name="test").pool
     assert pool._max_overflow == 0
-    assert while_replaced * pool.size() < int(cluster["spec"]["postgresql"]["parameters"]["max_connections"])
+    assert during_rollout * pool.size() < int(cluster["spec"]["postgresql"]["parameters"]["max_connections"])
 
 
-def test_the_first_installation_has_settings_that_the_bridge_takes(tmp_path):
+def test_first_install_example_has_a_valid_configuration(tmp_path):
     for name, text in of_kind("ConfigMap", VALUES["values-first"])["esrbridge-config"]["data"].items():
         (tmp_path / name).write_text(text)
     assert [trust.vpd for trust in load_config(tmp_path / "bridge.yaml").trusts] == ["999"]
@@ -166,5 +177,5 @@ def test_a_role_prefix_reaches_the_migration_and_the_services_logins(monkeypatch
     [container] = pods("{database: {rolePrefix: staging}}")["migrate"]["spec"]["containers"]
     assert {"name": "ESRBRIDGE_ROLE_PREFIX", "value": "staging"} in container["env"]
     monkeypatch.setenv("ROLE_PREFIX", "staging")
-    made = subprocess.run([HELM / "make-secrets", "db.example/staging"], capture_output=True, check=True, text=True)
-    assert set(re.findall(r"postgresql://(\w+):", made.stdout)) == {f"staging_{service}" for service in SERVICES}
+    result = subprocess.run([HELM / "make-secrets", "db.example/staging"], capture_output=True, check=True, text=True)
+    assert set(re.findall(r"postgresql://(\w+):", result.stdout)) == {f"staging_{service}" for service in SERVICES}

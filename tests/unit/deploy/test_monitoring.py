@@ -10,10 +10,10 @@ import yaml
 from shared.contracts.issues import URGENT_KINDS, IssueKind
 
 ROOT = Path(__file__).parents[3]
-THERE = ROOT / "deploy" / "monitoring"
+MONITORING_DIR = ROOT / "deploy" / "monitoring"
 RULES = {
     rule["alert"]: rule
-    for path in sorted(THERE.glob("*.rules.yml"))
+    for path in sorted(MONITORING_DIR.glob("*.rules.yml"))
     for group in yaml.safe_load(path.read_text("utf-8"))["groups"]
     for rule in group["rules"]
 }
@@ -29,36 +29,40 @@ BY_OTHER_METRICS = {
 """Issue kinds that had their own metric before the common one was added."""
 
 
-def places(page: str) -> set[str]:
+def anchors(page: str) -> set[str]:
     """Return a page's heading anchors, as GitHub generates them."""
     headings = re.findall(r"^#+ (.+)$", (ROOT / page).read_text("utf-8"), re.MULTILINE)
     return {re.sub(r"[^\w\- ]", "", heading.lower()).replace(" ", "-") for heading in headings}
 
 
 @pytest.mark.parametrize("rule", RULES.values(), ids=RULES)
-def test_an_alert_says_what_is_the_matter_what_to_do_and_where_to_read_on(rule: dict[str, dict[str, str]]) -> None:
-    said = rule["annotations"]
-    assert set(said) == {"summary", "description", "runbook_url"}
-    page, _, place = said["runbook_url"].partition("#")
-    assert place in places(page)
+def test_alert_has_a_summary_description_and_valid_runbook_link(rule: dict[str, dict[str, str]]) -> None:
+    annotations = rule["annotations"]
+    assert set(annotations) == {"summary", "description", "runbook_url"}
+    page, _, anchor = annotations["runbook_url"].partition("#")
+    assert anchor in anchors(page)
     assert rule["labels"]["severity"] in TITLES
 
 
 @pytest.mark.parametrize("what", IssueKind)
-def test_whatever_needs_somebody_raises_an_alert_that_says_the_same_to_do(what: IssueKind) -> None:
-    page, _, place = what.page.partition("#")
-    assert place in places(f"docs/{page}")
+def test_every_issue_kind_has_an_alert_with_the_same_advice(what: IssueKind) -> None:
+    page, _, anchor = what.page.partition("#")
+    assert anchor in anchors(f"docs/{page}")
     row = f"| `{what}` | {what.meaning} | [{what.advice}]({what.page}) | {'yes ' if what in URGENT_KINDS else ''}|"
     assert row in (ROOT / "docs" / "attention.md").read_text("utf-8")
-    found = [rule["annotations"] for rule in RULES.values() if f'what="{what}"' in rule["expr"].partition("unless")[0]]
+    matching = [
+        rule["annotations"] for rule in RULES.values() if f'what="{what}"' in rule["expr"].partition("unless")[0]
+    ]
     if what in BY_OTHER_METRICS:
-        assert found == []
+        assert matching == []
         assert f'esrbridge_attention_acknowledged{{what="{what}"}}' in RULES[BY_OTHER_METRICS[what]]["expr"]
     else:
-        assert {(one["description"], one["runbook_url"]) for one in found} == {(what.advice, f"docs/{what.page}")}
+        assert {(annotation["description"], annotation["runbook_url"]) for annotation in matching} == {
+            (what.advice, f"docs/{what.page}")
+        }
 
 
-def test_the_page_lists_every_alert_under_its_severity_with_the_link_that_it_has() -> None:
+def test_docs_list_every_alert_with_its_severity_and_link() -> None:
     listed = {}
     for severity, title in TITLES.items():
         part = re.split(r"^##", PAGE.partition(f"{title}\n")[2], flags=re.MULTILINE)[0]
@@ -69,8 +73,8 @@ def test_the_page_lists_every_alert_under_its_severity_with_the_link_that_it_has
     }
 
 
-def test_dashboards_have_names_and_panels_of_their_own() -> None:
-    boards = [json.loads(path.read_text("utf-8")) for path in THERE.glob("*.dashboard.json")]
+def test_dashboard_and_panel_ids_are_unique() -> None:
+    boards = [json.loads(path.read_text("utf-8")) for path in MONITORING_DIR.glob("*.dashboard.json")]
     assert len({board["uid"] for board in boards}) == len(boards)
     for board in boards:
         assert len({panel["id"] for panel in board["panels"]}) == len(board["panels"])

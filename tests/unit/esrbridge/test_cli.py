@@ -9,7 +9,7 @@ from typer.main import get_command
 
 from esrbridge.cli import app
 
-HELD = """
+LOADED_SERVICES_SCRIPT = """
 import importlib, sys
 from esrbridge.cli import LazyCommands
 LazyCommands()["serve"]
@@ -17,7 +17,7 @@ importlib.import_module("services.{service}.main")
 print(*sorted({{name.split(".")[1] for name in sys.modules if name.startswith("services.")}}))
 """
 
-HELP = """
+HELP_SCRIPT = """
 import sys
 from typer.main import get_command
 from esrbridge.cli import app
@@ -30,33 +30,36 @@ for words in {words}:
 print("READ", *sorted({{name.split(".")[0] for name in sys.modules}} & {heavy}))
 """
 
-HEAVY = {"services", "sandbox", "fastapi", "starlette", "sqlalchemy", "asyncpg", "alembic", "httpx2"}
+HEAVY_MODULES = {"services", "sandbox", "fastapi", "starlette", "sqlalchemy", "asyncpg", "alembic", "httpx2"}
 
 
 def every_command(app: Typer) -> list[list[str]]:
     """Return the argument list of every command and group."""
-    found: list[list[str]] = [[]]
-    waiting = [([], get_command(app))]
-    while waiting:
-        words, group = waiting.pop()
+    paths: list[list[str]] = [[]]
+    pending = [([], get_command(app))]
+    while pending:
+        words, group = pending.pop()
         for name in getattr(group, "commands", ()):
-            found.append([*words, name])
-            waiting.append(([*words, name], group.commands[name]))
-    return found
+            paths.append([*words, name])
+            pending.append(([*words, name], group.commands[name]))
+    return paths
 
 
 @pytest.mark.parametrize("service", ["confirmations", "people"])
-def test_the_process_of_a_service_holds_the_code_of_no_other_service(service: str) -> None:
-    command = [sys.executable, "-c", HELD.format(service=service)]
-    done = subprocess.run(command, check=False, capture_output=True, text=True)
-    assert (done.stdout.split(), done.stderr) == ([service], "")
+def test_service_process_imports_no_other_service(service: str) -> None:
+    command = [sys.executable, "-c", LOADED_SERVICES_SCRIPT.format(service=service)]
+    result = subprocess.run(command, check=False, capture_output=True, text=True)
+    assert (result.stdout.split(), result.stderr) == ([service], "")
 
 
-def test_help_reads_no_service_no_web_framework_and_no_database_library() -> None:
+def test_help_imports_no_service_web_or_database_module() -> None:
     words = every_command(app)
     assert ["people", "restriction", "apply"] in words
     assert len(words) > 80
-    told = subprocess.run(
-        [sys.executable, "-c", HELP.format(words=words, heavy=HEAVY)], check=True, capture_output=True, text=True
+    result = subprocess.run(
+        [sys.executable, "-c", HELP_SCRIPT.format(words=words, heavy=HEAVY_MODULES)],
+        check=True,
+        capture_output=True,
+        text=True,
     )
-    assert told.stdout.splitlines()[-1] == "READ"
+    assert result.stdout.splitlines()[-1] == "READ"

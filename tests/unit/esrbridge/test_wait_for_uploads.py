@@ -12,7 +12,7 @@ from shared.config import BridgeConfig, TrustConfig
 CONFIG = BridgeConfig(trusts=(TrustConfig(vpd="999"),))
 
 
-def put(folder: Path, name: str) -> Path:
+def write_file(folder: Path, name: str) -> Path:
     path = folder / "999" / "from-lms" / name
     path.parent.mkdir(parents=True, exist_ok=True)
     path.write_text("half")
@@ -34,7 +34,7 @@ def clock(monkeypatch: pytest.MonkeyPatch) -> SimpleNamespace:
 
 
 def test_a_file_is_waited_for_until_its_writer_closes_it(tmp_path: Path, clock, capsys) -> None:
-    with put(tmp_path, "export.csv").open("ab", buffering=0) as file:
+    with write_file(tmp_path, "export.csv").open("ab", buffering=0) as file:
         clock.on_sleep = lambda: (
             file.write(b"more") if clock.seconds < 3 * wait_for_uploads.STABLE_SECONDS else file.close()
         )
@@ -43,14 +43,14 @@ def test_a_file_is_waited_for_until_its_writer_closes_it(tmp_path: Path, clock, 
     assert capsys.readouterr().err == "waiting for export.csv, which is still being written\n"
 
 
-def test_a_file_that_is_open_and_stays_as_it_is_is_not_waited_for_long(tmp_path: Path, clock) -> None:
-    with put(tmp_path, "export.csv").open("a"):
+def test_open_but_unchanged_file_is_waited_for_only_briefly(tmp_path: Path, clock) -> None:
+    with write_file(tmp_path, "export.csv").open("a"):
         wait_for_writers(tmp_path, CONFIG)
     assert clock.seconds == pytest.approx(wait_for_uploads.STABLE_SECONDS, abs=0.5)
 
 
 def test_ignored_files_and_closed_files_are_not_waited_for(tmp_path: Path, clock, capsys) -> None:
-    put(tmp_path, "whole.csv")
-    with put(tmp_path, "export.csv.filepart").open("a"):
+    write_file(tmp_path, "whole.csv")
+    with write_file(tmp_path, "export.csv.filepart").open("a"):
         wait_for_writers(tmp_path, CONFIG)
     assert (clock.seconds, capsys.readouterr().err) == (0, "")

@@ -27,7 +27,8 @@ def test_each_trust_gets_one_full_file_and_a_changes_file_a_day(tmp_path: Path) 
     assert simulate(tmp_path, trusts=2, people=30, days=3, seed=7, start=START) == ["901", "902"]
     for vpd in ("901", "902"):
         kinds = [
-            path.name[11:14] for path in sorted((tmp_path / vpd / "from-esr").iterdir(), key=lambda one: one.name[15:])
+            path.name[11:14]
+            for path in sorted((tmp_path / vpd / "from-esr").iterdir(), key=lambda file: file.name[15:])
         ]
         assert kinds == ["CSF", "CSC", "CSC", "CSC"]
         assert (tmp_path / vpd / "sandbox-esr.sqlite").exists()
@@ -41,11 +42,11 @@ def test_simulating_again_anywhere_gives_the_same_bytes(tmp_path: Path) -> None:
 
 def test_trusts_differ_from_each_other(tmp_path: Path) -> None:
     simulate(tmp_path, trusts=2, people=30, days=0, seed=7, start=START)
-    one, two = (SandboxEsr(tmp_path / vpd / "sandbox-esr.sqlite", vpd, seed=7).inspect() for vpd in ("901", "902"))
-    assert one.person("9000001") != two.person("9000001")
+    first, second = (SandboxEsr(tmp_path / vpd / "sandbox-esr.sqlite", vpd, seed=7).inspect() for vpd in ("901", "902"))
+    assert first.person("9000001") != second.person("9000001")
 
 
-def test_more_trusts_than_numbers_are_refused(tmp_path: Path) -> None:
+def test_more_trusts_than_available_vpds_are_rejected(tmp_path: Path) -> None:
     with pytest.raises(ConfigurationError, match="not 100"):
         simulate(tmp_path, trusts=100, people=1, days=0, seed=1, start=START)
 
@@ -56,9 +57,9 @@ def test_a_trust_of_one_person_can_be_simulated(tmp_path: Path) -> None:
 
 
 def test_the_mapping_leaves_one_national_and_every_local_competence_out() -> None:
-    mapped = {one["competence"]: one["certification"] for one in default_mappings()}
-    unmapped = [one.name for one in COMPETENCES if one.name not in mapped]
-    assert [one.split("|")[0] for one in unmapped] == ["NHS", "{vpd}", "{vpd}"]
+    mapped = {mapping["competence"]: mapping["certification"] for mapping in default_mappings()}
+    unmapped = [competence.name for competence in COMPETENCES if competence.name not in mapped]
+    assert [name.split("|")[0] for name in unmapped] == ["NHS", "{vpd}", "{vpd}"]
     assert len(set(mapped.values())) == len(mapped) == len(CATALOGUE)
     assert mapped["NHS|CSTF|Fire Safety - 2 Years|"] == "FIRE-2Y"
 
@@ -88,19 +89,17 @@ def test_the_command_line_acts_as_esr(tmp_path: Path, capsys: pytest.CaptureFixt
     assert main(["esr", "full", *state, *out, "--day", "2026-03-02"]) == 0
     assert main(["esr", "changes", *state, *out, "--day", "2026-03-03", "--no-faults"]) == 0
     (tmp_path / "to-esr").mkdir()
-    answer = ["--to-esr", str(tmp_path / "to-esr"), "--from-esr", str(tmp_path / "from-esr")]
-    assert main(["esr", "answer", *state, *answer, "--now", "2026-03-04T06:12"]) == 0
+    folders = ["--to-esr", str(tmp_path / "to-esr"), "--from-esr", str(tmp_path / "from-esr")]
+    assert main(["esr", "answer", *state, *folders, "--now", "2026-03-04T06:12"]) == 0
     lines = capsys.readouterr().out.splitlines()
     assert lines[0] == "20 people"
-    assert [Path(one).name for one in lines[1:]] == [
+    assert [Path(line).name for line in lines[1:]] == [
         "CS_999_CST_CSF_20260302_00000001.DAT",
         "CS_999_CST_CSC_20260303_00000002.DAT",
     ]
 
 
-def test_the_command_line_says_what_is_wrong_and_returns_two(
-    tmp_path: Path, capsys: pytest.CaptureFixture[str]
-) -> None:
+def test_command_line_reports_errors_and_exits_with_2(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     state = ["--state", str(tmp_path / "esr.sqlite"), "--vpd", "999"]
     assert main(["esr", "changes", *state, "--folder", str(tmp_path), "--day", "2026-03-03"]) == 2
     no_token = ["--token-file", str(tmp_path / "token"), "--port", "1"]
@@ -132,8 +131,8 @@ for day in range(1, 400):
 
 
 @pytest.mark.parametrize("after", [1, 5, 12])
-def test_a_killed_esr_goes_on_with_the_very_files_it_would_have_written(tmp_path: Path, after: int) -> None:
-    killed, whole = tmp_path / "killed", tmp_path / "whole"
+def test_killed_esr_resumes_and_writes_identical_files(tmp_path: Path, after: int) -> None:
+    killed, uninterrupted = tmp_path / "killed", tmp_path / "whole"
     command = [sys.executable, "-c", _WRITER, str(killed)]
     with subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as process:
         assert process.stdout is not None
@@ -141,17 +140,17 @@ def test_a_killed_esr_goes_on_with_the_very_files_it_would_have_written(tmp_path
             if int(line) >= after:
                 os.kill(process.pid, signal.SIGKILL)
                 break
-    for folder in (killed, whole):
+    for folder in (killed, uninterrupted):
         esr = SandboxEsr(folder / "esr.sqlite", "999")
         esr.populate(40, START)
         esr.write_full(folder / "out", START)
         for day in range(1, 31):
             esr.write_changes(folder / "out", START + timedelta(days=day))
-    assert contents(killed) == contents(whole)
+    assert contents(killed) == contents(uninterrupted)
     assert not list(killed.rglob("*.part"))
 
 
-def test_a_file_that_was_noted_but_not_written_is_written_by_the_next_call(
+def test_recorded_but_unwritten_file_is_written_by_the_next_call(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     esr = SandboxEsr(tmp_path / "esr.sqlite", "999")

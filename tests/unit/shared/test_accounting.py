@@ -28,20 +28,20 @@ lines = st.integers(1, 6)
 decisions = st.lists(st.tuples(lines, st.sampled_from(DECIDED)), max_size=30)
 
 
-def said_by_owner(decided: list[tuple[int, Fate]]) -> tuple[Block, list[LineFate]]:
+def decide_as_owner(decided: list[tuple[int, Fate]]) -> tuple[Block, list[LineFate]]:
     """Return the owner's block after these decisions, and every outcome it reported."""
     block = Block.empty(0)
     return block, [block.decide(line, fate) for line, fate in decided]
 
 
 @pytest.mark.parametrize("fate", list(Fate))
-def test_every_fate_has_a_group_and_a_sentence(fate: Fate) -> None:
+def test_every_outcome_has_a_group_and_a_reason(fate: Fate) -> None:
     assert fate.group in GROUPS
     assert fate.reason == REASONS[fate]
     assert fate.reason
 
 
-def test_the_group_is_the_first_word_of_the_fate() -> None:
+def test_outcome_name_starts_with_its_group() -> None:
     names = {fate: fate.group for fate in Fate}
     assert names[Fate.DEAD_LETTERED] == "dead_lettered"
     assert all(fate.name.lower().startswith(group) for fate, group in names.items())
@@ -55,21 +55,21 @@ def test_a_block_fits_one_small_row() -> None:
     assert len(Block.empty(3).cells) == 1024
 
 
-def test_an_empty_block_has_no_fates() -> None:
+def test_empty_block_has_no_outcomes() -> None:
     assert list(Block.empty(0).lines()) == []
 
 
-def test_the_first_and_the_last_line_of_a_block_do_not_touch_each_other() -> None:
+def test_first_and_last_line_of_a_block_are_independent() -> None:
     block = Block.empty(2)
     first, last = 2 * BLOCK + 1, 3 * BLOCK
     block.decide(first, Fate.APPLIED)
     block.decide(last, Fate.UNCHANGED)
-    assert [(one.line, one.fate) for one in block.lines()] == [(first, Fate.APPLIED), (last, Fate.UNCHANGED)]
+    assert [(entry.line, entry.fate) for entry in block.lines()] == [(first, Fate.APPLIED), (last, Fate.UNCHANGED)]
     assert block_of(first) == block_of(last) == 2
     assert (block_of(first - 1), block_of(last + 1)) == (1, 3)
 
 
-def test_a_first_fate_has_revision_one() -> None:
+def test_first_outcome_has_revision_one() -> None:
     assert Block.empty(0).decide(1, Fate.APPLIED) == LineFate(1, Fate.APPLIED, 1)
 
 
@@ -79,7 +79,7 @@ def test_a_parked_line_that_is_applied_later_gets_a_higher_revision() -> None:
     assert block.decide(1, Fate.APPLIED) == LineFate(1, Fate.APPLIED, 2)
 
 
-def test_a_redelivered_record_does_not_park_again_what_was_settled() -> None:
+def test_redelivery_does_not_park_an_applied_line() -> None:
     block = Block.empty(0)
     block.decide(1, Fate.APPLIED)
     assert block.decide(1, Fate.PARKED_PERSON_UNKNOWN) == LineFate(1, Fate.APPLIED, 1)
@@ -91,7 +91,7 @@ def test_a_replayed_dead_letter_can_be_applied() -> None:
     assert block.decide(1, Fate.APPLIED).fate is Fate.APPLIED
 
 
-def test_the_owner_speaks_above_one_who_spoke_for_it() -> None:
+def test_owner_overrides_an_outcome_reported_on_its_behalf() -> None:
     block = Block.empty(0)
     assert block.adopt(LineFate(1, Fate.DEAD_LETTERED, 0)) == LineFate(1, Fate.PENDING, 0)
     assert block.adopt(LineFate(1, Fate.APPLIED, 1)) == LineFate(1, Fate.DEAD_LETTERED, 0)
@@ -99,7 +99,7 @@ def test_the_owner_speaks_above_one_who_spoke_for_it() -> None:
     assert block.get(1) == LineFate(1, Fate.APPLIED, 1)
 
 
-def test_the_owner_may_confirm_what_was_said_for_it() -> None:
+def test_owner_can_confirm_an_outcome_reported_on_its_behalf() -> None:
     block = Block.empty(0)
     block.adopt(LineFate(1, Fate.DEAD_LETTERED, 0))
     assert block.decide(1, Fate.DEAD_LETTERED) == LineFate(1, Fate.DEAD_LETTERED, 1)
@@ -118,13 +118,13 @@ def test_a_revision_never_overflows_its_byte() -> None:
     assert block.get(1).revision == MAX_REVISION
 
 
-def test_neighbours_that_agree_travel_as_one_range() -> None:
-    fates = [LineFate(line, Fate.APPLIED, 1) for line in (3, 1, 2, 5)]
-    assert to_ranges(fates) == [(1, 3, Fate.APPLIED, 1), (5, 5, Fate.APPLIED, 1)]
-    assert set(from_ranges(to_ranges(fates))) == set(fates)
+def test_adjacent_equal_outcomes_form_one_range() -> None:
+    outcomes = [LineFate(line, Fate.APPLIED, 1) for line in (3, 1, 2, 5)]
+    assert to_ranges(outcomes) == [(1, 3, Fate.APPLIED, 1), (5, 5, Fate.APPLIED, 1)]
+    assert set(from_ranges(to_ranges(outcomes))) == set(outcomes)
 
 
-def test_neighbours_of_another_revision_travel_apart() -> None:
+def test_adjacent_outcomes_of_different_revisions_form_two_ranges() -> None:
     assert len(to_ranges([LineFate(1, Fate.APPLIED, 1), LineFate(2, Fate.APPLIED, 2)])) == 2
 
 
@@ -140,81 +140,79 @@ def test_a_summary_names_every_group_and_leaves_out_what_is_pending() -> None:
 
 
 @given(decisions)
-def test_deciding_again_what_stands_changes_nothing(decided: list[tuple[int, Fate]]) -> None:
-    block, _ = said_by_owner(decided)
+def test_deciding_the_current_outcome_again_changes_nothing(decided: list[tuple[int, Fate]]) -> None:
+    block, _ = decide_as_owner(decided)
     before = bytes(block.cells)
-    for held in list(block.lines()):
-        assert block.decide(held.line, held.fate) == held
+    for current in list(block.lines()):
+        assert block.decide(current.line, current.fate) == current
     assert bytes(block.cells) == before
 
 
 @given(decisions, lines, st.sampled_from(DECIDED))
-def test_a_settled_fate_never_changes(decided: list[tuple[int, Fate]], line: int, fate: Fate) -> None:
-    block, _ = said_by_owner(decided)
-    held = block.get(line)
-    stands = block.decide(line, fate)
-    assert stands == block.get(line)
-    assert (stands == held) if held.fate.settled else (stands.fate is fate)
+def test_final_outcome_never_changes(decided: list[tuple[int, Fate]], line: int, fate: Fate) -> None:
+    block, _ = decide_as_owner(decided)
+    current = block.get(line)
+    result = block.decide(line, fate)
+    assert result == block.get(line)
+    assert (result == current) if current.fate.settled else (result.fate is fate)
 
 
 @given(decisions, st.randoms(use_true_random=False), st.sets(lines))
-def test_listeners_end_with_the_owners_block_in_any_order_and_number_of_statements(
+def test_listeners_converge_despite_reordering_and_duplicates(
     decided: list[tuple[int, Fate]], dice: object, refused: set[int]
 ) -> None:
-    owner, statements = said_by_owner(decided)
-    spoken = {one.line for one in statements}
+    owner, reports = decide_as_owner(decided)
+    reported_lines = {entry.line for entry in reports}
     # Outcomes reported on behalf of a silent owner have revision 0, below anything the owner reports.
-    statements += [LineFate(line, Fate.DEAD_LETTERED, 0) for line in refused]
-    for line in refused - spoken:
+    reports += [LineFate(line, Fate.DEAD_LETTERED, 0) for line in refused]
+    for line in refused - reported_lines:
         owner.adopt(LineFate(line, Fate.DEAD_LETTERED, 0))
-    heard = statements + statements[::2]
-    dice.shuffle(heard)  # type: ignore[attr-defined]
+    received = reports + reports[::2]
+    dice.shuffle(received)  # type: ignore[attr-defined]
     listener = Block.empty(0)
-    for said in heard:
-        listener.adopt(said)
+    for report in received:
+        listener.adopt(report)
     assert listener.cells == owner.cells
 
 
 @given(decisions, st.randoms(use_true_random=False))
-def test_counts_kept_by_what_adopt_replaced_are_those_of_the_block(
-    decided: list[tuple[int, Fate]], dice: object
-) -> None:
-    _, statements = said_by_owner(decided)
-    dice.shuffle(statements)  # type: ignore[attr-defined]
+def test_counts_maintained_from_adopt_match_the_block(decided: list[tuple[int, Fate]], dice: object) -> None:
+    _, reports = decide_as_owner(decided)
+    dice.shuffle(reports)  # type: ignore[attr-defined]
     listener = Block.empty(0)
     counts: Counter[Fate] = Counter({Fate.PENDING: BLOCK})
-    for said in statements:
-        replaced = listener.adopt(said)
+    for report in reports:
+        replaced = listener.adopt(report)
         if replaced is not None:
             counts[replaced.fate] -= 1
-            counts[said.fate] += 1
+            counts[report.fate] += 1
     assert counts.total() == BLOCK
-    assert +counts - Counter({Fate.PENDING: BLOCK}) == Counter(one.fate for one in listener.lines())
+    assert +counts - Counter({Fate.PENDING: BLOCK}) == Counter(entry.fate for entry in listener.lines())
 
 
 @given(st.dictionaries(st.integers(1, 2000), st.tuples(st.sampled_from(DECIDED), st.integers(0, MAX_REVISION))))
-def test_ranges_say_of_each_line_what_was_said_of_it(held: dict[int, tuple[Fate, int]]) -> None:
-    fates = [LineFate(line, fate, revision) for line, (fate, revision) in held.items()]
-    ranges = to_ranges(fates)
+def test_ranges_preserve_the_outcome_of_each_line(held: dict[int, tuple[Fate, int]]) -> None:
+    outcomes = [LineFate(line, fate, revision) for line, (fate, revision) in held.items()]
+    ranges = to_ranges(outcomes)
     unfolded = [LineFate(n, Fate(fate), revision) for a, z, fate, revision in ranges for n in range(a, z + 1)]
-    assert unfolded == sorted(fates, key=lambda one: one.line)
-    assert len(ranges) <= len(fates)
+    assert unfolded == sorted(outcomes, key=lambda entry: entry.line)
+    assert len(ranges) <= len(outcomes)
 
 
 @given(st.dictionaries(st.sampled_from(list(Fate)), st.integers(0, 10_000)))
-def test_a_summary_adds_up_to_the_lines_that_have_a_fate(held: dict[Fate, int]) -> None:
+def test_summary_adds_up_to_the_lines_with_an_outcome(held: dict[Fate, int]) -> None:
     counts = Counter(held)
     assert sum(summary(counts).values()) == counts.total() - counts[Fate.PENDING]
 
 
 @given(st.lists(st.tuples(lines, lines, st.sampled_from(DECIDED), st.integers(0, 3)), max_size=12))
-def test_a_span_of_fates_comes_to_the_same_as_its_lines_one_by_one(said: list[tuple[int, int, Fate, int]]) -> None:
+def test_adopting_a_range_equals_adopting_its_lines_one_by_one(said: list[tuple[int, int, Fate, int]]) -> None:
     together, one_by_one = Block.empty(0), Block.empty(0)
-    for one, other, fate, revision in said:
-        first, last = min(one, other), max(one, other)
+    for start, end, fate, revision in said:
+        first, last = min(start, end), max(start, end)
         replaced = together.adopt_range((first, last, fate, revision))
         each = [one_by_one.adopt(LineFate(line, fate, revision)) for line in range(first, last + 1)]
-        assert +replaced == Counter(held.fate for held in each if held is not None)
+        assert +replaced == Counter(previous.fate for previous in each if previous is not None)
         assert together == one_by_one
 
 

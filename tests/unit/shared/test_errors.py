@@ -15,13 +15,13 @@ LOADED = (esrbridge.local.docker, services.console.domain)
 
 
 def tree(root: type[BridgeError] = BridgeError) -> list[type[BridgeError]]:
-    return [root, *(one for child in root.__subclasses__() for one in tree(child))]
+    return [root, *(subclass for child in root.__subclasses__() for subclass in tree(child))]
 
 
 SHARED = [kind for kind in tree() if kind.__module__ == "shared.errors"]
 
 
-def test_the_tree_is_whole() -> None:
+def test_error_hierarchy_is_complete() -> None:
     assert len(SHARED) >= 11
     assert services.console.domain.DeadLetterError in tree()
 
@@ -32,19 +32,19 @@ def test_every_class_of_the_shared_tree_has_a_code_of_its_own() -> None:
 
 
 @pytest.mark.parametrize("kind", SHARED)
-def test_the_text_is_code_and_sentence(kind: type[BridgeError]) -> None:
-    wide = "code" in inspect.signature(kind).parameters
-    error = kind("X1", "do this") if wide else kind("do this")  # type: ignore[call-arg]
-    assert str(error) == f"{'X1' if wide else kind.code}: do this"
+def test_str_is_code_and_message(kind: type[BridgeError]) -> None:
+    takes_code = "code" in inspect.signature(kind).parameters
+    error = kind("X1", "do this") if takes_code else kind("do this")  # type: ignore[call-arg]
+    assert str(error) == f"{'X1' if takes_code else kind.code}: do this"
     assert error.sentence == "do this"
 
 
 @pytest.mark.parametrize("kind", SHARED)
-def test_what_is_transient_and_nothing_else_is_worth_trying_again(kind: type[BridgeError]) -> None:
+def test_only_transient_errors_are_retryable(kind: type[BridgeError]) -> None:
     assert kind.retryable == issubclass(kind, TransientError)
 
 
-def test_a_record_error_tells_its_own_code() -> None:
+def test_record_and_file_errors_expose_their_code() -> None:
     assert RecordError("R101", "person_id is mandatory").record_code == "R101"
     assert FileRefusedError("F005", "cut short").file_code == "F005"
 

@@ -13,10 +13,10 @@ from shared.events import NAMES, TYPES, Cause, Event, Person
 
 
 def tree(root: type[Event]) -> list[type[Event]]:
-    return [root, *(one for child in root.__subclasses__() for one in tree(child))]
+    return [root, *(subclass for child in root.__subclasses__() for subclass in tree(child))]
 
 
-EVERY = list(TYPES.items())
+ALL_EVENTS = list(TYPES.items())
 
 
 def strategy(kind: Any) -> st.SearchStrategy[Any]:
@@ -35,16 +35,16 @@ def strategy(kind: Any) -> st.SearchStrategy[Any]:
     return st.builds(kind, **{field.name: strategy(field.type) for field in msgspec.structs.fields(kind)})
 
 
-def plain(kind: type[msgspec.Struct], *, optional: bool) -> dict[str, Any]:
+def sample_json(kind: type[msgspec.Struct], *, optional: bool) -> dict[str, Any]:
     """Return the JSON of an event with distinct values, with or without the members that have a default."""
-    said: dict[str, Any] = {}
+    payload: dict[str, Any] = {}
     for number, field in enumerate(msgspec.structs.fields(kind)):
         if field.required or optional:
-            said[field.encode_name] = value(field.type, number)
-    return said
+            payload[field.encode_name] = sample_value(field.type, number)
+    return payload
 
 
-def value(kind: Any, number: int) -> Any:
+def sample_value(kind: Any, number: int) -> Any:
     if kind is Cause:
         return {"stream": "feed", "file": "A.DAT", "file_no": 7}
     if kind is Person:
@@ -52,9 +52,9 @@ def value(kind: Any, number: int) -> Any:
     if get_origin(kind) is Literal:
         return get_args(kind)[0]
     if get_origin(kind) is tuple:
-        return [value(get_args(kind)[0], number)]
+        return [sample_value(get_args(kind)[0], number)]
     if issubclass(kind, msgspec.Struct):
-        return plain(kind, optional=True)
+        return sample_json(kind, optional=True)
     return {str: f"text {number}", int: number, bool: True}[kind]
 
 
@@ -99,12 +99,12 @@ MANDATORY = {
 
 
 @pytest.mark.parametrize("name", sorted(MANDATORY))
-def test_no_member_is_demanded_that_an_older_release_did_not_write(name: str) -> None:
-    demanded = {field.encode_name for field in msgspec.structs.fields(TYPES[name]) if field.required}
-    assert demanded <= {"vpd", "cause", *MANDATORY[name].split()}
+def test_no_field_is_required_that_an_older_release_omitted(name: str) -> None:
+    required = {field.encode_name for field in msgspec.structs.fields(TYPES[name]) if field.required}
+    assert required <= {"vpd", "cause", *MANDATORY[name].split()}
 
 
-def test_every_event_that_is_no_mere_base_has_a_name() -> None:
+def test_every_concrete_event_has_a_name() -> None:
     unnamed = {kind for kind in tree(Event) if kind not in NAMES}
     assert all(kind.__subclasses__() for kind in unnamed), unnamed
     assert {kind.__name__ for kind in unnamed} == {
@@ -122,46 +122,46 @@ def test_names_are_unique_and_say_service_and_event() -> None:
     assert {name.partition(".")[0] for name in TYPES} == {"ingest", "people", "competency", "outbound", "confirmations"}
 
 
-@pytest.mark.parametrize(("name", "kind"), EVERY)
+@pytest.mark.parametrize(("name", "kind"), ALL_EVENTS)
 def test_a_whole_event_is_read_and_written_unchanged(name: str, kind: type[Event]) -> None:
-    said = plain(kind, optional=True)
-    read = events.decode(name, json.dumps(said).encode())
-    assert type(read) is kind
-    assert json.loads(events.encode(read)) == said
+    payload = sample_json(kind, optional=True)
+    decoded = events.decode(name, json.dumps(payload).encode())
+    assert type(decoded) is kind
+    assert json.loads(events.encode(decoded)) == payload
 
 
-@pytest.mark.parametrize(("name", "kind"), EVERY)
-def test_members_of_a_newer_release_are_not_looked_at(name: str, kind: type[Event]) -> None:
-    said = plain(kind, optional=True)
-    newer = said | {"added_later": {"any": ["thing"]}, "cause": {**said["cause"], "added_later": 1}}
-    assert events.decode(name, json.dumps(newer).encode()) == events.decode(name, json.dumps(said).encode())
+@pytest.mark.parametrize(("name", "kind"), ALL_EVENTS)
+def test_fields_of_a_newer_release_are_ignored(name: str, kind: type[Event]) -> None:
+    payload = sample_json(kind, optional=True)
+    newer = payload | {"added_later": {"any": ["thing"]}, "cause": {**payload["cause"], "added_later": 1}}
+    assert events.decode(name, json.dumps(newer).encode()) == events.decode(name, json.dumps(payload).encode())
 
 
-@pytest.mark.parametrize(("name", "kind"), EVERY)
+@pytest.mark.parametrize(("name", "kind"), ALL_EVENTS)
 def test_members_that_an_older_release_left_out_have_defaults(name: str, kind: type[Event]) -> None:
-    read = events.decode(name, json.dumps(plain(kind, optional=False)).encode())
+    decoded = events.decode(name, json.dumps(sample_json(kind, optional=False)).encode())
     for field in msgspec.structs.fields(kind):
         if not field.required:
-            assert getattr(read, field.name) == field.default
+            assert getattr(decoded, field.name) == field.default
 
 
-@pytest.mark.parametrize(("name", "kind"), EVERY)
+@pytest.mark.parametrize(("name", "kind"), ALL_EVENTS)
 def test_an_event_without_trust_or_cause_is_refused(name: str, kind: type[Event]) -> None:
     for member in ("vpd", "cause"):
-        said = plain(kind, optional=True)
-        del said[member]
+        payload = sample_json(kind, optional=True)
+        del payload[member]
         with pytest.raises(msgspec.ValidationError, match=member):
-            events.decode(name, json.dumps(said).encode())
+            events.decode(name, json.dumps(payload).encode())
 
 
 @given(st.data())
-def test_any_event_comes_out_as_it_went_in(data: st.DataObject) -> None:
-    name, kind = data.draw(st.sampled_from(EVERY))
+def test_any_event_round_trips(data: st.DataObject) -> None:
+    name, kind = data.draw(st.sampled_from(ALL_EVENTS))
     event = data.draw(strategy(kind))
     assert events.decode(name, events.encode(event)) == event
 
 
-def test_an_event_unknown_to_this_release_is_told_apart_from_one_with_wrong_contents() -> None:
+def test_unknown_event_and_invalid_event_raise_different_errors() -> None:
     with pytest.raises(KeyError):
         events.decode("people.EmployeePromoted", b"{}")
     with pytest.raises(msgspec.ValidationError):
@@ -169,13 +169,13 @@ def test_an_event_unknown_to_this_release_is_told_apart_from_one_with_wrong_cont
 
 
 def test_a_state_unknown_to_this_release_is_refused() -> None:
-    said = plain(events.EmployeeHired, optional=True)
-    said["person"]["state"] = "ghost"
+    payload = sample_json(events.EmployeeHired, optional=True)
+    payload["person"]["state"] = "ghost"
     with pytest.raises(msgspec.ValidationError):
-        events.decode("people.EmployeeHired", json.dumps(said).encode())
+        events.decode("people.EmployeeHired", json.dumps(payload).encode())
 
 
-def test_a_person_travels_without_the_members_that_are_empty() -> None:
+def test_empty_person_fields_are_not_encoded() -> None:
     event = events.EmployeeHired(
         vpd="999", cause=Cause("feed", "A.DAT", 7), person=Person(person_id="1", state="employee")
     )

@@ -18,11 +18,11 @@ def test_a_later_line_of_one_file_is_newer() -> None:
     assert Version("A", 1, 10).order > Version("A", 1, 9).order
 
 
-def test_the_name_of_the_file_decides_nothing() -> None:
+def test_file_name_does_not_affect_the_order() -> None:
     assert newest([fact(2, 1, "A"), fact(1, 1, "Z")]).file == "A"
 
 
-def test_no_facts_rest_on_version_zero() -> None:
+def test_newest_of_no_facts_is_version_zero() -> None:
     assert newest([]) == Version("", 0, 0)
 
 
@@ -32,4 +32,4 @@ def test_the_slice_is_part_of_a_facts_identity_and_the_version_is_not() -> None:
 
 @given(st.lists(st.tuples(st.integers(1, 5), st.integers(1, 5)), min_size=1))
 def test_the_newest_is_the_highest_file_and_then_line(said: list[tuple[int, int]]) -> None:
-    assert newest([fact(*one) for one in said]).order == max(said)
+    assert newest([fact(*position) for position in said]).order == max(said)

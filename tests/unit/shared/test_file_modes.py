@@ -20,9 +20,9 @@ def archive(folder):
 
 
 def fetch(folder):
-    landing = AtomicDownload(folder, "file", 1)
-    landing.write(b"x")
-    landing.finish(0)
+    download = AtomicDownload(folder, "file", 1)
+    download.write(b"x")
+    download.finish(0)
 
 
 def put_after_a_crash(folder):

@@ -13,7 +13,7 @@ from shared.messaging.message import Message
 CANARY = "Zoë Canary-Placeholder"
 
 
-class Wanted(msgspec.Struct, frozen=True):
+class Columns(msgspec.Struct, frozen=True):
     person_id: str
     starts: date
     at: datetime | None = None
@@ -44,15 +44,15 @@ def record(**fields: str) -> records.Record:
     return records.Record(message(), "person", "upsert", fields)
 
 
-def test_a_record_says_entity_action_columns_and_version() -> None:
-    read = records.decode(message(records.encode({"person_id": "1", "last_name": "O'Placeholder"})))
-    assert (read.entity, read.action) == ("person", "upsert")
-    assert read.fields == {"person_id": "1", "last_name": "O'Placeholder"}
-    assert read.version == Version("A.DAT", 7, 3)
+def test_record_has_entity_action_columns_and_version() -> None:
+    decoded = records.decode(message(records.encode({"person_id": "1", "last_name": "O'Placeholder"})))
+    assert (decoded.entity, decoded.action) == ("person", "upsert")
+    assert decoded.fields == {"person_id": "1", "last_name": "O'Placeholder"}
+    assert decoded.version == Version("A.DAT", 7, 3)
 
 
 @pytest.mark.parametrize("lost", [message(vpd=""), message(file_no=0), message(line=0)])
-def test_a_message_that_does_not_say_where_it_comes_from_is_refused_with_r900(lost: Message) -> None:
+def test_message_without_its_origin_is_refused_with_r900(lost: Message) -> None:
     with pytest.raises(RecordError, match=r"^R900:"):
         records.decode(lost)
 
@@ -69,12 +69,12 @@ def test_a_nul_character_is_refused_with_r106_before_it_reaches_the_database() -
 
 
 def test_columns_are_read_as_dates() -> None:
-    read = records.read(record(person_id="1", starts="2026-03-03"), Wanted)
-    assert read == Wanted("1", date(2026, 3, 3))
+    decoded = records.read(record(person_id="1", starts="2026-03-03"), Columns)
+    assert decoded == Columns("1", date(2026, 3, 3))
 
 
-def test_columns_that_a_service_does_not_know_are_not_looked_at() -> None:
-    assert records.read(record(person_id="1", starts="2026-03-03", more="x"), Wanted).person_id == "1"
+def test_unknown_columns_are_ignored() -> None:
+    assert records.read(record(person_id="1", starts="2026-03-03", more="x"), Columns).person_id == "1"
 
 
 @pytest.mark.parametrize(
@@ -83,12 +83,12 @@ def test_columns_that_a_service_does_not_know_are_not_looked_at() -> None:
 )
 def test_a_missing_or_malformed_column_is_refused_with_r902_and_its_name(fields: dict[str, str], column: str) -> None:
     with pytest.raises(RecordError, match=rf"^R902: person: .*{column}"):
-        records.read(record(**fields), Wanted)
+        records.read(record(**fields), Columns)
 
 
 def test_the_value_of_a_malformed_column_is_not_repeated() -> None:
     with pytest.raises(RecordError) as refused:
-        records.read(record(person_id="1", starts=CANARY), Wanted)
+        records.read(record(person_id="1", starts=CANARY), Columns)
     assert "Canary" not in str(refused.value)
 
 
@@ -96,24 +96,24 @@ def test_the_value_of_a_malformed_column_is_not_repeated() -> None:
     "wrong",
     [{"at": "20260303"}, {"at": "1772496000"}, {"at": "1772496000.5"}, {"ends": "null"}, {"starts": "20260303"}],
 )
-def test_what_is_read_now_can_be_read_again_from_the_stored_fact(wrong: dict[str, str]) -> None:
+def test_values_that_would_not_parse_from_a_stored_fact_are_refused(wrong: dict[str, str]) -> None:
     """Facts are stored as text and parsed strictly later, so a leniently accepted value would break its person."""
     fields = {"person_id": "1", "starts": "2026-03-03"} | wrong
     with pytest.raises(RecordError, match=r"^R902:"):
-        records.read(record(**fields), Wanted)
+        records.read(record(**fields), Columns)
 
 
-def test_one_faulty_message_does_not_take_the_others_of_its_batch_along() -> None:
+def test_invalid_message_does_not_fail_the_rest_of_its_batch() -> None:
     good, bad = message(), message(b"[]", line=4)
 
-    def fact(one: records.Record) -> Fact:
-        return Fact(one.message.vpd, one.entity, "1", "", "", one.version, dict(one.fields))
+    def fact(item: records.Record) -> Fact:
+        return Fact(item.message.vpd, item.entity, "1", "", "", item.version, dict(item.fields))
 
-    def deletion(one: records.Record) -> Deletion:
-        raise RecordError("X1", f"nobody deletes a {one.entity}")
+    def deletion(item: records.Record) -> Deletion:
+        raise RecordError("X1", f"nobody deletes a {item.entity}")
 
     batch = records.sort_out([bad, good, bad, message(line=5, type="person.delete")], fact, deletion)
 
-    assert [one.message for one, _ in batch.facts] == [good]
+    assert [item.message for item, _ in batch.facts] == [good]
     assert batch.deletions == []
-    assert [(one.line, error.record_code) for one, error in batch.faulty] == [(4, "R901"), (4, "R901"), (5, "X1")]
+    assert [(item.line, error.record_code) for item, error in batch.faulty] == [(4, "R901"), (4, "R901"), (5, "X1")]

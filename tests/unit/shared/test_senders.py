@@ -20,7 +20,7 @@ TOKEN = "canary-token-of-a-sender"
         (TOKEN, {"991": "another trust", "992": "another trust"}),
     ],
 )
-def test_each_unfit_token_is_a_fault_of_its_trust(tmp_path, monkeypatch, content, expected):
+def test_each_unusable_token_is_an_error_of_its_trust(tmp_path, monkeypatch, content, expected):
     monkeypatch.setenv("ESRBRIDGE_API_TOKEN", TOKEN + "-shared")
     (tmp_path / "991").write_text(TOKEN)
     if content:
@@ -28,6 +28,6 @@ def test_each_unfit_token_is_a_fault_of_its_trust(tmp_path, monkeypatch, content
     trusts = [{"vpd": vpd, "senders": [{"name": "lms", "token_file": vpd}]} for vpd in ("991", "992")]
     (tmp_path / "bridge.yaml").write_text(yaml.safe_dump({"trusts": trusts}))
     sections = check_secrets(read_settings(tmp_path / "bridge.yaml").sections, tmp_path)
-    faults = [(section.vpd, str(fault)) for section in sections for fault in section.faults]
-    assert [vpd for vpd, _ in faults] == list(expected)
-    assert all(expected[vpd] in text and "canary" not in text.replace(str(tmp_path), "") for vpd, text in faults)
+    errors = [(section.vpd, str(error)) for section in sections for error in section.faults]
+    assert [vpd for vpd, _ in errors] == list(expected)
+    assert all(expected[vpd] in text and "canary" not in text.replace(str(tmp_path), "") for vpd, text in errors)

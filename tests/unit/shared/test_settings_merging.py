@@ -28,15 +28,15 @@ def test_a_file_that_cannot_be_parsed_is_attributed_to_its_trust(tmp_path, files
     (tmp_path / "bridge.yaml").write_text("trusts_from: trusts.d\n")
     for name, content in files.items():
         (tmp_path / "trusts.d" / name).write_text(content)
-    faults = attribute_faults(split_config(read_settings(tmp_path / "bridge.yaml")), SERVED)
+    errors = attribute_faults(split_config(read_settings(tmp_path / "bridge.yaml")), SERVED)
     assert {
         vpd: [text.partition(":")[0].rpartition("/")[2] for text in texts]
-        for vpd, texts in faults.items()
+        for vpd, texts in errors.items()
         if vpd.isdecimal()
     } == expected
 
 
-def test_a_trust_whose_file_is_gone_is_reported_while_another_file_keeps_it_from_being_removed(tmp_path) -> None:
+def test_missing_trust_is_reported_while_a_broken_file_blocks_its_removal(tmp_path) -> None:
     (tmp_path / "trusts.d").mkdir()
     (tmp_path / "bridge.yaml").write_text("trusts_from: trusts.d\n")
     (tmp_path / "trusts.d" / "991.yaml").write_text(BROKEN)

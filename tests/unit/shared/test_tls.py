@@ -35,7 +35,7 @@ def test_all_variables_add_to_the_system_store(own, tmp_path, monkeypatch):
 
 
 @pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "utf-16"])
-def test_the_file_of_a_connection_is_trusted_alone(own, encoding):
+def test_connection_ca_file_replaces_the_system_store(own, encoding):
     own.write_text(own.read_text() + "# Zoë's authority\n", encoding=encoding, newline="\r\n")
     assert count_authorities(tls.create_ssl_context(own)) == 1
 

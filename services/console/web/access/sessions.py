@@ -164,13 +164,13 @@ class SessionStore:
             )
 
     async def record_audit(
-        self, vpd: str, who: str, deed: str, *, subject: str = "", column: str = "", why: str = ""
+        self, vpd: str, who: str, action: str, *, subject: str = "", column: str = "", why: str = ""
     ) -> None:
         """Add an entry to the audit log."""
         async with self._engine.begin() as connection:
             await connection.execute(
                 insert(AUDIT_EVENTS).values(
-                    vpd=vpd, at=self._now(), who=who, deed=deed, subject=subject, column=column, why=why
+                    vpd=vpd, at=self._now(), who=who, deed=action, subject=subject, column=column, why=why
                 )
             )
 

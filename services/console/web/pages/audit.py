@@ -38,10 +38,10 @@ async def list_entries(context: PageRequest, field_error: tuple[str, str] | None
     """List matching audit entries, newest first, paginated. ``field_error`` is a validation error to show."""
     query, problem = _parse_filter(context)
     problem = field_error or problem
-    cursor = AuditCursor.parse(context.asked("before"))
+    cursor = AuditCursor.parse(context.query_param("before"))
     async with context.site.reader.trust(context.vpd) as connection:
         rows = await audit_trail.list_entries(connection, context.vpd, query, before=cursor, limit=PAGE_SIZE + 1)
-    filters = {name: context.asked(name) for name in ("who", "deed", "about", "source", "since", "until")}
+    filters = {name: context.query_param(name) for name in ("who", "deed", "about", "source", "since", "until")}
     return context.page(
         "audit.html",
         422 if problem else 200,
@@ -84,18 +84,18 @@ def _parse_filter(context: PageRequest) -> tuple[AuditFilter, tuple[str, str] | 
     problem: tuple[str, str] | None = None
     days: dict[str, datetime | None] = {"since": None, "until": None}
     for name in days:
-        if text := context.asked(name):
+        if text := context.query_param(name):
             day = parse_form_date(text)
             if day:
                 days[name] = datetime.combine(day, time(), LONDON)
             else:
                 problem = problem or (name, DATE_FORMAT_MESSAGE)
     until = days["until"]
-    source = context.asked("source")
+    source = context.query_param("source")
     query = AuditFilter(
-        who=context.asked("who"),
-        deed=context.asked("deed"),
-        about=context.asked("about"),
+        who=context.query_param("who"),
+        deed=context.query_param("deed"),
+        about=context.query_param("about"),
         source="letters" if source == "letters" else "pages" if source == "pages" else None,
         since=days["since"],
         until=until + timedelta(days=1) if until and until.year < 9999 else None,

@@ -40,22 +40,22 @@ _LINE_DIGITS_LIMIT: Final = 10
 
 async def list_dead_letters(context: PageRequest) -> Response:
     """List matching dead letters, paginated, with the causes of all those in the same state."""
-    state = context.asked("state") or "open"
+    state = context.query_param("state") or "open"
     if state not in STATES:
         raise PageError(404, "This status does not exist.")
-    line = context.asked("line")
+    line = context.query_param("line")
     problem = ""
     if line and not (line.isascii() and line.isdecimal() and len(line) < _LINE_DIGITS_LIMIT):
         problem, line = "Enter a line number, for example 17", ""
     criteria = Search(
         state=state,
-        code=context.asked("code"),
-        cause=context.asked("cause"),
-        file=context.asked("file"),
+        code=context.query_param("code"),
+        cause=context.query_param("cause"),
+        file=context.query_param("file"),
         line=int(line or 0),
-        assignee=context.asked("assignee"),
+        assignee=context.query_param("assignee"),
     )
-    return await _render_list(context, criteria, context.asked("after"), problem)
+    return await _render_list(context, criteria, context.query_param("after"), problem)
 
 
 async def find_staff(context: PageRequest) -> Response:
@@ -121,7 +121,7 @@ async def _render_list(
 
 async def show(context: PageRequest) -> Response:
     """Show a dead letter with its values masked."""
-    return await _render_detail(context, done=SUCCESS_MESSAGES.get(context.asked("done"), ""))
+    return await _render_detail(context, done=SUCCESS_MESSAGES.get(context.query_param("done"), ""))
 
 
 async def reveal(context: PageRequest) -> Response:
@@ -248,7 +248,7 @@ async def _render_detail(context: PageRequest, status: int = 200, **extra: Any) 
         letter=views.to_detail(row, reveal=False, schemas=schemas),
         edits=edits,
         history=await _load_history(context, row.id),
-        live=row.state == "replayed" and context.asked("updates") != "off",
+        live=row.state == "replayed" and context.query_param("updates") != "off",
         **variables,
     )
 

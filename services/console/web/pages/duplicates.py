@@ -42,7 +42,7 @@ SUCCESS_MESSAGES: Final = {
 
 async def list_pairs(context: PageRequest) -> Response:
     """List the pairs of a state."""
-    return await _render_list(context, context.asked("state") or "open")
+    return await _render_list(context, context.query_param("state") or "open")
 
 
 async def next_page(context: PageRequest) -> Response:
@@ -64,7 +64,7 @@ async def _render_list(context: PageRequest, state: str, after: str = "") -> Res
         states=STATES,
         paged=bool(after),
         after=f"{last.person_id}~{last.other_person_id}" if last else "",
-        done=SUCCESS_MESSAGES.get(context.asked("done"), ""),
+        done=SUCCESS_MESSAGES.get(context.query_param("done"), ""),
     )
 
 

@@ -75,7 +75,7 @@ class FileView:
 
 async def list_files(context: PageRequest) -> Response:
     """List files, newest first, with cursors for the older and newer pages."""
-    status, after, before = context.asked("status"), context.asked("after"), context.asked("before")
+    status, after, before = context.query_param("status"), context.query_param("after"), context.query_param("before")
     if status not in ("", *STATUSES):
         raise PageError(404, "This status does not exist.")
     filters = {"status": status, "after": after, "before": "" if after else before}
@@ -134,7 +134,7 @@ async def show(context: PageRequest, status: int = 200, trouble: tuple[str, str]
     arrivals = await _fetch(context, ingest.GET_FILE.at(context.vpd, name))
     if arrivals is None:
         raise PageError(404, "No file with this name has been received for this trust.")
-    line, outcome, problem = context.asked("line"), None, ""
+    line, outcome, problem = context.query_param("line"), None, ""
     if line:
         if not (line.isascii() and line.isdecimal() and 0 < int(line[:12]) <= MAX_LINE_NUMBER and len(line) < 12):
             problem = "Enter a line number, for example 17"
@@ -153,12 +153,12 @@ async def show(context: PageRequest, status: int = 200, trouble: tuple[str, str]
         name=name,
         arrivals=shown,
         in_progress=in_progress and not needs_decision,  # do not refresh while the user may be filling in a form
-        live=in_progress and not needs_decision and context.asked("updates") != "off",
+        live=in_progress and not needs_decision and context.query_param("updates") != "off",
         line=line,
         outcome=outcome,
         problem=problem,
         trouble=trouble or (("line", problem) if problem else None),
-        done=SUCCESS_MESSAGES.get(context.asked("done"), ""),
+        done=SUCCESS_MESSAGES.get(context.query_param("done"), ""),
     )
 
 

@@ -22,7 +22,7 @@ SUCCESS_MESSAGE: Final = (
 
 async def show(context: PageRequest) -> Response:
     """Show earlier requests."""
-    return await _render(context, done=SUCCESS_MESSAGE if context.asked("done") else "")
+    return await _render(context, done=SUCCESS_MESSAGE if context.query_param("done") else "")
 
 
 async def request_full_file(context: PageRequest) -> Response:

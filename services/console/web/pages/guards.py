@@ -42,7 +42,7 @@ CHOICES: Final = (
 
 async def show_approvals(context: PageRequest) -> Response:
     """Show pending approvals and earlier decisions."""
-    return await _render(context, done=SUCCESS_MESSAGES.get(context.asked("done"), ""))
+    return await _render(context, done=SUCCESS_MESSAGES.get(context.query_param("done"), ""))
 
 
 async def _render(context: PageRequest, status: int = 200, **extra: Any) -> Response:  # noqa: ANN401 - for the template

@@ -23,7 +23,7 @@ SUCCESS_MESSAGE: Final = "The LMS connection is being retried. Refresh this page
 
 async def show(context: PageRequest) -> Response:
     """Show the LMS connection status."""
-    return await _render(context, done=SUCCESS_MESSAGE if context.asked("done") else "")
+    return await _render(context, done=SUCCESS_MESSAGE if context.query_param("done") else "")
 
 
 async def retry(context: PageRequest) -> Response:

@@ -76,7 +76,7 @@ class MatchLink:
 
 async def list_matches(context: PageRequest) -> Response:
     """List the open matches and one page of past decisions."""
-    after = context.asked("after")
+    after = context.query_param("after")
     cursor = parse_number(after, MAX_DECISION_NUMBER)
     if after and not cursor:
         raise PageError(404, "This page of the list does not exist.")
@@ -119,7 +119,7 @@ async def _render_list(context: PageRequest, status: int = 200, **extra: Any) ->
         status,
         trust=context.trust,
         people=people,
-        done=SUCCESS_MESSAGES.get(context.asked("done"), ""),
+        done=SUCCESS_MESSAGES.get(context.query_param("done"), ""),
         **variables,
     )
 
@@ -203,7 +203,7 @@ async def _fetch_open_match(context: PageRequest) -> OpenMatch:
 
 async def _fetch_link(context: PageRequest) -> MatchLink:
     """Return the link identified by the URL. It is fetched by number, so its age does not matter."""
-    number = parse_number(form_field(context, "n") or context.asked("n"), MAX_DECISION_NUMBER)
+    number = parse_number(form_field(context, "n") or context.query_param("n"), MAX_DECISION_NUMBER)
     for view in (await _fetch_decisions(context, after=number + 1, limit=1) or ()) if number else ():
         if (view.stored.number, view.handle) == (number, _person_hash(context)) and view.can_undo:
             return MatchLink(view.stored.subject, view.handle, number)

@@ -21,7 +21,7 @@ SUCCESS_MESSAGE: Final = "All services have started to resync. This page shows t
 
 async def show(context: PageRequest) -> Response:
     """Show how much remains to be republished."""
-    return await _render(context, done=SUCCESS_MESSAGE if context.asked("done") else "")
+    return await _render(context, done=SUCCESS_MESSAGE if context.query_param("done") else "")
 
 
 async def start_resync(context: PageRequest) -> Response:

@@ -84,7 +84,7 @@ _PACE_FIELDS: Final = {
 
 async def list_plans(context: PageRequest) -> Response:
     """List plans and runs, the newest first, in pages."""
-    before = context.asked("before")
+    before = context.query_param("before")
     last = int(before) if before.isascii() and before.isdecimal() and len(before) < 19 else 0
     async with context.site.reader.trust(context.vpd) as connection:
         rows = await list_operations(connection, context.vpd, before=last, limit=PAGE_SIZE + 1)
@@ -132,7 +132,7 @@ async def create_plan(context: PageRequest) -> Response:
 
 async def show(context: PageRequest) -> Response:
     """Show a plan's records with their predicted and actual outcomes."""
-    return await _render_plan(context, done=SUCCESS_MESSAGES.get(context.asked("done"), ""))
+    return await _render_plan(context, done=SUCCESS_MESSAGES.get(context.query_param("done"), ""))
 
 
 def _parse_pace(form: Mapping[str, str]) -> tuple[RunOptions, tuple[str, str] | None]:
@@ -212,7 +212,7 @@ def _plan_number(context: PageRequest) -> int:
 
 
 async def _render_plan(context: PageRequest, status: int = 200, **extra: Any) -> Response:  # noqa: ANN401 - for the template
-    number, state, after = _plan_number(context), context.asked("state"), context.asked("after")
+    number, state, after = _plan_number(context), context.query_param("state"), context.query_param("after")
     cursor = int(after) if after.isascii() and after.isdecimal() and len(after) < 10 else 0
     async with context.site.reader.trust(context.vpd) as connection:
         try:
@@ -234,7 +234,7 @@ async def _render_plan(context: PageRequest, status: int = 200, **extra: Any) ->
         after=str(rows[PAGE_SIZE - 1]["place"]) if len(rows) > PAGE_SIZE else "",
         paged=cursor > 0,
         state=state if state in OUTCOME_LABELS else "",
-        live=plan["state"] in LIVE_STATES and context.asked("updates") != "off",
+        live=plan["state"] in LIVE_STATES and context.query_param("updates") != "off",
         states=STATES,
         expected=PREDICTION_LABELS,
         became=OUTCOME_LABELS,
@@ -269,8 +269,8 @@ def _available_actions(context: PageRequest, plan: Mapping[str, Any]) -> list[st
         "done": ["undo"] if closes else [],
         "stopped": ["undo"] if closes else [],
     }
-    rights = {"approve": Right.APPROVE, "undo": Right.DISCARD, "start": Right.DISCARD if closes else Right.MEND}
-    offered = [action for action in by_state[plan["state"]] if context.may(rights.get(action, Right.MEND))]
+    rights = {"approve": Right.APPROVE, "undo": Right.DISCARD, "start": Right.DISCARD if closes else Right.RESOLVE}
+    offered = [action for action in by_state[plan["state"]] if context.may(rights.get(action, Right.RESOLVE))]
     if is_same_person(plan["who"], context.caller.who):
         offered = [action for action in offered if action != "approve"]
     if not plan["letters"].get("discarded"):

@@ -28,7 +28,7 @@ log = structlog.get_logger(__name__)
 async def sign_in(context: PageRequest) -> Response:
     """Show the sign-in page, or redirect a user who is already signed in."""
     if context.session is not None:
-        return RedirectResponse(safe_path(context.asked("next")), 303)
+        return RedirectResponse(safe_path(context.query_param("next")), 303)
     return _render_form(context, 200, "")
 
 
@@ -55,7 +55,7 @@ async def start(context: PageRequest) -> Response:
         raise PageError(404, "No identity provider is configured.")
     if not await _count_ip_attempt(context):
         return _render_form(context, 429, TOO_MANY_ATTEMPTS_MESSAGE)
-    cookie, pending = await site.sessions.begin_sign_in(safe_path(context.asked("next")))
+    cookie, pending = await site.sessions.begin_sign_in(safe_path(context.query_param("next")))
     try:
         response = RedirectResponse(await site.provider.start(pending), 303)
     except ProviderUnavailableError as error:
@@ -134,7 +134,7 @@ async def _count_ip_attempt(context: PageRequest) -> bool:
 
 
 def _render_form(context: PageRequest, status: int, problem: str) -> Response:
-    path = context.form.get("next") or context.asked("next")
+    path = context.form.get("next") or context.query_param("next")
     site = context.site
     method = "local" if site.demo else "provider" if site.provider else ""
     return context.page("frame/sign_in.html", status, next=safe_path(path), problem=problem, way=method)

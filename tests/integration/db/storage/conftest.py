@@ -38,9 +38,9 @@ _trusts = itertools.count(1)
 
 @pytest.fixture
 async def engine(module_database: str, passwords: Mapping[str, str]) -> AsyncIterator[AsyncEngine]:
-    made = make_engine(as_role(module_database, "people", passwords["people"]), name="test", pool=20)
-    yield made
-    await made.dispose()
+    new_engine = make_engine(as_role(module_database, "people", passwords["people"]), name="test", pool=20)
+    yield new_engine
+    await new_engine.dispose()
 
 
 @pytest.fixture
@@ -61,15 +61,15 @@ def fact(vpd: str, file_no: int, line: int = 1, *, key: str = "7", begin: str = 
 
 async def save(engine: AsyncEngine, *facts: Fact) -> list[Fate]:
     async with engine.begin() as connection:
-        return [one.fate for one in await FACTS.save(connection, facts)]
+        return [result.fate for result in await FACTS.save(connection, facts)]
 
 
-async def live(engine: AsyncEngine, vpd: str, owner: str = "7") -> list[Fact]:
+async def live_facts(engine: AsyncEngine, vpd: str, owner: str = "7") -> list[Fact]:
     async with engine.connect() as connection:
         return (await FACTS.load_live(connection, [(vpd, owner)])).get((vpd, owner), [])
 
 
-async def counted(engine: AsyncEngine, vpd: str) -> dict[Fate, int]:
+async def outcome_counts(engine: AsyncEngine, vpd: str) -> dict[Fate, int]:
     async with engine.connect() as connection:
         return dict(await LEDGER.count_outcomes(connection, (vpd, FILE)))
 
@@ -80,14 +80,14 @@ def queues() -> Topology:
     return topology(f"test{secrets.token_hex(4)}")
 
 
-def people(queues: Topology) -> str:
+def people_queue(queues: Topology) -> str:
     return queues.queues[0].name
 
 
-async def rows(engine: AsyncEngine) -> int:
+async def count_outbox_rows(engine: AsyncEngine) -> int:
     async with engine.connect() as connection:
         return int(await connection.scalar(text("SELECT count(*) FROM people.outbox")) or 0)
 
 
-def _fields(one: Message) -> dict[str, Any]:
-    return {name: getattr(one, name) for name in one.__struct_fields__}
+def _fields(message: Message) -> dict[str, Any]:
+    return {name: getattr(message, name) for name in message.__struct_fields__}

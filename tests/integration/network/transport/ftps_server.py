@@ -16,7 +16,7 @@ from pyftpdlib.handlers import FTPHandler, TLS_DTPHandler, TLS_FTPHandler  # typ
 from pyftpdlib.servers import FTPServer  # type: ignore[import-untyped]
 
 
-class Demanding(TLS_DTPHandler):  # type: ignore[misc]
+class SessionReuseDTPHandler(TLS_DTPHandler):  # type: ignore[misc]
     """Accepts only data connections that resume the control connection's TLS session, as vsftpd does."""
 
     def handle_ssl_established(self) -> None:
@@ -25,13 +25,13 @@ class Demanding(TLS_DTPHandler):  # type: ignore[misc]
             self.close()
 
 
-def main(said: dict[str, Any]) -> None:
-    passive: dict[int, int] = dict(said["passive"])
-    base = FTPHandler if said.get("without_tls") else TLS_FTPHandler
+def main(options: dict[str, Any]) -> None:
+    passive: dict[int, int] = dict(options["passive"])
+    base = FTPHandler if options.get("without_tls") else TLS_FTPHandler
 
     class Handler(base):  # type: ignore[misc, valid-type]
         tls_control_required = tls_data_required = True
-        certfile = said["certificate"]
+        certfile = options["certificate"]
         passive_ports = tuple(passive)
         unicode_errors = "surrogateescape"
         banner = "ready"
@@ -39,27 +39,27 @@ def main(said: dict[str, Any]) -> None:
         auth_failed_timeout = 0.1
 
         def respond(self, answer: str, **more: Any) -> None:
-            super().respond(_announced(answer, passive), **more)
+            super().respond(_with_announced_port(answer, passive), **more)
 
-    if said.get("demand_resumption"):
-        Handler.dtp_handler = Demanding
-    if said.get("without_facts"):
-        Handler.proto_cmds = {name: how for name, how in base.proto_cmds.items() if name not in ("MLSD", "MLST")}
-    if said.get("tls_1_2"):
+    if options.get("demand_resumption"):
+        Handler.dtp_handler = SessionReuseDTPHandler
+    if options.get("without_facts"):
+        Handler.proto_cmds = {name: spec for name, spec in base.proto_cmds.items() if name not in ("MLSD", "MLST")}
+    if options.get("tls_1_2"):
         Handler.get_ssl_context().set_max_proto_version(SSL.TLS1_2_VERSION)
     Handler.authorizer = DummyAuthorizer()
-    Handler.authorizer.add_user(said["user"], said["password"], said["root"], perm="elradfmwMT")
-    Handler.authorizer.add_user("reader", said["password"], said["root"], perm="elr")
-    FTPServer(("127.0.0.1", said["port"]), Handler).serve_forever(handle_exit=False)
+    Handler.authorizer.add_user(options["user"], options["password"], options["root"], perm="elradfmwMT")
+    Handler.authorizer.add_user("reader", options["password"], options["root"], perm="elr")
+    FTPServer(("127.0.0.1", options["port"]), Handler).serve_forever(handle_exit=False)
 
 
-def _announced(answer: str, passive: dict[int, int]) -> str:
+def _with_announced_port(reply: str, passive: dict[int, int]) -> str:
     """Replace the listening port with the announced one in a reply to PASV."""
-    found = re.search(r",(\d+),(\d+)\)", answer) if answer.startswith("227") else None
-    if found is None:
-        return answer
-    port = passive[int(found[1]) * 256 + int(found[2])]
-    return f"{answer[: found.start()]},{port // 256},{port % 256})."
+    match = re.search(r",(\d+),(\d+)\)", reply) if reply.startswith("227") else None
+    if match is None:
+        return reply
+    port = passive[int(match[1]) * 256 + int(match[2])]
+    return f"{reply[: match.start()]},{port // 256},{port % 256})."
 
 
 if __name__ == "__main__":

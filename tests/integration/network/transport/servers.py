@@ -41,13 +41,13 @@ class Server:
     process: subprocess.Popen[bytes] | None = None
     start: Callable[[], "subprocess.Popen[bytes]"] | None = field(default=None, repr=False)
 
-    def connection(self, name: str = "", **more: Any) -> Connection:
+    def connection(self, name: str = "", **overrides: Any) -> Connection:
         """Create the folders ``<name>/Out`` and ``<name>/In`` and return a connection to them."""
-        below = Path(name)
+        base = Path(name)
         for folder in ("Out", "In"):
-            (self.root / below / folder).mkdir(parents=True, exist_ok=True)
-        said = {"collect_from": str(below / "Out"), "deliver_to": str(below / "In")} | self.settings | more
-        return Connection.model_validate({key: value for key, value in said.items() if value is not None})
+            (self.root / base / folder).mkdir(parents=True, exist_ok=True)
+        values = {"collect_from": str(base / "Out"), "deliver_to": str(base / "In")} | self.settings | overrides
+        return Connection.model_validate({key: value for key, value in values.items() if value is not None})
 
     def kill(self) -> None:
         """Kill the server and its child processes without a clean shutdown."""
@@ -218,7 +218,7 @@ def ftps(
     names: tuple[x509.GeneralName, ...] = (LOOPBACK,),
     days: int = 1,
     passive: list[tuple[int, int]] | None = None,
-    **more: Any,
+    **overrides: Any,
 ) -> Iterator[Server]:
     """Run a private FTPS server. ``overrides`` are options of ``ftps_server``."""
     root = root or folder / "root"
@@ -226,19 +226,19 @@ def ftps(
     authority = make_authority(folder)
     (folder / "password").write_text(PASSWORD + "\n")
     port, *data = free_ports(9)
-    said = {
+    options = {
         "root": str(root),
         "certificate": str(authority.certify(folder / "server.pem", *names, days=days)),
         "user": "trust",
         "password": PASSWORD,
         "port": port,
-        "passive": passive or [(one, one) for one in data],
-    } | more
+        "passive": passive or [(data_port, data_port) for data_port in data],
+    } | overrides
 
     def start() -> subprocess.Popen[bytes]:
         with (folder / "log").open("ab") as log:
             program = Path(__file__).with_name("ftps_server.py")
-            return subprocess.Popen([sys.executable, program, json.dumps(said)], stderr=log, start_new_session=True)
+            return subprocess.Popen([sys.executable, program, json.dumps(options)], stderr=log, start_new_session=True)
 
     settings = {
         "transport": "ftps",
@@ -268,7 +268,7 @@ SERVERS: dict[str, Callable[..., Any]] = {"sftp": openssh, "ftps": ftps, "folder
 # --- a network --------------------------------------------------------------------------------------------------
 
 
-class Cable:
+class CuttableProxy:
     """Forwards TCP between ports, and cuts all connections after a given number of bytes.
 
     All connections share one byte budget. With ``cut_after=None`` they last until ``cut`` is called. ``at`` is a byte
@@ -276,26 +276,26 @@ class Cable:
     """
 
     def __init__(
-        self, *ways: tuple[int, int], cut_after: int | None = None, at: tuple[int, Callable[[], Any]] | None = None
+        self, *routes: tuple[int, int], cut_after: int | None = None, at: tuple[int, Callable[[], Any]] | None = None
     ) -> None:
         """Each route is a pair of the port to listen on and the port to forward to."""
-        self._ways = ways
+        self._routes = routes
         self._at = at
-        self._left = cut_after
+        self._bytes_left = cut_after
         self._servers: list[asyncio.Server] = []
         self._links: set[asyncio.Task[None]] = set()
-        self.passed = 0
+        self.bytes_forwarded = 0
         self.was_cut = False
 
     async def __aenter__(self) -> Self:
-        for here, there in self._ways:
+        for listen_port, target_port in self._routes:
 
-            async def accept(reader: asyncio.StreamReader, writer: asyncio.StreamWriter, to: int = there) -> None:
-                link = asyncio.create_task(self._join(reader, writer, to))
+            async def accept(reader: asyncio.StreamReader, writer: asyncio.StreamWriter, to: int = target_port) -> None:
+                link = asyncio.create_task(self._forward(reader, writer, to))
                 self._links.add(link)
                 link.add_done_callback(self._links.discard)
 
-            self._servers.append(await asyncio.start_server(accept, "127.0.0.1", here))
+            self._servers.append(await asyncio.start_server(accept, "127.0.0.1", listen_port))
         return self
 
     async def __aexit__(
@@ -311,32 +311,35 @@ class Cable:
             link.cancel()
         await asyncio.gather(*self._links, return_exceptions=True)
 
-    async def _join(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter, to: int) -> None:
+    async def _forward(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter, to: int) -> None:
         with ExitStack() as stack:
             stack.callback(writer.transport.abort)
             if self.was_cut:
                 return
-            answers, away = await asyncio.open_connection("127.0.0.1", to)
-            stack.callback(away.transport.abort)
-            ways = [asyncio.create_task(self._pass_on(*way)) for way in ((reader, away), (answers, writer))]
-            stack.callback(lambda: [way.cancel() for way in ways])
-            await asyncio.gather(*ways)
+            upstream_reader, upstream_writer = await asyncio.open_connection("127.0.0.1", to)
+            stack.callback(upstream_writer.transport.abort)
+            pipes = [
+                asyncio.create_task(self._pipe(*streams))
+                for streams in ((reader, upstream_writer), (upstream_reader, writer))
+            ]
+            stack.callback(lambda: [pipe.cancel() for pipe in pipes])
+            await asyncio.gather(*pipes)
 
-    async def _pass_on(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+    async def _pipe(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         with suppress(OSError):
             while data := await reader.read(4096):
-                whole = len(data)
-                if self._left is not None:
-                    data = data[: self._left]
-                    self._left -= len(data)
-                self.passed += len(data)
-                if self._at is not None and self.passed >= self._at[0]:
+                received_bytes = len(data)
+                if self._bytes_left is not None:
+                    data = data[: self._bytes_left]
+                    self._bytes_left -= len(data)
+                self.bytes_forwarded += len(data)
+                if self._at is not None and self.bytes_forwarded >= self._at[0]:
                     (_, call), self._at = self._at, None
-                    if inspect.isawaitable(waiting := call()):
-                        await waiting
+                    if inspect.isawaitable(result := call()):
+                        await result
                 writer.write(data)
                 await writer.drain()
-                if len(data) < whole or self._left == 0:
+                if len(data) < received_bytes or self._bytes_left == 0:
                     asyncio.get_running_loop().call_soon(lambda: asyncio.ensure_future(self.cut()))
                     return
             if writer.can_write_eof():

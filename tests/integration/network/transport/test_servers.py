@@ -19,8 +19,8 @@ from shared.errors import BridgeError, StorageUnavailableError, TransportFolderE
 from shared.network.transport.names import create_name_filter
 from shared.network.transport.port import Entry, Session
 from shared.network.transport.remote import make_remote
-from tests.integration.faulty_network import Network
-from tests.integration.network.transport.servers import PASSWORD, SERVERS, Cable, Server, ftps, openssh
+from tests.integration.faulty_network import FaultyNetwork
+from tests.integration.network.transport.servers import PASSWORD, SERVERS, CuttableProxy, Server, ftps, openssh
 from tests.support.disks import small_disk
 
 EVERYTHING = create_name_filter("*")
@@ -106,7 +106,7 @@ async def test_a_listing_holds_name_size_and_time_of_plain_files_only(server: Se
 
 
 @pytest.mark.parametrize("kind", ["sftp", "folder"])
-async def test_a_link_is_not_followed_wherever_it_leads(kind: str, servers: dict[str, Server], here: str) -> None:
+async def test_symbolic_links_are_not_followed(kind: str, servers: dict[str, Server], here: str) -> None:
     connection = servers[kind].connection(here)
     (servers[kind].root / here / "Out" / "A.DAT").symlink_to("/etc/passwd")
     assert await entries(connection) == []
@@ -133,7 +133,7 @@ async def test_a_file_is_found_by_name_just_as_it_is_listed(server: Server, here
         assert await session.find(connection.collect_from, "folder") is None
 
 
-async def test_what_is_removed_is_gone_and_what_is_gone_may_be_removed(server: Server, here: str) -> None:
+async def test_remove_deletes_the_file_and_is_idempotent(server: Server, here: str) -> None:
     connection = server.connection(here)
     (server.root / here / "Out" / "A.DAT").write_bytes(b"123")
     async with make_remote(connection).open() as session:
@@ -149,15 +149,15 @@ async def test_ten_thousand_names_are_listed(server: Server, here: str) -> None:
     assert len(await entries(connection)) == 10_000
 
 
-async def test_a_missing_folder_is_told_by_its_name(server: Server, here: str, tmp_path: Path) -> None:
-    gone = server.connection(here, collect_from="nowhere", deliver_to="nowhere")
+async def test_missing_folder_is_named_in_the_error(server: Server, here: str, tmp_path: Path) -> None:
+    missing = server.connection(here, collect_from="nowhere", deliver_to="nowhere")
     (tmp_path / "A.DAT").write_bytes(b"x")
     with pytest.raises(TransportFolderError, match="nowhere"):
-        await entries(gone)
+        await entries(missing)
     with pytest.raises(TransportFolderError, match="nowhere"):
-        await deliver(gone, "A.DAT", tmp_path / "A.DAT")
+        await deliver(missing, "A.DAT", tmp_path / "A.DAT")
     with pytest.raises(TransportFolderError, match="nowhere"):
-        await fetch(gone, "A.DAT")
+        await fetch(missing, "A.DAT")
 
 
 async def test_a_file_that_is_gone_when_it_is_fetched_does_not_end_the_session(server: Server, here: str) -> None:
@@ -171,14 +171,12 @@ async def test_a_file_that_is_gone_when_it_is_fetched_does_not_end_the_session(s
     assert b"".join(blocks) == b"123"
 
 
-async def test_a_local_file_that_cannot_be_read_is_not_the_servers_fault(
-    server: Server, here: str, tmp_path: Path
-) -> None:
+async def test_unreadable_local_file_is_a_storage_error(server: Server, here: str, tmp_path: Path) -> None:
     with pytest.raises(StorageUnavailableError):
         await deliver(server.connection(here), "A.DAT", tmp_path / "absent")
 
 
-async def test_what_the_receiver_of_a_file_raises_comes_through(server: Server, here: str) -> None:
+async def test_error_from_the_fetch_callback_propagates(server: Server, here: str) -> None:
     connection = server.connection(here)
     (server.root / here / "Out" / "A.DAT").write_bytes(BIG)
 
@@ -194,7 +192,7 @@ async def test_what_the_receiver_of_a_file_raises_comes_through(server: Server, 
 
 
 @pytest.mark.parametrize("kind", ["sftp", "ftps", "folder"])
-async def test_a_full_disk_on_the_other_side_is_waited_for(kind: str, tmp_path: Path) -> None:
+async def test_full_remote_disk_is_retryable(kind: str, tmp_path: Path) -> None:
     (tmp_path / "big").write_bytes(BIG)
     (tmp_path / "small").write_bytes(b"x")
     with (
@@ -209,10 +207,10 @@ async def test_a_full_disk_on_the_other_side_is_waited_for(kind: str, tmp_path: 
         assert (server.root / "In" / "A.DAT").read_bytes() == b"x"
 
 
-async def test_a_server_that_is_down_is_waited_for(far: Server, here: str) -> None:
-    with socket.socket() as nobody:
-        nobody.bind(("127.0.0.1", 0))
-        closed = far.connection(here, port=nobody.getsockname()[1])
+async def test_unreachable_server_is_retryable(far: Server, here: str) -> None:
+    with socket.socket() as unused:
+        unused.bind(("127.0.0.1", 0))
+        closed = far.connection(here, port=unused.getsockname()[1])
         with pytest.raises(TransportUnavailableError, match=r"127\.0\.0\.1"):
             await entries(closed)
 
@@ -236,7 +234,7 @@ async def test_a_server_that_accepts_and_says_nothing_times_out(far: Server, her
 @before_default_timeout
 async def test_a_network_that_goes_dead_under_a_session_times_out(far: Server, here: str) -> None:
     far.connection(here)
-    async with Network(f"tcp://127.0.0.1:{far.port}") as network:
+    async with FaultyNetwork(f"tcp://127.0.0.1:{far.port}") as network:
         port = int(network.url.rpartition(":")[2])
         connection = far.connection(here, port=port, timeout_seconds=LOGIN_SECONDS, transfer_seconds=2 * LOGIN_SECONDS)
         async with make_remote(connection).open() as session:
@@ -259,20 +257,20 @@ async def test_a_network_that_goes_dead_within_a_file_times_out(
         while True:
             await session.put(f"{here}/In", "B.DAT", tmp_path / "B.DAT")
 
-    for way in ("fetch", "put"):
-        async with Network(f"tcp://127.0.0.1:{server.port}") as network:
+    for operation in ("fetch", "put"):
+        async with FaultyNetwork(f"tcp://127.0.0.1:{server.port}") as network:
             port = int(network.url.rpartition(":")[2])
             async with make_remote(server.connection(here, port=port, timeout_seconds=LOGIN_SECONDS)).open() as session:
-                if way == "fetch":
-                    moving = session.fetch(f"{here}/Out", "A.DAT", lambda block: network.freeze())
+                if operation == "fetch":
+                    transfer = session.fetch(f"{here}/Out", "A.DAT", lambda block: network.freeze())
                 else:
-                    moving = put_for_ever(session)
+                    transfer = put_for_ever(session)
                     asyncio.get_running_loop().call_later(0.02, network.freeze)
                 with pytest.raises(TransportUnavailableError):
-                    await moving
+                    await transfer
 
 
-async def test_a_server_that_sends_a_file_drop_by_drop_is_given_up_in_the_end(servers: dict[str, Server]) -> None:
+async def test_slow_transfer_times_out(servers: dict[str, Server]) -> None:
     connection = servers["sftp"].connection("slow", transfer_seconds=0.3)
     (servers["sftp"].root / "slow" / "Out" / "A.DAT").write_bytes(BIG)
 
@@ -284,12 +282,12 @@ async def test_a_server_that_sends_a_file_drop_by_drop_is_given_up_in_the_end(se
             await session.fetch(connection.collect_from, "A.DAT", slow)
 
 
-def ways_to(server: Server, passive: list[tuple[int, int]], port: int) -> list[tuple[int, int]]:
+def proxy_routes(server: Server, passive: list[tuple[int, int]], port: int) -> list[tuple[int, int]]:
     """Return the proxy's routes to a server, as (listening port, server port)."""
     return [(port, server.port), *((announced, accepted) for accepted, announced in passive)]
 
 
-async def story(connection: Connection, here: Path, name: str) -> None:
+async def list_fetch_deliver(connection: Connection, local_file: Path, name: str) -> None:
     """List, fetch, deliver."""
     async with make_remote(connection).open() as session:
         assert [entry.name for entry in await session.entries(connection.collect_from, EVERYTHING)] == ["A.DAT"]
@@ -299,7 +297,7 @@ async def story(connection: Connection, here: Path, name: str) -> None:
         assert BIG.startswith(fetched)
         if len(fetched) < 300_000:  # an FTP transfer may end early without an error, so callers compare sizes
             raise TransportUnavailableError("short")
-        await session.put(connection.deliver_to, f".{name}.part", here)
+        await session.put(connection.deliver_to, f".{name}.part", local_file)
         await session.rename(connection.deliver_to, f".{name}.part", name)
 
 
@@ -314,27 +312,27 @@ async def test_a_connection_may_be_cut_after_any_number_of_bytes(
     """
     port, *free = free_ports(17)
     passive = list(zip(free[:8], free[8:], strict=True))
-    more: dict[str, Any] = {"passive": passive} if kind == "ftps" else {}
+    options: dict[str, Any] = {"passive": passive} if kind == "ftps" else {}
     (tmp_path / "B.DAT").write_bytes(BIG[:300_000])
-    with SERVERS[kind](tmp_path / "server", **more) as server:
+    with SERVERS[kind](tmp_path / "server", **options) as server:
         connection = server.connection(port=port, timeout_seconds=5)
         (server.root / "Out" / "A.DAT").write_bytes(BIG[:300_000])
-        ways = ways_to(server, passive if kind == "ftps" else [], port)
-        async with Cable(*ways) as cable:
-            await story(connection, tmp_path / "B.DAT", "first.DAT")
-        whole = cable.passed
-        assert whole > 600_000
-        few = [1, 20, 100, 300, 700, 1_200, 1_800, 2_500, 3_500, 5_000, 7_000]
-        for cut_after in (*few, *range(10_000, whole, whole // 12), whole - 40):
-            async with Cable(*ways, cut_after=cut_after) as cable:
+        routes = proxy_routes(server, passive if kind == "ftps" else [], port)
+        async with CuttableProxy(*routes) as proxy:
+            await list_fetch_deliver(connection, tmp_path / "B.DAT", "first.DAT")
+        total_bytes = proxy.bytes_forwarded
+        assert total_bytes > 600_000
+        early_cuts = [1, 20, 100, 300, 700, 1_200, 1_800, 2_500, 3_500, 5_000, 7_000]
+        for cut_after in (*early_cuts, *range(10_000, total_bytes, total_bytes // 12), total_bytes - 40):
+            async with CuttableProxy(*routes, cut_after=cut_after) as proxy:
                 succeeded = False
                 with suppress(TransportUnavailableError):  # it may still succeed if the cut falls in the logout
-                    await story(connection, tmp_path / "B.DAT", f"{cut_after}.DAT")
+                    await list_fetch_deliver(connection, tmp_path / "B.DAT", f"{cut_after}.DAT")
                     succeeded = True
                 # Handshake padding is random, so a run may be a few bytes shorter and finish before the cut.
-                assert cut_after > whole * 0.9 if succeeded else cable.was_cut
-        async with Cable(*ways):
-            await story(connection, tmp_path / "B.DAT", "last.DAT")
+                assert cut_after > total_bytes * 0.9 if succeeded else proxy.was_cut
+        async with CuttableProxy(*routes):
+            await list_fetch_deliver(connection, tmp_path / "B.DAT", "last.DAT")
         arrived = list((server.root / "In").glob("[!.]*"))
         assert {path.name for path in arrived} >= {"first.DAT", "last.DAT"}
         assert [path.name for path in arrived if path.read_bytes() != BIG[:300_000]] == []
@@ -342,7 +340,7 @@ async def test_a_connection_may_be_cut_after_any_number_of_bytes(
     assert [record.getMessage() for record in caplog.records if record.name == "asyncio"] == []
 
 
-async def test_where_a_data_connection_of_ftp_is_cut_alone_size_or_error_tell(tmp_path: Path) -> None:
+async def test_cut_ftp_data_connection_gives_an_error_or_a_short_file(tmp_path: Path) -> None:
     """In FTP the end of the data connection is the end of the file, so a cut may look like a short file."""
     port, *free = free_ports(17)
     passive = list(zip(free[:8], free[8:], strict=True))
@@ -350,13 +348,13 @@ async def test_where_a_data_connection_of_ftp_is_cut_alone_size_or_error_tell(tm
     with ftps(tmp_path / "server", passive=passive) as server:
         connection = server.connection(port=port, timeout_seconds=5)
         (server.root / "Out" / "A.DAT").write_bytes(BIG)
-        commands, *data = ways_to(server, passive, port)
-        async with Cable(commands), Cable(*data, cut_after=1_000_000):
+        commands, *data = proxy_routes(server, passive, port)
+        async with CuttableProxy(commands), CuttableProxy(*data, cut_after=1_000_000):
             with suppress(TransportUnavailableError):
                 assert len(await fetch(connection, "A.DAT")) < len(BIG)
         async with (
-            Cable(commands),
-            Cable(*data, cut_after=1_000_000),
+            CuttableProxy(commands),
+            CuttableProxy(*data, cut_after=1_000_000),
             make_remote(connection).open() as session,
         ):
             with suppress(TransportUnavailableError):
@@ -366,7 +364,7 @@ async def test_where_a_data_connection_of_ftp_is_cut_alone_size_or_error_tell(tm
 
 
 @pytest.mark.parametrize("kind", ["sftp", "ftps"])
-def test_errors_tell_where_and_never_the_password(kind: str, servers: dict[str, Server]) -> None:
+def test_errors_never_contain_the_password(kind: str, servers: dict[str, Server]) -> None:
     connection = servers[kind].connection("secret", collect_from=f"{PASSWORD[::-1]}")
     with pytest.raises(BridgeError) as failed:
         asyncio.run(entries(connection))

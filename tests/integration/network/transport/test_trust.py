@@ -36,23 +36,23 @@ def ftp(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Server]:
         yield server
 
 
-async def look(connection: Connection) -> list[str]:
+async def list_names(connection: Connection) -> list[str]:
     async with make_remote(connection).open() as session:
         return [entry.name for entry in await session.entries(connection.collect_from, lambda name: True)]
 
 
-def secret(folder: Path, text: str) -> Path:
+def write_secret(folder: Path, text: str) -> Path:
     path = folder / "secret"
     path.write_text(text)
     return path
 
 
-async def refusal(connection: Connection, kind: type[TransportRefusedError] = TransportRefusedError) -> str:
-    with pytest.raises(kind) as refused:
-        await look(connection)
-    assert type(refused.value) is kind
-    assert PASSWORD not in str(refused.value)
-    return str(refused.value)
+async def refusal_message(connection: Connection, kind: type[TransportRefusedError] = TransportRefusedError) -> str:
+    with pytest.raises(kind) as caught:
+        await list_names(connection)
+    assert type(caught.value) is kind
+    assert PASSWORD not in str(caught.value)
+    return str(caught.value)
 
 
 # --- host keys --------------------------------------------------------------------------------------------------
@@ -63,20 +63,20 @@ async def test_a_server_with_another_host_key_than_the_pinned_one_is_refused(
     ssh: Server, tmp_path: Path, kind: str
 ) -> None:
     other = make_key(tmp_path / "other", kind)
-    said = await refusal(ssh.connection(host_key=other), TransportUntrustedError)
-    assert said.startswith("TRANSPORT_UNTRUSTED: 127.0.0.1:")
-    assert "host_key" in said
+    message = await refusal_message(ssh.connection(host_key=other), TransportUntrustedError)
+    assert message.startswith("TRANSPORT_UNTRUSTED: 127.0.0.1:")
+    assert "host_key" in message
 
 
 async def test_a_server_whose_host_key_is_changed_is_refused_until_the_new_key_is_pinned(tmp_path: Path) -> None:
     with openssh(tmp_path / "sshd") as server:
         connection = server.connection()
-        assert await look(connection) == []
+        assert await list_names(connection) == []
         server.kill()
         renewed = make_key(tmp_path / "sshd" / "host")
         server.restart()
-        await refusal(connection, TransportUntrustedError)
-        assert await look(server.connection(host_key=renewed)) == []
+        await refusal_message(connection, TransportUntrustedError)
+        assert await list_names(server.connection(host_key=renewed)) == []
 
 
 @pytest.mark.parametrize("kind", ["ecdsa-sha2-nistp384", "ssh-rsa"])
@@ -87,18 +87,18 @@ async def test_any_one_of_a_servers_host_keys_may_be_pinned(tmp_path: Path, kind
         config = tmp_path / "sshd" / "config"
         config.write_text(f"{config.read_text()}HostKey {tmp_path / 'another'}\n")
         server.restart()
-        assert await look(server.connection(host_key=pinned)) == []
-        assert await look(server.connection()) == []
+        assert await list_names(server.connection(host_key=pinned)) == []
+        assert await list_names(server.connection()) == []
 
 
 async def test_while_a_host_key_is_changed_both_may_be_pinned(ssh: Server, tmp_path: Path) -> None:
     both = f"# the new one\n{make_key(tmp_path / 'other')}\n\n{ssh.settings['host_key']} the old one\n"
-    assert await look(ssh.connection(host_key=both)) == []
+    assert await list_names(ssh.connection(host_key=both)) == []
     (tmp_path / "keys").write_text(both)
-    assert await look(ssh.connection(host_key=None, host_key_file=tmp_path / "keys")) == []
+    assert await list_names(ssh.connection(host_key=None, host_key_file=tmp_path / "keys")) == []
 
 
-async def test_what_the_machines_own_ssh_settings_trust_counts_for_nothing(
+async def test_users_own_ssh_configuration_is_ignored(
     ssh: Server, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     home = tmp_path / ".ssh"
@@ -107,9 +107,9 @@ async def test_what_the_machines_own_ssh_settings_trust_counts_for_nothing(
     (home / "config").write_text("Host *\n  StrictHostKeyChecking no\n  ProxyCommand false\n")
     (home / "id_ed25519").write_bytes((ssh.root.parent / "client").read_bytes())
     monkeypatch.setenv("HOME", str(tmp_path))
-    await refusal(ssh.connection(host_key=make_key(tmp_path / "other")), TransportUntrustedError)
-    await refusal(ssh.connection(key_file=tmp_path / "other"))
-    assert await look(ssh.connection()) == []
+    await refusal_message(ssh.connection(host_key=make_key(tmp_path / "other")), TransportUntrustedError)
+    await refusal_message(ssh.connection(key_file=tmp_path / "other"))
+    assert await list_names(ssh.connection()) == []
 
 
 # --- SSH logins -------------------------------------------------------------------------------------------------
@@ -117,18 +117,18 @@ async def test_what_the_machines_own_ssh_settings_trust_counts_for_nothing(
 
 async def test_a_key_the_server_does_not_know_is_refused(ssh: Server, tmp_path: Path) -> None:
     make_key(tmp_path / "stranger")
-    assert "user" in await refusal(ssh.connection(key_file=tmp_path / "stranger"))
+    assert "user" in await refusal_message(ssh.connection(key_file=tmp_path / "stranger"))
 
 
 async def test_a_wrong_password_for_ssh_is_refused(ssh: Server, tmp_path: Path) -> None:
-    await refusal(ssh.connection(key_file=None, password_file=secret(tmp_path, "wrong")))
+    await refusal_message(ssh.connection(key_file=None, password_file=write_secret(tmp_path, "wrong")))
 
 
 async def test_an_unknown_user_is_refused_like_a_known_one(ssh: Server) -> None:
-    await refusal(ssh.connection(user="nobody-of-that-name"))
+    await refusal_message(ssh.connection(user="nobody-of-that-name"))
 
 
-class PasswordsOnly(asyncssh.SSHServer):
+class PasswordServer(asyncssh.SSHServer):
     def begin_auth(self, username: str) -> bool:
         return True
 
@@ -139,7 +139,7 @@ class PasswordsOnly(asyncssh.SSHServer):
         return (username, password) == ("trust", PASSWORD)
 
 
-class QuestionsOnly(asyncssh.SSHServer):
+class KeyboardInteractiveServer(asyncssh.SSHServer):
     def begin_auth(self, username: str) -> bool:
         return True
 
@@ -154,15 +154,15 @@ class QuestionsOnly(asyncssh.SSHServer):
 
 
 @asynccontextmanager
-async def passwords(kind: type[asyncssh.SSHServer], folder: Path) -> AsyncIterator[dict[str, Any]]:
+async def password_server(kind: type[asyncssh.SSHServer], folder: Path) -> AsyncIterator[dict[str, Any]]:
     """Run an SSH server that accepts passwords. OpenSSH would need a real local account for that."""
     host_key = make_key(folder / "host")
 
-    def below(channel: Any) -> asyncssh.SFTPServer:
+    def create_sftp_server(channel: Any) -> asyncssh.SFTPServer:
         return asyncssh.SFTPServer(channel, chroot=str(folder).encode())
 
     async with asyncssh.listen(
-        "127.0.0.1", 0, server_factory=kind, server_host_keys=[folder / "host"], sftp_factory=below
+        "127.0.0.1", 0, server_factory=kind, server_host_keys=[folder / "host"], sftp_factory=create_sftp_server
     ) as server:
         yield {
             "transport": "sftp",
@@ -174,32 +174,35 @@ async def passwords(kind: type[asyncssh.SSHServer], folder: Path) -> AsyncIterat
         }
 
 
-@pytest.mark.parametrize("kind", [PasswordsOnly, QuestionsOnly])
-async def test_a_right_password_for_ssh_lets_in_whether_asked_for_or_sent(
+@pytest.mark.parametrize("kind", [PasswordServer, KeyboardInteractiveServer])
+async def test_ssh_password_works_for_password_and_keyboard_interactive_auth(
     kind: type[asyncssh.SSHServer], tmp_path: Path
 ) -> None:
-    async with passwords(kind, tmp_path) as said:
-        right = Connection.model_validate(said | {"password_file": secret(tmp_path, PASSWORD + "\n")})
-        assert "host" in await look(right)
-        secret(tmp_path, "wrong")
-        await refusal(right)
+    async with password_server(kind, tmp_path) as options:
+        right = Connection.model_validate(options | {"password_file": write_secret(tmp_path, PASSWORD + "\n")})
+        assert "host" in await list_names(right)
+        write_secret(tmp_path, "wrong")
+        await refusal_message(right)
 
 
 async def test_a_key_may_have_a_passphrase(ssh: Server, tmp_path: Path) -> None:
-    shown = make_key(tmp_path / "locked", phrase="canary-phrase")
+    public_key = make_key(tmp_path / "locked", phrase="canary-phrase")
     authorized = ssh.root.parent / "authorized"
-    authorized.write_text(authorized.read_text() + shown + "\n")
-    said: dict[str, Any] = {"key_file": tmp_path / "locked", "key_passphrase_file": secret(tmp_path, "canary-phrase")}
-    assert await look(ssh.connection(**said)) == []
+    authorized.write_text(authorized.read_text() + public_key + "\n")
+    options: dict[str, Any] = {
+        "key_file": tmp_path / "locked",
+        "key_passphrase_file": write_secret(tmp_path, "canary-phrase"),
+    }
+    assert await list_names(ssh.connection(**options)) == []
 
 
 @pytest.mark.parametrize("phrase", [None, "wrong", ""], ids=["none", "wrong", "empty"])
 def test_a_key_with_another_passphrase_is_refused_at_start(ssh: Server, tmp_path: Path, phrase: str | None) -> None:
     make_key(tmp_path / "locked", phrase="canary-phrase")
-    said: dict[str, Any] = {"key_passphrase_file": None if phrase is None else secret(tmp_path, phrase)}
-    with pytest.raises(ConfigurationError) as refused:
-        make_remote(ssh.connection(key_file=tmp_path / "locked", **said))
-    assert "canary" not in str(refused.value)
+    options: dict[str, Any] = {"key_passphrase_file": None if phrase is None else write_secret(tmp_path, phrase)}
+    with pytest.raises(ConfigurationError) as caught:
+        make_remote(ssh.connection(key_file=tmp_path / "locked", **options))
+    assert "canary" not in str(caught.value)
 
 
 async def test_a_secret_that_is_changed_is_used_from_the_next_connection_on(ssh: Server, tmp_path: Path) -> None:
@@ -236,9 +239,9 @@ def test_a_secret_file_of_sftp_that_cannot_be_used_is_refused_at_start(
     (tmp_path / "empty").write_text("")
     (tmp_path / "garbage").write_text("canary\nmore\n")
     files: dict[str, Any] = {key: value and tmp_path / value for key, value in said.items()}
-    with pytest.raises(ConfigurationError, match=word) as refused:
+    with pytest.raises(ConfigurationError, match=word) as caught:
         make_remote(ssh.connection(**files))
-    assert "canary" not in str(refused.value)
+    assert "canary" not in str(caught.value)
 
 
 @pytest.mark.parametrize(
@@ -258,40 +261,40 @@ def test_a_secret_file_of_ftps_that_cannot_be_used_is_refused_at_start(
 
 
 async def test_a_certificate_of_an_authority_we_do_not_know_is_refused(ftp: Server, tmp_path: Path) -> None:
-    stranger = make_authority(tmp_path / "other")
-    assert "ca_file" in await refusal(ftp.connection(ca_file=stranger.file), TransportUntrustedError)
+    other_authority = make_authority(tmp_path / "other")
+    assert "ca_file" in await refusal_message(ftp.connection(ca_file=other_authority.file), TransportUntrustedError)
 
 
-async def test_the_systems_authorities_do_not_vouch_for_a_private_server(ftp: Server) -> None:
-    await refusal(ftp.connection(ca_file=None), TransportUntrustedError)
+async def test_private_server_is_not_trusted_by_the_system_cas(ftp: Server) -> None:
+    await refusal_message(ftp.connection(ca_file=None), TransportUntrustedError)
 
 
 async def test_a_certificate_for_another_host_is_refused(tmp_path: Path) -> None:
     with ftps(tmp_path, names=(x509.DNSName("elsewhere.example"),)) as server:
-        await refusal(server.connection(), TransportUntrustedError)
+        await refusal_message(server.connection(), TransportUntrustedError)
 
 
-async def test_a_certificate_that_has_run_out_is_refused(tmp_path: Path) -> None:
+async def test_expired_certificate_is_refused(tmp_path: Path) -> None:
     with ftps(tmp_path, days=-1) as server:
-        assert "expired" in await refusal(server.connection(), TransportUntrustedError)
+        assert "expired" in await refusal_message(server.connection(), TransportUntrustedError)
 
 
-async def test_the_servers_own_certificate_may_be_what_is_trusted(ftp: Server, tmp_path: Path) -> None:
-    whole = (ftp.root.parent / "server.pem").read_text()
-    (tmp_path / "own.pem").write_text(whole[whole.index("-----BEGIN CERT") :])
-    assert await look(ftp.connection(ca_file=tmp_path / "own.pem")) == []
+async def test_servers_own_certificate_can_be_pinned(ftp: Server, tmp_path: Path) -> None:
+    pem = (ftp.root.parent / "server.pem").read_text()
+    (tmp_path / "own.pem").write_text(pem[pem.index("-----BEGIN CERT") :])
+    assert await list_names(ftp.connection(ca_file=tmp_path / "own.pem")) == []
 
 
-Talk = Callable[[asyncio.StreamReader, asyncio.StreamWriter], Awaitable[None]]
+ServerScript = Callable[[asyncio.StreamReader, asyncio.StreamWriter], Awaitable[None]]
 
 
 @asynccontextmanager
-async def pretending(talk: Talk, folder: Path) -> AsyncIterator[Connection]:
+async def fake_ftp_server(script: ServerScript, folder: Path) -> AsyncIterator[Connection]:
     """Run a scripted FTP server and yield a connection to it."""
     ended = asyncio.Event()
 
     async def serve(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
-        await talk(reader, writer)
+        await script(reader, writer)
         writer.close()
         await asyncio.wait([asyncio.ensure_future(writer.wait_closed())])
         ended.set()
@@ -302,30 +305,30 @@ async def pretending(talk: Talk, folder: Path) -> AsyncIterator[Connection]:
         host="127.0.0.1",
         port=server.sockets[0].getsockname()[1],
         user="trust",
-        password_file=secret(folder, PASSWORD),
+        password_file=write_secret(folder, PASSWORD),
     )
     await asyncio.wait_for(ended.wait(), TIMEOUT_SECONDS)
     server.close()
 
 
-async def test_a_server_without_tls_hears_neither_user_nor_password(tmp_path: Path) -> None:
-    heard: list[bytes] = []
+async def test_server_without_tls_receives_no_credentials(tmp_path: Path) -> None:
+    received: list[bytes] = []
 
     async def plain(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         writer.write(b"220 ready\r\n")
         while line := await reader.readline():
-            heard.append(line)
+            received.append(line)
             writer.write(b"500 what?\r\n")
 
-    async with pretending(plain, tmp_path) as connection:
-        await refusal(connection, TransportUntrustedError)
-    assert heard[:1] == [b"AUTH TLS\r\n"]
-    assert b"trust" not in b"".join(heard)
+    async with fake_ftp_server(plain, tmp_path) as connection:
+        await refusal_message(connection, TransportUntrustedError)
+    assert received[:1] == [b"AUTH TLS\r\n"]
+    assert b"trust" not in b"".join(received)
 
 
 async def test_a_real_server_without_tls_is_refused(tmp_path: Path) -> None:
     with ftps(tmp_path, without_tls=True) as server:
-        await refusal(server.connection(), TransportUntrustedError)
+        await refusal_message(server.connection(), TransportUntrustedError)
 
 
 # --- FTPS logins and servers ------------------------------------------------------------------------------------
@@ -335,12 +338,12 @@ async def test_a_real_server_without_tls_is_refused(tmp_path: Path) -> None:
 async def test_a_wrong_password_or_user_for_ftps_is_refused(
     ftp: Server, tmp_path: Path, user: str, password: str
 ) -> None:
-    await refusal(ftp.connection(user=user, password_file=secret(tmp_path, password)))
+    await refusal_message(ftp.connection(user=user, password_file=write_secret(tmp_path, password)))
 
 
 async def test_a_password_that_is_not_ascii_is_sent_as_utf_8(tmp_path: Path) -> None:
     with ftps(tmp_path, password="pâss wörd") as server:
-        assert await look(server.connection(password_file=secret(tmp_path, "pâss wörd\n"))) == []
+        assert await list_names(server.connection(password_file=write_secret(tmp_path, "pâss wörd\n"))) == []
 
 
 @pytest.mark.parametrize("tls_1_2", [True, False], ids=["tls-1.2", "tls-1.3"])
@@ -356,7 +359,7 @@ async def test_data_connections_resume_the_session_as_servers_demand(tmp_path: P
                 await session.put("In", "B.DAT", tmp_path / "B.DAT")
 
 
-async def test_a_server_that_cannot_list_for_machines_is_asked_name_by_name(tmp_path: Path) -> None:
+async def test_server_without_mlsd_is_queried_name_by_name(tmp_path: Path) -> None:
     with ftps(tmp_path / "plain", without_facts=True) as plain, ftps(tmp_path / "full") as full:
         listed = []
         for server in (plain, full):
@@ -367,14 +370,14 @@ async def test_a_server_that_cannot_list_for_machines_is_asked_name_by_name(tmp_
                 (server.root / "Out" / name).write_bytes(b"x" * size)
             (server.root / "Out" / "folder.DAT").mkdir()
             async with make_remote(connection).open() as session:
-                found = await session.entries("Out", lambda name: name.endswith(".DAT"))
-                assert [await session.find("Out", entry.name) for entry in found] == found
+                entries = await session.entries("Out", lambda name: name.endswith(".DAT"))
+                assert [await session.find("Out", entry.name) for entry in entries] == entries
                 assert await session.find("Out", "C.DAT") is None
-            listed.append(sorted((entry.name, entry.size) for entry in found))
+            listed.append(sorted((entry.name, entry.size) for entry in entries))
     assert listed == [[("A.DAT", 3), ("B.DAT", 0)]] * 2
 
 
-async def test_data_connections_that_end_as_soon_as_they_begin_are_no_failure(tmp_path: Path) -> None:
+async def test_empty_data_connections_are_not_an_error(tmp_path: Path) -> None:
     """An empty listing sometimes ends before the TLS handshake has finished, hence the many repetitions."""
     with ftps(tmp_path, without_facts=True) as server:
         async with make_remote(server.connection()).open() as session:
@@ -382,25 +385,25 @@ async def test_data_connections_that_end_as_soon_as_they_begin_are_no_failure(tm
                 assert await session.entries("Out", lambda name: True) == []
 
 
-async def test_a_login_that_may_not_write_is_told_so(ftp: Server, tmp_path: Path) -> None:
+async def test_upload_with_a_read_only_login_is_a_folder_error(ftp: Server, tmp_path: Path) -> None:
     (tmp_path / "A.DAT").write_bytes(b"x")
     async with make_remote(ftp.connection(user="reader")).open() as session:
         with pytest.raises(TransportFolderError, match="In"):
             await session.put("In", "A.DAT", tmp_path / "A.DAT")
 
 
-async def test_what_breaks_off_in_a_tls_handshake_is_no_reason_to_stay_away_long(tmp_path: Path) -> None:
-    async def rude(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+async def test_aborted_tls_handshake_is_retryable(tmp_path: Path) -> None:
+    async def abort_handshake(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         writer.write(b"220 ready\r\n")
         await reader.readline()
         writer.write(b"234 go on\r\n")
         await reader.read(100)
 
-    async with pretending(rude, tmp_path) as connection:
+    async with fake_ftp_server(abort_handshake, tmp_path) as connection:
         with pytest.raises(TransportUnavailableError):
-            await look(connection)
+            await list_names(connection)
 
 
-def test_no_tls_older_than_1_2_is_spoken(ftp: Server) -> None:
+def test_minimum_tls_version_is_1_2(ftp: Server) -> None:
     remote = make_remote(ftp.connection())
     assert remote._context().minimum_version == ssl.TLSVersion.TLSv1_2  # type: ignore[attr-defined]

@@ -18,7 +18,7 @@ from shared.messaging.memory import MemoryBroker
 from shared.messaging.message import Message
 
 
-class Paper(MemoryBroker):
+class FileBroker(MemoryBroker):
     """Appends each message to a file. A written line counts as published, even if the process then dies."""
 
     durable = True
@@ -33,7 +33,7 @@ class Paper(MemoryBroker):
 
 
 async def main(url: str, path: str) -> None:
-    broker = Paper(path)
+    broker = FileBroker(path)
     engine = make_engine(url, name="killed")
     work = UnitOfWorkFactory("console", engine, broker, FixedClock(datetime(2026, 3, 3, 12, tzinfo=LONDON)))
     runner = BulkRunner(work, BulkPlanner(work, limits=DeadLetterLimits(per_second=1000, in_flight=10_000)))

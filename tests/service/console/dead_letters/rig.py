@@ -39,7 +39,7 @@ VPD = "991"
 QUEUE = "people.records"
 FILE = "CS_991_CST_CSC_20260303_00000002.DAT"
 NOON = datetime(2026, 3, 3, 12, tzinfo=LONDON)
-OPEN = Selection(search=Search())
+ALL_OPEN = Selection(search=Search())
 """Selects every open dead letter."""
 
 
@@ -47,7 +47,7 @@ class KilledError(Exception):
     """Simulates the death of the process at this point."""
 
 
-class Post(MemoryBroker):
+class RecordingBroker(MemoryBroker):
     """A broker without consumers: messages stay in their queue until the test takes them."""
 
     durable = True
@@ -76,38 +76,40 @@ class Post(MemoryBroker):
     def take(self, queue: str) -> list[Message]:
         return self.queues.pop(queue, [])
 
-    def sent(self) -> list[Message]:
+    def sent_records(self) -> list[Message]:
         """Return the messages published to the records queue."""
-        return [one for one in self.published if one.routing_key == QUEUE]
+        return [message for message in self.published if message.routing_key == QUEUE]
 
 
-class Mortal(Outbox):
+class CrashingOutbox(Outbox):
     """An outbox that can simulate a crash just before or just after the commit."""
 
-    doom = ""
+    crash_at = ""
 
     async def add(self, connection: AsyncConnection, messages: Sequence[Message]) -> list[tuple[str, int]]:
         keys = await super().add(connection, messages)
-        self._die("before")
+        self._crash_if("before")
         return keys
 
     async def publish(self, keys: Sequence[tuple[str, int]], messages: Sequence[Message]) -> None:
-        self._die("after")
+        self._crash_if("after")
         await super().publish(keys, messages)
 
-    def _die(self, moment: str) -> None:
-        if self.doom == moment:
-            self.doom = ""
+    def _crash_if(self, point: str) -> None:
+        if self.crash_at == point:
+            self.crash_at = ""
             raise KilledError
 
 
 @dataclass
-class Owner:
+class FakeRecordService:
     """A fake service that applies records by version and publishes their line outcomes, as the real ones do."""
 
-    post: Post
-    refuses: Callable[[Mapping[str, str]], str] = lambda fields: "R103" if "!" in fields.get("last_name", "") else ""
-    held: dict[str, tuple[tuple[int, int], dict[str, str]]] = field(default_factory=dict)
+    broker: RecordingBroker
+    error_code_for: Callable[[Mapping[str, str]], str] = lambda fields: (
+        "R103" if "!" in fields.get("last_name", "") else ""
+    )
+    stored: dict[str, tuple[tuple[int, int], dict[str, str]]] = field(default_factory=dict)
     blocks: dict[tuple[str, int], Block] = field(default_factory=dict)
     applied: list[tuple[str, int]] = field(default_factory=list)
     """The (file, line) of each applied record, once for each time it was applied."""
@@ -115,47 +117,47 @@ class Owner:
     async def handle(self, messages: Sequence[Message]) -> None:
         for message in messages:
             fields = msgspec.json.decode(message.body, type=dict[str, str])
-            code = self.refuses(fields)
+            code = self.error_code_for(fields)
             if code and not self._block(message).get(message.line).fate.settled:
-                await self._give_up(message, code)
+                await self._dead_letter(message, code)
             else:
-                await self._tell(message, self._take(message, fields))
+                await self._publish_outcome(message, self._apply(message, fields))
 
-    def _take(self, message: Message, fields: dict[str, str]) -> Fate:
+    def _apply(self, message: Message, fields: dict[str, str]) -> Fate:
         version = (message.file_no, message.line)
         before = self._block(message).get(message.line).fate
         if before.settled:
             return before
-        old = self.held.get(fields["person_id"], ((0, 0), {}))[0]
+        old = self.stored.get(fields["person_id"], ((0, 0), {}))[0]
         if old > version:
             return Fate.SUPERSEDED
-        self.held[fields["person_id"]] = (version, fields)
+        self.stored[fields["person_id"]] = (version, fields)
         self.applied.append((message.file, message.line))
         return Fate.APPLIED
 
-    async def _give_up(self, message: Message, code: str) -> None:
-        await self._tell(message, Fate.DEAD_LETTERED)
+    async def _dead_letter(self, message: Message, code: str) -> None:
+        await self._publish_outcome(message, Fate.DEAD_LETTERED)
         letter = msgspec.structs.replace(
             message, exchange=DEAD, address=f"{QUEUE}.dead", code=code, reason="a column is wrong", queue=QUEUE
         )
-        await self.post.publish([letter])
+        await self.broker.publish([letter])
 
-    async def _tell(self, message: Message, fate: Fate) -> None:
-        said = self._block(message).decide(message.line, fate)
-        await self.post.publish([outcome(message.file, [said])])
+    async def _publish_outcome(self, message: Message, fate: Fate) -> None:
+        line_outcome = self._block(message).decide(message.line, fate)
+        await self.broker.publish([outcome_message(message.file, [line_outcome])])
 
     def _block(self, message: Message) -> Block:
         index = block_of(message.line)
         return self.blocks.setdefault((message.file, index), Block.empty(index))
 
 
-def outcome(file: str, fates: Sequence[LineFate]) -> Message:
+def outcome_message(file: str, line_outcomes: Sequence[LineFate]) -> Message:
     return Message(
         exchange=OUTCOMES,
         type="people.outcomes",
-        message_id=f"{file}-{fates}",
+        message_id=f"{file}-{line_outcomes}",
         vpd=VPD,
-        body=outcomes.encode_outcomes(outcomes.Outcomes.of(VPD, file, fates)),
+        body=outcomes.encode_outcomes(outcomes.Outcomes.of(VPD, file, line_outcomes)),
         file=file,
     )
 
@@ -173,18 +175,18 @@ class Replica:
     def operator(self, who: str = "ann") -> DeadLetterCommands:
         return DeadLetterCommands(self.work, who, self.schemas)
 
-    def dies(self, moment: str) -> None:
-        assert isinstance(self.work.outbox, Mortal)
-        self.work.outbox.doom = moment
+    def set_crash_point(self, point: str) -> None:
+        assert isinstance(self.work.outbox, CrashingOutbox)
+        self.work.outbox.crash_at = point
 
 
 @dataclass
-class Rig:
+class DeadLetterRig:
     """The database, the broker, the fake service and the console replicas."""
 
     engine: AsyncEngine
-    post: Post
-    owner: Owner
+    broker: RecordingBroker
+    owner: FakeRecordService
     clock: FixedClock
     replicas: list[Replica]
     limits: DeadLetterLimits
@@ -192,25 +194,25 @@ class Rig:
     """The database owner's URL. No other role can clear the audit tables."""
 
     @property
-    def one(self) -> Replica:
+    def first_replica(self) -> Replica:
         return self.replicas[0]
 
     @property
     def planner(self) -> BulkPlanner:
-        return self.one.planner
+        return self.first_replica.planner
 
-    async def letters(self, *names: str, first: int = 2, **more: Any) -> list[str]:
+    async def create_letters(self, *names: str, first: int = 2, **overrides: Any) -> list[str]:
         """Dead-letter one record for each last name, in which ``!`` is the error. Return the dead letters' IDs."""
-        made = [record(line, name, **more) for line, name in enumerate(names, first)]
-        await self.owner.handle(made)
+        messages = [record(line, name, **overrides) for line, name in enumerate(names, first)]
+        await self.owner.handle(messages)
         await self.deliver()
-        return [one.message_id for one in made]
+        return [message.message_id for message in messages]
 
     async def deliver(self, replica: int = 0) -> None:
         """Deliver messages until every queue is empty."""
-        while any(self.post.queues.values()):
-            for queue in list(self.post.queues):
-                messages = self.post.take(queue)
+        while any(self.broker.queues.values()):
+            for queue in list(self.broker.queues):
+                messages = self.broker.take(queue)
                 if queue.endswith(".dead-letters"):
                     await self.replicas[replica].handlers.on_dead_letters(messages)
                 elif queue == "console.outcomes":
@@ -218,16 +220,16 @@ class Rig:
                 elif queue == QUEUE:
                     await self.owner.handle(messages)
 
-    async def settle(self) -> None:
+    async def run_until_idle(self) -> None:
         """Run the bulk runners and deliver messages until nothing is left to do."""
-        while sum([await replica.runner.run() for replica in self.replicas]) or any(self.post.queues.values()):
+        while sum([await replica.runner.run() for replica in self.replicas]) or any(self.broker.queues.values()):
             await self.deliver()
 
     async def row(self, letter: str) -> store.AnyRow:
         async with self.engine.connect() as connection:
-            found = await store.find_letter(connection, VPD, letter)
-        assert found is not None
-        return found
+            letter_row = await store.find_letter(connection, VPD, letter)
+        assert letter_row is not None
+        return letter_row
 
     async def states(self) -> dict[str, str]:
         async with self.engine.connect() as connection:
@@ -236,14 +238,14 @@ class Rig:
 
     async def items(self, number: int) -> list[store.AnyRow]:
         async with self.engine.connect() as connection:
-            found = select(ITEMS).where(ITEMS.c.operation == number).order_by(ITEMS.c.place)
-            return list((await connection.execute(found)).all())
+            query = select(ITEMS).where(ITEMS.c.operation == number).order_by(ITEMS.c.place)
+            return list((await connection.execute(query)).all())
 
-    async def audit(self, **of: Any) -> list[dict[str, Any]]:
+    async def audit(self, **filters: Any) -> list[dict[str, Any]]:
         async with self.engine.connect() as connection:
-            return await audit.list_actions(connection, VPD, limit=1000, **of)
+            return await audit.list_actions(connection, VPD, limit=1000, **filters)
 
-    async def empty(self) -> None:
+    async def clear_tables(self) -> None:
         async with self.engine.begin() as connection:
             for table in (
                 "dead_letters",
@@ -254,10 +256,10 @@ class Rig:
                 "outbox",
             ):
                 await connection.execute(text(f"DELETE FROM console.{table}"))
-        await forget(self.admin)
+        await clear_audit_tables(self.admin)
 
 
-async def forget(database: str) -> None:
+async def clear_audit_tables(database: str) -> None:
     """Empty the tables that are append-only for the service."""
     engine = make_engine(database, name="test", pool=2)
     async with engine.begin() as connection:
@@ -266,7 +268,7 @@ async def forget(database: str) -> None:
 
 
 def record(
-    line: int, last_name: str, *, person_id: str = "", file: str = FILE, file_no: int = 2, **more: Any
+    line: int, last_name: str, *, person_id: str = "", file: str = FILE, file_no: int = 2, **overrides: Any
 ) -> Message:
     """Return a person record that is valid except perhaps for its last name."""
     fields = {
@@ -278,7 +280,7 @@ def record(
         "system_person_type": "EMP",
         "user_person_type": "Employee",
         "hire_date": "2026-03-01",
-        **more,
+        **overrides,
     }
     return Message(
         exchange="esr.records",
@@ -294,28 +296,28 @@ def record(
 
 
 @asynccontextmanager
-async def rigged(
+async def running_rig(
     database: str, passwords: Mapping[str, str], *, replicas: int = 1, limits: DeadLetterLimits | None = None
-) -> AsyncIterator[Rig]:
+) -> AsyncIterator[DeadLetterRig]:
     """Start replicas of ``console`` on a database that is emptied first."""
     config = BridgeConfig.model_validate({"trusts": [{"vpd": VPD}, {"vpd": "992"}]})
     engine = make_engine(as_role(database, "console", passwords["console"]), name="test", pool=4 * replicas + 4)
-    post, clock = Post(), FixedClock(NOON)
+    broker, clock = RecordingBroker(), FixedClock(NOON)
     limits = limits or DeadLetterLimits(per_second=1000)
-    made = []
+    consoles = []
     for _ in range(replicas):
-        work = UnitOfWorkFactory("console", engine, post, clock)
-        work.outbox = Mortal("console", engine, post)
+        work = UnitOfWorkFactory("console", engine, broker, clock)
+        work.outbox = CrashingOutbox("console", engine, broker)
         schemas = RecordValidator(config)
         planner = BulkPlanner(work, schemas, limits)
-        made.append(Replica(work, ConsoleHandlers(work, schemas), planner, BulkRunner(work, planner), schemas))
-    rig = Rig(engine, post, Owner(post), clock, made, limits, database)
+        consoles.append(Replica(work, ConsoleHandlers(work, schemas), planner, BulkRunner(work, planner), schemas))
+    rig = DeadLetterRig(engine, broker, FakeRecordService(broker), clock, consoles, limits, database)
     try:
-        await rig.empty()
+        await rig.clear_tables()
         yield rig
     finally:
         await engine.dispose()
 
 
-def watch_of(rig: Rig) -> AgeMonitor:
-    return AgeMonitor(rig.one.work, [VPD], rig.limits)
+def create_age_monitor(rig: DeadLetterRig) -> AgeMonitor:
+    return AgeMonitor(rig.first_replica.work, [VPD], rig.limits)

@@ -7,28 +7,30 @@ from services.console import attention
 from services.console.dead_letters.search import Search, Selection
 from shared.config import TrustConfig
 from shared.contracts.issues import IssueKind
-from tests.service.console.dead_letters.rig import NOON, OPEN, VPD, Rig, rigged
+from tests.service.console.dead_letters.rig import ALL_OPEN, NOON, VPD, DeadLetterRig, running_rig
 
 
-async def told(rig: Rig) -> set[tuple[IssueKind, int, str]]:
+async def list_issues(rig: DeadLetterRig) -> set[tuple[IssueKind, int, str]]:
     async with rig.engine.connect() as connection:
-        found = await attention.list_issues(connection, [TrustConfig(vpd=VPD), TrustConfig(vpd="992")], rig.clock.now())
-    assert {one.vpd for one in found} == {VPD}
-    assert [one.since for one in found if one.what is IssueKind.DEAD_LETTERS] == [NOON]
-    return {(one.what, one.number, one.code) for one in found}
+        issues = await attention.list_issues(
+            connection, [TrustConfig(vpd=VPD), TrustConfig(vpd="992")], rig.clock.now()
+        )
+    assert {issue.vpd for issue in issues} == {VPD}
+    assert [issue.since for issue in issues if issue.what is IssueKind.DEAD_LETTERS] == [NOON]
+    return {(issue.what, issue.number, issue.code) for issue in issues}
 
 
-async def test_open_letters_need_somebody_unless_they_are_held_on_purpose_and_so_does_a_plan_for_two(
+async def test_open_letters_not_on_hold_and_unapproved_plans_need_attention(
     module_database: str, passwords: Mapping[str, str]
 ) -> None:
-    async with rigged(module_database, passwords) as rig:
-        letters = await rig.letters(*["A!"] * 11)
+    async with running_rig(module_database, passwords) as rig:
+        letters = await rig.create_letters(*["A!"] * 11)
         held = Selection(ids=tuple(letters[:4]), search=Search())
-        await rig.one.operator().hold(VPD, held, NOON + timedelta(hours=1), "the trust looks for the value")
-        assert await told(rig) == {(IssueKind.DEAD_LETTERS, 7, "")}
+        await rig.first_replica.operator().hold(VPD, held, NOON + timedelta(hours=1), "the trust looks for the value")
+        assert await list_issues(rig) == {(IssueKind.DEAD_LETTERS, 7, "")}
         rig.clock.set(NOON + timedelta(hours=2))
-        await rig.planner.plan(VPD, "discard", OPEN, "ann", "an old test file")
-        assert {(what, number) for what, number, _ in await told(rig)} == {
+        await rig.planner.plan(VPD, "discard", ALL_OPEN, "ann", "an old test file")
+        assert {(kind, number) for kind, number, _ in await list_issues(rig)} == {
             (IssueKind.DEAD_LETTERS, 11),
             (IssueKind.REPLAYS, 1),
         }

@@ -20,16 +20,26 @@ from services.console.domain import DeadLetterError
 from shared.accounting import Fate, LineFate
 from shared.esr.faults import RecordCode
 from shared.messaging.message import Message, derived_id
-from tests.service.console.dead_letters.rig import FILE, NOON, QUEUE, VPD, KilledError, Rig, outcome, record, rigged
+from tests.service.console.dead_letters.rig import (
+    FILE,
+    NOON,
+    QUEUE,
+    VPD,
+    DeadLetterRig,
+    KilledError,
+    outcome_message,
+    record,
+    running_rig,
+)
 
 
 @pytest.fixture
-async def rig(module_database: str, passwords: Mapping[str, str]) -> AsyncIterator[Rig]:
-    async with rigged(module_database, passwords) as made:
-        yield made
+async def rig(module_database: str, passwords: Mapping[str, str]) -> AsyncIterator[DeadLetterRig]:
+    async with running_rig(module_database, passwords) as new_rig:
+        yield new_rig
 
 
-async def told(rig: Rig, letter: str) -> tuple[str, str]:
+async def state_and_outcome(rig: DeadLetterRig, letter: str) -> tuple[str, str]:
     row = await rig.row(letter)
     return row.state, row.outcome
 
@@ -41,8 +51,8 @@ def fields(message: Message) -> dict[str, str]:
 # --- storage ---
 
 
-async def test_a_letter_tells_what_whose_where_why_and_how_often_and_its_staff_number_is_not_in_it(rig: Rig) -> None:
-    [letter] = await rig.letters("Samp!e", person_id="9000123")
+async def test_letter_summary_has_its_details_but_no_plain_staff_number(rig: DeadLetterRig) -> None:
+    [letter] = await rig.create_letters("Samp!e", person_id="9000123")
     row = await rig.row(letter)
     shown = actions.to_summary(row)
     assert (shown["file"], shown["line"], shown["type"], shown["queue"]) == (FILE, 2, "person.upsert", QUEUE)
@@ -54,8 +64,8 @@ async def test_a_letter_tells_what_whose_where_why_and_how_often_and_its_staff_n
     assert len(row.staff) == 2  # person ID and employee number
 
 
-async def test_letters_of_a_batch_are_kept_as_if_they_had_come_one_by_one_also_one_that_is_in_it_twice(
-    rig: Rig,
+async def test_batch_with_duplicates_is_stored_as_if_received_one_by_one(
+    rig: DeadLetterRig,
 ) -> None:
     batch = [msgspec.structs.replace(record(line, "A!"), code="R103", queue=QUEUE) for line in range(2, 40)]
     async with rig.engine.begin() as connection:
@@ -67,7 +77,7 @@ async def test_letters_of_a_batch_are_kept_as_if_they_had_come_one_by_one_also_o
         assert await store_letters(connection, [once_more, late, failed], NOON) == [(VPD, batch[1].message_id)]
         twice = [msgspec.structs.replace(batch[2], replay=1, code=code) for code in ("R902", "R101")]
         assert await store_letters(connection, twice, NOON) == [(VPD, batch[2].message_id)]
-    rows = {row.line: row for row in [await rig.row(one.message_id) for one in batch]}
+    rows = {row.line: row for row in [await rig.row(message.message_id) for message in batch]}
     assert (rows[2].state, rows[2].failures) == ("replayed", 1)
     assert (rows[3].state, rows[3].failures, rows[3].code) == ("open", 2, "R101")
     assert (rows[4].failures, rows[4].code) == (2, "R902"), "what was said first, as if they had come one by one"
@@ -75,57 +85,59 @@ async def test_letters_of_a_batch_are_kept_as_if_they_had_come_one_by_one_also_o
     assert len({tuple(row.staff) for row in rows.values()}) == len(batch)
 
 
-async def test_an_event_that_two_services_gave_up_is_kept_replayed_and_failed_for_each_by_itself(rig: Rig) -> None:
+async def test_event_dead_lettered_by_two_services_is_tracked_per_service(rig: DeadLetterRig) -> None:
     event = Message(exchange="", type="people.EmployeeHired", message_id="e1", vpd=VPD, body=b"{}", code="UNEXPECTED")
-    one, other = (msgspec.structs.replace(event, queue=queue) for queue in ("outbound.events", "competency.events"))
+    first, other = (msgspec.structs.replace(event, queue=queue) for queue in ("outbound.events", "competency.events"))
     async with rig.engine.begin() as connection:
-        await store_letters(connection, [one, other, msgspec.structs.replace(other)], NOON)
+        await store_letters(connection, [first, other, msgspec.structs.replace(other)], NOON)
     second = derived_id("e1", other.queue)
     assert await rig.states() == {"e1": "open", second: "open"}
     for letter in await rig.states():
-        await rig.one.operator().replay(VPD, letter, "mended")
-    assert [len(rig.post.take(queue)) for queue in (one.queue, other.queue)] == [1, 1]
+        await rig.first_replica.operator().replay(VPD, letter, "mended")
+    assert [len(rig.broker.take(queue)) for queue in (first.queue, other.queue)] == [1, 1]
     async with rig.engine.begin() as connection:
         await store_letters(connection, [msgspec.structs.replace(other, replay=1)], NOON)
     assert await rig.states() == {"e1": "replayed", second: "open"}
 
 
-async def test_a_letter_is_found_by_its_staff_number_with_or_without_the_trust_before_it(rig: Rig) -> None:
-    letters = await rig.letters("A!", "B!", "C!")
+async def test_letter_is_found_by_staff_number_with_or_without_the_vpd(rig: DeadLetterRig) -> None:
+    letters = await rig.create_letters("A!", "B!", "C!")
     async with rig.engine.connect() as connection:
         for number in ("9000003", " 9000003 ", "991-9000003", "E3", "e3"):
-            found = await list_page(connection, VPD, Search(staff=number), NOON)
-            assert [one.id for one in found] == [letters[1]]
+            matches = await list_page(connection, VPD, Search(staff=number), NOON)
+            assert [entry.id for entry in matches] == [letters[1]]
         assert await list_page(connection, VPD, Search(staff="900000"), NOON) == []
         assert await list_page(connection, "992", Search(staff="9000003"), NOON) == []
 
 
-async def test_the_same_number_has_another_hash_in_another_trust(rig: Rig) -> None:
-    mine, theirs = record(2, "A"), msgspec.structs.replace(record(2, "A"), vpd="992")
+async def test_the_same_number_has_another_hash_in_another_trust(rig: DeadLetterRig) -> None:
+    own, other = record(2, "A"), msgspec.structs.replace(record(2, "A"), vpd="992")
     async with rig.engine.begin() as connection:
-        for one in (mine, theirs):
-            await store_letters(connection, [msgspec.structs.replace(one, code="R103", queue=QUEUE)], NOON)
+        for message in (own, other):
+            await store_letters(connection, [msgspec.structs.replace(message, code="R103", queue=QUEUE)], NOON)
         rows = (await connection.execute(text("SELECT staff FROM console.dead_letters"))).scalars().all()
     assert not set(rows[0]) & set(rows[1])
 
 
-async def test_letters_are_grouped_by_cause_and_not_by_the_text_of_their_reason(rig: Rig) -> None:
-    await rig.letters("A!", "B!")
-    odd = msgspec.structs.replace(record(9, "C"), code="R103", queue=QUEUE, reason="another text", message_id="odd")
+async def test_letters_are_grouped_by_cause_and_not_by_the_text_of_their_reason(rig: DeadLetterRig) -> None:
+    await rig.create_letters("A!", "B!")
+    reworded = msgspec.structs.replace(
+        record(9, "C"), code="R103", queue=QUEUE, reason="another text", message_id="odd"
+    )
     other = msgspec.structs.replace(record(10, "D"), code="R101", queue=QUEUE, message_id="other")
     async with rig.engine.begin() as connection:
-        await store_letters(connection, [odd], NOON)
+        await store_letters(connection, [reworded], NOON)
         await store_letters(connection, [other], NOON)
-        found = await list_groups_by_cause(connection, VPD)
-    assert [(one["cause"], one["letters"]) for one in found] == [
+        matches = await list_groups_by_cause(connection, VPD)
+    assert [(entry["cause"], entry["letters"]) for entry in matches] == [
         (f"R103:{QUEUE}:person.upsert", 3),
         (f"R101:{QUEUE}:person.upsert", 1),
     ]
-    assert all(one["meaning"] and one["advice"] for one in found)
+    assert all(entry["meaning"] and entry["advice"] for entry in matches)
 
 
-async def test_pages_by_keyset_bring_each_letter_once(rig: Rig) -> None:
-    letters = await rig.letters(*["A!"] * 7)
+async def test_keyset_pagination_returns_each_letter_once(rig: DeadLetterRig) -> None:
+    letters = await rig.create_letters(*["A!"] * 7)
     async with rig.engine.connect() as connection:
         seen: list[str] = []
         while rows := await list_page(connection, VPD, Search(), NOON, after=seen[-1] if seen else "", limit=3):
@@ -135,11 +147,11 @@ async def test_pages_by_keyset_bring_each_letter_once(rig: Rig) -> None:
             await list_page(connection, VPD, Search(), NOON, after="nowhere")
 
 
-async def test_a_letter_that_an_earlier_release_stored_is_described_later(rig: Rig) -> None:
-    [letter] = await rig.letters("A!")
+async def test_letter_from_an_earlier_release_is_backfilled(rig: DeadLetterRig) -> None:
+    [letter] = await rig.create_letters("A!")
     async with rig.engine.begin() as connection:
         await connection.execute(text("UPDATE console.dead_letters SET cause = '', staff = '{}', subject = ''"))
-    assert (await rig.one.handlers.backfill(), await rig.one.handlers.backfill()) == (1, 0)
+    assert (await rig.first_replica.handlers.backfill(), await rig.first_replica.handlers.backfill()) == (1, 0)
     row = await rig.row(letter)
     assert (row.cause, len(row.staff), bool(row.subject)) == (f"R103:{QUEUE}:person.upsert", 2, True)
 
@@ -147,31 +159,31 @@ async def test_a_letter_that_an_earlier_release_stored_is_described_later(rig: R
 # --- defects reported in other products ---
 
 
-async def test_a_replayed_letter_is_called_sent_and_only_its_line_makes_it_resolved(rig: Rig) -> None:
+async def test_replayed_letter_is_resolved_only_by_its_line_outcome(rig: DeadLetterRig) -> None:
     """Another product reported an edited retry as processed when it had only been sent."""
-    [letter] = await rig.letters("A!")
-    await rig.one.operator().edit(VPD, letter, {"last_name": "A"}, "typing error")
-    await rig.one.operator().replay(VPD, letter, "mended")
-    assert await told(rig, letter) == ("replayed", "")
+    [letter] = await rig.create_letters("A!")
+    await rig.first_replica.operator().edit(VPD, letter, {"last_name": "A"}, "typing error")
+    await rig.first_replica.operator().replay(VPD, letter, "mended")
+    assert await state_and_outcome(rig, letter) == ("replayed", "")
     await rig.deliver()
-    assert await told(rig, letter) == ("resolved", "applied")
+    assert await state_and_outcome(rig, letter) == ("resolved", "applied")
     row = await rig.row(letter)
     assert row.closed_at == NOON
 
 
-async def test_a_second_edit_counts_and_both_are_kept_with_the_original(rig: Rig) -> None:
+async def test_a_second_edit_counts_and_both_are_kept_with_the_original(rig: DeadLetterRig) -> None:
     """Another product silently ignored a second edit and kept no edit history."""
-    [letter] = await rig.letters("A!")
-    await rig.one.operator("ann").edit(VPD, letter, {"last_name": "B!"}, "first try")
-    await rig.one.operator("bob").edit(VPD, letter, {"last_name": "C", "title": "Dr"}, "second try")
-    await rig.one.operator("bob").replay(VPD, letter, "mended")
+    [letter] = await rig.create_letters("A!")
+    await rig.first_replica.operator("ann").edit(VPD, letter, {"last_name": "B!"}, "first try")
+    await rig.first_replica.operator("bob").edit(VPD, letter, {"last_name": "C", "title": "Dr"}, "second try")
+    await rig.first_replica.operator("bob").replay(VPD, letter, "mended")
     await rig.deliver()
-    assert fields(rig.post.sent()[-1])["last_name"] == "C"
+    assert fields(rig.broker.sent_records()[-1])["last_name"] == "C"
     row = await rig.row(letter)
     async with rig.engine.connect() as connection:
         edits = await store.list_edits(connection, VPD, letter)
     shown = to_edit_history(row, edits, reveal=True)
-    assert [(one["who"], one["why"], one["changes"]) for one in shown] == [
+    assert [(entry["who"], entry["why"], entry["changes"]) for entry in shown] == [
         ("ann", "first try", [{"column": "last_name", "before": "A!", "after": "B!"}]),
         (
             "bob",
@@ -187,46 +199,48 @@ async def test_a_second_edit_counts_and_both_are_kept_with_the_original(rig: Rig
     assert "A!" not in str(masked)
 
 
-async def test_of_edited_and_original_one_is_sent_and_only_once(rig: Rig) -> None:
+async def test_only_the_edited_version_is_sent_and_only_once(rig: DeadLetterRig) -> None:
     """Another product sent both."""
-    [letter] = await rig.letters("A!")
-    await rig.one.operator().edit_and_replay(VPD, letter, {"last_name": "B"}, "mended")
+    [letter] = await rig.create_letters("A!")
+    await rig.first_replica.operator().edit_and_replay(VPD, letter, {"last_name": "B"}, "mended")
     await rig.deliver()
-    sent = rig.post.sent()
-    assert [(fields(one)["last_name"], one.message_id, one.replay, one.line) for one in sent] == [("B", letter, 1, 2)]
+    sent = rig.broker.sent_records()
+    assert [(fields(message)["last_name"], message.message_id, message.replay, message.line) for message in sent] == [
+        ("B", letter, 1, 2)
+    ]
     assert rig.owner.applied == [(FILE, 2)]
 
 
-async def test_an_edited_letter_that_succeeds_is_closed_by_itself_with_its_outcome(rig: Rig) -> None:
+async def test_an_edited_letter_that_succeeds_is_closed_by_itself_with_its_outcome(rig: DeadLetterRig) -> None:
     """Another product gave no feedback after an edited retry."""
-    [letter] = await rig.letters("A!", person_id="1")
-    rig.owner.held["1"] = ((3, 5), {})  # a newer record was applied meanwhile
-    await rig.one.operator().edit_and_replay(VPD, letter, {"last_name": "B"}, "mended")
+    [letter] = await rig.create_letters("A!", person_id="1")
+    rig.owner.stored["1"] = ((3, 5), {})  # a newer record was applied meanwhile
+    await rig.first_replica.operator().edit_and_replay(VPD, letter, {"last_name": "B"}, "mended")
     await rig.deliver()
-    assert await told(rig, letter) == ("resolved", "superseded")
-    assert rig.owner.held["1"] == ((3, 5), {})
+    assert await state_and_outcome(rig, letter) == ("resolved", "superseded")
+    assert rig.owner.stored["1"] == ((3, 5), {})
 
 
-async def test_of_two_people_who_replay_at_once_one_is_told_it_is_done_already(rig: Rig) -> None:
-    [letter] = await rig.letters("A!")
-    both = [rig.one.operator(who).replay(VPD, letter, "mended") for who in ("ann", "bob")]
-    ends = await asyncio.gather(*both, return_exceptions=True)
-    assert sorted(type(end).__name__ for end in ends) == ["DeadLetterError", "NoneType"]
-    assert len(rig.post.sent()) == 1
+async def test_second_of_two_concurrent_replays_is_refused(rig: DeadLetterRig) -> None:
+    [letter] = await rig.create_letters("A!")
+    both = [rig.first_replica.operator(who).replay(VPD, letter, "mended") for who in ("ann", "bob")]
+    results = await asyncio.gather(*both, return_exceptions=True)
+    assert sorted(type(result).__name__ for result in results) == ["DeadLetterError", "NoneType"]
+    assert len(rig.broker.sent_records()) == 1
     assert len(await rig.audit(letter=letter)) == 1
 
 
-async def test_an_edit_of_what_somebody_else_has_edited_since_is_refused(rig: Rig) -> None:
-    [letter] = await rig.letters("A!")
-    await rig.one.operator("ann").edit(VPD, letter, {"last_name": "B"}, "first", expected=0)
+async def test_stale_edit_is_refused(rig: DeadLetterRig) -> None:
+    [letter] = await rig.create_letters("A!")
+    await rig.first_replica.operator("ann").edit(VPD, letter, {"last_name": "B"}, "first", expected=0)
     with pytest.raises(DeadLetterError, match="has been edited since you viewed it"):
-        await rig.one.operator("bob").edit(VPD, letter, {"last_name": "C"}, "second", expected=0)
+        await rig.first_replica.operator("bob").edit(VPD, letter, {"last_name": "C"}, "second", expected=0)
 
 
-async def test_a_record_that_fails_again_comes_back_open_with_its_new_code_and_is_counted(rig: Rig) -> None:
-    [letter] = await rig.letters("A!")
-    rig.owner.refuses = lambda fields: "R902"
-    await rig.one.operator().replay(VPD, letter, "try again")
+async def test_a_record_that_fails_again_comes_back_open_with_its_new_code_and_is_counted(rig: DeadLetterRig) -> None:
+    [letter] = await rig.create_letters("A!")
+    rig.owner.error_code_for = lambda fields: "R902"
+    await rig.first_replica.operator().replay(VPD, letter, "try again")
     await rig.deliver()
     row = await rig.row(letter)
     assert (row.state, row.code, row.failures, row.replay) == ("open", "R902", 2, 1)
@@ -237,27 +251,29 @@ async def test_a_record_that_fails_again_comes_back_open_with_its_new_code_and_i
 # --- validation before sending ---
 
 
-async def test_an_edit_that_makes_something_wrong_is_refused_and_names_columns_not_values(rig: Rig) -> None:
-    [letter] = await rig.letters("A!")
+async def test_invalid_edit_is_refused_without_quoting_the_value(rig: DeadLetterRig) -> None:
+    [letter] = await rig.create_letters("A!")
     for changes, code in (({"hire_date": "3 March"}, "R103"), ({"no_such": "x"}, "R108"), ({"last_name": ""}, "R101")):
         with pytest.raises(DeadLetterError) as refused:
-            await rig.one.operator().edit(VPD, letter, changes, "a slip")
+            await rig.first_replica.operator().edit(VPD, letter, changes, "a slip")
         assert code in str(refused.value)
         assert "3 March" not in str(refused.value)
     assert (await rig.row(letter)).edits == 0
 
 
-async def test_edit_and_replay_sends_nothing_and_keeps_nothing_while_a_fault_is_left(rig: Rig) -> None:
-    [letter] = await rig.letters("A!", hire_date="31 February")
+async def test_edit_and_replay_does_nothing_while_an_error_remains(rig: DeadLetterRig) -> None:
+    [letter] = await rig.create_letters("A!", hire_date="31 February")
     with pytest.raises(
         DeadLetterError, match=r"was not sent: R103: hire_date .* date. Correct the date, .* YYYY-MM-DD"
     ):
-        await rig.one.operator().edit_and_replay(VPD, letter, {"last_name": "A"}, "half mended")
-    assert rig.post.sent() == []
+        await rig.first_replica.operator().edit_and_replay(VPD, letter, {"last_name": "A"}, "half mended")
+    assert rig.broker.sent_records() == []
     row = await rig.row(letter)
     assert (row.state, row.edits) == ("open", 0)
     assert await rig.audit() == []
-    await rig.one.operator().edit_and_replay(VPD, letter, {"last_name": "A", "hire_date": "2026-02-28"}, "mended")
+    await rig.first_replica.operator().edit_and_replay(
+        VPD, letter, {"last_name": "A", "hire_date": "2026-02-28"}, "mended"
+    )
     await rig.deliver()
     assert (await rig.row(letter)).state == "resolved"
 
@@ -265,9 +281,9 @@ async def test_edit_and_replay_sends_nothing_and_keeps_nothing_while_a_fault_is_
 # --- closing, holding, assigning --------------------------------------------------------------------------------
 
 
-async def test_a_discard_is_undone_with_a_reason_and_the_letter_can_be_replayed(rig: Rig) -> None:
-    [letter] = await rig.letters("A!")
-    operator = rig.one.operator()
+async def test_a_discard_is_undone_with_a_reason_and_the_letter_can_be_replayed(rig: DeadLetterRig) -> None:
+    [letter] = await rig.create_letters("A!")
+    operator = rig.first_replica.operator()
     with pytest.raises(DeadLetterError, match="a reason is required"):
         await operator.discard(VPD, letter, "  ")
     await operator.discard(VPD, letter, "not ours")
@@ -277,7 +293,7 @@ async def test_a_discard_is_undone_with_a_reason_and_the_letter_can_be_replayed(
     with pytest.raises(DeadLetterError, match=r"is open\. Only discarded dead letters can be reopened"):
         await operator.undo(VPD, letter, "again")
     await operator.edit_and_replay(VPD, letter, {"last_name": "A"}, "mended")
-    assert [(one["action"], one["before"], one["after"]) for one in await rig.audit()] == [
+    assert [(entry["action"], entry["before"], entry["after"]) for entry in await rig.audit()] == [
         ("discard", {"state": "open"}, {"state": "discarded"}),
         ("undo", {"state": "discarded"}, {"state": "open"}),
         ("edit", {"edits": 0}, {"edits": 1}),
@@ -285,38 +301,40 @@ async def test_a_discard_is_undone_with_a_reason_and_the_letter_can_be_replayed(
     ]
 
 
-async def test_a_held_letter_is_not_replayed_before_its_moment(rig: Rig) -> None:
-    [letter] = await rig.letters("A!")
-    await rig.one.operator().hold(VPD, Selection(ids=(letter,)), NOON + timedelta(days=1), "the ward will ring")
+async def test_held_letter_is_not_replayed_until_the_hold_ends(rig: DeadLetterRig) -> None:
+    [letter] = await rig.create_letters("A!")
+    await rig.first_replica.operator().hold(
+        VPD, Selection(ids=(letter,)), NOON + timedelta(days=1), "the ward will ring"
+    )
     with pytest.raises(DeadLetterError, match="is on hold until"):
-        await rig.one.operator().replay(VPD, letter, "mended")
+        await rig.first_replica.operator().replay(VPD, letter, "mended")
     rig.clock.set(NOON + timedelta(days=2))
-    await rig.one.operator().replay(VPD, letter, "mended")
+    await rig.first_replica.operator().replay(VPD, letter, "mended")
 
 
-async def test_all_that_match_are_assigned_linked_and_noted_and_each_has_it_in_its_history(rig: Rig) -> None:
-    letters = await rig.letters(*["A!"] * 1_203)
-    operator, chosen = rig.one.operator(), Selection(search=Search(code="R103"))
-    assert await operator.assign(VPD, chosen, "bob", "his ward") == 1_203
+async def test_bulk_assign_link_and_note_are_audited_for_each_letter(rig: DeadLetterRig) -> None:
+    letters = await rig.create_letters(*["A!"] * 1_203)
+    operator, selection = rig.first_replica.operator(), Selection(search=Search(code="R103"))
+    assert await operator.assign(VPD, selection, "bob", "his ward") == 1_203
     assert await operator.link(VPD, Selection(ids=tuple(letters[:2])), "INC-77", "same cause") == 2
     assert await operator.note(VPD, Selection(ids=(letters[0],)), "asked the ward") == 1
     row = await rig.row(letters[0])
     assert (row.assignee, row.ticket) == ("bob", "INC-77")
-    assert [(one["action"], one["why"], one["after"]) for one in await rig.audit(letter=letters[0])] == [
+    assert [(entry["action"], entry["why"], entry["after"]) for entry in await rig.audit(letter=letters[0])] == [
         ("assign", "his ward", {"assignee": "bob"}),
         ("link", "same cause", {"ticket": "INC-77"}),
         ("note", "asked the ward", {}),
     ]
     async with rig.engine.connect() as connection:
-        mine = await list_page(connection, VPD, Search(assignee="bob", ticket="INC-77"), NOON)
-    assert [one.id for one in mine] == letters[:2]
+        assigned = await list_page(connection, VPD, Search(assignee="bob", ticket="INC-77"), NOON)
+    assert [entry.id for entry in assigned] == letters[:2]
     with pytest.raises(DeadLetterError, match="dead letter not found in trust"):
         await operator.assign(VPD, Selection(search=Search(code="R999")), "bob", "none")
 
 
-async def test_what_was_written_down_can_be_neither_changed_nor_deleted(rig: Rig) -> None:
-    [letter] = await rig.letters("A!")
-    await rig.one.operator().edit(VPD, letter, {"last_name": "B"}, "typing error")
+async def test_audit_rows_can_be_neither_changed_nor_deleted(rig: DeadLetterRig) -> None:
+    [letter] = await rig.create_letters("A!")
+    await rig.first_replica.operator().edit(VPD, letter, {"last_name": "B"}, "typing error")
     for table in ("actions", "edits"):
         with pytest.raises(DBAPIError, match="what was written down is not changed"):
             await _execute(rig, f"UPDATE console.{table} SET who = 'nobody'")
@@ -326,7 +344,7 @@ async def test_what_was_written_down_can_be_neither_changed_nor_deleted(rig: Rig
             await _execute(rig, f"TRUNCATE console.{table}")
 
 
-async def _execute(rig: Rig, statement: str) -> None:
+async def _execute(rig: DeadLetterRig, statement: str) -> None:
     async with rig.engine.begin() as connection:
         await connection.execute(text(statement))
 
@@ -334,67 +352,65 @@ async def _execute(rig: Rig, statement: str) -> None:
 # --- late, duplicate and out-of-order messages ---
 
 
-async def test_an_open_letter_whose_line_is_settled_after_all_is_closed_by_itself(rig: Rig) -> None:
-    [letter] = await rig.letters("A!")
-    await rig.post.publish([outcome(FILE, [LineFate(2, Fate.APPLIED, 2)])])
+async def test_open_letter_is_resolved_when_its_line_is_applied(rig: DeadLetterRig) -> None:
+    [letter] = await rig.create_letters("A!")
+    await rig.broker.publish([outcome_message(FILE, [LineFate(2, Fate.APPLIED, 2)])])
     await rig.deliver()
-    assert await told(rig, letter) == ("resolved", "applied")
+    assert await state_and_outcome(rig, letter) == ("resolved", "applied")
 
 
-async def test_an_old_word_that_a_line_is_parked_closes_no_letter_that_was_replayed_since(rig: Rig) -> None:
-    [letter] = await rig.letters("A!")
-    await rig.post.publish([outcome(FILE, [LineFate(2, Fate.DEAD_LETTERED, 2)])])
+async def test_stale_parked_outcome_does_not_resolve_a_replayed_letter(rig: DeadLetterRig) -> None:
+    [letter] = await rig.create_letters("A!")
+    await rig.broker.publish([outcome_message(FILE, [LineFate(2, Fate.DEAD_LETTERED, 2)])])
     await rig.deliver()
-    await rig.one.operator().replay(VPD, letter, "try")
-    rig.post.take(QUEUE)
-    await rig.post.publish([outcome(FILE, [LineFate(2, Fate.PARKED_PERSON_UNKNOWN, 1)])])
+    await rig.first_replica.operator().replay(VPD, letter, "try")
+    rig.broker.take(QUEUE)
+    await rig.broker.publish([outcome_message(FILE, [LineFate(2, Fate.PARKED_PERSON_UNKNOWN, 1)])])
     await rig.deliver()
-    assert await told(rig, letter) == ("replayed", "")
-    await rig.post.publish([outcome(FILE, [LineFate(2, Fate.PARKED_PERSON_UNKNOWN, 3)])])
+    assert await state_and_outcome(rig, letter) == ("replayed", "")
+    await rig.broker.publish([outcome_message(FILE, [LineFate(2, Fate.PARKED_PERSON_UNKNOWN, 3)])])
     await rig.deliver()
-    assert await told(rig, letter) == ("resolved", "parked")
+    assert await state_and_outcome(rig, letter) == ("resolved", "parked")
 
 
-async def test_what_was_parked_after_a_replay_and_fails_when_it_is_taken_up_opens_again(rig: Rig) -> None:
-    [letter] = await rig.letters("A!")
-    await rig.one.operator().replay(VPD, letter, "try")
-    [sent] = rig.post.take(QUEUE)
-    await rig.post.publish([outcome(FILE, [LineFate(2, Fate.PARKED_PERSON_UNKNOWN, 3)])])
+async def test_letter_parked_after_a_replay_reopens_if_it_then_fails(rig: DeadLetterRig) -> None:
+    [letter] = await rig.create_letters("A!")
+    await rig.first_replica.operator().replay(VPD, letter, "try")
+    [sent] = rig.broker.take(QUEUE)
+    await rig.broker.publish([outcome_message(FILE, [LineFate(2, Fate.PARKED_PERSON_UNKNOWN, 3)])])
     await rig.deliver()
     await rig.owner.handle([sent])
     await rig.deliver()
-    assert await told(rig, letter) == ("open", "")
+    assert await state_and_outcome(rig, letter) == ("open", "")
 
 
-async def test_a_letter_that_is_delivered_again_and_again_is_one_case(rig: Rig) -> None:
-    [letter] = await rig.letters("A!")
-    first = [one for one in rig.post.published if one.routing_key == f"{QUEUE}.dead"]
-    await rig.one.operator().replay(VPD, letter, "try")
-    await rig.post.publish(first * 3)
-    rig.post.take(QUEUE)
+async def test_redelivered_letter_counts_as_one_failure(rig: DeadLetterRig) -> None:
+    [letter] = await rig.create_letters("A!")
+    first = [message for message in rig.broker.published if message.routing_key == f"{QUEUE}.dead"]
+    await rig.first_replica.operator().replay(VPD, letter, "try")
+    await rig.broker.publish(first * 3)
+    rig.broker.take(QUEUE)
     await rig.deliver()
     row = await rig.row(letter)
     assert (row.state, row.failures) == ("replayed", 1)
 
 
 @pytest.mark.parametrize("moment", ["before", "after"])
-async def test_a_process_that_dies_with_a_replay_in_its_hands_sends_it_wholly_or_not_at_all(
-    rig: Rig, moment: str
-) -> None:
-    [letter] = await rig.letters("A!")
-    rig.one.dies(moment)
+async def test_replay_is_atomic_when_the_process_crashes(rig: DeadLetterRig, moment: str) -> None:
+    [letter] = await rig.create_letters("A!")
+    rig.first_replica.set_crash_point(moment)
     with pytest.raises(KilledError):
-        await rig.one.operator().replay(VPD, letter, "mended")
-    assert rig.post.sent() == []
-    swept = await rig.one.work.outbox.sweep(age=0)
-    assert (swept, (await rig.row(letter)).state, len(rig.post.sent())) == (
+        await rig.first_replica.operator().replay(VPD, letter, "mended")
+    assert rig.broker.sent_records() == []
+    swept = await rig.first_replica.work.outbox.sweep(age=0)
+    assert (swept, (await rig.row(letter)).state, len(rig.broker.sent_records())) == (
         (0, "open", 0) if moment == "before" else (1, "replayed", 1)
     )
 
 
-async def test_deeds_that_are_written_together_stand_in_the_audit_in_the_order_they_were_done(rig: Rig) -> None:
-    deeds = [(f"L{number}", DeadLetterAction("sam", "note", "seen")) for number in (3, 1, 2)]
-    async with rig.one.work.engine.begin() as connection:
-        await audit.record_actions(connection, VPD, NOON, deeds)
-        told = await audit.list_actions(connection, VPD)
-    assert [one["letter"] for one in told] == ["L3", "L1", "L2"]
+async def test_actions_recorded_together_keep_their_order_in_the_audit(rig: DeadLetterRig) -> None:
+    notes = [(f"L{number}", DeadLetterAction("sam", "note", "seen")) for number in (3, 1, 2)]
+    async with rig.first_replica.work.engine.begin() as connection:
+        await audit.record_actions(connection, VPD, NOON, notes)
+        entries = await audit.list_actions(connection, VPD)
+    assert [entry["letter"] for entry in entries] == ["L3", "L1", "L2"]

@@ -11,11 +11,11 @@ from services.console import store
 from services.console.runs.running import BulkRunner
 from shared.accounting import Fate, LineFate
 from shared.db.engine import make_engine
-from tests.service.plans import Heard, most_rows, never_analysed
+from tests.service.plans import RecordingConnection, disable_autovacuum, max_rows_read
 
-MANY: Final = 20_000
-SAID: Final = 300
-SENT: Final = 2_000
+STORED_LETTERS: Final = 20_000
+OUTCOME_COUNT: Final = 300
+SENT_COUNT: Final = 2_000
 
 LETTERS: Final = """
 INSERT INTO console.dead_letters (vpd, id, state, queue, type, code, reason, stream, file, file_no, line, replay,
@@ -28,17 +28,21 @@ SELECT '991', md5(n::text), 'open', 'competency.records', 'competency_element.up
 async def test_letters_of_lines_are_found_without_reading_all_others_of_their_file(database: str) -> None:
     engine = make_engine(database, name="test")
     async with engine.connect() as connection:
-        await connection.execute(text(LETTERS), {"many": MANY})
+        await connection.execute(text(LETTERS), {"many": STORED_LETTERS})
         await connection.execute(text("ANALYZE console.dead_letters"))
-        lines = list(range(2, 3 * SAID, 3))
-        fates = [(("991", "F"), (line, line, 16, 1)) for line in lines]
-        concerned = await store.lock_for_outcomes(connection, fates)
-        assert sorted((row.line, row.fate) for row in concerned) == [(line, 16) for line in lines]
-        said = {
-            "vpd": ["991"] * SAID, "file": ["F"] * SAID, "first": lines, "last": lines, "fate": [16] * SAID,
-            "revision": [1] * SAID,
-        }  # fmt: skip
-        assert await most_rows(connection, store._SELECT_BY_RANGE, said) <= SAID
+        lines = list(range(2, 3 * OUTCOME_COUNT, 3))
+        outcome_ranges = [(("991", "F"), (line, line, 16, 1)) for line in lines]
+        locked = await store.lock_for_outcomes(connection, outcome_ranges)
+        assert sorted((row.line, row.fate) for row in locked) == [(line, 16) for line in lines]
+        parameters = {
+            "vpd": ["991"] * OUTCOME_COUNT,
+            "file": ["F"] * OUTCOME_COUNT,
+            "first": lines,
+            "last": lines,
+            "fate": [16] * OUTCOME_COUNT,
+            "revision": [1] * OUTCOME_COUNT,
+        }
+        assert await max_rows_read(connection, store._SELECT_BY_RANGE, parameters) <= OUTCOME_COUNT
     await engine.dispose()
 
 
@@ -48,19 +52,19 @@ SELECT '991', 1, n, md5(n::text), 0, 0, n, 'apply', '', 'sent' FROM generate_ser
 """
 
 
-async def test_to_change_some_letters_no_others_are_read(database: str) -> None:
+async def test_updating_some_letters_reads_no_others(database: str) -> None:
     engine = make_engine(database, name="test")
     async with engine.connect() as connection:
-        await never_analysed(connection, "console.dead_letters", "console.operation_letters")
+        await disable_autovacuum(connection, "console.dead_letters", "console.operation_letters")
         for statement in (LETTERS, ITEMS):
-            await connection.execute(text(statement), {"many": MANY})
-        some = [md5(str(number).encode()).hexdigest() for number in range(1, SENT + 1)]
-        heard = Heard()
-        await store.lock_letters(heard, "991", some)
-        fate = LineFate(1, Fate.APPLIED, 1)
-        await store.resolve_letters(heard, [("991", letter, fate) for letter in some], datetime.now(UTC))
-        unit, plan = SimpleNamespace(connection=heard), SimpleNamespace(vpd="991", id=1)
+            await connection.execute(text(statement), {"many": STORED_LETTERS})
+        letter_ids = [md5(str(number).encode()).hexdigest() for number in range(1, SENT_COUNT + 1)]
+        recorder = RecordingConnection()
+        await store.lock_letters(recorder, "991", letter_ids)
+        applied = LineFate(1, Fate.APPLIED, 1)
+        await store.resolve_letters(recorder, [("991", letter, applied) for letter in letter_ids], datetime.now(UTC))
+        uow, plan = SimpleNamespace(connection=recorder), SimpleNamespace(vpd="991", id=1)
         runner = BulkRunner(None, SimpleNamespace(limits=None))
-        await runner._mark_items(unit, plan, range(1, SENT + 1), "sent", datetime.now(UTC))
-        assert await heard.most_rows(connection) == [SENT] * 4
+        await runner._mark_items(uow, plan, range(1, SENT_COUNT + 1), "sent", datetime.now(UTC))
+        assert await recorder.max_rows_read(connection) == [SENT_COUNT] * 4
     await engine.dispose()

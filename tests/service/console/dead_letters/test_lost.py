@@ -6,44 +6,44 @@ from datetime import timedelta
 import pytest
 
 from services.console.runs.lost_replays import LostReplayResender
-from tests.service.console.dead_letters.rig import NOON, QUEUE, VPD, Rig, rigged
-from tests.service.console.dead_letters.test_runs import mended, started
+from tests.service.console.dead_letters.rig import NOON, QUEUE, VPD, DeadLetterRig, running_rig
+from tests.service.console.dead_letters.test_runs import create_fixed_letters, start_run
 
-LATER = timedelta(minutes=31)
+AFTER_TIMEOUT = timedelta(minutes=31)
 
 
 @pytest.fixture
-async def rig(module_database: str, passwords: Mapping[str, str]) -> AsyncIterator[Rig]:
-    async with rigged(module_database, passwords) as made:
-        yield made
+async def rig(module_database: str, passwords: Mapping[str, str]) -> AsyncIterator[DeadLetterRig]:
+    async with running_rig(module_database, passwords) as new_rig:
+        yield new_rig
 
 
-async def look(rig: Rig, after: timedelta) -> int:
+async def resend_lost(rig: DeadLetterRig, after: timedelta) -> int:
     rig.clock.set(NOON + after)
-    return await LostReplayResender(rig.one.work, rig.post, [VPD]).run()
+    return await LostReplayResender(rig.first_replica.work, rig.broker, [VPD]).run()
 
 
-async def test_a_run_whose_canary_was_lost_goes_on_after_half_an_hour(rig: Rig) -> None:
-    letters = await mended(rig, *["A!"] * 20)
-    number = await started(rig, canary=5)
-    while await rig.one.runner.run():
+async def test_a_run_whose_canary_was_lost_goes_on_after_half_an_hour(rig: DeadLetterRig) -> None:
+    letters = await create_fixed_letters(rig, *["A!"] * 20)
+    number = await start_run(rig, canary=5)
+    while await rig.first_replica.runner.run():
         pass
-    assert len(rig.post.take(QUEUE)) == 5
-    assert await look(rig, timedelta(minutes=29)) == 0
-    assert await look(rig, LATER) == 5
-    assert await look(rig, LATER) == 0
+    assert len(rig.broker.take(QUEUE)) == 5
+    assert await resend_lost(rig, timedelta(minutes=29)) == 0
+    assert await resend_lost(rig, AFTER_TIMEOUT) == 5
+    assert await resend_lost(rig, AFTER_TIMEOUT) == 0
     await rig.deliver()
-    await rig.settle()
+    await rig.run_until_idle()
     assert await rig.states() == dict.fromkeys(letters, "resolved")
-    told = await rig.planner.show(VPD, number)
-    assert (told["state"], told["letters"]) == ("done", {"applied": 20})
+    plan = await rig.planner.show(VPD, number)
+    assert (plan["state"], plan["letters"]) == ("done", {"applied": 20})
 
 
-async def test_nothing_is_sent_again_while_a_queue_holds_anything(rig: Rig) -> None:
-    (letter,) = await mended(rig, "A!")
-    await rig.one.operator().replay(VPD, letter, "mended")
-    (lost,) = rig.post.take(QUEUE)
-    rig.post.queues["competency.records"].append(lost)
-    assert await look(rig, LATER) == 0
-    rig.post.take("competency.records")
-    assert await look(rig, LATER) == 1
+async def test_nothing_is_sent_again_while_a_queue_holds_anything(rig: DeadLetterRig) -> None:
+    (letter,) = await create_fixed_letters(rig, "A!")
+    await rig.first_replica.operator().replay(VPD, letter, "mended")
+    (lost,) = rig.broker.take(QUEUE)
+    rig.broker.queues["competency.records"].append(lost)
+    assert await resend_lost(rig, AFTER_TIMEOUT) == 0
+    rig.broker.take("competency.records")
+    assert await resend_lost(rig, AFTER_TIMEOUT) == 1

@@ -22,15 +22,15 @@ from hypothesis.stateful import (
 
 from services.console.domain import DeadLetterError
 from services.console.runs.planning import RunOptions
-from tests.service.console.dead_letters.rig import OPEN, VPD, KilledError, Rig, record, rigged
+from tests.service.console.dead_letters.rig import ALL_OPEN, VPD, DeadLetterRig, KilledError, record, running_rig
 
 replica = st.sampled_from([0, 1])
-moment = st.sampled_from(["", "", "", "before", "after"])
+crash_point = st.sampled_from(["", "", "", "before", "after"])
 person = st.sampled_from(["1", "2", "3"])
 pick = st.integers(0, 30)
 
 
-class DeadLetters(RuleBasedStateMachine):
+class DeadLetterMachine(RuleBasedStateMachine):
     """Dead letters, edits, replays, plans, failures, crashes and duplicates, on two replicas."""
 
     database: str
@@ -39,21 +39,21 @@ class DeadLetters(RuleBasedStateMachine):
 
     def __init__(self) -> None:
         super().__init__()
-        self.way = rigged(self.database, self.passwords, replicas=2)
-        self.rig: Rig = self.do(self.way.__aenter__())
+        self.rig_context = running_rig(self.database, self.passwords, replicas=2)
+        self.rig: DeadLetterRig = self.run_sync(self.rig_context.__aenter__())
         self.lines = 1
-        self.whose: dict[int, str] = {}
-        self.deeds: Counter[tuple[str, str]] = Counter()
+        self.person_by_line: dict[int, str] = {}
+        self.expected_actions: Counter[tuple[str, str]] = Counter()
         self.plans: list[int] = []
 
-    def do(self, work: Coroutine[Any, Any, Any]) -> Any:
-        return self.loop.run_until_complete(work)
+    def run_sync(self, coroutine: Coroutine[Any, Any, Any]) -> Any:
+        return self.loop.run_until_complete(coroutine)
 
     def teardown(self) -> None:
         try:
-            self.do(self._end())
+            self.run_sync(self._check_final_state())
         finally:
-            self.do(self.way.__aexit__(None, None, None))
+            self.run_sync(self.rig_context.__aexit__(None, None, None))
 
     @initialize(who=person)
     def begin(self, who: str) -> None:
@@ -62,50 +62,52 @@ class DeadLetters(RuleBasedStateMachine):
     @rule(who=person, number=st.integers(1, 6), by=replica)
     def arrive(self, who: str, number: int, by: int) -> None:
         """Records arrive with an invalid last name."""
-        made = []
+        messages = []
         for _ in range(number):
             self.lines += 1
-            made.append(record(self.lines, "N!", person_id=who))
-            self.whose[self.lines] = who
-        release, self.rig.owner.refuses = self.rig.owner.refuses, lambda fields: "R103"
-        self.do(self.rig.owner.handle(made))
-        self.rig.owner.refuses = release
-        self.do(self.rig.deliver(by))
+            messages.append(record(self.lines, "N!", person_id=who))
+            self.person_by_line[self.lines] = who
+        previous_rule, self.rig.owner.error_code_for = self.rig.owner.error_code_for, lambda fields: "R103"
+        self.run_sync(self.rig.owner.handle(messages))
+        self.rig.owner.error_code_for = previous_rule
+        self.run_sync(self.rig.deliver(by))
 
     @rule(at=pick, name=st.sampled_from(["Good", "N!", "Other"]), by=replica)
     def edit(self, at: int, name: str, by: int) -> None:
         letter = self._letter(at)
-        told = self._try(self.rig.replicas[by].operator("ann").edit(VPD, letter, {"last_name": name}, "edited"), by, "")
-        if told and told["changed"]:
-            self.deeds[letter, "edit"] += 1
+        result = self._try(
+            self.rig.replicas[by].operator("ann").edit(VPD, letter, {"last_name": name}, "edited"), by, ""
+        )
+        if result and result["changed"]:
+            self.expected_actions[letter, "edit"] += 1
 
-    @rule(at=pick, by=replica, dies=moment)
+    @rule(at=pick, by=replica, dies=crash_point)
     def replay(self, at: int, by: int, dies: str) -> None:
         letter = self._letter(at)
-        before = self.do(self.rig.row(letter)).replay
+        before = self.run_sync(self.rig.row(letter)).replay
         self._try(self.rig.replicas[by].operator("ann").replay(VPD, letter, "again"), by, dies)
-        if self.do(self.rig.row(letter)).replay > before:
-            self.deeds[letter, "replay"] += 1
+        if self.run_sync(self.rig.row(letter)).replay > before:
+            self.expected_actions[letter, "replay"] += 1
 
     @rule(at=pick, by=replica)
     def discard(self, at: int, by: int) -> None:
         letter = self._letter(at)
         if self._try(self.rig.replicas[by].operator("bob").discard(VPD, letter, "no use"), by, "") is not False:
-            self.deeds[letter, "discard"] += 1
+            self.expected_actions[letter, "discard"] += 1
 
     @rule(at=pick, by=replica)
     def undo(self, at: int, by: int) -> None:
         letter = self._letter(at)
         if self._try(self.rig.replicas[by].operator("bob").undo(VPD, letter, "it was"), by, "") is not False:
-            self.deeds[letter, "undo"] += 1
+            self.expected_actions[letter, "undo"] += 1
 
     @rule(canary=st.integers(1, 3), insist=st.booleans())
     def plan(self, canary: int, insist: bool) -> None:
-        pace = RunOptions(canary=canary, allowed_percent=50, insist=insist)
-        told = self._try(self.rig.planner.plan(VPD, "replay", OPEN, "ann", "all", pace), 0, "")
-        if told:
-            self.plans.append(told["operation"])
-            self.do(self.rig.planner.start(VPD, told["operation"], "ann", "go"))
+        options = RunOptions(canary=canary, allowed_percent=50, insist=insist)
+        result = self._try(self.rig.planner.plan(VPD, "replay", ALL_OPEN, "ann", "all", options), 0, "")
+        if result:
+            self.plans.append(result["operation"])
+            self.run_sync(self.rig.planner.start(VPD, result["operation"], "ann", "go"))
 
     @precondition(lambda self: self.plans)
     @rule(at=pick, action=st.sampled_from(["pause", "resume", "stop"]))
@@ -113,95 +115,97 @@ class DeadLetters(RuleBasedStateMachine):
         number = self.plans[at % len(self.plans)]
         self._try(getattr(self.rig.planner, action)(VPD, number, "bob", "why"), 0, "")
 
-    @rule(by=replica, dies=moment)
+    @rule(by=replica, dies=crash_point)
     def run_some(self, by: int, dies: str) -> None:
         self._try(self.rig.replicas[by].runner.run(), by, dies)
 
     @rule(by=replica)
     def deliver(self, by: int) -> None:
-        self.do(self.rig.deliver(by))
+        self.run_sync(self.rig.deliver(by))
 
     @rule(by=replica, at=pick)
     def again(self, by: int, at: int) -> None:
         """The broker redelivers an old message."""
-        if self.rig.post.published:
-            old = self.rig.post.published[at * 7 % len(self.rig.post.published)]
-            self.do(self.rig.post.publish([old]))
-            self.rig.post.published.pop()
-            self.do(self.rig.deliver(by))
+        if self.rig.broker.published:
+            old = self.rig.broker.published[at * 7 % len(self.rig.broker.published)]
+            self.run_sync(self.rig.broker.publish([old]))
+            self.rig.broker.published.pop()
+            self.run_sync(self.rig.deliver(by))
 
     @rule(mended=st.booleans())
     def release(self, mended: bool) -> None:
         """Deploy a release of the record service that either fixes the error or does not."""
-        self.rig.owner.refuses = lambda fields: "" if mended else "R103" if "!" in fields["last_name"] else ""
+        self.rig.owner.error_code_for = lambda fields: "" if mended else "R103" if "!" in fields["last_name"] else ""
 
     @rule()
     def sweep(self) -> None:
-        for one in self.rig.replicas:
-            self.do(one.work.outbox.sweep(age=0))
+        for console in self.rig.replicas:
+            self.run_sync(console.work.outbox.sweep(age=0))
 
     @invariant()
     def nothing_is_applied_twice_and_nothing_older_over_newer(self) -> None:
         lines = [line for _, line in self.rig.owner.applied]
         assert len(set(lines)) == len(lines)
-        for who, (version, _) in self.rig.owner.held.items():
-            assert version[1] == max(line for line in lines if self.whose[line] == who)
+        for who, (version, _) in self.rig.owner.stored.items():
+            assert version[1] == max(line for line in lines if self.person_by_line[line] == who)
 
     @invariant()
     def every_record_that_failed_is_a_letter(self) -> None:
-        assert len(self.do(self.rig.states())) == self.lines - 1 or any(self.rig.post.queues.values())
+        assert len(self.run_sync(self.rig.states())) == self.lines - 1 or any(self.rig.broker.queues.values())
 
     def _letter(self, at: int) -> str:
         return record(2 + at % (self.lines - 1), "").message_id
 
-    def _try(self, work: Coroutine[Any, Any, Any], by: int, dies: str) -> Any:
+    def _try(self, coroutine: Coroutine[Any, Any, Any], by: int, dies: str) -> Any:
         """Run an action with an optional crash. Return False if it was refused or crashed."""
-        self.rig.replicas[by].dies(dies)
+        self.rig.replicas[by].set_crash_point(dies)
         try:
-            return self.do(work)
+            return self.run_sync(coroutine)
         except (DeadLetterError, KilledError):
             return False
         finally:
-            self.rig.replicas[by].dies("")
+            self.rig.replicas[by].set_crash_point("")
 
-    async def _end(self) -> None:
+    async def _check_final_state(self) -> None:
         """Run until idle with the record service fixed, then compare the result with the model."""
         rig = self.rig
-        rig.owner.refuses = lambda fields: ""
-        for one in rig.replicas:
-            await one.work.outbox.sweep(age=0)
-        await rig.settle()
+        rig.owner.error_code_for = lambda fields: ""
+        for console in rig.replicas:
+            await console.work.outbox.sweep(age=0)
+        await rig.run_until_idle()
         states = await rig.states()
         assert set(states) == {record(line, "").message_id for line in range(2, self.lines + 1)}
         assert set(states.values()) <= {"open", "resolved", "discarded"}
-        fates = {line: rig.owner._block(record(line, "")).get(line).fate for line in range(2, self.lines + 1)}
-        for line, fate in fates.items():
+        outcomes = {line: rig.owner._block(record(line, "")).get(line).fate for line in range(2, self.lines + 1)}
+        for line, outcome in outcomes.items():
             letter = record(line, "").message_id
             if states[letter] == "resolved":
-                assert fate.settled
+                assert outcome.settled
             if states[letter] == "open":
-                assert not fate.settled
-        await self._audit(states)
+                assert not outcome.settled
+        await self._check_audit(states)
 
-    async def _audit(self, states: Mapping[str, str]) -> None:
-        deeds = await self.rig.audit()
-        counted = Counter((one["letter"], one["action"]) for one in deeds if one["letter"] and not one["operation"])
-        assert counted == +self.deeds
+    async def _check_audit(self, states: Mapping[str, str]) -> None:
+        audit_events = await self.rig.audit()
+        counted = Counter(
+            (event["letter"], event["action"]) for event in audit_events if event["letter"] and not event["operation"]
+        )
+        assert counted == +self.expected_actions
         for letter in states:
             row = await self.rig.row(letter)
-            said = Counter(one["action"] for one in deeds if one["letter"] == letter)
-            assert (said["replay"], said["edit"]) == (row.replay, row.edits)
-            assert {one.replay for one in self.rig.post.sent() if one.message_id == letter} == set(
-                range(1, row.replay + 1)
-            )
+            action_counts = Counter(event["action"] for event in audit_events if event["letter"] == letter)
+            assert (action_counts["replay"], action_counts["edit"]) == (row.replay, row.edits)
+            assert {
+                message.replay for message in self.rig.broker.sent_records() if message.message_id == letter
+            } == set(range(1, row.replay + 1))
 
 
 def test_no_history_loses_a_letter_or_applies_one_twice(database: str, passwords: Mapping[str, str]) -> None:
     loop = asyncio.new_event_loop()
-    DeadLetters.database, DeadLetters.passwords, DeadLetters.loop = database, passwords, loop
+    DeadLetterMachine.database, DeadLetterMachine.passwords, DeadLetterMachine.loop = database, passwords, loop
     try:
         run_state_machine_as_test(
-            DeadLetters,
+            DeadLetterMachine,
             settings=settings(
                 max_examples=min(12, settings.default.max_examples),  # type: ignore[union-attr]
                 stateful_step_count=25,

@@ -32,7 +32,7 @@ from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.messaging.memory import MemoryBroker
 from shared.messaging.message import Message
 from shared.network.service_client import ServiceClient
-from tests.service.console.dead_letters.rig import forget
+from tests.service.console.dead_letters.rig import clear_audit_tables
 from tests.support.responses import fill_response
 
 ADDRESS = "https://console.example"
@@ -41,7 +41,7 @@ FILE = "CS_991_CST_CSC_20260304_00000003.DAT"
 FIELDS = {"person_id": "1000001", "last_name": "Placeholder", "date_from": "not a date"}
 _CSRF = re.compile(r'name="csrf" value="([^"]+)"')
 
-FINE: dict[str, Any] = {
+HEALTHY_RESPONSES: dict[str, Any] = {
     "ingest/files": [
         {
             "vpd": "991", "name": FILE, "received_at": "2026-03-04T06:10:00+00:00", "kind": "CSC",
@@ -71,48 +71,50 @@ FINE: dict[str, Any] = {
 }  # fmt: skip
 """The services' responses when there are no issues, by service and path."""
 
-Posted = list[tuple[str, dict[str, Any]]]
+PostedRequests = list[tuple[str, dict[str, Any]]]
 """The POST requests that the services received: service and path, and the body."""
 
 
-Handed = list[tuple[str, str, bytes]]
+Uploads = list[tuple[str, str, bytes]]
 """The uploaded files: name, origin and content."""
 
 
 def create_services(
-    said: Mapping[str, Any], posted: Posted | None = None, handed: Handed | None = None
+    responses: Mapping[str, Any], posted: PostedRequests | None = None, uploads: Uploads | None = None
 ) -> dict[str, httpx2.AsyncClient]:
     """Create stub services that return the given responses, and 404 for anything else.
 
     An integer is an HTTP status, and a string is the detail of a 409. The key ``service/path?name=value`` matches
     requests with that query, and ``POST service/path`` matches actions.
     """
-    done: Posted = [] if posted is None else posted
-    taken: Handed = [] if handed is None else handed
+    recorded_posts: PostedRequests = [] if posted is None else posted
+    recorded_uploads: Uploads = [] if uploads is None else uploads
 
     def service(name: str) -> FastAPI:
         app = FastAPI()
 
         @app.get("/v1/{route}")
         def of_all_trusts(route: str, request: Request) -> Any:
-            return _answer(name, request, said.get(f"{name}/{route}"))
+            return _respond(name, request, responses.get(f"{name}/{route}"))
 
         @app.get("/v1/trusts/{vpd}/{path:path}")
         def answer(vpd: str, path: str, request: Request) -> Any:
-            asked = set(request.query_params.items())
-            begins = f"{name}/{path}?"
-            narrow = [key for key in said if key.startswith(begins) and set(parse_qsl(key[len(begins) :])) <= asked]
-            return _answer(name, request, said.get(narrow[0] if narrow else f"{name}/{path}"))
+            query = set(request.query_params.items())
+            prefix = f"{name}/{path}?"
+            matching_keys = [
+                key for key in responses if key.startswith(prefix) and set(parse_qsl(key[len(prefix) :])) <= query
+            ]
+            return _respond(name, request, responses.get(matching_keys[0] if matching_keys else f"{name}/{path}"))
 
         @app.post("/v1/trusts/{vpd}/files")
         async def take(vpd: str, name: str, origin: str, request: Request) -> Any:
-            taken.append((name, origin, await request.body()))
-            return _answer("ingest", request, {"name": name})
+            recorded_uploads.append((name, origin, await request.body()))
+            return _respond("ingest", request, {"name": name})
 
         @app.post("/v1/trusts/{vpd}/{path:path}")
         async def do(vpd: str, path: str, request: Request) -> Any:
-            done.append((f"{name}/{path}", await request.json()))
-            return _answer(name, request, said.get(f"POST {name}/{path}"))
+            recorded_posts.append((f"{name}/{path}", await request.json()))
+            return _respond(name, request, responses.get(f"POST {name}/{path}"))
 
         return app
 
@@ -123,18 +125,18 @@ def create_services(
     }
 
 
-def _answer(service: str, request: Request, told: Any) -> Any:
-    if told is None:
+def _respond(service: str, request: Request, stubbed: Any) -> Any:
+    if stubbed is None:
         raise HTTPException(404)
-    if isinstance(told, int):
-        raise HTTPException(told)
-    if isinstance(told, str):
-        raise HTTPException(409, told)
-    return fill_response(service, request.method, request.url.path, told)
+    if isinstance(stubbed, int):
+        raise HTTPException(stubbed)
+    if isinstance(stubbed, str):
+        raise HTTPException(409, stubbed)
+    return fill_response(service, request.method, request.url.path, stubbed)
 
 
 @dataclass(slots=True)
-class Moments:
+class SessionClock:
     """A controllable clock for sessions."""
 
     now: datetime = field(default_factory=lambda: datetime.now(UTC))
@@ -142,46 +144,48 @@ class Moments:
     def __call__(self) -> datetime:
         return self.now
 
-    def later(self, **more: float) -> None:
-        self.now += timedelta(**more)
+    def advance(self, **duration: float) -> None:
+        self.now += timedelta(**duration)
 
 
 @dataclass(slots=True)
-class Web:
+class ConsoleRig:
     """The console's pages, the stub services and an HTTP client without cookies."""
 
     site: ConsoleContext
     pages: SecurityHeaders
     browser: httpx2.AsyncClient
-    moments: Moments
-    said: dict[str, Any]
-    posted: Posted = field(default_factory=list)
-    handed: Handed = field(default_factory=list)
+    session_clock: SessionClock
+    responses: dict[str, Any]
+    posted: PostedRequests = field(default_factory=list)
+    uploads: Uploads = field(default_factory=list)
     services: dict[str, httpx2.AsyncClient] = field(default_factory=dict)
 
     async def sign_in(self, *roles: RoleName, vpd: str = "991", who: str = "person-1") -> None:
         caller = Caller(who, "A Person", {vpd: frozenset(roles)} if roles else {})
         self.browser.cookies.set(self.site.cookie_name("session"), await self.site.sessions.open(caller))
 
-    async def form(self, page: str, to: str, **said: str) -> httpx2.Response:
+    async def form(self, page: str, to: str, **fields: str) -> httpx2.Response:
         """Submit a form with the CSRF token from ``page``."""
-        return await self.browser.post(to, data={"csrf": await self.csrf(page), **said})
+        return await self.browser.post(to, data={"csrf": await self.csrf(page), **fields})
 
-    async def form_without_page(self, to: str, **said: str) -> httpx2.Response:
+    async def form_without_page(self, to: str, **fields: str) -> httpx2.Response:
         """Submit a form with an invalid CSRF token."""
-        return await self.browser.post(to, data={"csrf": "made up", **said})
+        return await self.browser.post(to, data={"csrf": "made up", **fields})
 
     async def csrf(self, page: str) -> str:
-        found = _CSRF.search((await self.browser.get(page)).text)
-        assert found is not None
-        return found.group(1)
+        match = _CSRF.search((await self.browser.get(page)).text)
+        assert match is not None
+        return match.group(1)
 
-    async def deeds(self) -> list[tuple[str, str, str, str, str]]:
+    async def audit_events(self) -> list[tuple[str, str, str, str, str]]:
         async with self.site.work.engine.connect() as connection:
             rows = await connection.execute(select(AUDIT_EVENTS).order_by(AUDIT_EVENTS.c.id))
             return [(row.vpd, row.who, row.deed, row.column, row.why) for row in rows]
 
-    async def letter(self, number: int = 1, vpd: str = "991", code: str = "R103", kind: str = "element.upsert") -> str:
+    async def add_dead_letter(
+        self, number: int = 1, vpd: str = "991", code: str = "R103", kind: str = "element.upsert"
+    ) -> str:
         """Store a dead letter and return its ID."""
         message = Message(
             exchange="", type=kind, message_id=f"letter-{number}", vpd=vpd, body=records.encode(FIELDS),
@@ -202,44 +206,44 @@ _COMPILED_TEMPLATES = MemcachedBytecodeCache(_MemoryCache(), ignore_memcache_err
 
 
 @asynccontextmanager
-async def web(
+async def open_console_rig(
     database: str,
     password: str,
     *,
-    said: Mapping[str, Any] | None = None,
+    responses: Mapping[str, Any] | None = None,
     demo: bool = False,
     console: ConsoleSettings | None = None,
     provider: IdentityProvider | None = None,
     base: str = ADDRESS,
-) -> AsyncIterator[Web]:
+) -> AsyncIterator[ConsoleRig]:
     """Open the console on the module's database, and clear its tables afterwards."""
     engine = make_engine(as_role(database, "console", password), name="test", pool=6)
     trusts = (TrustConfig(vpd="991", name="Example Hospital"), TrustConfig(vpd="992", name="Other Hospital"))
     config = BridgeConfig(trusts=trusts, console=console or ConsoleSettings(address=ADDRESS))
-    clock, moments = FixedClock(NOON), Moments()
-    laid_out = dict(FINE if said is None else said)
-    posted: Posted = []
-    handed: Handed = []
-    services = create_services(laid_out, posted, handed)
+    clock, session_clock = FixedClock(NOON), SessionClock()
+    stubbed = dict(HEALTHY_RESPONSES if responses is None else responses)
+    posted: PostedRequests = []
+    uploads: Uploads = []
+    services = create_services(stubbed, posted, uploads)
     site = ConsoleContext(
         config,
         UnitOfWorkFactory("console", engine, MemoryBroker(), clock),
         TrustReader(engine, "console"),
         clock,
         ServiceClient(services.__getitem__),
-        SessionStore(engine, config.console.session, moments),
+        SessionStore(engine, config.console.session, session_clock),
         provider=provider,
         demo=DemoAccounts(config) if demo else None,
     )
     site.templates.bytecode_cache = _COMPILED_TEMPLATES
     pages = create_pages_app(site)
-    way = httpx2.ASGITransport(pages, raise_app_exceptions=False)
+    transport = httpx2.ASGITransport(pages, raise_app_exceptions=False)
     try:
-        async with httpx2.AsyncClient(transport=way, base_url=base) as browser:
-            yield Web(site, pages, browser, moments, laid_out, posted, handed, services)
+        async with httpx2.AsyncClient(transport=transport, base_url=base) as browser:
+            yield ConsoleRig(site, pages, browser, session_clock, stubbed, posted, uploads, services)
     finally:
         async with engine.begin() as connection:
             for table in (SESSIONS, SIGN_INS, ATTEMPTS, LETTERS):
                 await connection.execute(delete(table))
         await engine.dispose()
-        await forget(database)
+        await clear_audit_tables(database)

@@ -15,29 +15,31 @@ from services.console.audit_trail import AuditCursor, AuditFilter
 from services.console.schema import AUDIT_EVENTS
 from services.console.search_hashes import hash_staff_number
 from shared.formats.spreadsheets import write_csv
-from tests.service.console.web.rig import Web, web
+from tests.service.console.web.rig import ConsoleRig, open_console_rig
 
 AUDIT = "/trusts/991/audit"
 MORNING = datetime(2026, 3, 4, 9, tzinfo=UTC)
 
 
 @pytest.fixture
-async def site(module_database: str, passwords: Mapping[str, str]) -> AsyncIterator[Web]:
-    async with web(module_database, passwords["console"]) as made:
-        await made.sign_in("auditor", who="auditor-1")
-        yield made
+async def site(module_database: str, passwords: Mapping[str, str]) -> AsyncIterator[ConsoleRig]:
+    async with open_console_rig(module_database, passwords["console"]) as rig:
+        await rig.sign_in("auditor", who="auditor-1")
+        yield rig
 
 
-async def did(site: Web, who: str, action: str, minutes: int = 0, vpd: str = "991", **more: str) -> None:
-    deed = DeadLetterAction(
-        who, action, more.get("why", "of a test"), int(more.get("plan", 0)), (), {"state": "open"}, {"state": "x"}
+async def record_action(
+    site: ConsoleRig, who: str, action: str, minutes: int = 0, vpd: str = "991", **details: str
+) -> None:
+    entry = DeadLetterAction(
+        who, action, details.get("why", "of a test"), int(details.get("plan", 0)), (), {"state": "open"}, {"state": "x"}
     )
     async with site.site.work.engine.begin() as connection:
-        moment = MORNING + timedelta(minutes=minutes)
-        await audit.record_actions(connection, vpd, moment, [(more.get("letter", "letter-1"), deed)])
+        timestamp = MORNING + timedelta(minutes=minutes)
+        await audit.record_actions(connection, vpd, timestamp, [(details.get("letter", "letter-1"), entry)])
 
 
-async def looked(site: Web, who: str, minutes: int, vpd: str = "991") -> None:
+async def record_reveal(site: ConsoleRig, who: str, minutes: int, vpd: str = "991") -> None:
     row = {
         "vpd": vpd, "at": MORNING + timedelta(minutes=minutes), "who": who, "deed": "revealed", "subject": "letter-1",
         "column": "last_name", "why": "a caller asks",
@@ -46,28 +48,28 @@ async def looked(site: Web, who: str, minutes: int, vpd: str = "991") -> None:
         await connection.execute(insert(AUDIT_EVENTS).values(row))
 
 
-async def text_of(site: Web, query: str = "", status: int = 200) -> str:
-    answer = await site.browser.get(f"{AUDIT}{query}")
-    assert (query, answer.status_code) == (query, status)
-    return answer.text
+async def get_page(site: ConsoleRig, query: str = "", status: int = 200) -> str:
+    response = await site.browser.get(f"{AUDIT}{query}")
+    assert (query, response.status_code) == (query, status)
+    return response.text
 
 
-async def test_deeds_on_letters_and_on_pages_are_one_list_the_newest_first(site: Web) -> None:
-    await did(site, "one", "replay", 0)
-    await looked(site, "two", 1)
-    await did(site, "three", "discard", 2, plan="7")
-    body = await text_of(site, "?until=2026-03-04")
+async def test_dead_letter_and_page_actions_are_one_list_newest_first(site: ConsoleRig) -> None:
+    await record_action(site, "one", "replay", 0)
+    await record_reveal(site, "two", 1)
+    await record_action(site, "three", "discard", 2, plan="7")
+    body = await get_page(site, "?until=2026-03-04")
     assert body.index("Discard") < body.index("Revealed (last_name)") < body.index("Replay")
     assert "State: changed from open to x" in body
     assert '<a href="/trusts/991/dead-letter-runs/7">plan 7</a>' in body
 
 
-async def test_deeds_are_found_by_person_kind_matter_place_and_day(site: Web) -> None:
-    await did(site, "who-replays", "replay", 0, letter="letter-a")
-    await did(site, "who-discards", "discard", 60 * 24, letter="letter-b")
-    await looked(site, "who-looks", 60 * 48)
+async def test_audit_is_filtered_by_user_action_subject_source_and_day(site: ConsoleRig) -> None:
+    await record_action(site, "who-replays", "replay", 0, letter="letter-a")
+    await record_action(site, "who-discards", "discard", 60 * 24, letter="letter-b")
+    await record_reveal(site, "who-looks", 60 * 48)
     everybody = {"who-replays", "who-discards", "who-looks"}
-    for query, found in {
+    for query, expected in {
         "?who=who-replays": {"who-replays"},
         "?deed=discard": {"who-discards"},
         "?about=letter-a": {"who-replays"},
@@ -77,73 +79,73 @@ async def test_deeds_are_found_by_person_kind_matter_place_and_day(site: Web) ->
         "?since=2026-03-05&until=2026-03-31": {"who-discards", "who-looks"},
         "?until=2026-03-31": everybody,
     }.items():
-        body = await text_of(site, query)
-        assert (query, {one for one in everybody if f">{one}</td>" in body}) == (query, found)
-    assert "No activity matches your search." in await text_of(site, "?who=nobody")
+        body = await get_page(site, query)
+        assert (query, {user for user in everybody if f">{user}</td>" in body}) == (query, expected)
+    assert "No activity matches your search." in await get_page(site, "?who=nobody")
 
 
-async def test_another_trusts_deeds_and_sign_ins_are_not_shown(site: Web) -> None:
-    await did(site, "of-another-trust", "replay", vpd="992")
-    await looked(site, "looks-elsewhere", 0, vpd="992")
-    body = await text_of(site)
+async def test_other_trusts_actions_and_sign_ins_are_not_shown(site: ConsoleRig) -> None:
+    await record_action(site, "of-another-trust", "replay", vpd="992")
+    await record_reveal(site, "looks-elsewhere", 0, vpd="992")
+    body = await get_page(site)
     assert ("of-another-trust" in body, "looks-elsewhere" in body, "signed in" in body.lower()) == (False, False, False)
 
 
-async def test_pages_meet_without_a_gap_or_a_repetition_even_within_one_moment(site: Web) -> None:
+async def test_pagination_has_no_gaps_or_repeats_within_one_timestamp(site: ConsoleRig) -> None:
     for _ in range(60):
-        await did(site, "busy", "note", 5)
+        await record_action(site, "busy", "note", 5)
     for _ in range(60):
-        await looked(site, "busy", 5)
-    asked, seen, place = AuditFilter(who="busy"), [], None
+        await record_reveal(site, "busy", 5)
+    audit_filter, seen, cursor = AuditFilter(who="busy"), [], None
     for _ in range(5):
         async with site.site.reader.trust("991") as connection:
-            rows = await audit_trail.list_entries(connection, "991", asked, before=place, limit=50)
+            rows = await audit_trail.list_entries(connection, "991", audit_filter, before=cursor, limit=50)
         if not rows:
             break
         seen += [(row["source"], row["number"]) for row in rows]
-        place = AuditCursor.parse(str(audit_trail.make_cursor(rows[-1])))
+        cursor = AuditCursor.parse(str(audit_trail.make_cursor(rows[-1])))
     assert (len(seen), len(set(seen))) == (120, 120)
-    first = await text_of(site, "?who=busy")
+    first = await get_page(site, "?who=busy")
     assert ("Older activity" in first, "Latest activity" in first) == (True, False)
 
 
 @pytest.mark.parametrize(
     "odd", ["x", "2026-03-04T09:00:00~letters~1", "2026-03-04T09:00:00+00:00~other~1", "~~", "9~letters~-1"]
 )
-async def test_a_place_that_is_none_begins_at_the_newest(site: Web, odd: str) -> None:
+async def test_invalid_cursor_starts_at_the_newest_entry(site: ConsoleRig, odd: str) -> None:
     assert AuditCursor.parse(odd) is None
-    await text_of(site, f"?before={odd}")
+    await get_page(site, f"?before={odd}")
 
 
-async def test_a_day_that_is_none_is_said_at_its_field_and_nothing_is_downloaded(site: Web) -> None:
+async def test_invalid_date_shows_a_field_error_and_downloads_nothing(site: ConsoleRig) -> None:
     for path in ("?since=tomorrow", "/download?until=32.3.2026"):
-        body = await text_of(site, path, 422)
+        body = await get_page(site, path, 422)
         assert "Enter the date in the format 31/03/2026" in body
-    await text_of(site, "?until=9999-12-31")
+    await get_page(site, "?until=9999-12-31")
 
 
-async def test_the_download_holds_all_that_matches_is_no_formula_and_is_written_down(
-    site: Web, monkeypatch: pytest.MonkeyPatch
+async def test_download_has_all_matches_escapes_formulas_and_is_audited(
+    site: ConsoleRig, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(audit_trail, "DOWNLOAD_PAGE_ROWS", 2)
     for number in range(5):
-        await did(site, "takes-much", "note", number, why="=1+1")
-    answer = await site.browser.get(f"{AUDIT}/download?who=takes-much")
-    rows = list(csv.reader(io.StringIO(answer.text)))
+        await record_action(site, "takes-much", "note", number, why="=1+1")
+    response = await site.browser.get(f"{AUDIT}/download?who=takes-much")
+    rows = list(csv.reader(io.StringIO(response.text)))
     assert rows[0][:9] == ["at", "who", "deed", "about", "plan", "columns", "why", "before", "after"]
     assert [row[0] for row in rows[1:]] == [f"2026-03-04T09:0{number}:00+00:00" for number in (4, 3, 2, 1, 0)]
     assert {row[6] for row in rows[1:]} == {"'=1+1"}
-    assert answer.headers["content-disposition"] == 'attachment; filename="audit-991-2026-03-04.csv"'
-    assert ("991", "auditor-1", "downloaded", "", "") in await site.deeds()
+    assert response.headers["content-disposition"] == 'attachment; filename="audit-991-2026-03-04.csv"'
+    assert ("991", "auditor-1", "downloaded", "", "") in await site.audit_events()
 
 
-def test_cells_keep_what_is_no_formula() -> None:
+def test_csv_escapes_only_formula_like_text() -> None:
     assert write_csv([["a", 1, "-1", "b,c"]]) == 'a,1,\'-1,"b,c"\r\n'
 
 
-async def test_the_database_lets_the_service_neither_change_nor_delete_what_was_written_down(site: Web) -> None:
-    await did(site, "one", "replay")
-    await looked(site, "two", 0)
+async def test_service_can_neither_change_nor_delete_audit_rows(site: ConsoleRig) -> None:
+    await record_action(site, "one", "replay")
+    await record_reveal(site, "two", 0)
     for table in ("actions", "deeds"):
         for statement in (
             f"UPDATE console.{table} SET who = 'x'",
@@ -155,7 +157,7 @@ async def test_the_database_lets_the_service_neither_change_nor_delete_what_was_
                     await connection.execute(text(statement))
 
 
-async def test_who_looked_at_a_persons_file_is_found_without_the_number_in_an_address(site: Web) -> None:
+async def test_search_by_person_keeps_the_staff_number_out_of_the_url(site: ConsoleRig) -> None:
     async with site.site.work.engine.begin() as connection:
         key = await store.get_or_create_staff_key(connection, "991")
     await site.site.sessions.record_audit(
@@ -165,14 +167,14 @@ async def test_who_looked_at_a_persons_file_is_found_without_the_number_in_an_ad
         subject=hash_staff_number(key, "991", "1000001"),
         why="request 12",
     )
-    found = await site.form(AUDIT, AUDIT, person="1000001")
-    assert (found.status_code, "1000001" in found.headers["location"]) == (303, False)
-    body = (await site.browser.get(found.headers["location"])).text
+    response = await site.form(AUDIT, AUDIT, person="1000001")
+    assert (response.status_code, "1000001" in response.headers["location"]) == (303, False)
+    body = (await site.browser.get(response.headers["location"])).text
     assert (">looks-at-files</td>" in body, "request 12" in body) == (True, True)
     assert (await site.form(AUDIT, AUDIT, person=" ")).status_code == 422
 
 
-async def test_nobody_but_auditors_reads_it(site: Web) -> None:
+async def test_only_auditors_can_read_the_audit(site: ConsoleRig) -> None:
     site.browser.cookies.clear()
     await site.sign_in("viewer", "operator", "approver", "learning manager", who="not-an-auditor")
     for path in (AUDIT, f"{AUDIT}/download"):

@@ -9,11 +9,11 @@ from sqlalchemy import select
 
 from services.console.schema import AUDIT_EVENTS
 from tests.service.conftest import Serve
-from tests.service.console.web.rig import Web, web
+from tests.service.console.web.rig import ConsoleRig, open_console_rig
 
-HERE = "/trusts/991/completions"
+COMPLETIONS_PAGE = "/trusts/991/completions"
 REFERENCE = "L991-0000000001"
-LIFE_PAGE = f"{HERE}/references/{REFERENCE}"
+HISTORY_PAGE = f"{COMPLETIONS_PAGE}/references/{REFERENCE}"
 FILE = "ESR_991_LMS_20260303_00000001.DAT"
 CMC = "CS_991_CST_CMC_20260304_00000001.DAT"
 PERSON = "9000001"
@@ -30,7 +30,7 @@ ANSWER = {
     "file": CMC, "line": 3, "position": 1, "type": "TCD", "status": "FAIL", "level": "ERROR", "code": "B201",
     "esr_record_id": "", "odd": ["C104"],
 }  # fmt: skip
-LIFE: dict[str, Any] = {
+HISTORY: dict[str, Any] = {
     "person_id": PERSON, "key": "lms-17",
     "completed": {
         "stream": "lms", "file": "completions-1.csv", "certification": "SGA1", "competence_id": "3100002",
@@ -45,7 +45,7 @@ LIFE: dict[str, Any] = {
     "differences": [{"file": CMC, "reference": REFERENCE, "difference": "missing", "held": ""}],
     "now": {"state": "refused", "code": "B201", "next": "sent again by itself"},
 }  # fmt: skip
-WAITING: dict[str, Any] = LIFE | {
+WAITING: dict[str, Any] = HISTORY | {
     "key": "lms-18", "items": [], "differences": [], "withheld": None,
     "now": {"state": "waiting", "code": "", "next": "it will be sent in the next completion file"},
 }  # fmt: skip
@@ -59,7 +59,7 @@ SENT_FILE: dict[str, Any] = {
     "open": 3, "overdue": 0, "named": ["L991-0000000002"],
     "answers": [{"file": CMC, "line": 1, "status": "PARTIAL", "code": "F000"}],
 }  # fmt: skip
-ODD = {
+ANOMALY = {
     "code": "C102", "meaning": "the confirmation contains a reference that was never sent", "advice": "Ask ESR.",
     "file": CMC, "line": 5, "reference": "X-1", "sent_file": FILE, "position": 0,
     "found_at": "2026-03-04T06:00:00+00:00",
@@ -74,9 +74,9 @@ LEDGER: dict[str, Any] = {
     "confirmations/completions/nights": [NIGHT],
     "confirmations/completions/refused": [REFUSED],
     "confirmations/completions/files": {"files": [SENT_FILE], "next": ""},
-    "confirmations/completions/unmatched": {"unmatched": [ODD], "next": f"{CMC}~5~C102"},
-    "confirmations/completions/ledger": {"completions": [LIFE], "next": ""},
-    f"confirmations/completions/ledger?person_id={PERSON}": {"completions": [LIFE, WAITING], "next": ""},
+    "confirmations/completions/unmatched": {"unmatched": [ANOMALY], "next": f"{CMC}~5~C102"},
+    "confirmations/completions/ledger": {"completions": [HISTORY], "next": ""},
+    f"confirmations/completions/ledger?person_id={PERSON}": {"completions": [HISTORY, WAITING], "next": ""},
     "outbound/completion-cases": [CASE, UNSENT],
     "people/people?q=20001234": [{"person_id": PERSON, "state": "employee"}],
     "POST outbound/completion-decisions": {"decision": "resend", "completions": 1},
@@ -86,57 +86,57 @@ LEDGER: dict[str, Any] = {
 
 
 @pytest.fixture
-async def site(module_database: str, passwords: Mapping[str, str]) -> AsyncIterator[Web]:
-    async with web(module_database, passwords["console"]) as made:
-        made.said |= LEDGER
-        await made.sign_in("operator")
-        yield made
+async def site(module_database: str, passwords: Mapping[str, str]) -> AsyncIterator[ConsoleRig]:
+    async with open_console_rig(module_database, passwords["console"]) as rig:
+        rig.responses |= LEDGER
+        await rig.sign_in("operator")
+        yield rig
 
 
-async def text_of(site: Web, path: str, status: int = 200) -> str:
-    answer = await site.browser.get(path)
-    assert (path, answer.status_code) == (path, status)
-    return answer.text
+async def get_page(site: ConsoleRig, path: str, status: int = 200) -> str:
+    response = await site.browser.get(path)
+    assert (path, response.status_code) == (path, status)
+    return response.text
 
 
-def around(body: str, word: str, before: int = 0, after: int = 300) -> str:
-    place = body.index(word)
-    return body[max(0, place - before) : place + after]
+def text_around(body: str, word: str, before: int = 0, after: int = 300) -> str:
+    index = body.index(word)
+    return body[max(0, index - before) : index + after]
 
 
-async def deed(site: Web) -> tuple[str, str, str]:
-    _, who, done, _, why = (await site.deeds())[-1]
-    return who, done, why
+async def last_audit_event(site: ConsoleRig) -> tuple[str, str, str]:
+    _, who, action, _, why = (await site.audit_events())[-1]
+    return who, action, why
 
 
 # --- viewing ---
 
 
-async def test_each_day_shows_whether_sent_is_confirmed_refused_and_open_together(site: Web) -> None:
-    site.said["confirmations/completions/nights"] = [NIGHT, NIGHT | {"day": "2026-03-02", "open": 2}]
-    body = await text_of(site, HERE)
-    first, second = around(body, "3 March 2026", after=700), around(body, "2 March 2026", after=700)
+async def test_each_day_shows_whether_sent_is_confirmed_refused_and_open_together(site: ConsoleRig) -> None:
+    site.responses["confirmations/completions/nights"] = [NIGHT, NIGHT | {"day": "2026-03-02", "open": 2}]
+    body = await get_page(site, COMPLETIONS_PAGE)
+    first, second = text_around(body, "3 March 2026", after=700), text_around(body, "2 March 2026", after=700)
     assert (">Yes<" in first, ">No<" in second) == (True, True)
 
 
-async def test_what_needs_somebody_is_counted_and_a_service_that_is_away_is_not_taken_for_nothing(site: Web) -> None:
-    body = await text_of(site, HERE)
+async def test_issues_are_counted_and_an_unavailable_service_shows_unknown(site: ConsoleRig) -> None:
+    body = await get_page(site, COMPLETIONS_PAGE)
     for name, number in (("Rejected by ESR", "2"), ("Cases", "2"), ("Unmatched confirmations", "1")):
-        assert f">{number}</strong>" in around(body, f"{name}</a>")
-    site.said["outbound/completion-cases"] = 503
-    assert "Unknown" in around(await text_of(site, HERE), "Cases</a>")
-    site.said["confirmations/completions/nights"] = 503
-    assert "The confirmations service did not respond." in await text_of(site, HERE, 503)
+        assert f">{number}</strong>" in text_around(body, f"{name}</a>")
+    site.responses["outbound/completion-cases"] = 503
+    assert "Unknown" in text_around(await get_page(site, COMPLETIONS_PAGE), "Cases</a>")
+    site.responses["confirmations/completions/nights"] = 503
+    assert "The confirmations service did not respond." in await get_page(site, COMPLETIONS_PAGE, 503)
 
 
-async def test_where_nothing_was_sent_the_pages_say_so(site: Web) -> None:
-    site.said |= {
+async def test_pages_have_an_empty_state(site: ConsoleRig) -> None:
+    site.responses |= {
         "confirmations/completions": [], "confirmations/completions/nights": [],
         "confirmations/completions/refused": [], "confirmations/completions/files": {"files": [], "next": ""},
         "confirmations/completions/unmatched": {"unmatched": [], "next": ""}, "outbound/completion-cases": [],
     }  # fmt: skip
-    assert "No completions were sent." in await text_of(site, HERE)
-    said = {
+    assert "No completions were sent." in await get_page(site, COMPLETIONS_PAGE)
+    empty_messages = {
         "items": "No records found.",
         "refused": "ESR has not rejected any completions.",
         "unmatched": "There are no unmatched confirmations.",
@@ -144,31 +144,33 @@ async def test_where_nothing_was_sent_the_pages_say_so(site: Web) -> None:
         "files": "No completion files have been sent.",
     }
     for page in ("items", "refused", "unmatched", "cases", "files"):
-        assert said[page] in await text_of(site, f"{HERE}/{page}")
-    assert "No completion file with this name" in await text_of(site, f"{HERE}/files/none.DAT", 404)
+        assert empty_messages[page] in await get_page(site, f"{COMPLETIONS_PAGE}/{page}")
+    assert "No completion file with this name" in await get_page(site, f"{COMPLETIONS_PAGE}/files/none.DAT", 404)
 
 
-async def test_refusals_stand_by_code_with_plain_words_what_to_do_and_what_follows(site: Web) -> None:
-    body = await text_of(site, f"{HERE}/refused")
-    for said in ("B201: Person is not known to the receiver", "Wait for the person", "2 unresolved", "by itself"):
-        assert said in body
-    assert f'href="{HERE}/items?state=rejected&amp;code=B201"' in body
+async def test_rejections_are_listed_by_code_with_meaning_and_advice(site: ConsoleRig) -> None:
+    body = await get_page(site, f"{COMPLETIONS_PAGE}/refused")
+    for expected in ("B201: Person is not known to the receiver", "Wait for the person", "2 unresolved", "by itself"):
+        assert expected in body
+    assert f'href="{COMPLETIONS_PAGE}/items?state=rejected&amp;code=B201"' in body
 
 
-async def test_one_life_is_told_from_the_lms_to_esrs_answer_to_now(site: Web) -> None:
-    site.said["outbound/decisions?subject=" + REFERENCE] = [
+async def test_completion_history_is_shown_in_order(site: ConsoleRig) -> None:
+    site.responses["outbound/decisions?subject=" + REFERENCE] = [
         {"subject": REFERENCE, "decision": "resend", "who": "sam", "why": "lost", "at": "2026-03-04T07:00:00+00:00",
          "details": {}},
     ]  # fmt: skip
-    body = await text_of(site, LIFE_PAGE)
+    body = await get_page(site, HISTORY_PAGE)
     steps = ("completions-1.csv", "Withheld. <strong>O101:", "Sent 3 March 2026, 6:00pm as new",
              "ESR reported fail, B201", "Warning: <strong>C104:", "shows a difference: missing",
              "sam: resend. lost")  # fmt: skip
-    places = [body.index(step) for step in steps]
-    assert places == sorted(places)
+    positions = [body.index(step) for step in steps]
+    assert positions == sorted(positions)
     assert "1 March 2026" in body
-    site.said["confirmations/completions/ledger"] = {"completions": [], "next": ""}
-    assert "Nothing has been sent with this reference." in await text_of(site, f"{HERE}/references/none", 404)
+    site.responses["confirmations/completions/ledger"] = {"completions": [], "next": ""}
+    assert "Nothing has been sent with this reference." in await get_page(
+        site, f"{COMPLETIONS_PAGE}/references/none", 404
+    )
 
 
 @pytest.mark.parametrize(
@@ -181,10 +183,10 @@ async def test_one_life_is_told_from_the_lms_to_esrs_answer_to_now(site: Web) ->
         ("X999", "this release does not recognise the code", "Ask ESR what the code means"),
     ],
 )
-async def test_wherever_a_completion_shows_a_code_it_stands_in_plain_words_with_what_to_do(
-    site: Web, code: str, meaning: str, advice: str
+async def test_every_code_is_shown_with_its_meaning_and_advice(
+    site: ConsoleRig, code: str, meaning: str, advice: str
 ) -> None:
-    now = LIFE["now"] | {"code": code}
+    now = HISTORY["now"] | {"code": code}
     answered = SENT_FILE | {"answers": [SENT_FILE["answers"][0] | {"code": code}]}
     pages: tuple[tuple[str, str, Any], ...] = (
         ("/items", "confirmations/completions", [ITEM | {"code": code}]),
@@ -192,61 +194,64 @@ async def test_wherever_a_completion_shows_a_code_it_stands_in_plain_words_with_
         ("/cases", "outbound/completion-cases", [CASE | {"code": code}]),
         (f"/files/{FILE}", "confirmations/completions/files", {"files": [answered], "next": ""}),
         (f"/references/{REFERENCE}", "confirmations/completions/ledger",
-         {"completions": [LIFE | {"now": now, "withheld": None}], "next": ""}),
+         {"completions": [HISTORY | {"now": now, "withheld": None}], "next": ""}),
         (f"/references/{REFERENCE}", "confirmations/completions/ledger",
          {"completions": [WAITING | {"withheld": {"code": code}}], "next": ""}),
     )  # fmt: skip
-    for path, service, said in pages:
-        site.said |= LEDGER | {service: said}
-        body = await text_of(site, f"{HERE}{path}")
-        place = body.index(f"<strong>{code}:</strong> {meaning}")
-        assert (path, f"What to do: {advice}" in body[place : place + 300]) == (path, True)
+    for path, service, stubbed in pages:
+        site.responses |= LEDGER | {service: stubbed}
+        body = await get_page(site, f"{COMPLETIONS_PAGE}{path}")
+        index = body.index(f"<strong>{code}:</strong> {meaning}")
+        assert (path, f"What to do: {advice}" in body[index : index + 300]) == (path, True)
 
 
-async def test_a_staff_number_finds_everything_of_a_person_and_stands_in_no_address_and_no_audit(site: Web) -> None:
-    answer = await site.form(HERE, HERE, staff="20001234")
-    assert (answer.status_code, "lms-17" in answer.text, "lms-18" in answer.text) == (200, True, True)
-    links = [part.partition('"')[0] for part in answer.text.split('href="')[1:]]
+async def test_staff_number_search_keeps_the_number_out_of_urls_and_the_audit(site: ConsoleRig) -> None:
+    response = await site.form(COMPLETIONS_PAGE, COMPLETIONS_PAGE, staff="20001234")
+    assert (response.status_code, "lms-17" in response.text, "lms-18" in response.text) == (200, True, True)
+    links = [part.partition('"')[0] for part in response.text.split('href="')[1:]]
     assert not any(PERSON in link or "20001234" in link for link in links)
-    assert await deed(site) == ("person-1", "looked up completions", "")
+    assert await last_audit_event(site) == ("person-1", "looked up completions", "")
     async with site.site.work.engine.connect() as connection:
         subjects = list(await connection.scalars(select(AUDIT_EVENTS.c.subject)))
-    assert not any("20001234" in one or PERSON in one for one in subjects)
-    assert "Enter a staff number" in (await site.form(HERE, HERE, staff=" ")).text
+    assert not any("20001234" in subject or PERSON in subject for subject in subjects)
+    assert "Enter a staff number" in (await site.form(COMPLETIONS_PAGE, COMPLETIONS_PAGE, staff=" ")).text
 
 
-async def test_lists_go_by_pages_and_a_page_that_never_was_is_not_found(site: Web) -> None:
-    items = [ITEM | {"sent": ITEM["sent"] | {"position": place}} for place in range(1, 52)]
-    site.said["confirmations/completions"] = items
-    body = await text_of(site, f"{HERE}/items?state=open")
+async def test_lists_are_paged_and_an_invalid_cursor_gives_404(site: ConsoleRig) -> None:
+    items = [ITEM | {"sent": ITEM["sent"] | {"position": index}} for index in range(1, 52)]
+    site.responses["confirmations/completions"] = items
+    body = await get_page(site, f"{COMPLETIONS_PAGE}/items?state=open")
     assert f"after={FILE}~50" in body.replace("%7E", "~")
-    assert "after=" in around(await text_of(site, f"{HERE}/unmatched"), 'rel="next"', 200)
-    site.said["confirmations/completions"] = 422
-    await text_of(site, f"{HERE}/items?after=nonsense", 404)
-    await text_of(site, f"{HERE}/items?state=nonsense", 404)
+    assert "after=" in text_around(await get_page(site, f"{COMPLETIONS_PAGE}/unmatched"), 'rel="next"', 200)
+    site.responses["confirmations/completions"] = 422
+    await get_page(site, f"{COMPLETIONS_PAGE}/items?after=nonsense", 404)
+    await get_page(site, f"{COMPLETIONS_PAGE}/items?state=nonsense", 404)
 
 
-async def test_overdue_items_are_asked_for_as_such(site: Web) -> None:
-    site.said["confirmations/completions"] = []
-    site.said["confirmations/completions?overdue=true"] = [ITEM | {"state": "open", "overdue": True, "code": ""}]
-    assert REFERENCE in await text_of(site, f"{HERE}/items?state=overdue")
-    assert REFERENCE not in await text_of(site, f"{HERE}/items?state=open")
+async def test_overdue_items_use_the_overdue_filter(site: ConsoleRig) -> None:
+    site.responses["confirmations/completions"] = []
+    site.responses["confirmations/completions?overdue=true"] = [ITEM | {"state": "open", "overdue": True, "code": ""}]
+    assert REFERENCE in await get_page(site, f"{COMPLETIONS_PAGE}/items?state=overdue")
+    assert REFERENCE not in await get_page(site, f"{COMPLETIONS_PAGE}/items?state=open")
 
 
-async def test_an_unsendable_completion_names_its_column_among_the_cases_and_on_the_persons_page(site: Web) -> None:
-    site.said["outbound/completion-cases"] = [UNSENT | {"code": "R106", "column": "last_name"}]
+async def test_unsendable_completion_names_its_column_on_both_pages(site: ConsoleRig) -> None:
+    site.responses["outbound/completion-cases"] = [UNSENT | {"code": "R106", "column": "last_name"}]
     withheld = WAITING | {"withheld": {"code": "R106"}}
-    site.said[f"confirmations/completions/ledger?person_id={PERSON}"] = {"completions": [withheld], "next": ""}
-    for body in (await text_of(site, f"{HERE}/cases"), (await site.form(HERE, HERE, staff="20001234")).text):
+    site.responses[f"confirmations/completions/ledger?person_id={PERSON}"] = {"completions": [withheld], "next": ""}
+    for body in (
+        await get_page(site, f"{COMPLETIONS_PAGE}/cases"),
+        (await site.form(COMPLETIONS_PAGE, COMPLETIONS_PAGE, staff="20001234")).text,
+    ):
         assert ("<code>last_name</code>" in body, "Correct the value in the LMS" in body) == (True, True)
         assert "replay" not in body
 
 
-async def test_cases_lead_to_their_life_or_where_nothing_was_sent_to_the_person(site: Web) -> None:
-    site.said["outbound/completion-cases"] = [UNSENT] * 51
-    body = await text_of(site, f"{HERE}/cases")
+async def test_unsent_case_links_to_the_person_instead_of_a_history(site: ConsoleRig) -> None:
+    site.responses["outbound/completion-cases"] = [UNSENT] * 51
+    body = await get_page(site, f"{COMPLETIONS_PAGE}/cases")
     assert (body.count('name="staff"'), f"/references/{REFERENCE}" in body) == (50, False)
-    more = await site.form(f"{HERE}/cases", f"{HERE}/cases", person_id=PERSON, key="lms-18")
+    more = await site.form(f"{COMPLETIONS_PAGE}/cases", f"{COMPLETIONS_PAGE}/cases", person_id=PERSON, key="lms-18")
     assert (more.status_code, PERSON in str(more.url)) == (200, False)
 
 
@@ -254,109 +259,134 @@ async def test_cases_lead_to_their_life_or_where_nothing_was_sent_to_the_person(
 
 
 @pytest.mark.parametrize("decision", ["resend", "withdraw", "settle"])
-async def test_what_is_decided_goes_to_outbound_in_the_visitors_name_and_into_the_audit(
-    site: Web, decision: str
-) -> None:
-    said = {"decision": decision, "why": "a test", "reference": REFERENCE, "place": "life-1"}
-    answer = await site.form(LIFE_PAGE, f"{HERE}/decide", **said)
-    assert (answer.status_code, answer.headers["location"]) == (303, f"{LIFE_PAGE}?done={decision}")
-    asked = {"who": "person-1", "why": "a test", "decision": decision, "reference": REFERENCE}
-    assert site.posted == [("outbound/completion-decisions", asked)]
-    assert await deed(site) == ("person-1", f"completions: {decision}", "a test")
-    assert "Done" in await text_of(site, f"{LIFE_PAGE}?done={decision}")
+async def test_decision_is_sent_to_outbound_in_the_users_name_and_audited(site: ConsoleRig, decision: str) -> None:
+    fields = {"decision": decision, "why": "a test", "reference": REFERENCE, "place": "life-1"}
+    response = await site.form(HISTORY_PAGE, f"{COMPLETIONS_PAGE}/decide", **fields)
+    assert (response.status_code, response.headers["location"]) == (303, f"{HISTORY_PAGE}?done={decision}")
+    expected_body = {"who": "person-1", "why": "a test", "decision": decision, "reference": REFERENCE}
+    assert site.posted == [("outbound/completion-decisions", expected_body)]
+    assert await last_audit_event(site) == ("person-1", f"completions: {decision}", "a test")
+    assert "Done" in await get_page(site, f"{HISTORY_PAGE}?done={decision}")
 
 
-async def test_a_file_a_code_and_what_was_never_sent_are_decided_where_they_are_shown(site: Web) -> None:
-    code = await site.form(HERE, f"{HERE}/decide", decision="resend", why="mended", code="B201", place="resend")
-    assert code.headers["location"].startswith(f"{HERE}/items?state=rejected&code=B201")
-    file = await site.form(HERE, f"{HERE}/decide", decision="resend", why="lost", file=FILE, place="resend")
-    assert file.headers["location"] == f"{HERE}/files/{FILE}?done=resend"
-    named = {"person_id": PERSON, "key": "lms-18", "place": "life-2"}
-    person = await site.form(HERE, f"{HERE}/decide", decision="withdraw", why="not theirs", **named)
+async def test_decisions_by_code_file_or_person_return_to_their_page(site: ConsoleRig) -> None:
+    code = await site.form(
+        COMPLETIONS_PAGE, f"{COMPLETIONS_PAGE}/decide", decision="resend", why="mended", code="B201", place="resend"
+    )
+    assert code.headers["location"].startswith(f"{COMPLETIONS_PAGE}/items?state=rejected&code=B201")
+    file = await site.form(
+        COMPLETIONS_PAGE, f"{COMPLETIONS_PAGE}/decide", decision="resend", why="lost", file=FILE, place="resend"
+    )
+    assert file.headers["location"] == f"{COMPLETIONS_PAGE}/files/{FILE}?done=resend"
+    selector = {"person_id": PERSON, "key": "lms-18", "place": "life-2"}
+    person = await site.form(
+        COMPLETIONS_PAGE, f"{COMPLETIONS_PAGE}/decide", decision="withdraw", why="not theirs", **selector
+    )
     assert (person.status_code, "The next file will ask ESR to remove it" in person.text) == (200, True)
-    assert [said["decision"] for _, said in site.posted] == ["resend", "resend", "withdraw"]
+    assert [fields["decision"] for _, fields in site.posted] == ["resend", "resend", "withdraw"]
     assert site.posted[-1][1].keys() == {"who", "why", "decision", "person_id", "key"}
 
 
-async def test_a_refusal_is_shown_in_the_services_own_sentence_on_the_page_the_form_stood_on(site: Web) -> None:
-    before = len(await site.deeds())
-    site.said["POST outbound/completion-decisions"] = "nothing is to be sent again: ESR loaded it"
-    for named in ({"reference": REFERENCE}, {"file": FILE}, {"code": "B201"}, {"person_id": PERSON, "key": "lms-17"}):
-        answer = await site.form(HERE, f"{HERE}/decide", decision="resend", why="a test", place="life-1", **named)
-        assert (named, answer.status_code) == (named, 409)
-        assert "Nothing is to be sent again: ESR loaded it" in answer.text
-    done = [one[2] for one in (await site.deeds())[before:]]
-    assert "completions: resend (refused)" in done
-    assert "completions: resend" not in done
+async def test_refused_decision_shows_the_services_message_on_the_form_page(site: ConsoleRig) -> None:
+    before = len(await site.audit_events())
+    site.responses["POST outbound/completion-decisions"] = "nothing is to be sent again: ESR loaded it"
+    for selector in (
+        {"reference": REFERENCE},
+        {"file": FILE},
+        {"code": "B201"},
+        {"person_id": PERSON, "key": "lms-17"},
+    ):
+        response = await site.form(
+            COMPLETIONS_PAGE, f"{COMPLETIONS_PAGE}/decide", decision="resend", why="a test", place="life-1", **selector
+        )
+        assert (selector, response.status_code) == (selector, 409)
+        assert "Nothing is to be sent again: ESR loaded it" in response.text
+    actions = [event[2] for event in (await site.audit_events())[before:]]
+    assert "completions: resend (refused)" in actions
+    assert "completions: resend" not in actions
 
 
-async def test_without_a_reason_or_a_choice_nothing_is_asked_of_anybody(site: Web) -> None:
-    for said in ({"decision": "resend", "why": " "}, {"why": "a test"}, {"decision": "nonsense", "why": "a test"}):
-        answer = await site.form(LIFE_PAGE, f"{HERE}/decide", reference=REFERENCE, place="life-1", **said)
-        assert (answer.status_code, "There is a problem" in answer.text) == (422, True)
-    assert (await site.form(HERE, f"{HERE}/decide", decision="resend", why="a test")).status_code == 422
-    assert (await site.form(HERE, f"{HERE}/write", why="")).status_code == 422
-    assert (await site.form(HERE, f"{HERE}/write", why="a test", day="yesterday")).status_code == 422
+async def test_form_without_a_reason_or_choice_calls_no_service(site: ConsoleRig) -> None:
+    for fields in ({"decision": "resend", "why": " "}, {"why": "a test"}, {"decision": "nonsense", "why": "a test"}):
+        response = await site.form(
+            HISTORY_PAGE, f"{COMPLETIONS_PAGE}/decide", reference=REFERENCE, place="life-1", **fields
+        )
+        assert (response.status_code, "There is a problem" in response.text) == (422, True)
+    assert (
+        await site.form(COMPLETIONS_PAGE, f"{COMPLETIONS_PAGE}/decide", decision="resend", why="a test")
+    ).status_code == 422
+    assert (await site.form(COMPLETIONS_PAGE, f"{COMPLETIONS_PAGE}/write", why="")).status_code == 422
+    assert (
+        await site.form(COMPLETIONS_PAGE, f"{COMPLETIONS_PAGE}/write", why="a test", day="yesterday")
+    ).status_code == 422
     assert site.posted == []
 
 
-async def test_a_service_that_does_not_answer_is_not_said_to_have_done_nothing(site: Web) -> None:
-    site.said["POST outbound/completion-decisions"] = 503
-    answer = await site.form(LIFE_PAGE, f"{HERE}/decide", decision="resend", why="a test", reference=REFERENCE)
-    assert (answer.status_code, "The action may have been completed, so check before" in answer.text) == (503, True)
-    assert await deed(site) == ("person-1", "completions: resend (no answer)", "a test")
+async def test_unanswered_action_is_reported_as_possibly_completed(site: ConsoleRig) -> None:
+    site.responses["POST outbound/completion-decisions"] = 503
+    response = await site.form(
+        HISTORY_PAGE, f"{COMPLETIONS_PAGE}/decide", decision="resend", why="a test", reference=REFERENCE
+    )
+    assert (response.status_code, "The action may have been completed, so check before" in response.text) == (503, True)
+    assert await last_audit_event(site) == ("person-1", "completions: resend (no answer)", "a test")
 
 
-async def test_a_file_is_written_now_or_for_a_day_that_missed_it(site: Web) -> None:
-    now = await site.form(HERE, f"{HERE}/write", why="before the holiday")
-    day = await site.form(HERE, f"{HERE}/write", why="the night failed", day="2026-03-03")
-    assert [one.headers["location"] for one in (now, day)] == [f"{HERE}?done=write"] * 2
-    assert [said.get("day") for _, said in site.posted] == [None, "2026-03-03"]
-    site.said["POST outbound/completion-files"] = {"completions": 0}
-    nothing = await site.form(HERE, f"{HERE}/write", why="a test")
-    assert "There was nothing to send, so no file was created." in await text_of(site, nothing.headers["location"])
+async def test_a_file_is_written_now_or_for_a_day_that_missed_it(site: ConsoleRig) -> None:
+    now = await site.form(COMPLETIONS_PAGE, f"{COMPLETIONS_PAGE}/write", why="before the holiday")
+    day = await site.form(COMPLETIONS_PAGE, f"{COMPLETIONS_PAGE}/write", why="the night failed", day="2026-03-03")
+    assert [result.headers["location"] for result in (now, day)] == [f"{COMPLETIONS_PAGE}?done=write"] * 2
+    assert [fields.get("day") for _, fields in site.posted] == [None, "2026-03-03"]
+    site.responses["POST outbound/completion-files"] = {"completions": 0}
+    nothing = await site.form(COMPLETIONS_PAGE, f"{COMPLETIONS_PAGE}/write", why="a test")
+    assert "There was nothing to send, so no file was created." in await get_page(site, nothing.headers["location"])
 
 
-async def test_what_is_offered_follows_from_where_it_stands_and_what_was_decided(site: Web) -> None:
+async def test_offered_decisions_depend_on_status_and_earlier_decisions(site: ConsoleRig) -> None:
     def offered(body: str) -> list[str]:
         return [part.partition('"')[0] for part in body.split('type="radio" value="')[1:]]
 
-    assert offered(await text_of(site, LIFE_PAGE)) == ["resend", "withdraw", "settle"]
-    made = {"subject": REFERENCE, "who": "sam", "why": "w", "at": "2026-03-04T07:00:00+00:00", "details": {}}
-    site.said["outbound/decisions"] = [made | {"decision": "withdraw"}, made | {"decision": "settle"}]
-    assert offered(await text_of(site, LIFE_PAGE)) == ["resend", "restore", "reopen"]
-    site.said["outbound/decisions"] = []
-    confirmed = LIFE | {"now": {"state": "confirmed", "code": "", "next": "nothing"}}
-    site.said["confirmations/completions/ledger"] = {"completions": [confirmed], "next": ""}
-    assert offered(await text_of(site, LIFE_PAGE)) == ["withdraw"]
-    site.said["outbound/decisions"] = 503
-    assert "The outbound service did not respond" in await text_of(site, LIFE_PAGE)
+    assert offered(await get_page(site, HISTORY_PAGE)) == ["resend", "withdraw", "settle"]
+    decision_entry = {"subject": REFERENCE, "who": "sam", "why": "w", "at": "2026-03-04T07:00:00+00:00", "details": {}}
+    site.responses["outbound/decisions"] = [
+        decision_entry | {"decision": "withdraw"},
+        decision_entry | {"decision": "settle"},
+    ]
+    assert offered(await get_page(site, HISTORY_PAGE)) == ["resend", "restore", "reopen"]
+    site.responses["outbound/decisions"] = []
+    confirmed = HISTORY | {"now": {"state": "confirmed", "code": "", "next": "nothing"}}
+    site.responses["confirmations/completions/ledger"] = {"completions": [confirmed], "next": ""}
+    assert offered(await get_page(site, HISTORY_PAGE)) == ["withdraw"]
+    site.responses["outbound/decisions"] = 503
+    assert "The outbound service did not respond" in await get_page(site, HISTORY_PAGE)
     site.browser.cookies.clear()
     await site.sign_in("viewer")
-    assert offered(await text_of(site, LIFE_PAGE)) == []
+    assert offered(await get_page(site, HISTORY_PAGE)) == []
 
 
 # --- with the real services ---
 
 
-async def test_confirmations_and_outbound_answer_what_these_pages_ask_and_refuse_in_a_sentence(
-    serve: Serve, site: Web
-) -> None:
+async def test_pages_work_against_the_real_services(serve: Serve, site: ConsoleRig) -> None:
     async with serve("confirmations") as confirmations, serve("outbound") as outbound, serve("people") as people:
-        with_services(site, confirmations=confirmations.client, outbound=outbound.client, people=people.client)
+        use_real_services(site, confirmations=confirmations.client, outbound=outbound.client, people=people.client)
         for page in ("", "/items", "/items?state=overdue", "/refused", "/unmatched", "/cases", "/files"):
-            await text_of(site, f"{HERE}{page}")
+            await get_page(site, f"{COMPLETIONS_PAGE}{page}")
         for page in (f"/files/{FILE}", f"/references/{REFERENCE}", "/items?after=x", "/files?after=x"):
-            await text_of(site, f"{HERE}{page}", 404)
-        found = await site.form(HERE, HERE, staff=PERSON)
-        assert (found.status_code, "No completions were found for this number." in found.text) == (200, True)
-        wrong = await site.form(HERE, f"{HERE}/decide", decision="resend", why="a test", code="B201", place="resend")
+            await get_page(site, f"{COMPLETIONS_PAGE}{page}", 404)
+        search_result = await site.form(COMPLETIONS_PAGE, COMPLETIONS_PAGE, staff=PERSON)
+        assert (search_result.status_code, "No completions were found for this number." in search_result.text) == (
+            200,
+            True,
+        )
+        wrong = await site.form(
+            COMPLETIONS_PAGE, f"{COMPLETIONS_PAGE}/decide", decision="resend", why="a test", code="B201", place="resend"
+        )
         assert (wrong.status_code, "There is nothing to resend" in wrong.text) == (409, True)
-        written = await site.form(HERE, f"{HERE}/write", why="a test")
-        assert written.headers["location"] == f"{HERE}?done=nothing"
+        written = await site.form(COMPLETIONS_PAGE, f"{COMPLETIONS_PAGE}/write", why="a test")
+        assert written.headers["location"] == f"{COMPLETIONS_PAGE}?done=nothing"
 
 
-def with_services(site: Web, **clients: httpx2.AsyncClient) -> None:
+def use_real_services(site: ConsoleRig, **clients: httpx2.AsyncClient) -> None:
     """Point the pages at real services instead of the stubs."""
     site.services.update(clients)
     site.site.client._connect.cache_clear()

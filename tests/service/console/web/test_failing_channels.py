@@ -3,7 +3,7 @@
 from services.console.notifications.notifier import Notifier
 from shared.config import TrustConfig
 from shared.config.console import ConsoleSettings
-from tests.service.console.web.rig import ADDRESS, web
+from tests.service.console.web.rig import ADDRESS, open_console_rig
 from tests.support.notifications import run_mail_server
 
 
@@ -12,12 +12,12 @@ async def test_a_trust_sees_its_failing_recipient_but_no_address_of_the_hosting_
         mailbox.replies = {"gone@trust.example": "550 no such user", "ops@host.example": "451 later"}
         console = ConsoleSettings(address=ADDRESS, mail=mailbox.settings, notify=[{"mail": ["ops@host.example"]}])
         trust = TrustConfig(vpd="991", notify=[{"mail": ["esr@trust.example", "gone@trust.example"]}])
-        async with web(module_database, passwords["console"], console=console) as pages:
+        async with open_console_rig(module_database, passwords["console"], console=console) as pages:
             site = pages.site
             object.__setattr__(site, "config", site.config.model_copy(update={"trusts": (trust,)}))
-            desk = Notifier(site.work, site.config, site.client, None)
-            await desk.test_channels("991")
-            await desk.test_channels("*")
+            notifier = Notifier(site.work, site.config, site.client, None)
+            await notifier.test_channels("991")
+            await notifier.test_channels("*")
             await pages.sign_in("operator")
             page = (await pages.browser.get("/trusts/991/settings")).text
     section = page.partition("Undelivered notifications")[2].partition("</section>")[0]

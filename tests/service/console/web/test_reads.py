@@ -17,7 +17,7 @@ from shared.network.service_client import NotFoundError, ServiceClient, ServiceU
 from tests.service.conftest import Serve
 from tests.support.waiting import eventually
 
-ASKED = {
+OPERATIONS = {
     "ingest": [ingest.LIST_FILES, ingest.LIST_ALARMS],
     "confirmations": [confirmations.LIST_NIGHTS, confirmations.LIST_REFUSALS],
     "outbound": [accounts.LIST_GUARD_DAYS, accounts.LIST_MATCHES, accounts.GET_LMS_STATUS],
@@ -27,10 +27,10 @@ ECHO = Operation("ingest", "GET", "/v1/trusts/991/{name}", NoParameters, dict)
 
 
 @pytest.mark.parametrize("service", SERVICES)
-async def test_each_service_answers_what_the_console_asks_of_it(serve: Serve, service: str) -> None:
+async def test_each_service_supports_the_operations_the_console_calls(serve: Serve, service: str) -> None:
     async with serve(service) as running:
         client, night = ServiceClient(lambda _: running.client), common.GET_NIGHT.on(service).at("991")
-        for operation in ASKED.get(service, []):
+        for operation in OPERATIONS.get(service, []):
             assert await client.call(operation.at("991")) is not None
         assert (await client.call(night)).late == []
         if service == "ingest":
@@ -38,11 +38,11 @@ async def test_each_service_answers_what_the_console_asks_of_it(serve: Serve, se
                 with pytest.raises(NotFoundError):
                     await client.call(operation)
         with pytest.raises(ServiceUnavailableError):
-            await ServiceClient(lambda _: running.stranger).call(night)
+            await ServiceClient(lambda _: running.anonymous).call(night)
 
 
 @asynccontextmanager
-async def listening(app: FastAPI) -> AsyncIterator[str]:
+async def serve_app(app: FastAPI) -> AsyncIterator[str]:
     server = uvicorn.Server(uvicorn.Config(app, host="127.0.0.1", port=0, log_config=None, lifespan="off"))
     task = asyncio.create_task(server.serve())
     await eventually(lambda: server.started)
@@ -53,31 +53,31 @@ async def listening(app: FastAPI) -> AsyncIterator[str]:
         await task
 
 
-def other() -> FastAPI:
+def echo_app() -> FastAPI:
     app = FastAPI()
 
     @app.get("/v1/trusts/{vpd}/{path:path}")
-    def answer(vpd: str, path: str, request: Request) -> Any:
+    def echo(vpd: str, path: str, request: Request) -> Any:
         if path == "broken":
             return Response("<html>", media_type="text/html")
         if path.isdecimal():
             raise HTTPException(int(path))
-        said = {"vpd": vpd, "path": path, "query": dict(request.query_params), "raw": str(request.url.path)}
-        return said | {"token": request.headers.get("authorization")}
+        echoed = {"vpd": vpd, "path": path, "query": dict(request.query_params), "raw": str(request.url.path)}
+        return echoed | {"token": request.headers.get("authorization")}
 
     return app
 
 
-async def test_the_token_goes_with_each_question_and_names_are_kept_whole() -> None:
-    async with listening(other()) as url:
+async def test_requests_carry_the_token_and_escape_path_parameters() -> None:
+    async with serve_app(echo_app()) as url:
         client = ServiceClient.over_http(url, "the shared token")
-        said = await client.call(ECHO.at("a b?c#d"), since="2026-03-04")
-        assert said["token"] == "Bearer the shared token"
-        assert (said["path"], said["query"]) == ("a b?c#d", {"since": "2026-03-04"})
+        echoed = await client.call(ECHO.at("a b?c#d"), since="2026-03-04")
+        assert echoed["token"] == "Bearer the shared token"
+        assert (echoed["path"], echoed["query"]) == ("a b?c#d", {"since": "2026-03-04"})
 
 
-async def test_what_is_not_there_and_what_goes_wrong_is_said() -> None:
-    async with listening(other()) as url:
+async def test_failures_raise_not_found_or_service_unavailable() -> None:
+    async with serve_app(echo_app()) as url:
         client = ServiceClient.over_http(url, "the shared token")
         with pytest.raises(NotFoundError):
             await client.call(ECHO.at("404"))

@@ -17,66 +17,66 @@ from shared.config.console import RoleName
 from shared.messaging.memory import MemoryBroker
 from shared.platform.service.component import Context
 from tests.service.conftest import Serve
-from tests.service.console.web.rig import Web, web
+from tests.service.console.web.rig import ConsoleRig, open_console_rig
 from tests.service.harness import bearer
 from tests.service.test_service_apis import api_routes
 
-NEEDS_NO_RIGHT = {"/health/live", "/health/ready", "/health/serving", "/metrics", "/openapi.json"}
+PUBLIC_PATHS = {"/health/live", "/health/ready", "/health/serving", "/metrics", "/openapi.json"}
 """Public endpoints that every service has. They return no personal data."""
 
 
 @pytest.fixture
-async def site(module_database: str, passwords: Mapping[str, str]) -> AsyncIterator[Web]:
-    async with web(module_database, passwords["console"]) as made:
-        yield made
+async def site(module_database: str, passwords: Mapping[str, str]) -> AsyncIterator[ConsoleRig]:
+    async with open_console_rig(module_database, passwords["console"]) as console:
+        yield console
 
 
-def everything(app: FastAPI) -> set[tuple[str, str]]:
+def all_routes(app: FastAPI) -> set[tuple[str, str]]:
     """Return every method and path of the console's pages and API, including mounted apps."""
-    found = {(method, route.path) for route in api_routes(app.routes) for method in route.methods or ()}
+    routes = {(method, route.path) for route in api_routes(app.routes) for method in route.methods or ()}
     for route in app.routes:
         if isinstance(route, Mount):
             assert isinstance(route.app, SecurityHeaders)
             assert isinstance(route.app.app, Starlette)
             for page in route.app.app.routes:
                 if isinstance(page, Mount):
-                    found.add(("GET", f"{page.path}/{{path:path}}"))
+                    routes.add(("GET", f"{page.path}/{{path:path}}"))
                 else:
                     assert isinstance(page, Route)
-                    found |= {(method, page.path) for method in page.methods or () if method != "HEAD"}
+                    routes |= {(method, page.path) for method in page.methods or () if method != "HEAD"}
         elif isinstance(route, Route):
-            found |= {(method, route.path) for method in route.methods or () if method != "HEAD"}
-    return found
+            routes |= {(method, route.path) for method in route.methods or () if method != "HEAD"}
+    return routes
 
 
-async def test_every_route_of_the_console_asks_for_a_right(serve: Serve) -> None:
+async def test_every_route_requires_a_right(serve: Serve) -> None:
     async with serve("console") as running:
-        offered = {(method, path) for method, path in everything(running.app) if path not in NEEDS_NO_RIGHT}
+        offered = {(method, path) for method, path in all_routes(running.app) if path not in PUBLIC_PATHS}
     assert offered - API.keys() - PAGES.keys() == set()
     assert (API.keys() | PAGES.keys()) - offered == set()
 
 
-async def test_there_is_no_page_of_documentation_that_loads_scripts_of_another_host(serve: Serve) -> None:
+async def test_docs_pages_that_load_external_scripts_are_disabled(serve: Serve) -> None:
     async with serve("console") as running:
         for path in ("/docs", "/redoc"):
-            assert (await running.stranger.get(path)).status_code == 404
-        assert (await running.stranger.get("/openapi.json")).status_code == 200
+            assert (await running.anonymous.get(path)).status_code == 404
+        assert (await running.anonymous.get("/openapi.json")).status_code == 200
 
 
-async def test_a_route_that_stands_in_no_table_is_closed_even_to_the_bridges_token() -> None:
+async def test_unlisted_route_is_forbidden_even_with_the_shared_token() -> None:
     app = FastAPI()
 
     @app.get("/v1/trusts/{vpd}/new")
     def new(vpd: str) -> str:
         return vpd
 
-    closed = FastAPI()
-    closed.include_router(app.router, dependencies=[Depends(api_guard("a bridge's token", []))])
-    async with httpx2.AsyncClient(transport=httpx2.ASGITransport(closed), base_url="http://x") as client:
+    guarded_app = FastAPI()
+    guarded_app.include_router(app.router, dependencies=[Depends(api_guard("a bridge's token", []))])
+    async with httpx2.AsyncClient(transport=httpx2.ASGITransport(guarded_app), base_url="http://x") as client:
         assert (await client.get("/v1/trusts/991/new", headers=bearer("a bridge's token"))).status_code == 403
 
 
-def filled(path: str, vpd: str = "991") -> str:
+def fill_path(path: str, vpd: str = "991") -> str:
     values = {
         "{vpd}": vpd,
         "{letter}": "letter-1",
@@ -93,29 +93,29 @@ def filled(path: str, vpd: str = "991") -> str:
     return path
 
 
-async def test_without_a_session_every_page_but_the_way_in_leads_to_the_sign_in(site: Web) -> None:
+async def test_private_pages_redirect_to_sign_in_without_a_session(site: ConsoleRig) -> None:
     for (method, path), right in PAGES.items():
-        answer = await site.browser.request(method, filled(path))
+        response = await site.browser.request(method, fill_path(path))
         if right is not OpenAccess.PUBLIC:
-            assert (path, answer.status_code) == (path, 303)
-            assert answer.headers["location"].startswith("/sign-in")
+            assert (path, response.status_code) == (path, 303)
+            assert response.headers["location"].startswith("/sign-in")
 
 
 @pytest.mark.parametrize("role", list(ROLES))
-async def test_each_role_opens_the_pages_of_its_rights_and_no_other(site: Web, role: RoleName) -> None:
+async def test_each_role_opens_the_pages_of_its_rights_and_no_other(site: ConsoleRig, role: RoleName) -> None:
     await site.sign_in(role)
-    await site.letter()
+    await site.add_dead_letter()
     csrf = await site.csrf("/trusts/991/tonight")
     for (method, path), right in PAGES.items():
         if isinstance(right, Right):
             data = {"csrf": csrf} if method == "POST" else None
-            answer = await site.browser.request(method, filled(path), data=data)
-            denied = answer.status_code == 403
+            response = await site.browser.request(method, fill_path(path), data=data)
+            denied = response.status_code == 403
             assert (role, path, denied) == (role, path, right not in ROLES[role])
-            assert answer.status_code in (403, 200, 303, 404, 409, 422)
+            assert response.status_code in (403, 200, 303, 404, 409, 422)
 
 
-async def test_a_trust_without_a_role_looks_as_if_it_did_not_exist(site: Web) -> None:
+async def test_a_trust_without_a_role_looks_as_if_it_did_not_exist(site: ConsoleRig) -> None:
     await site.sign_in("viewer", "operator", "auditor", "approver", "learning manager")
     csrf = await site.csrf("/trusts/991/tonight")
     bodies = set()
@@ -123,14 +123,14 @@ async def test_a_trust_without_a_role_looks_as_if_it_did_not_exist(site: Web) ->
         for (method, path), right in PAGES.items():
             if isinstance(right, Right):
                 data = {"csrf": csrf} if method == "POST" else None
-                answer = await site.browser.request(method, filled(path, vpd), data=data)
-                assert (path, answer.status_code) == (path, 404)
-                bodies.add(answer.text.replace(csrf, ""))
+                response = await site.browser.request(method, fill_path(path, vpd), data=data)
+                assert (path, response.status_code) == (path, 404)
+                bodies.add(response.text.replace(csrf, ""))
     assert len(bodies) == 1
     assert (await site.browser.get("/switch?trust=992")).status_code == 404
 
 
-async def test_the_trust_switcher_offers_only_trusts_with_a_role(site: Web) -> None:
+async def test_the_trust_switcher_offers_only_trusts_with_a_role(site: ConsoleRig) -> None:
     await site.sign_in("viewer")
     assert "Other Hospital" not in (await site.browser.get("/trusts/991/tonight")).text
     caller = Caller("two", "Two", {"991": frozenset({"viewer"}), "992": frozenset({"viewer"})})
@@ -157,31 +157,31 @@ ROBOT = Caller("robot", "robot", {"991": frozenset({"operator"}), "992": frozens
         ("GET", "/v1/trusts/991/dead-letters/audit", 403),
     ],
 )
-async def test_a_machine_may_do_what_its_roles_say(site: Web, method: str, path: str, status: int) -> None:
-    async with guarded(site) as client:
+async def test_api_client_is_limited_to_its_roles(site: ConsoleRig, method: str, path: str, status: int) -> None:
+    async with robot_client(site) as client:
         body = {"who": "robot", "why": "a test"} if method == "POST" else None
         assert (await client.request(method, path, json=body)).status_code == status
 
 
-async def test_a_machine_acts_in_its_own_name_and_in_nobody_elses(site: Web) -> None:
-    async with guarded(site) as client:
+async def test_api_client_cannot_act_under_another_name(site: ConsoleRig) -> None:
+    async with robot_client(site) as client:
         url = "/v1/trusts/991/dead-letters/none/discard"
         assert (await client.post(url, json={"who": "somebody", "why": "a test"})).status_code == 403
         assert (await client.post(url, json={"who": "robot", "why": "a test"})).status_code == 409
         assert (await client.post(url, content=b"{", headers={"Content-Type": "application/json"})).status_code == 422
 
 
-async def test_the_bridges_token_may_mend_and_never_approve(serve: Serve) -> None:
+async def test_shared_token_can_replay_but_not_approve(serve: Serve) -> None:
     async with serve("console") as running:
         body = {"who": "anybody", "why": "a test"}
         approved = await running.client.post("/v1/trusts/991/dead-letter-runs/1/approve", json=body)
         replayed = await running.client.post("/v1/trusts/991/dead-letters/none/replay", json=body)
-        refused = await running.stranger.post("/v1/trusts/991/dead-letter-runs/1/approve", json=body)
+        refused = await running.anonymous.post("/v1/trusts/991/dead-letter-runs/1/approve", json=body)
     assert (approved.status_code, replayed.status_code) == (403, 409)
     assert (refused.status_code, refused.headers["www-authenticate"]) == (401, "Bearer")
 
 
-def guarded(site: Web) -> httpx2.AsyncClient:
+def robot_client(site: ConsoleRig) -> httpx2.AsyncClient:
     """Return a client for a console API that has one API client configured."""
     component = build(
         Context(

@@ -40,7 +40,7 @@ BIG = secrets.token_bytes(1_000_000)
 NAME = "CS_999_CST_CSF_20260302_00000001.DAT"
 
 
-class Now:
+class ManualClock:
     """A clock that only the test moves."""
 
     def __init__(self) -> None:
@@ -80,8 +80,8 @@ def ssh(servers: dict[str, Server]) -> Server:
 
 
 @pytest.fixture
-def now() -> Now:
-    return Now()
+def now() -> ManualClock:
+    return ManualClock()
 
 
 @pytest.fixture
@@ -95,11 +95,11 @@ def files(tmp_path: Path) -> Path:
     return tmp_path / "files"
 
 
-Open = Callable[..., AsyncEngine]
+EngineFactory = Callable[..., AsyncEngine]
 
 
 @pytest.fixture
-async def engine_of(module_database: str, passwords: Mapping[str, str]) -> AsyncIterator[Open]:
+async def engine_of(module_database: str, passwords: Mapping[str, str]) -> AsyncIterator[EngineFactory]:
     """A factory for an engine with a service's own login; ``""`` gives the administrator's."""
     opened: list[AsyncEngine] = []
 
@@ -109,8 +109,8 @@ async def engine_of(module_database: str, passwords: Mapping[str, str]) -> Async
         return opened[-1]
 
     yield engine
-    for one in opened:
-        await one.dispose()
+    for opened_engine in opened:
+        await opened_engine.dispose()
 
 
 def config(connections: Mapping[str, Connection], folder: str = "esr") -> BridgeConfig:
@@ -127,39 +127,46 @@ def work(service: str, engine: AsyncEngine) -> UnitOfWorkFactory:
     return UnitOfWorkFactory(service, engine, MemoryBroker(), CLOCK)
 
 
-Collect = Callable[..., FileCollector]
+CollectorFactory = Callable[..., FileCollector]
 
 
-Deliver = Callable[..., FileDeliverer]
+DelivererFactory = Callable[..., FileDeliverer]
 
 
 @pytest.fixture
-def door(engine_of: Open, files: Path, vpd: str) -> InboxScanner:
+def door(engine_of: EngineFactory, files: Path, vpd: str) -> InboxScanner:
     sources = {(vpd, folder): NonStaffFileSource() for folder in ("esr", "lms")}
     return InboxScanner(work("ingest", engine_of("ingest")), sources, files, Archive(files / "archive"), 0)
 
 
 @pytest.fixture
-def collector(engine_of: Open, files: Path, vpd: str, now: Now, door: InboxScanner) -> Collect:
+def collector(
+    engine_of: EngineFactory, files: Path, vpd: str, now: ManualClock, door: InboxScanner
+) -> CollectorFactory:
     def make(connection: Connection, *, settle: float = 0, folder: str = "esr", **others: Connection) -> FileCollector:
-        said = config({vpd: connection} | others, folder)
+        bridge_config = config({vpd: connection} | others, folder)
         return FileCollector(
-            work("ingest", engine_of("ingest")), said, files, settle, door.would_overwrite, PollSettings(clock=now)
+            work("ingest", engine_of("ingest")),
+            bridge_config,
+            files,
+            settle,
+            door.would_overwrite,
+            PollSettings(clock=now),
         )
 
     return make
 
 
 @pytest.fixture
-def deliverer(engine_of: Open, files: Path, vpd: str, now: Now) -> Deliver:
+def deliverer(engine_of: EngineFactory, files: Path, vpd: str, now: ManualClock) -> DelivererFactory:
     def make(connection: Connection, *, folder: str = "esr", **others: Connection) -> FileDeliverer:
-        said = config({vpd: connection} | others, folder)
-        return FileDeliverer(work("outbound", engine_of("outbound")), said, files, PollSettings(clock=now))
+        bridge_config = config({vpd: connection} | others, folder)
+        return FileDeliverer(work("outbound", engine_of("outbound")), bridge_config, files, PollSettings(clock=now))
 
     return make
 
 
-async def all_of(job: FileCollector | FileDeliverer) -> None:
+async def run_until_idle(job: FileCollector | FileDeliverer) -> None:
     """Run a task until it has nothing to do, as one-shot mode does."""
     while await job.run():
         pass
@@ -169,47 +176,47 @@ def names(folder: Path) -> list[str]:
     return sorted(path.name for path in folder.iterdir()) if folder.exists() else []
 
 
-def carried(job: str, vpd: str, *replicas: FileCollector | FileDeliverer) -> float:
+def files_transferred(job: str, vpd: str, *replicas: FileCollector | FileDeliverer) -> float:
     labels = {"job": job, "vpd": vpd, "folder": "esr"}
     registries = [replica._work.metrics.registry for replica in replicas]
     return sum(registry.get_sample_value("esrbridge_connection_files_total", labels) or 0 for registry in registries)
 
 
-def put(folder: Path, **contents: bytes) -> None:
+def write_files(folder: Path, **contents: bytes) -> None:
     folder.mkdir(parents=True, exist_ok=True)
     for name, content in contents.items():
         (folder / f"{name}.DAT").write_bytes(content)
 
 
 @asynccontextmanager
-async def without(admin: AsyncEngine, right: str, role: str) -> AsyncIterator[None]:
+async def revoked(admin: AsyncEngine, privilege: str, role: str) -> AsyncIterator[None]:
     """Temporarily revoke a privilege, so that one statement really fails as it would in a crash."""
     async with admin.begin() as connection:
-        await connection.execute(text(f"REVOKE {right} FROM {role}"))
+        await connection.execute(text(f"REVOKE {privilege} FROM {role}"))
     try:
         yield
     finally:
         async with admin.begin() as connection:
-            await connection.execute(text(f"GRANT {right} TO {role}"))
+            await connection.execute(text(f"GRANT {privilege} TO {role}"))
 
 
-class Odd(asyncssh.SFTPServer):
+class FaultySftpServer(asyncssh.SFTPServer):
     """A misbehaving SFTP server. Certain file names trigger further faults."""
 
     async def scandir(self, path: bytes) -> AsyncIterator[asyncssh.SFTPName]:
         attrs = asyncssh.SFTPAttrs(type=asyncssh.FILEXFER_TYPE_REGULAR, size=1, mtime=1, atime=1, permissions=0o100644)
         for name in (b"../escaped.DAT", b"/tmp/escaped.DAT", b"..", b"a/b.DAT", b"\xff.DAT", b"gone.DAT"):
             yield asyncssh.SFTPName(name, attrs=attrs)
-        async for found in super().scandir(path):
-            found.attrs = told(found.filename, found.attrs)
-            if b"stale" in os.fsencode(found.filename):
-                found.attrs.mtime = found.attrs.atime = 1  # an outdated timestamp
-            yield found
+        async for entry in super().scandir(path):
+            entry.attrs = reported_attrs(entry.filename, entry.attrs)
+            if b"stale" in os.fsencode(entry.filename):
+                entry.attrs.mtime = entry.attrs.atime = 1  # an outdated timestamp
+            yield entry
 
     def lstat(self, path: bytes) -> asyncssh.SFTPAttrs:
-        there = super().lstat(path)
-        assert isinstance(there, os.stat_result)
-        return told(path, asyncssh.SFTPAttrs.from_local(there))
+        stat = super().lstat(path)
+        assert isinstance(stat, os.stat_result)
+        return reported_attrs(path, asyncssh.SFTPAttrs.from_local(stat))
 
     def open(self, path: bytes, pflags: int, attrs: asyncssh.SFTPAttrs) -> object:
         if b"closed" in path or (b"secret" in path and pflags & asyncssh.FXF_READ):
@@ -217,8 +224,8 @@ class Odd(asyncssh.SFTPServer):
         return super().open(path, pflags, attrs)
 
     def write(self, file_obj: object, offset: int, data: bytes) -> int:
-        kept = data[:3] if b"lossy" in os.fsencode(getattr(file_obj, "name", "")) else data
-        super().write(file_obj, offset, kept)
+        written = data[:3] if b"lossy" in os.fsencode(getattr(file_obj, "name", "")) else data
+        super().write(file_obj, offset, written)
         return len(data)
 
     def rename(self, oldpath: bytes, newpath: bytes) -> None:
@@ -227,13 +234,13 @@ class Odd(asyncssh.SFTPServer):
             os.truncate(self.map_path(newpath), 1)
 
 
-def told(path: bytes | str, attrs: asyncssh.SFTPAttrs) -> asyncssh.SFTPAttrs:
+def reported_attrs(path: bytes | str, attrs: asyncssh.SFTPAttrs) -> asyncssh.SFTPAttrs:
     if b"short" in os.fsencode(path) and attrs.size:
         attrs.size += 5
     return attrs
 
 
-class Anybody(asyncssh.SSHServer):
+class NoAuthServer(asyncssh.SSHServer):
     def begin_auth(self, username: str) -> bool:
         return False
 
@@ -242,15 +249,15 @@ class Anybody(asyncssh.SSHServer):
 async def odd(tmp_path: Path) -> AsyncIterator[Server]:
     """A misbehaving SFTP server that serves ``root`` for both directions."""
     folder = tmp_path / "odd"
-    put(folder / "root")
+    write_files(folder / "root")
     settings = {"transport": "sftp", "host": "127.0.0.1", "user": "anybody", "key_file": folder / "host"}
     settings |= {"collect_from": "/", "deliver_to": "/", "host_key": make_key(folder / "host")}
 
     def serve(channel: Any) -> asyncssh.SFTPServer:
-        return Odd(channel, chroot=os.fsencode(folder / "root"))
+        return FaultySftpServer(channel, chroot=os.fsencode(folder / "root"))
 
     server = await asyncssh.listen(
-        "127.0.0.1", 0, server_factory=Anybody, server_host_keys=[folder / "host"], sftp_factory=serve
+        "127.0.0.1", 0, server_factory=NoAuthServer, server_host_keys=[folder / "host"], sftp_factory=serve
     )
     async with server:
         yield Server(folder / "root", server.get_port(), settings | {"port": server.get_port()})

@@ -11,99 +11,107 @@ from structlog.testing import capture_logs
 from services.outbound.schema import DELIVERED
 from shared.common.config_types.connections import Connection
 from tests.integration.network.transport.servers import PASSWORD, Server
-from tests.service.network.transport.conftest import Collect, Deliver, Now, Open, all_of, names, put
+from tests.service.network.transport.conftest import (
+    CollectorFactory,
+    DelivererFactory,
+    EngineFactory,
+    ManualClock,
+    names,
+    run_until_idle,
+    write_files,
+)
 
 
-async def test_a_hostile_server_can_put_nothing_outside_its_folder_and_the_rest_still_comes(
-    odd: Server, vpd: str, tmp_path: Path, files: Path, collector: Collect
+async def test_hostile_file_names_are_skipped_and_the_rest_is_collected(
+    odd: Server, vpd: str, tmp_path: Path, files: Path, collector: CollectorFactory
 ) -> None:
-    put(odd.root, B=b"x")
+    write_files(odd.root, B=b"x")
     job = collector(Connection.model_validate(odd.settings))
-    await all_of(job)
+    await run_until_idle(job)
     assert names(files / vpd / "from-esr") == ["B.DAT"]
     assert names(files / vpd) == ["from-esr"]
     assert "escaped.DAT" not in names(tmp_path) + names(files) + names(Path("/tmp"))
     assert job.waiting == {}  # "gone.DAT" was listed but has since been removed, which is not an error
 
 
-async def test_a_file_that_ends_before_its_listed_size_is_not_taken(
-    odd: Server, vpd: str, files: Path, collector: Collect
+async def test_file_shorter_than_its_listed_size_is_not_collected(
+    odd: Server, vpd: str, files: Path, collector: CollectorFactory
 ) -> None:
-    put(odd.root, short=b"x")
+    write_files(odd.root, short=b"x")
     job = collector(Connection.model_validate(odd.settings))
-    await all_of(job)
+    await run_until_idle(job)
     assert names(files / vpd / "from-esr") == []
     assert job.waiting == {f"{vpd}/esr": "TRANSPORT_UNAVAILABLE"}
 
 
-async def test_a_file_that_is_closed_to_us_keeps_no_other_back(
-    odd: Server, vpd: str, files: Path, collector: Collect
+async def test_forbidden_file_does_not_block_others(
+    odd: Server, vpd: str, files: Path, collector: CollectorFactory
 ) -> None:
-    put(odd.root, a_closed=b"x", b=b"x")
+    write_files(odd.root, a_closed=b"x", b=b"x")
     job = collector(Connection.model_validate(odd.settings))
-    await all_of(job)
+    await run_until_idle(job)
     assert names(files / vpd / "from-esr") == ["b.DAT"]
     assert job.waiting == {f"{vpd}/esr": "TRANSPORT_FOLDER"}
 
 
-async def test_a_file_that_cannot_be_delivered_is_tried_last_the_next_time(
-    odd: Server, vpd: str, files: Path, collector: Collect, now: Now
+async def test_failing_file_is_tried_last_on_the_next_attempt(
+    odd: Server, vpd: str, files: Path, collector: CollectorFactory, now: ManualClock
 ) -> None:
-    put(odd.root, short=b"x", z=b"x")
+    write_files(odd.root, short=b"x", z=b"x")
     job = collector(Connection.model_validate(odd.settings))
-    await all_of(job)
+    await run_until_idle(job)
     now.seconds += 300
-    await all_of(job)
+    await run_until_idle(job)
     assert names(files / vpd / "from-esr") == ["z.DAT"]
     assert job.waiting == {f"{vpd}/esr": "TRANSPORT_UNAVAILABLE"}
 
 
-async def test_a_file_that_became_another_since_it_was_listed_is_not_removed(
-    odd: Server, vpd: str, files: Path, collector: Collect
+async def test_file_changed_since_it_was_listed_is_not_removed(
+    odd: Server, vpd: str, files: Path, collector: CollectorFactory
 ) -> None:
     for name in ("stale", "other"):
-        put(odd.root, **{name: b"1"})
+        write_files(odd.root, **{name: b"1"})
         os.utime(odd.root / f"{name}.DAT", (1, 1))
-    await all_of(collector(Connection.model_validate(odd.settings)))
+    await run_until_idle(collector(Connection.model_validate(odd.settings)))
     assert names(files / vpd / "from-esr") == ["other.DAT", "stale.DAT"]
-    put(odd.root, stale=b"2")
-    await all_of(collector(Connection.model_validate(odd.settings | {"remove": True})))
+    write_files(odd.root, stale=b"2")
+    await run_until_idle(collector(Connection.model_validate(odd.settings | {"remove": True})))
     assert names(odd.root) == ["stale.DAT"]
 
 
 @pytest.mark.parametrize("name", ["lossy", "crumbling"])
 async def test_a_server_that_loses_the_end_of_a_file_is_noticed(
-    odd: Server, vpd: str, files: Path, deliverer: Deliver, engine_of: Open, name: str
+    odd: Server, vpd: str, files: Path, deliverer: DelivererFactory, engine_of: EngineFactory, name: str
 ) -> None:
-    put(files / vpd / "to-esr", **{name: b"whole file"})
+    write_files(files / vpd / "to-esr", **{name: b"whole file"})
     job = deliverer(Connection.model_validate(odd.settings))
-    await all_of(job)
+    await run_until_idle(job)
     assert job.waiting == {f"{vpd}/esr": "TRANSPORT_UNAVAILABLE"}
     assert names(odd.root) == ([] if name == "lossy" else ["crumbling.DAT"])
     async with engine_of("").connect() as connection:
         assert not (await connection.scalars(select(DELIVERED.c.name).where(DELIVERED.c.vpd == vpd))).all()
 
 
-async def test_where_we_may_write_and_not_read_a_file_that_arrived_is_recognised_by_its_size(
-    odd: Server, vpd: str, files: Path, deliverer: Deliver
+async def test_file_in_a_write_only_folder_is_recognised_by_size(
+    odd: Server, vpd: str, files: Path, deliverer: DelivererFactory
 ) -> None:
-    put(files / vpd / "to-esr", secret1=b"123", secret2=b"123")
-    put(odd.root, secret1=b"123", secret2=b"1234")
+    write_files(files / vpd / "to-esr", secret1=b"123", secret2=b"123")
+    write_files(odd.root, secret1=b"123", secret2=b"1234")
     job = deliverer(Connection.model_validate(odd.settings))
-    await all_of(job)
+    await run_until_idle(job)
     assert job.waiting == {f"{vpd}/esr": "TRANSPORT_CONFLICT"}
     assert (odd.root / "secret2.DAT").read_bytes() == b"1234"
     (odd.root / "secret2.DAT").unlink()
-    again = deliverer(Connection.model_validate(odd.settings))
-    await all_of(again)
+    retry_job = deliverer(Connection.model_validate(odd.settings))
+    await run_until_idle(retry_job)
     assert (odd.root / "secret2.DAT").read_bytes() == b"123"
-    assert again.waiting == {}
+    assert retry_job.waiting == {}
 
 
 async def test_a_dead_server_delays_no_other_trust(
-    ssh: Server, vpd: str, files: Path, collector: Collect, now: Now
+    ssh: Server, vpd: str, files: Path, collector: CollectorFactory, now: ManualClock
 ) -> None:
-    put(ssh.root / vpd / "Out", A=b"1")
+    write_files(ssh.root / vpd / "Out", A=b"1")
     with socket.socket() as silent:
         silent.bind(("127.0.0.1", 0))
         silent.listen()
@@ -111,17 +119,17 @@ async def test_a_dead_server_delays_no_other_trust(
         job = collector(ssh.connection(vpd, every_seconds=1), dead=dead)
         while names(files / vpd / "from-esr") != ["A.DAT"]:
             await job.run()
-        put(ssh.root / vpd / "Out", B=b"1")
+        write_files(ssh.root / vpd / "Out", B=b"1")
         now.seconds += 1
         while len(names(files / vpd / "from-esr")) < 2:
             await job.run()
         assert job.waiting == {}  # both files arrived while the first attempt on the dead server was still open
-    await all_of(job)
+    await run_until_idle(job)
     assert job.waiting == {"dead/esr": "TRANSPORT_UNAVAILABLE"}
 
 
-async def test_a_refused_login_waits_a_quarter_of_an_hour_and_neither_password_nor_names_are_logged(
-    servers: dict[str, Server], vpd: str, tmp_path: Path, collector: Collect, now: Now
+async def test_refused_login_waits_15_minutes_and_logs_nothing_private(
+    servers: dict[str, Server], vpd: str, tmp_path: Path, collector: CollectorFactory, now: ManualClock
 ) -> None:
     ftp = servers["ftps"]
     (tmp_path / "password").write_text("wrong-canary-password")
@@ -129,14 +137,14 @@ async def test_a_refused_login_waits_a_quarter_of_an_hour_and_neither_password_n
     (ftp.root / vpd / "Out" / "Jane Canary.DAT").write_bytes(b"x")
     job = collector(connection)
     with capture_logs() as logs:
-        await all_of(job)
+        await run_until_idle(job)
         assert job.waiting == {f"{vpd}/esr": "TRANSPORT_REFUSED"}
         (tmp_path / "password").write_text(PASSWORD)
         now.seconds += 899
-        await all_of(job)
+        await run_until_idle(job)
         assert job.waiting == {f"{vpd}/esr": "TRANSPORT_REFUSED"}
         now.seconds += 1
-        await all_of(job)
+        await run_until_idle(job)
     assert job.waiting == {}
     assert [entry["event"] for entry in logs] == [
         "connection failed, retrying",
@@ -146,14 +154,14 @@ async def test_a_refused_login_waits_a_quarter_of_an_hour_and_neither_password_n
     assert "anary" not in repr(logs)
 
 
-async def test_a_missing_folder_is_told_and_found_once_it_is_there(
-    server: Server, vpd: str, files: Path, collector: Collect, now: Now
+async def test_missing_folder_is_reported_and_used_once_created(
+    server: Server, vpd: str, files: Path, collector: CollectorFactory, now: ManualClock
 ) -> None:
     job = collector(server.connection(vpd, collect_from=f"{vpd}/Later"))
-    await all_of(job)
+    await run_until_idle(job)
     assert job.waiting == {f"{vpd}/esr": "TRANSPORT_FOLDER"}
-    put(server.root / vpd / "Later", A=b"1")
+    write_files(server.root / vpd / "Later", A=b"1")
     now.seconds += 5
-    await all_of(job)
+    await run_until_idle(job)
     assert job.waiting == {}
     assert names(files / vpd / "from-esr") == ["A.DAT"]

@@ -23,14 +23,14 @@ from shared.platform.service.component import Component, Context
 from shared.platform.service.loops import ServiceLoops
 from shared.platform.service.web import health_routes
 from tests.integration.network.transport.servers import Server, make_key, openssh
-from tests.service.network.transport.conftest import CLOCK, Open, config, names, put
+from tests.service.network.transport.conftest import CLOCK, EngineFactory, config, names, write_files
 
 
-def context(service: str, engine: AsyncEngine, said: BridgeConfig, files: Path) -> Context:
+def make_context(service: str, engine: AsyncEngine, bridge_config: BridgeConfig, files: Path) -> Context:
     broker = MemoryBroker()
     return Context(
         embedded=True,
-        config=said,
+        config=bridge_config,
         work=UnitOfWorkFactory(service, engine, broker, CLOCK),
         broker=broker,
         clock=CLOCK,
@@ -40,19 +40,21 @@ def context(service: str, engine: AsyncEngine, said: BridgeConfig, files: Path) 
     )
 
 
-def only(job: str, component: Component) -> Component:
-    [chosen] = [one for one in component.jobs if one.name == job]
+def with_only_task(job: str, component: Component) -> Component:
+    [chosen] = [task for task in component.jobs if task.name == job]
     return replace(component, consumers=(), jobs=(chosen,))
 
 
-async def test_the_services_collect_and_deliver_by_themselves(ssh: Server, files: Path, engine_of: Open) -> None:
+async def test_the_services_collect_and_deliver_by_themselves(
+    ssh: Server, files: Path, engine_of: EngineFactory
+) -> None:
     vpd = "997"
-    said = config({vpd: ssh.connection(vpd)})
-    put(ssh.root / vpd / "Out", A=b"1")
-    put(files / vpd / "to-esr", B=b"2")
-    coming = ingest.build(context("ingest", engine_of("ingest"), said, files))
-    going = outbound.build(context("outbound", engine_of("outbound"), said, files))
-    assert [job.name for job in coming.jobs][:5] == [
+    bridge_config = config({vpd: ssh.connection(vpd)})
+    write_files(ssh.root / vpd / "Out", A=b"1")
+    write_files(files / vpd / "to-esr", B=b"2")
+    ingest_component = ingest.build(make_context("ingest", engine_of("ingest"), bridge_config, files))
+    outbound_component = outbound.build(make_context("outbound", engine_of("outbound"), bridge_config, files))
+    assert [job.name for job in ingest_component.jobs][:5] == [
         "collect",
         "totara-standings",
         "moodle-completions",
@@ -64,8 +66,8 @@ async def test_the_services_collect_and_deliver_by_themselves(ssh: Server, files
         return names(files / vpd / "from-esr") == ["A.DAT"] and names(ssh.root / vpd / "In") == ["B.DAT"]
 
     async with (
-        ServiceLoops(only("collect", coming), 0.05).running(),
-        ServiceLoops(only("deliver", going), 0.05).running(),
+        ServiceLoops(with_only_task("collect", ingest_component), 0.05).running(),
+        ServiceLoops(with_only_task("deliver", outbound_component), 0.05).running(),
     ):
         assert await asyncio.to_thread(wait_until, arrived, 20)
 
@@ -73,7 +75,7 @@ async def test_the_services_collect_and_deliver_by_themselves(ssh: Server, files
 SAMPLES = Path(__file__).parents[3] / "samples"
 
 
-BRIDGE = """
+CONFIG_TEMPLATE = """
 trusts:
   - vpd: "999"
     esr: {{transport: sftp, host: 127.0.0.1, port: {port}, user: {user}, key_file: {key}, host_key: {host_key}}}
@@ -87,50 +89,62 @@ C0000000001,999-9000001,FIRE-2Y,2026-03-03T14:22:10+00:00,2028-03-03,FIRE-EL-01,
 """
 
 
-async def test_a_one_shot_run_collects_works_and_delivers_and_a_second_does_nothing(tmp_path: Path) -> None:
-    once = tmp_path / "once"
-    put(once / "999" / "from-lms")
-    (once / "999" / "from-lms" / "completions.csv").write_text(COMPLETION)
+async def test_one_shot_run_collects_and_delivers_idempotently(tmp_path: Path) -> None:
+    folder = tmp_path / "once"
+    write_files(folder / "999" / "from-lms")
+    (folder / "999" / "from-lms" / "completions.csv").write_text(COMPLETION)
     with openssh(tmp_path / "sshd") as server:
         server.connection()
-        said = server.settings
-        text = BRIDGE.format(port=said["port"], user=said["user"], key=said["key_file"], host_key=said["host_key"])
-        (once / "bridge.yaml").write_text(text)
+        server_settings = server.settings
+        text = CONFIG_TEMPLATE.format(
+            port=server_settings["port"],
+            user=server_settings["user"],
+            key=server_settings["key_file"],
+            host_key=server_settings["host_key"],
+        )
+        (folder / "bridge.yaml").write_text(text)
         for sample in SAMPLES.glob("*_CS[FC]_*"):
             (server.root / "Out" / sample.name).write_bytes(sample.read_bytes())
         reports = []
         for _ in range(2):
-            reports.append(await run_once(once, datetime(2026, 3, 3, 18, tzinfo=UTC), Console(quiet=True), bars=False))
+            reports.append(
+                await run_once(folder, datetime(2026, 3, 3, 18, tzinfo=UTC), Console(quiet=True), bars=False)
+            )
             delivered = [name for name in names(server.root / "In") if "_CMP_" in name]
             assert len(delivered) == 1
-            assert names(server.root / "In") == names(once / "999" / "to-esr")
+            assert names(server.root / "In") == names(folder / "999" / "to-esr")
     files = [file for file in reports[1]["trusts"]["999"]["files"] if file["kind"] in ("CSF", "CSC")]
     assert [file["status"] for file in files] == ["complete", "complete"]
     assert [file["repeats"] for file in files] == [0, 0]
 
 
-async def test_a_one_shot_run_whose_server_is_down_does_the_rest_and_tells(tmp_path: Path) -> None:
-    once = tmp_path / "once"
-    put(once / "999" / "from-esr")
+async def test_one_shot_run_reports_a_down_server_and_does_the_rest(tmp_path: Path) -> None:
+    folder = tmp_path / "once"
+    write_files(folder / "999" / "from-esr")
     for sample in SAMPLES.glob("*_CSF_*"):
-        (once / "999" / "from-esr" / sample.name).write_bytes(sample.read_bytes())
+        (folder / "999" / "from-esr" / sample.name).write_bytes(sample.read_bytes())
     with openssh(tmp_path / "sshd") as server:
         server.kill()
-        said = server.settings
-        text = BRIDGE.format(port=said["port"], user=said["user"], key=said["key_file"], host_key=said["host_key"])
-        (once / "bridge.yaml").write_text(text)
-        report = await run_once(once, datetime(2026, 3, 3, 18, tzinfo=UTC), Console(quiet=True), bars=False)
+        server_settings = server.settings
+        text = CONFIG_TEMPLATE.format(
+            port=server_settings["port"],
+            user=server_settings["user"],
+            key=server_settings["key_file"],
+            host_key=server_settings["host_key"],
+        )
+        (folder / "bridge.yaml").write_text(text)
+        report = await run_once(folder, datetime(2026, 3, 3, 18, tzinfo=UTC), Console(quiet=True), bars=False)
     assert (report["exit"], report["waiting_for"]) == (1, "TRANSPORT_UNAVAILABLE")
     assert [file["status"] for file in report["trusts"]["999"]["files"]] == ["complete"]
 
 
-async def test_health_tells_which_connection_waits_and_the_service_is_ready_all_the_same(
-    ssh: Server, tmp_path: Path, files: Path, engine_of: Open
+async def test_health_lists_a_failing_connection_but_stays_ready(
+    ssh: Server, tmp_path: Path, files: Path, engine_of: EngineFactory
 ) -> None:
     make_key(tmp_path / "stranger")
-    said = config({"997": ssh.connection("997", key_file=tmp_path / "stranger")})
-    built = context("ingest", engine_of("ingest"), said, files)
-    loops = ServiceLoops(only("collect", ingest.build(built)), 0.05)
+    bridge_config = config({"997": ssh.connection("997", key_file=tmp_path / "stranger")})
+    built = make_context("ingest", engine_of("ingest"), bridge_config, files)
+    loops = ServiceLoops(with_only_task("collect", ingest.build(built)), 0.05)
     app = FastAPI()
     app.include_router(health_routes("ingest", built, loops, SimpleNamespace(faults=())))
     async with (
@@ -142,11 +156,11 @@ async def test_health_tells_which_connection_waits_and_the_service_is_ready_all_
     assert (ready.status_code, ready.json()) == (200, {"waiting": {"collect 997/esr": "TRANSPORT_REFUSED"}})
 
 
-async def test_a_secret_file_that_cannot_be_read_keeps_only_its_connection_waiting(
-    ssh: Server, tmp_path: Path, files: Path, engine_of: Open
+async def test_unreadable_secret_file_pauses_only_its_connection(
+    ssh: Server, tmp_path: Path, files: Path, engine_of: EngineFactory
 ) -> None:
-    said = config({"997": ssh.connection("997", key_file=tmp_path / "absent")})
-    built = ingest.build(context("ingest", engine_of("ingest"), said, files))
-    [collect] = only("collect", built).jobs
+    bridge_config = config({"997": ssh.connection("997", key_file=tmp_path / "absent")})
+    built = ingest.build(make_context("ingest", engine_of("ingest"), bridge_config, files))
+    [collect] = with_only_task("collect", built).jobs
     await collect.run()
     assert collect.waiting() == {"997/esr": "CONFIGURATION"}

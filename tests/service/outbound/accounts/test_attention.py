@@ -9,62 +9,62 @@ from sandbox.lms.validation import SandboxResult
 from services.outbound.attention import find_issues
 from shared.config import TrustConfig
 from shared.contracts.issues import IssueKind
-from tests.service.outbound.accounts.conftest import many
-from tests.service.outbound.bench import VPD, OutboundBench, somebody
-from tests.service.outbound.conftest import Open
+from tests.service.outbound.accounts.conftest import make_people
+from tests.service.outbound.bench import VPD, OutboundBench, make_person
+from tests.service.outbound.conftest import BenchFactory
 
 
-async def told(outbound: OutboundBench) -> set[tuple[IssueKind, int, str]]:
+async def current_issues(outbound: OutboundBench) -> set[tuple[IssueKind, int, str]]:
     async with outbound.work.engine.connect() as connection:
-        found = await find_issues(connection, [TrustConfig(vpd=VPD)], outbound.clock.now())
-    assert {one.vpd for one in found} <= {VPD}
-    return {(one.what, one.number, one.code) for one in found if one.number}
+        issues = await find_issues(connection, [TrustConfig(vpd=VPD)], outbound.clock.now())
+    assert {issue.vpd for issue in issues} <= {VPD}
+    return {(issue.what, issue.number, issue.code) for issue in issues if issue.number}
 
 
-async def test_an_lms_that_is_away_needs_somebody_and_so_do_people_who_have_no_account_a_day_later(
-    bench: Open, monkeypatch: pytest.MonkeyPatch
+async def test_outage_is_an_issue_and_so_are_accounts_missing_for_a_day(
+    bench: BenchFactory, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr("services.outbound.reconcile.monotonic", lambda: 0.0)  # prevents retries during the test
     async with bench() as outbound:
         today = 20260303 * 10**8 + 7
         outbound.lms.set_outage(True)
-        await outbound.tell(*many(3), file_no=today)
-        await outbound.settle()
-        away = (IssueKind.LMS_WAITS, 1, "LMS_UNAVAILABLE")
-        assert await told(outbound) == {away}
-        outbound.later(hours=20)
-        assert await told(outbound) == {away}
-        outbound.later(hours=4)
-        assert await told(outbound) == {away, (IssueKind.ACCOUNTS_MISSING, 3, "")}
+        await outbound.send_people(*make_people(3), file_no=today)
+        await outbound.reconcile()
+        outage = (IssueKind.LMS_WAITS, 1, "LMS_UNAVAILABLE")
+        assert await current_issues(outbound) == {outage}
+        outbound.advance_clock(hours=20)
+        assert await current_issues(outbound) == {outage}
+        outbound.advance_clock(hours=4)
+        assert await current_issues(outbound) == {outage, (IssueKind.ACCOUNTS_MISSING, 3, "")}
 
 
-async def test_nobody_has_to_see_to_people_whose_file_is_not_complete_or_who_have_their_account(bench: Open) -> None:
+async def test_people_with_accounts_raise_no_issue(bench: BenchFactory) -> None:
     async with bench() as outbound:
-        await outbound.night(*many(3))
-        outbound.later(days=2)
-        assert await told(outbound) == set()
+        await outbound.sync_people(*make_people(3))
+        outbound.advance_clock(days=2)
+        assert await current_issues(outbound) == set()
 
 
-async def test_suspensions_that_a_guard_holds_need_somebody(bench: Open) -> None:
+async def test_held_suspensions_need_attention(bench: BenchFactory) -> None:
     async with bench() as outbound:
-        await outbound.night(*many(400))
-        await outbound.night(*many(20, "leaver", 2, termination_date="2026-03-02"))
-        assert await told(outbound) == {(IssueKind.SUSPENSIONS, 20, "")}
+        await outbound.sync_people(*make_people(400))
+        await outbound.sync_people(*make_people(20, "leaver", 2, termination_date="2026-03-02"))
+        assert await current_issues(outbound) == {(IssueKind.SUSPENSIONS, 20, "")}
 
 
-async def test_what_the_lms_refused_needs_somebody_by_its_code(bench: Open, monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_refusals_need_attention_grouped_by_code(bench: BenchFactory, monkeypatch: pytest.MonkeyPatch) -> None:
     def refuse(operations: Any) -> list[SandboxResult]:
         return [SandboxResult(status="rejected", code="refused", reason="no") for _ in operations]
 
     async with bench() as outbound:
         monkeypatch.setattr(outbound.lms, "apply", refuse)
-        await outbound.night(somebody())
+        await outbound.sync_people(make_person())
         async with outbound.work.engine.begin() as connection:
             for number, code in enumerate(("no-such-course", "no-such-course", "account-suspended")):
-                said = {"key": str(number), "code": code}
-                await connection.execute(text(DELIVERY), said)
+                params = {"key": str(number), "code": code}
+                await connection.execute(text(DELIVERY), params)
             await connection.execute(text(COMPLETION))
-        assert await told(outbound) == {
+        assert await current_issues(outbound) == {
             (IssueKind.ACCOUNTS_REFUSED, 1, "refused"),
             (IssueKind.LEARNING_REFUSED, 2, "no-such-course"),
             (IssueKind.COMPLETIONS, 1, "O201"),

@@ -18,29 +18,29 @@ from shared.db.engine import make_engine
 from shared.errors import LmsBusyError, LmsUnavailableError
 from shared.lms.responses import create_connection_error
 from shared.lms.writer_port import Finding, OperationResult
-from tests.service.outbound.bench import VPD, OutboundBench, somebody
-from tests.service.outbound.conftest import Open
+from tests.service.outbound.bench import VPD, OutboundBench, make_person
+from tests.service.outbound.conftest import BenchFactory
 
 
-async def test_while_the_lms_is_away_it_is_left_alone_and_everything_waits(bench: Open) -> None:
+async def test_unavailable_lms_backs_off_and_keeps_work_pending(bench: BenchFactory) -> None:
     async with bench() as outbound:
         outbound.lms.set_outage(True)
-        await outbound.tell(somebody())
+        await outbound.send_people(make_person())
         for _ in range(7):  # the backoff grows to about 30 seconds
-            await outbound.wait(MAX_BACKOFF_SECONDS)
-            await outbound.settle()
+            await outbound.advance_backoff(MAX_BACKOFF_SECONDS)
+            await outbound.reconcile()
         assert outbound.reconciler.waiting == {VPD: "LMS_UNAVAILABLE"}
         outbound.lms.set_outage(False)
-        await outbound.settle()
+        await outbound.reconcile()
         assert outbound.lms.accounts() == []
-        await outbound.wait(MAX_BACKOFF_SECONDS)
-        await outbound.settle()
+        await outbound.advance_backoff(MAX_BACKOFF_SECONDS)
+        await outbound.reconcile()
         assert outbound.reconciler.waiting == {}
         assert len(outbound.lms.accounts()) == 1
-        assert outbound.of(events.DeliveryFailed) == []
+        assert outbound.events_of(events.DeliveryFailed) == []
 
 
-class Particular:
+class FaultyDriver:
     """A driver wrapper that can report findings or lose responses, and delegates everything else."""
 
     settling = 60.0
@@ -57,58 +57,58 @@ class Particular:
         return self.findings
 
     async def ensure_account(self, accounts: Any) -> list[OperationResult]:
-        answers = await self._inner.ensure_account(accounts)
-        return [OperationResult("unknown", "outcome-unknown") for _ in answers] if self.lose else answers
+        results = await self._inner.ensure_account(accounts)
+        return [OperationResult("unknown", "outcome-unknown") for _ in results] if self.lose else results
 
 
 @pytest.fixture
-async def particular(bench: Open) -> AsyncIterator[tuple[OutboundBench, Particular]]:
+async def particular(bench: BenchFactory) -> AsyncIterator[tuple[OutboundBench, FaultyDriver]]:
     async with bench() as outbound:
-        driver = Particular(outbound.site.accounts)
+        driver = FaultyDriver(outbound.site.accounts)
 
-        async def made() -> LmsDrivers:
+        async def get_drivers() -> LmsDrivers:
             return LmsDrivers(driver, None, None)
 
         trust = outbound.reconciler.trusts[VPD].trust
-        outbound.reconciler.trusts[VPD] = TrustReconciler(outbound.work, trust, made)
+        outbound.reconciler.trusts[VPD] = TrustReconciler(outbound.work, trust, get_drivers)
         yield outbound, driver
 
 
-async def test_nothing_is_sent_to_a_site_with_which_something_is_wrong(
-    particular: tuple[OutboundBench, Particular],
+async def test_nothing_is_sent_to_a_misconfigured_site(
+    particular: tuple[OutboundBench, FaultyDriver],
 ) -> None:
     outbound, driver = particular
     driver.findings = [Finding("rights-missing", "The service account may not see users.")]
-    await outbound.night(somebody())
+    await outbound.sync_people(make_person())
     assert outbound.reconciler.waiting == {VPD: "LMS_MISCONFIGURED rights-missing"}
     async with outbound.work.engine.connect() as connection:
         assert (await connection_state.load(connection, [VPD]))[VPD].findings == tuple(driver.findings)
     assert outbound.lms.accounts() == []
     driver.findings = []
-    await outbound.wait(600)
-    await outbound.settle()
+    await outbound.advance_backoff(600)
+    await outbound.reconcile()
     assert len(outbound.lms.accounts()) == 1
 
 
-async def test_an_outcome_that_is_unknown_is_left_to_settle_before_it_is_looked_up(
-    particular: tuple[OutboundBench, Particular],
+async def test_unknown_outcome_is_looked_up_after_a_delay(
+    particular: tuple[OutboundBench, FaultyDriver],
 ) -> None:
     outbound, driver = particular
     driver.lose = True
-    await outbound.night(somebody())
-    assert outbound.of(events.AccountProvisioned) == []
+    await outbound.sync_people(make_person())
+    assert outbound.events_of(events.AccountProvisioned) == []
     driver.lose = False
-    assert await outbound.settle() == 0
-    outbound.later(seconds=60)
-    await outbound.settle()
-    assert len(outbound.of(events.AccountProvisioned)) == 1
+    assert await outbound.reconcile() == 0
+    outbound.advance_clock(seconds=60)
+    await outbound.reconcile()
+    assert len(outbound.events_of(events.AccountProvisioned)) == 1
     assert len(outbound.lms.accounts()) == 1
 
 
-async def test_a_fault_of_our_own_database_does_not_keep_us_from_the_lms(bench: Open, database: str) -> None:
+async def test_database_error_does_not_pause_the_lms(bench: BenchFactory, database: str) -> None:
     admin = make_engine(database, name="admin", pool=2)
     async with bench() as outbound:
-        await outbound.night(somebody())
+        await outbound.sync_people(make_person())
         async with admin.begin() as connection:
             await connection.execute(text("ALTER TABLE outbound.accounts RENAME COLUMN seen TO missing"))
         with pytest.raises(DBAPIError) as failure:
@@ -120,23 +120,23 @@ async def test_a_fault_of_our_own_database_does_not_keep_us_from_the_lms(bench: 
     await admin.dispose()
 
 
-async def test_a_site_is_tried_at_once_when_somebody_says_so(bench: Open) -> None:
+async def test_ending_the_backoff_retries_immediately(bench: BenchFactory) -> None:
     async with bench() as outbound:
         outbound.lms.set_outage(True)
-        await outbound.tell(somebody())
+        await outbound.send_people(make_person())
         for _ in range(7):
-            await outbound.wait(MAX_BACKOFF_SECONDS)
-            await outbound.settle()
+            await outbound.advance_backoff(MAX_BACKOFF_SECONDS)
+            await outbound.reconcile()
         outbound.lms.set_outage(False)
-        await outbound.settle()
+        await outbound.reconcile()
         assert outbound.lms.accounts() == []
         async with outbound.work.engine.begin() as connection:
             await connection_state.end_backoff(connection, VPD)
-        await outbound.settle()
+        await outbound.reconcile()
         assert len(outbound.lms.accounts()) == 1
 
 
-def fail_checks(driver: Particular, error: Exception) -> None:
+def fail_checks(driver: FaultyDriver, error: Exception) -> None:
     async def check() -> list[Finding]:
         del driver.check
         raise error
@@ -145,13 +145,13 @@ def fail_checks(driver: Particular, error: Exception) -> None:
 
 
 @pytest.mark.parametrize("kind", [LmsBusyError, LmsUnavailableError])
-async def test_the_lms_is_left_alone_for_as_long_as_it_asks(particular, kind) -> None:
+async def test_retry_after_is_respected(particular, kind) -> None:
     outbound, driver = particular
     fail_checks(driver, kind("not now", retry_after_seconds=1800))
-    await outbound.night(somebody())
+    await outbound.sync_people(make_person())
     for seconds, accounts in ((1200, 0), (600, 1)):
-        await outbound.wait(seconds)
-        await outbound.settle()
+        await outbound.advance_backoff(seconds)
+        await outbound.reconcile()
         assert len(outbound.lms.accounts()) == accounts
 
 
@@ -160,12 +160,12 @@ async def test_an_outage_that_needs_a_person_is_shown_with_its_cause(particular)
     error = create_connection_error("cannot connect to Moodle", ssl.SSLCertVerificationError())
     error.retry_after_seconds = 600
     fail_checks(driver, error)
-    await outbound.night(somebody())
+    await outbound.sync_people(make_person())
     assert outbound.reconciler.waiting == {VPD: "LMS_UNAVAILABLE certificate-untrusted"}
     async with outbound.work.engine.connect() as connection:
         [finding] = (await connection_state.load(connection, [VPD]))[VPD].findings
     assert "certificate not trusted" in finding.sentence
-    await outbound.wait(600)
-    await outbound.settle()
+    await outbound.advance_backoff(600)
+    await outbound.reconcile()
     async with outbound.work.engine.connect() as connection:
         assert (await connection_state.load(connection, [VPD]))[VPD].findings == ()

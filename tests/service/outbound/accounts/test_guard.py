@@ -11,148 +11,160 @@ from services.outbound.accounts.commands import count_pending_decisions, list_gu
 from shared import events
 from shared.config.accounts import AccountPolicy
 from shared.errors import DecisionError
-from tests.service.outbound.accounts.conftest import many, suspended
-from tests.service.outbound.bench import VPD, somebody
-from tests.service.outbound.conftest import Open
+from tests.service.outbound.accounts.conftest import count_suspended, make_people
+from tests.service.outbound.bench import VPD, make_person
+from tests.service.outbound.conftest import BenchFactory
 
 
-async def test_more_suspensions_than_the_guard_allows_wait_for_an_operator_and_the_rest_goes_on(bench: Open) -> None:
+async def test_suspensions_over_the_limit_are_held_but_updates_continue(bench: BenchFactory) -> None:
     async with bench() as outbound:
-        await outbound.night(*many(400))
-        leaving = many(9, "leaver", 2, termination_date="2026-03-02")
-        await outbound.night(*leaving, somebody("9000399", revision=2, last_name="Changed"))
-        assert suspended(outbound) == 0
+        await outbound.sync_people(*make_people(400))
+        leaving = make_people(9, "leaver", 2, termination_date="2026-03-02")
+        await outbound.sync_people(*leaving, make_person("9000399", revision=2, last_name="Changed"))
+        assert count_suspended(outbound) == 0
         assert outbound.account("9000399")["lastname"] == "Changed"
-        assert [(one.suspensions, one.accounts) for one in outbound.of(events.SuspensionsHeld)] == [(9, 400)]
+        assert [(event.suspensions, event.accounts) for event in outbound.events_of(events.SuspensionsHeld)] == [
+            (9, 400)
+        ]
         with pytest.raises(DecisionError):
-            await outbound.desk.release_suspensions(VPD, 8, "agreed with workforce")
-        assert suspended(outbound) == 0
-        assert await outbound.desk.release_suspensions(VPD, 9, "agreed with workforce") == {"released": 9}
-        await outbound.settle()
-        assert suspended(outbound) == 9
+            await outbound.commands.release_suspensions(VPD, 8, "agreed with workforce")
+        assert count_suspended(outbound) == 0
+        assert await outbound.commands.release_suspensions(VPD, 9, "agreed with workforce") == {"released": 9}
+        await outbound.reconcile()
+        assert count_suspended(outbound) == 9
 
 
-async def test_a_trust_whose_suspensions_wait_is_left_alone_until_something_else_changes(bench: Open) -> None:
+async def test_trust_with_held_suspensions_is_idle_until_another_change(bench: BenchFactory) -> None:
     async with bench() as outbound:
-        await outbound.night(*many(400))
-        await outbound.night(*many(9, "leaver", 2, termination_date="2026-03-02"))
-        turns = dict(outbound.reconciler._last_started)
-        await outbound.settle()
-        assert outbound.reconciler._last_started == turns
-        await outbound.night(somebody("9000399", revision=2, last_name="Changed"))
+        await outbound.sync_people(*make_people(400))
+        await outbound.sync_people(*make_people(9, "leaver", 2, termination_date="2026-03-02"))
+        last_started = dict(outbound.reconciler._last_started)
+        await outbound.reconcile()
+        assert outbound.reconciler._last_started == last_started
+        await outbound.sync_people(make_person("9000399", revision=2, last_name="Changed"))
         assert outbound.account("9000399")["lastname"] == "Changed"
-        assert suspended(outbound) == 0
+        assert count_suspended(outbound) == 0
 
 
-async def test_what_esr_takes_back_waits_for_nobody_any_more(bench: Open) -> None:
+async def test_terminations_reversed_in_esr_are_no_longer_held(bench: BenchFactory) -> None:
     async with bench() as outbound:
 
-        async def told() -> tuple[int, list[tuple[int, int]]]:
+        async def pending_counts() -> tuple[int, list[tuple[int, int]]]:
             async with outbound.work.engine.connect() as connection:
-                asked = await count_pending_decisions(connection, VPD)
-                return asked["suspensions"], [
-                    (one["suspensions"], one["waiting"]) for one in await list_guard_days(connection, VPD)
+                counts = await count_pending_decisions(connection, VPD)
+                return counts["suspensions"], [
+                    (guard_day["suspensions"], guard_day["waiting"])
+                    for guard_day in await list_guard_days(connection, VPD)
                 ]
 
-        await outbound.night(*many(400))
-        await outbound.night(*many(20, "leaver", 2, termination_date="2026-03-02"))
-        assert await told() == (20, [(20, 20)])
-        await outbound.night(*many(8, revision=3))
-        assert await told() == (12, [(12, 12)])
-        await outbound.night(*many(20, revision=4))
-        assert await told() == (0, [(12, 0)])
-        assert suspended(outbound) == 0
+        await outbound.sync_people(*make_people(400))
+        await outbound.sync_people(*make_people(20, "leaver", 2, termination_date="2026-03-02"))
+        assert await pending_counts() == (20, [(20, 20)])
+        await outbound.sync_people(*make_people(8, revision=3))
+        assert await pending_counts() == (12, [(12, 12)])
+        await outbound.sync_people(*make_people(20, revision=4))
+        assert await pending_counts() == (0, [(12, 0)])
+        assert count_suspended(outbound) == 0
 
 
-async def test_as_many_suspensions_as_the_guard_allows_go_by_themselves(bench: Open) -> None:
+async def test_suspensions_within_the_limit_need_no_approval(bench: BenchFactory) -> None:
     async with bench() as outbound:
-        await outbound.night(*many(400))
-        await outbound.night(*many(8, "leaver", 2, termination_date="2026-03-02"))
-        assert suspended(outbound) == 8
-        assert outbound.of(events.SuspensionsHeld) == []
+        await outbound.sync_people(*make_people(400))
+        await outbound.sync_people(*make_people(8, "leaver", 2, termination_date="2026-03-02"))
+        assert count_suspended(outbound) == 8
+        assert outbound.events_of(events.SuspensionsHeld) == []
 
 
-async def test_the_guard_counts_a_whole_day_however_the_suspensions_are_spread_over_it(bench: Open) -> None:
+async def test_limit_applies_to_the_whole_day(bench: BenchFactory) -> None:
     async with bench() as outbound:
-        await outbound.night(*many(400))
-        everybody = many(12, "leaver", 2, termination_date="2026-03-02")
-        await outbound.night(*everybody[:6])
-        await outbound.night(*everybody[6:])
-        assert suspended(outbound) == 6
-        outbound.later(days=1)
-        await outbound.settle()
-        assert suspended(outbound) == 12
+        await outbound.sync_people(*make_people(400))
+        leavers = make_people(12, "leaver", 2, termination_date="2026-03-02")
+        await outbound.sync_people(*leavers[:6])
+        await outbound.sync_people(*leavers[6:])
+        assert count_suspended(outbound) == 6
+        outbound.advance_clock(days=1)
+        await outbound.reconcile()
+        assert count_suspended(outbound) == 12
 
 
-async def test_a_release_stands_although_a_round_had_counted_before_it(bench: Open) -> None:
+async def test_release_survives_a_concurrent_hold(bench: BenchFactory) -> None:
     async with bench() as outbound:
-        await outbound.night(*many(400))
-        await outbound.night(*many(12, "leaver", 2, termination_date="2026-03-02"))
-        await outbound.desk.release_suspensions(VPD, 12, "agreed with workforce")
+        await outbound.sync_people(*make_people(400))
+        await outbound.sync_people(*make_people(12, "leaver", 2, termination_date="2026-03-02"))
+        await outbound.commands.release_suspensions(VPD, 12, "agreed with workforce")
         for day in (outbound.work.clock.today(), outbound.work.clock.today() + timedelta(days=1)):
             async with outbound.work.unit() as unit:
                 await guard.hold(unit, VPD, day)
         async with outbound.work.engine.connect() as connection:
-            [told] = await list_guard_days(connection, VPD)
-        assert told["released_at"]
+            [guard_day] = await list_guard_days(connection, VPD)
+        assert guard_day["released_at"]
 
 
-async def test_a_release_lets_go_what_was_waiting_and_nothing_that_comes_later(bench: Open) -> None:
+async def test_release_does_not_cover_later_suspensions(bench: BenchFactory) -> None:
     async with bench() as outbound:
-        await outbound.night(*many(400))
-        everybody = many(30, "leaver", 2, termination_date="2026-03-02")
-        await outbound.night(*everybody[:12])
-        await outbound.desk.release_suspensions(VPD, 12, "agreed with workforce")
-        await outbound.night(*everybody[12:])
-        assert suspended(outbound) == 12
+        await outbound.sync_people(*make_people(400))
+        leavers = make_people(30, "leaver", 2, termination_date="2026-03-02")
+        await outbound.sync_people(*leavers[:12])
+        await outbound.commands.release_suspensions(VPD, 12, "agreed with workforce")
+        await outbound.sync_people(*leavers[12:])
+        assert count_suspended(outbound) == 12
 
 
-async def test_somebody_who_comes_back_has_used_up_the_release_of_their_last_leaving(bench: Open) -> None:
+async def test_release_does_not_carry_over_after_a_rehire(bench: BenchFactory) -> None:
     async with bench(accounts={"max_suspensions_always": 0, "max_suspensions_percent": 0}) as outbound:
-        await outbound.night(somebody())
-        await outbound.night(somebody(state="leaver", revision=2, termination_date="2026-03-02"))
-        await outbound.desk.release_suspensions(VPD, 1, "agreed with workforce")
-        await outbound.night(somebody(revision=3))
-        await outbound.night(somebody(state="leaver", revision=4, termination_date="2026-03-02"))
+        await outbound.sync_people(make_person())
+        await outbound.sync_people(make_person(state="leaver", revision=2, termination_date="2026-03-02"))
+        await outbound.commands.release_suspensions(VPD, 1, "agreed with workforce")
+        await outbound.sync_people(make_person(revision=3))
+        await outbound.sync_people(make_person(state="leaver", revision=4, termination_date="2026-03-02"))
         assert not outbound.account()["suspended"]
 
 
-async def test_what_is_held_is_told_with_its_share_and_the_first_people_and_a_refusal_closes_nobody(
-    bench: Open,
+async def test_held_suspensions_are_described_and_refusal_suspends_none(
+    bench: BenchFactory,
 ) -> None:
     async with bench() as outbound:
-        await outbound.night(*many(400))
-        await outbound.night(*many(9, "leaver", 2, termination_date="2026-03-02"))
+        await outbound.sync_people(*make_people(400))
+        await outbound.sync_people(*make_people(9, "leaver", 2, termination_date="2026-03-02"))
 
-        async def waiting(limit: int = 2) -> dict[str, Any]:
+        async def describe(limit: int = 2) -> dict[str, Any]:
             day, policy = outbound.work.clock.today(), AccountPolicy()
             async with outbound.work.engine.connect() as connection:
                 return await guard.describe_pending(connection, VPD, day, policy, limit)
 
-        told = await waiting()
-        people = told.pop("people")
-        assert told == {"suspensions": 9, "closed_today": 0, "accounts": 400, "allowed": 8, "held": True}
-        assert [(one["person_id"], one["state"]) for one in people] == [("9000000", "leaver"), ("9000001", "leaver")]
+        summary = await describe()
+        people = summary.pop("people")
+        assert summary == {"suspensions": 9, "closed_today": 0, "accounts": 400, "allowed": 8, "held": True}
+        assert [(person["person_id"], person["state"]) for person in people] == [
+            ("9000000", "leaver"),
+            ("9000001", "leaver"),
+        ]
         with pytest.raises(DecisionError):
-            await outbound.desk.refuse_suspensions(VPD, 8, "half a file")
-        assert await outbound.desk.refuse_suspensions(VPD, 9, "half a file") == {"refused": 9}
-        await outbound.settle()
-        assert suspended(outbound) == 0
-        assert (await waiting())["held"]
+            await outbound.commands.refuse_suspensions(VPD, 8, "half a file")
+        assert await outbound.commands.refuse_suspensions(VPD, 9, "half a file") == {"refused": 9}
+        await outbound.reconcile()
+        assert count_suspended(outbound) == 0
+        assert (await describe())["held"]
         async with outbound.work.engine.connect() as connection:
-            kept = (await connection.execute(text("SELECT subject, decision, who, why FROM outbound.decisions"))).all()
-        assert [tuple(row) for row in kept] == [("suspensions", "refuse", "a.nother", "half a file")]
-        await outbound.desk.release_suspensions(VPD, 9, "agreed with workforce")
-        await outbound.settle()
+            decisions = (
+                await connection.execute(text("SELECT subject, decision, who, why FROM outbound.decisions"))
+            ).all()
+        assert [tuple(row) for row in decisions] == [("suspensions", "refuse", "a.nother", "half a file")]
+        await outbound.commands.release_suspensions(VPD, 9, "agreed with workforce")
+        await outbound.reconcile()
         after = {"suspensions": 0, "closed_today": 0, "accounts": 391, "allowed": 7, "held": False, "people": []}
-        assert (suspended(outbound), await waiting()) == (9, after)
+        assert (count_suspended(outbound), await describe()) == (9, after)
 
 
-async def test_what_was_released_by_whom_and_why_is_kept_for_ever(bench: Open) -> None:
+async def test_release_is_recorded_with_who_and_why(bench: BenchFactory) -> None:
     async with bench(accounts={"max_suspensions_always": 0, "max_suspensions_percent": 0}) as outbound:
-        await outbound.night(somebody())
-        await outbound.night(somebody(state="leaver", revision=2, termination_date="2026-03-02"))
-        await outbound.desk.release_suspensions(VPD, 1, "agreed with workforce")
+        await outbound.sync_people(make_person())
+        await outbound.sync_people(make_person(state="leaver", revision=2, termination_date="2026-03-02"))
+        await outbound.commands.release_suspensions(VPD, 1, "agreed with workforce")
         async with outbound.work.engine.connect() as connection:
-            kept = (await connection.execute(text("SELECT subject, decision, who, why FROM outbound.decisions"))).all()
-            assert [tuple(row) for row in kept] == [("suspensions", "release", "a.nother", "agreed with workforce")]
+            decisions = (
+                await connection.execute(text("SELECT subject, decision, who, why FROM outbound.decisions"))
+            ).all()
+            assert [tuple(row) for row in decisions] == [
+                ("suspensions", "release", "a.nother", "agreed with workforce")
+            ]

@@ -41,7 +41,7 @@ class CompletionBench:
     folder: Path
     trust: TrustConfig
     handlers: OutboundHandlers
-    said: list[Event] = field(default_factory=list)
+    published: list[Event] = field(default_factory=list)
     revision: int = 0
 
     @property
@@ -51,7 +51,7 @@ class CompletionBench:
         return CompletionFileService(self.work, trusts, load_profiles(trusts), self.folder, self.clock)
 
     @property
-    def desk(self) -> CompletionCommands:
+    def commands(self) -> CompletionCommands:
         """The completion commands, run as an operator."""
         return CompletionCommands(self.work, "a.nother")
 
@@ -59,55 +59,57 @@ class CompletionBench:
     def to_esr(self) -> Path:
         return self.folder / VPD / "to-esr"
 
-    async def hear(self, *told: Event) -> None:
+    async def handle_events(self, *incoming: Event) -> None:
         """Handle events in one batch."""
         await self.handlers.on_events(
             [
-                Message(exchange=EVENTS, type=events.NAMES[type(one)], message_id="1", vpd=VPD, body=events.encode(one))
-                for one in told
+                Message(
+                    exchange=EVENTS, type=events.NAMES[type(event)], message_id="1", vpd=VPD, body=events.encode(event)
+                )
+                for event in incoming
             ]
         )
 
-    async def person(self, person_id: str = FERN, state: PersonState = "employee", **said: Any) -> None:
+    async def send_person(self, person_id: str = FERN, state: PersonState = "employee", **overrides: Any) -> None:
         """Handle an ESR event about a person."""
         self.revision += 1
-        told: dict[str, Any] = {
+        values: dict[str, Any] = {
             "employee_number": f"2{person_id}",
             "last_name": "Placeholder",
             "revision": self.revision,
-        } | said
-        person = Person(person_id=person_id, state=state, **told)
+        } | overrides
+        person = Person(person_id=person_id, state=state, **values)
         cause = Cause("feed", "f", 1)
-        await self.hear(events.EmployeeHired(vpd=VPD, cause=cause, person=person))
+        await self.handle_events(events.EmployeeHired(vpd=VPD, cause=cause, person=person))
 
-    def completed(self, person_id: str = FERN, key: str = "k", **said: Any) -> events.CertificationCompleted:
+    def completed(self, person_id: str = FERN, key: str = "k", **overrides: Any) -> events.CertificationCompleted:
         """Build an event for a completion in the LMS."""
         self.revision += 1
-        told: dict[str, Any] = {
+        values: dict[str, Any] = {
             "competence_id": "5001",
             "competence_name": "Fire",
             "achieved_on": "2026-03-01",
             "certification": "F",
         }
-        told |= {"cause": LMS, "revision": self.revision} | said
-        return events.CertificationCompleted(vpd=VPD, person_id=person_id, key=key, **told)
+        values |= {"cause": LMS, "revision": self.revision} | overrides
+        return events.CertificationCompleted(vpd=VPD, person_id=person_id, key=key, **values)
 
     def withdrawn(self, person_id: str = FERN, key: str = "k") -> events.CertificationWithdrawn:
         """Build an event for a completion withdrawn in the LMS."""
         self.revision += 1
         return events.CertificationWithdrawn(vpd=VPD, cause=LMS, person_id=person_id, key=key, revision=self.revision)
 
-    async def complete(self, person_id: str = FERN, key: str = "k", **said: Any) -> None:
+    async def send_completion(self, person_id: str = FERN, key: str = "k", **overrides: Any) -> None:
         """Handle a completion, and the event that its source file is complete."""
-        await self.hear(self.completed(person_id, key, **said), events.FileCompleted(
+        await self.handle_events(self.completed(person_id, key, **overrides), events.FileCompleted(
             vpd=VPD, cause=LMS, status="complete", records=1))  # fmt: skip
 
-    async def night(self, days: int = 1) -> list[str]:
+    async def run_night(self, days: int = 1) -> list[str]:
         """Advance the clock, write and deliver files, and return the names of the new ones."""
-        before = set(self.names)
+        before = set(self.file_names)
         self.clock.set(self.clock.now() + timedelta(days=days))
         await self.cut_off()
-        return [name for name in self.names if name not in before]
+        return [name for name in self.file_names if name not in before]
 
     async def cut_off(self) -> None:
         """Run the daily cut-off with a new file service."""
@@ -116,41 +118,45 @@ class CompletionBench:
         await files.deliver()
 
     @property
-    def names(self) -> list[str]:
+    def file_names(self) -> list[str]:
         return sorted(path.name for path in self.to_esr.glob("*")) if self.to_esr.exists() else []
 
     def records(self, name: str) -> list[dict[str, str]]:
         """Return a file's records: the change reason (or ``TCD``) as ``why``, the reference, and all fields."""
         profile = load_profiles([self.trust])[VPD]
-        found = []
-        for one in read_records((self.to_esr / name).read_bytes(), profile, name=name):
-            said = dict(one.fields)
-            found.append({"why": said.get("change_reason", one.code), "reference": said["lms_reference"]} | said)
-        return found
+        parsed = []
+        for record in read_records((self.to_esr / name).read_bytes(), profile, name=name):
+            fields = dict(record.fields)
+            parsed.append(
+                {"why": fields.get("change_reason", record.code), "reference": fields["lms_reference"]} | fields
+            )
+        return parsed
 
     def lines(self) -> list[tuple[str, str]]:
         """Return the change reason and short reference of every record in every file, in order."""
-        return [(one["why"], one["reference"][-2:]) for name in self.names for one in self.records(name)]
+        return [(record["why"], record["reference"][-2:]) for name in self.file_names for record in self.records(name)]
 
-    def of(self, kind: type[Event]) -> list[Any]:
-        return [one for one in self.said if type(one) is kind]
+    def events_of(self, kind: type[Event]) -> list[Any]:
+        return [event for event in self.published if type(event) is kind]
 
-    async def answer(self, code: str = "", place: int = -1, *, revision: int = 0, record: str = "E1") -> None:
+    async def confirm(self, code: str = "", index: int = -1, *, revision: int = 0, record: str = "E1") -> None:
         """Handle ESR's confirmation of a sent record: loaded, or rejected with ``code``."""
-        await self.hear(self.answer_of(self.of(events.CompletionSent)[place], code, revision=revision, record=record))
+        await self.handle_events(
+            self.confirmation_for(self.events_of(events.CompletionSent)[index], code, revision=revision, record=record)
+        )
 
-    def answer_of(
+    def confirmation_for(
         self, sent: events.CompletionSent, code: str = "", *, revision: int = 0, record: str = "E1"
     ) -> events.CompletionAnswer:
-        said = {
+        fields = {
             name: getattr(sent, name) for name in ("reference", "person_id", "key", "sent_file", "position", "change")
         }
-        said |= {"vpd": VPD, "cause": Cause("cmc", "m", 1), "revision": revision, "code": code}
+        fields |= {"vpd": VPD, "cause": Cause("cmc", "m", 1), "revision": revision, "code": code}
         if code:
-            return events.CompletionRejected(**said)
-        return events.CompletionConfirmed(**said, esr_record_id=record)
+            return events.CompletionRejected(**fields)
+        return events.CompletionConfirmed(**fields, esr_record_id=record)
 
-    def late(self, sent: events.CompletionSent) -> events.ConfirmationOverdue:
+    def overdue(self, sent: events.CompletionSent) -> events.ConfirmationOverdue:
         """Build the event for an overdue confirmation."""
         return events.ConfirmationOverdue(
             vpd=VPD, cause=LMS, reference=sent.reference, person_id=sent.person_id, key=sent.key, change=sent.change,
@@ -158,16 +164,16 @@ class CompletionBench:
             due_at=self.clock.now().astimezone(UTC).isoformat(),
         )  # fmt: skip
 
-    async def stands(self, key: str = "k", person_id: str = FERN) -> tuple[str, str]:
+    async def status(self, key: str = "k", person_id: str = FERN) -> tuple[str, str]:
         """Return state and code of a completion."""
-        rows = await self.ask(
+        rows = await self.query(
             "SELECT state, code FROM outbound.completions WHERE (person_id, key) = (:p, :k)", p=person_id, k=key
         )
         return rows[0]["state"], rows[0]["code"]
 
-    async def ask(self, query: str, **said: Any) -> Sequence[Mapping[str, Any]]:
+    async def query(self, query: str, **params: Any) -> Sequence[Mapping[str, Any]]:
         async with self.work.engine.connect() as connection:
-            return [dict(row) for row in (await connection.execute(text(query), said)).mappings()]
+            return [dict(row) for row in (await connection.execute(text(query), params)).mappings()]
 
 
 @asynccontextmanager
@@ -178,17 +184,17 @@ async def completion_bench(
     trust = TrustConfig.model_validate({"vpd": VPD} | settings)
     url = make_url(database).set(username=login("outbound"), password=passwords["outbound"])
     engine = make_engine(url.render_as_string(hide_password=False), name="tests", pool=8)
-    said: list[Event] = []
+    published: list[Event] = []
 
     def tap(message: Message) -> None:
         if message.exchange == EVENTS:
-            said.append(events.decode(message.type, message.body))
+            published.append(events.decode(message.type, message.body))
 
     broker = MemoryBroker(tap=tap)
     await broker.start()
     clock = FixedClock(EVENING)
     work = UnitOfWorkFactory("outbound", engine, broker, clock)
     try:
-        yield CompletionBench(work, clock, folder, trust, OutboundHandlers(work, {VPD: trust.accounts}), said)
+        yield CompletionBench(work, clock, folder, trust, OutboundHandlers(work, {VPD: trust.accounts}), published)
     finally:
         await engine.dispose()

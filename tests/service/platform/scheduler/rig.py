@@ -34,12 +34,12 @@ class Worker:
     """If given, the step blocks until this event is set."""
     begun: asyncio.Event = field(default_factory=asyncio.Event)
 
-    async def work(self, night: StepRun) -> dict[str, int]:
+    async def work(self, step_run: StepRun) -> dict[str, int]:
         self.begun.set()
         if self.gate:
             await self.gate.wait()
-        self.trouble(night)
-        self.ran.append((night.vpd, night.day, night.is_manual))
+        self.trouble(step_run)
+        self.ran.append((step_run.vpd, step_run.day, step_run.is_manual))
         return {"things": len(self.ran)}
 
     @property
@@ -47,16 +47,16 @@ class Worker:
         return [f"{day:%m-%d}" for _, day, _ in self.ran]
 
 
-def evening(trust: TrustConfig) -> Step:
+def evening_step(trust: TrustConfig) -> Step:
     return Step("evening", trust.completions.cut_off)
 
 
-def each(trust: TrustConfig) -> Step:
+def daily_step(trust: TrustConfig) -> Step:
     return Step("each", "10:00", "each", trust.calendar.days)
 
 
 @dataclass
-class Rig:
+class SchedulerRig:
     """One replica."""
 
     nights: Scheduler
@@ -73,11 +73,11 @@ class Rig:
     async def runs(self) -> list[Any]:
         return await self.rows(NIGHT_RUNS)
 
-    async def to_the_end(self) -> int:
+    async def run_until_idle(self) -> int:
         """Run the scheduler until it has nothing to do, as a background task would."""
         tried = 0
-        while more := await self.nights.run():
-            tried += more
+        while count := await self.nights.run():
+            tried += count
         return tried
 
 
@@ -92,17 +92,17 @@ async def replica(
     clock: FixedClock,
     worker: Worker,
     *,
-    when: Callable[[TrustConfig], Step | None] = evening,
+    when: Callable[[TrustConfig], Step | None] = evening_step,
     trusts: tuple[TrustConfig, ...] = (trust(),),
-) -> AsyncIterator[Rig]:
+) -> AsyncIterator[SchedulerRig]:
     """Start a replica that runs one step."""
     engine = make_engine(as_role(database, "people", passwords["people"]), name="test", pool=8)
     work = UnitOfWorkFactory("people", engine, MemoryBroker(), clock)
     try:
-        yield Rig(Scheduler(work, trusts, [ScheduledTask(when, worker.work)], METADATA), work)
+        yield SchedulerRig(Scheduler(work, trusts, [ScheduledTask(when, worker.work)], METADATA), work)
     finally:
         await engine.dispose()
 
 
-def at(moment: str) -> datetime:
-    return datetime.fromisoformat(moment)
+def at(timestamp: str) -> datetime:
+    return datetime.fromisoformat(timestamp)

@@ -21,11 +21,11 @@ DAY = date(2026, 3, 3)
 @pytest.fixture
 async def bench(database: str, passwords: Mapping[str, str], tmp_path: Path) -> AsyncIterator[CompletionBench]:
     async with completion_bench(database, passwords, tmp_path) as bench:
-        await bench.person()
+        await bench.send_person()
         yield bench
 
 
-def nights(bench: CompletionBench) -> Scheduler:
+def make_scheduler(bench: CompletionBench) -> Scheduler:
     """Return the scheduler of a new replica."""
     profiles = load_profiles([bench.trust])
     return Scheduler(
@@ -34,40 +34,38 @@ def nights(bench: CompletionBench) -> Scheduler:
 
 
 async def states(bench: CompletionBench) -> list[str]:
-    return [row["state"] for row in await bench.ask("SELECT state FROM outbound.nights ORDER BY day")]
+    return [row["state"] for row in await bench.query("SELECT state FROM outbound.nights ORDER BY day")]
 
 
 async def test_the_step_writes_the_nights_file_and_delivers_it(bench: CompletionBench) -> None:
-    await bench.complete()
-    assert await nights(bench).run() == 1
-    assert len(bench.names) == 1
-    assert await bench.stands() == ("sent", "")
-    assert await nights(bench).run() == 0
+    await bench.send_completion()
+    assert await make_scheduler(bench).run() == 1
+    assert len(bench.file_names) == 1
+    assert await bench.status() == ("sent", "")
+    assert await make_scheduler(bench).run() == 0
     assert await states(bench) == ["done", "due"]
 
 
-async def test_the_step_is_not_done_while_somebody_else_writes_for_the_trust(
+async def test_step_waits_while_another_process_writes_for_the_trust(
     bench: CompletionBench, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(scheduled_tasks, "POLL_INTERVAL_SECONDS", 0.01)
-    await bench.complete()
+    await bench.send_completion()
     async with trust_lock(bench.work.engine, "completions", VPD) as free:
         assert free
-        running = asyncio.create_task(nights(bench).run())
+        running = asyncio.create_task(make_scheduler(bench).run())
         await eventually(lambda: states(bench), lambda current: "running" in current)
         done, _ = await asyncio.wait([running], timeout=0.5)
-        assert (done, bench.names, await states(bench)) == (set(), [], ["running", "due"])
+        assert (done, bench.file_names, await states(bench)) == (set(), [], ["running", "due"])
     assert await running == 1
-    assert len(bench.names) == 1
+    assert len(bench.file_names) == 1
     assert (await states(bench))[0] == "done"
 
 
-async def test_a_step_that_waits_for_ever_is_broken_off_and_tried_again(
-    bench: CompletionBench, monkeypatch: pytest.MonkeyPatch
-) -> None:
+async def test_blocked_step_times_out_and_can_be_rerun(bench: CompletionBench, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(scheduled_tasks, "POLL_INTERVAL_SECONDS", 0.01)
-    await bench.complete()
-    stuck = nights(bench)
+    await bench.send_completion()
+    stuck = make_scheduler(bench)
     with monkeypatch.context() as patch:
         patch.setattr("shared.platform.scheduler.runner.STEP_TIMEOUT_SECONDS", 0.2)
         async with trust_lock(bench.work.engine, "completions", VPD) as free:
@@ -75,26 +73,26 @@ async def test_a_step_that_waits_for_ever_is_broken_off_and_tried_again(
             assert await stuck.run() == 1
     assert (await states(bench))[0] == "failed"
     assert stuck.waiting == {f"completion-file {VPD}": "TimeoutError"}
-    (told,) = (await stuck.run_manually(VPD, "completion-file", DAY, "a.nother", "it was stuck"))["steps"]
-    assert (told["state"], told["result"]) == ("done", {"completions": 1})
+    (step,) = (await stuck.run_manually(VPD, "completion-file", DAY, "a.nother", "it was stuck"))["steps"]
+    assert (step["state"], step["result"]) == ("done", {"completions": 1})
 
 
-async def test_by_hand_a_night_takes_along_what_has_come_since_and_nothing_twice(bench: CompletionBench) -> None:
-    await bench.complete()
-    replica = nights(bench)
+async def test_manual_rerun_sends_only_new_completions(bench: CompletionBench) -> None:
+    await bench.send_completion()
+    replica = make_scheduler(bench)
     await replica.run()
-    await bench.complete(key="later", competence_id="3100002")
-    counted = [
+    await bench.send_completion(key="later", competence_id="3100002")
+    results = [
         (await replica.run_manually(VPD, "completion-file", DAY, "a.nother", "it missed one"))["result"]
         for _ in range(2)
     ]
-    assert counted == [{"completions": 1}, {"completions": 0}]
+    assert results == [{"completions": 1}, {"completions": 0}]
     assert [line for line, _ in bench.lines()] == ["NEW", "NEW"]
 
 
-async def test_a_trust_whose_profile_knows_no_completion_file_has_no_such_step(
+async def test_profile_without_completion_files_has_no_step(
     database: str, passwords: Mapping[str, str], tmp_path: Path
 ) -> None:
     async with completion_bench(database, passwords, tmp_path, profile="esr-go-gdw") as bench:
-        assert nights(bench).steps(VPD) == []
-        assert await nights(bench).run() == 0
+        assert make_scheduler(bench).steps(VPD) == []
+        assert await make_scheduler(bench).run() == 0

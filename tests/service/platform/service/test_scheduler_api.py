@@ -7,24 +7,24 @@ async def test_a_running_service_shows_its_steps_and_runs_one_again(serve: Serve
     async with serve("people") as running:
         path = "/v1/trusts/991/nights"
         reason = {"who": "a.nother", "why": "to be sure"}
-        again = await running.client.post(f"{path}/new-day/2026-03-03", json=reason)
+        rerun = await running.client.post(f"{path}/new-day/2026-03-03", json=reason)
         shown = await running.client.get(path, params={"day": "2026-03-03"})
-        answers = [
+        responses = [
             await running.client.post(f"{path}/{rest}", json=reason)
             for rest in ("breakfast/2026-03-03", "new-day/2999-01-01", "new-day/yesterday")
         ]
-        nobody = await running.client.post("/v1/trusts/990/nights/new-day/2026-03-03", json=reason)
-        silent = await running.client.post(f"{path}/new-day/2026-03-03", json={"who": "", "why": "x"})
-    assert again.json()["code"] == ""
+        unknown_trust = await running.client.post("/v1/trusts/990/nights/new-day/2026-03-03", json=reason)
+        anonymous = await running.client.post(f"{path}/new-day/2026-03-03", json={"who": "", "why": "x"})
+    assert rerun.json()["code"] == ""
     (step,) = shown.json()["steps"]
-    assert (step["state"], [(one["who"], one["why"]) for one in step["asked"]]) == (
+    assert (step["state"], [(run["who"], run["why"]) for run in step["asked"]]) == (
         "done", [("a.nother", "to be sure")],
     )  # fmt: skip
-    assert [one.status_code for one in answers] == [404, 409, 422]
-    assert (nobody.status_code, silent.status_code) == (404, 422)
+    assert [response.status_code for response in responses] == [404, 409, 422]
+    assert (unknown_trust.status_code, anonymous.status_code) == (404, 422)
 
 
-async def test_a_running_service_runs_its_steps_by_itself_and_tells_which_are_late_as_a_metric(serve: Serve) -> None:
+async def test_service_runs_its_steps_and_exposes_a_late_steps_metric(serve: Serve) -> None:
     async with serve("ingest") as running:
         night = await running.wait_for_json(
             "/v1/trusts/992/nights",

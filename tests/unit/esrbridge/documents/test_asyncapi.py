@@ -10,7 +10,7 @@ from shared.messaging.topology import EXCHANGES, QUEUES
 DOCUMENT = Path(__file__).parents[4] / "docs" / "asyncapi.json"
 
 
-def test_the_document_in_docs_is_what_the_code_gives() -> None:
+def test_document_is_up_to_date() -> None:
     assert json.loads(DOCUMENT.read_text()) == asyncapi(), "run: esrbridge asyncapi > docs/asyncapi.json"
 
 
@@ -21,7 +21,7 @@ def test_every_event_type_exchange_and_queue_is_in_the_document() -> None:
     assert set(document["channels"]) == {*EXCHANGES, *(queue.name for queue in QUEUES)}
 
 
-def test_every_event_says_in_a_sentence_what_it_means() -> None:
+def test_every_event_has_a_summary_sentence() -> None:
     messages = asyncapi()["components"]["messages"]
 
     assert all(messages[name]["summary"].endswith(".") for name in events.TYPES)

@@ -10,34 +10,36 @@ from shared.contracts.confirmation_codes.descriptions import describe_code
 from shared.esr.faults import FileCode, RecordCode
 
 DOCUMENT = Path(__file__).parents[4] / "docs" / "codes.md"
-ALL = [*FileCode, *RecordCode, *LmsCode, *MessageCode, *ConfirmationCode, *CompletionCode]
+ALL_CODES = [*FileCode, *RecordCode, *LmsCode, *MessageCode, *ConfirmationCode, *CompletionCode]
 
 
-def test_the_list_in_docs_is_what_the_code_gives() -> None:
+def test_document_is_up_to_date() -> None:
     assert DOCUMENT.read_text() == as_markdown(), "run: esrbridge codes > docs/codes.md"
 
 
-def test_no_code_means_two_things() -> None:
-    assert [code for code, times in Counter(one.value for one in ALL).items() if times > 1] == []
+def test_codes_are_unique() -> None:
+    assert [code for code, times in Counter(member.value for member in ALL_CODES).items() if times > 1] == []
 
 
-def test_every_code_says_what_to_do_in_a_sentence() -> None:
-    assert [one for one in ALL if not (one.meaning and one.advice.endswith("."))] == []
+def test_every_code_has_a_meaning_and_advice() -> None:
+    assert [member for member in ALL_CODES if not (member.meaning and member.advice.endswith("."))] == []
 
 
-def test_advice_is_found_by_code_and_empty_for_a_stranger() -> None:
+def test_advice_is_found_by_code_and_empty_if_unknown() -> None:
     assert advice("F006") == FileCode.F006.advice
     assert advice("L103") == LmsCode.L103.advice
     assert advice("no such code") == ""
 
 
-def test_the_consoles_pages_know_every_code_in_plain_words() -> None:
+def test_console_explains_every_code() -> None:
     assert [
-        one for one in ALL if (formatting.code_meaning(one), formatting.code_advice(one)) != (one.meaning, one.advice)
+        member
+        for member in ALL_CODES
+        if (formatting.code_meaning(member), formatting.code_advice(member)) != (member.meaning, member.advice)
     ] == []
 
 
-def test_a_code_of_a_completion_says_what_to_do_and_what_esr_said_what_follows_too() -> None:
+def test_completion_codes_have_advice_and_esr_codes_a_next_step() -> None:
     assert describe_code("O201") == {
         "code": "O201",
         "meaning": CompletionCode.O201.meaning,
@@ -46,7 +48,7 @@ def test_a_code_of_a_completion_says_what_to_do_and_what_esr_said_what_follows_t
     assert "next" in describe_code("B201")
 
 
-def test_words_on_pages_are_for_what_is_sent_where_a_file_of_ours_is_meant() -> None:
+def test_console_uses_separate_advice_for_outbound_files() -> None:
     assert formatting.explain_completion_code("F005")["advice"] != FileCode.F005.advice
     assert "`" not in formatting.explain_completion_code("F005")["advice"]
     assert formatting.explain_code_field("outbound", "code", "R101").endswith(

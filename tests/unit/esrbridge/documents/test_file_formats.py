@@ -13,7 +13,7 @@ DOCUMENT = Path(__file__).parents[4] / "docs" / "file-formats.md"
 BUILT_IN = {path.stem for path in (Path(__file__).parents[4] / "shared/esr/profiles").glob("*.yaml")}
 
 
-def test_the_document_in_docs_is_what_the_profiles_give() -> None:
+def test_document_is_up_to_date() -> None:
     assert DOCUMENT.read_text(encoding="utf-8") == as_document(), "run: esrbridge file-formats > docs/file-formats.md"
 
 
@@ -42,5 +42,5 @@ def test_every_choice_of_a_switch_is_named(choices: object) -> None:
         assert f"`{choice}`" in as_document()
 
 
-def test_the_document_speaks_plainly_of_its_standing() -> None:
+def test_document_states_that_it_is_not_official() -> None:
     assert "**Nothing here is an official ESR specification.**" in as_document()

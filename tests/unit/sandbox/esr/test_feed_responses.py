@@ -23,7 +23,7 @@ DAY = date(2026, 3, 2)
 NOON = datetime(2026, 3, 3, 12)  # noqa: DTZ001 - UK local time, as the files have it
 
 
-class Trust:
+class EsrRig:
     """An ESR that sent the published files, and its two folders."""
 
     def __init__(self, folder: Path) -> None:
@@ -35,7 +35,7 @@ class Trust:
             shutil.copy(PUBLISHED / name, self.from_esr / name)
         import_feed_files(folder / "esr.sqlite", "999", self.from_esr)
 
-    def put(self, name: str, content: bytes, now: datetime = NOON) -> list[str]:
+    def submit(self, name: str, content: bytes, now: datetime = NOON) -> list[str]:
         """Put a file in ESR's inbox, process it, and return all violations."""
         (self.to_esr / name).write_bytes(content)
         assert self.esr.confirm_completions(self.to_esr, self.from_esr, now) == []
@@ -44,7 +44,7 @@ class Trust:
     def confirm(self, number: int = 2, **changes: str) -> list[str]:
         """Send the published confirmation with this number and these column changes; return all violations."""
         summary, detail = CFH | pick(changes, CFH), CFD | pick(changes, CFD)
-        return self.put(*ctc(number, format_record("CFH", summary), format_record("CFD", detail)))
+        return self.submit(*ctc(number, format_record("CFH", summary), format_record("CFD", detail)))
 
 
 CFH = {
@@ -70,8 +70,8 @@ CFD = {
 }
 
 
-def pick(changes: dict[str, str], of: dict[str, str]) -> dict[str, str]:
-    return {name: value for name, value in changes.items() if name in of}
+def pick(changes: dict[str, str], columns: dict[str, str]) -> dict[str, str]:
+    return {name: value for name, value in changes.items() if name in columns}
 
 
 def ctc(number: int, *records: str) -> tuple[str, bytes]:
@@ -81,38 +81,38 @@ def ctc(number: int, *records: str) -> tuple[str, bytes]:
 
 
 @pytest.fixture
-def trust(tmp_path: Path) -> Trust:
-    return Trust(tmp_path)
+def trust(tmp_path: Path) -> EsrRig:
+    return EsrRig(tmp_path)
 
 
 # --- confirmations ----------------------------------------------------------------------------------------------
 
 
-def test_the_published_confirmation_is_understood(trust: Trust) -> None:
+def test_the_published_confirmation_is_understood(trust: EsrRig) -> None:
     assert trust.esr.inspect().confirmation(CHANGES) is None
-    assert trust.put(CONFIRMATION, (PUBLISHED / CONFIRMATION).read_bytes()) == []
+    assert trust.submit(CONFIRMATION, (PUBLISHED / CONFIRMATION).read_bytes()) == []
     assert trust.esr.inspect().confirmation(CHANGES) == FileConfirmation(CONFIRMATION, CHANGES, "PARTIAL", 9, 8, 0, 1)
     assert trust.esr.inspect().refused_records(CHANGES) == [(8, "B201")]
     assert trust.esr.inspect().confirmation(FULL) is None
     assert trust.esr.inspect().refused_records(FULL) == []
 
 
-def test_a_confirmation_stands_however_often_it_is_looked_at(trust: Trust) -> None:
+def test_reading_a_confirmation_again_changes_nothing(trust: EsrRig) -> None:
     content = (PUBLISHED / CONFIRMATION).read_bytes()
     for _ in range(2):
-        assert trust.put(CONFIRMATION, content) == []
+        assert trust.submit(CONFIRMATION, content) == []
     (trust.to_esr / CONFIRMATION).unlink()
-    assert trust.put(CONFIRMATION, content) == []
+    assert trust.submit(CONFIRMATION, content) == []
     assert trust.esr.inspect().refused_records(CHANGES) == [(8, "B201")]
 
 
-def test_an_esr_that_invented_its_trust_knows_what_it_sent(tmp_path: Path) -> None:
+def test_esr_with_a_generated_trust_remembers_what_it_sent(tmp_path: Path) -> None:
     esr = SandboxEsr(tmp_path / "esr.sqlite", "999")
     esr.populate(30, DAY)
     files = [esr.write_full(tmp_path / "out", DAY), esr.write_changes(tmp_path / "out", DAY + timedelta(1))]
     for number, path in enumerate(files, start=1):
-        sent = [split_record(one) for one in split_lines(path.read_bytes())[1:-1]]
-        person = next(place for place, fields in enumerate(sent, start=1) if fields[0] == "ASA")
+        sent = [split_record(line) for line in split_lines(path.read_bytes())[1:-1]]
+        person = next(index for index, fields in enumerate(sent, start=1) if fields[0] == "ASA")
         count = {"records_read": str(len(sent)), "records_success": str(len(sent) - 1)}
         summary = CFH | {"confirmed_file": path.name} | count
         detail = {"record_position": str(person), "confirmed_record_type": "ASA", "person_id": ""}
@@ -135,42 +135,50 @@ def test_an_esr_that_invented_its_trust_knows_what_it_sent(tmp_path: Path) -> No
         {"file_status": "DUPLICATE", "message_code": "F007"},
     ],
 )
-def test_a_file_may_be_taken_whole_refused_whole_or_known_already(trust: Trust, changes: dict[str, str]) -> None:
-    taken = changes["file_status"] == "SUCCESS"
-    counts = {"records_read": "9" if taken else "0", "records_success": "9" if taken else "0", "records_failed": "0"}
-    assert trust.put(*ctc(1, format_record("CFH", CFH | counts | changes))) == []
-    said = trust.esr.inspect().confirmation(CHANGES)
-    assert said is not None
-    assert (said.status, said.records_read, said.records_failed) == (changes["file_status"], 9 if taken else 0, 0)
+def test_file_can_be_confirmed_as_success_fail_or_duplicate(trust: EsrRig, changes: dict[str, str]) -> None:
+    accepted = changes["file_status"] == "SUCCESS"
+    counts = {
+        "records_read": "9" if accepted else "0",
+        "records_success": "9" if accepted else "0",
+        "records_failed": "0",
+    }
+    assert trust.submit(*ctc(1, format_record("CFH", CFH | counts | changes))) == []
+    confirmation = trust.esr.inspect().confirmation(CHANGES)
+    assert confirmation is not None
+    assert (confirmation.status, confirmation.records_read, confirmation.records_failed) == (
+        changes["file_status"],
+        9 if accepted else 0,
+        0,
+    )
 
 
-def test_a_duplicate_does_not_hide_what_was_said_before(trust: Trust) -> None:
-    nothing = {"records_read": "0", "records_success": "0", "records_failed": "0"}
-    twice = CFH | nothing | {"file_status": "DUPLICATE", "message_code": "F007"}
+def test_duplicate_does_not_replace_the_earlier_confirmation(trust: EsrRig) -> None:
+    zero_counts = {"records_read": "0", "records_success": "0", "records_failed": "0"}
+    duplicate = CFH | zero_counts | {"file_status": "DUPLICATE", "message_code": "F007"}
     assert trust.confirm(1) == []
-    assert trust.put(*ctc(2, format_record("CFH", twice))) == []
-    said = trust.esr.inspect().confirmation(CHANGES)
-    assert said is not None
-    assert said.status == "PARTIAL"
+    assert trust.submit(*ctc(2, format_record("CFH", duplicate))) == []
+    confirmation = trust.esr.inspect().confirmation(CHANGES)
+    assert confirmation is not None
+    assert confirmation.status == "PARTIAL"
 
 
-def test_a_file_that_was_refused_may_be_taken_after_all(trust: Trust) -> None:
-    nothing = {"records_read": "0", "records_success": "0", "records_failed": "0"}
-    refused = CFH | nothing | {"file_status": "FAIL", "message_type": "ERROR", "message_code": "F005"}
-    assert trust.put(*ctc(1, format_record("CFH", refused))) == []
+def test_refused_file_can_be_accepted_later(trust: EsrRig) -> None:
+    zero_counts = {"records_read": "0", "records_success": "0", "records_failed": "0"}
+    refused = CFH | zero_counts | {"file_status": "FAIL", "message_type": "ERROR", "message_code": "F005"}
+    assert trust.submit(*ctc(1, format_record("CFH", refused))) == []
     assert trust.confirm(2) == []
-    said = trust.esr.inspect().confirmation(CHANGES)
-    assert said is not None
-    assert said.status == "PARTIAL"
+    confirmation = trust.esr.inspect().confirmation(CHANGES)
+    assert confirmation is not None
+    assert confirmation.status == "PARTIAL"
 
 
-def test_a_record_that_was_loaded_with_a_warning_is_not_refused(trust: Trust) -> None:
+def test_a_record_that_was_loaded_with_a_warning_is_not_refused(trust: EsrRig) -> None:
     warned = CFD | {"record_position": "9", "confirmed_record_type": "CMD", "echoed_reference": "12000002"}
     warned |= {"load_status": "SUCCESS", "message_type": "WARNING", "message_code": "R109", "person_id": ""}
     name, content = ctc(
         1, format_record("CFH", CFH | {"records_warning": "1"}), format_record("CFD", CFD), format_record("CFD", warned)
     )
-    assert trust.put(name, content) == []
+    assert trust.submit(name, content) == []
     assert trust.esr.inspect().refused_records(CHANGES) == [(8, "B201")]
 
 
@@ -206,25 +214,25 @@ def test_a_record_that_was_loaded_with_a_warning_is_not_refused(trust: Trust) ->
         ({"message_code": ""}, "invalid combination of message type and code"),
     ],
 )
-def test_a_confirmation_that_is_not_true_or_does_not_add_up_is_complained_of(
-    trust: Trust, changes: dict[str, str], complaint: str
+def test_incorrect_or_inconsistent_confirmation_is_a_violation(
+    trust: EsrRig, changes: dict[str, str], complaint: str
 ) -> None:
-    [said] = trust.confirm(2, **changes)
-    assert said.startswith(f"{CONFIRMATION}: ")
-    assert complaint in said
+    [violation] = trust.confirm(2, **changes)
+    assert violation.startswith(f"{CONFIRMATION}: ")
+    assert complaint in violation
     assert trust.esr.inspect().confirmation(CHANGES) is None
 
 
-def test_a_record_told_twice_or_out_of_order_is_complained_of(trust: Trust) -> None:
+def test_repeated_or_out_of_order_record_is_a_violation(trust: EsrRig) -> None:
     two = CFH | {"records_success": "7", "records_failed": "2"}
-    [said] = trust.put(*ctc(1, format_record("CFH", two), format_record("CFD", CFD), format_record("CFD", CFD)))
-    assert "record 8 is out of order" in said
+    [violation] = trust.submit(*ctc(1, format_record("CFH", two), format_record("CFD", CFD), format_record("CFD", CFD)))
+    assert "record 8 is out of order" in violation
 
 
-def test_a_success_with_an_error_or_a_failure_with_an_id_is_complained_of(trust: Trust) -> None:
+def test_failed_record_with_an_esr_id_is_a_violation(trust: EsrRig) -> None:
     with_id = format_record("CFD", CFD | {"esr_record_id": "12000032"})
-    [said] = trust.put(*ctc(1, format_record("CFH", CFH), with_id))
-    assert "record 8 is neither" in said
+    [violation] = trust.submit(*ctc(1, format_record("CFH", CFH), with_id))
+    assert "record 8 is neither" in violation
 
 
 @pytest.mark.parametrize(
@@ -249,13 +257,11 @@ def test_a_success_with_an_error_or_a_failure_with_an_id_is_complained_of(trust:
         (b"CFH~", b"CFD~", "one CFH record followed only by CFD records"),
     ],
 )
-def test_a_confirmation_that_breaks_the_format_is_complained_of(
-    trust: Trust, old: bytes, new: bytes, complaint: str
-) -> None:
+def test_malformed_confirmation_is_a_violation(trust: EsrRig, old: bytes, new: bytes, complaint: str) -> None:
     content = (PUBLISHED / CONFIRMATION).read_bytes()
     assert content.count(old) == 1
-    [said] = trust.put(CONFIRMATION, content.replace(old, new))
-    assert complaint in said
+    [violation] = trust.submit(CONFIRMATION, content.replace(old, new))
+    assert complaint in violation
     assert trust.esr.inspect().confirmation(CHANGES) is None
 
 
@@ -267,30 +273,30 @@ def test_a_confirmation_that_breaks_the_format_is_complained_of(
         (CONFIRMATION.replace("999", "998"), "VPD 998 does not match this trust"),
     ],
 )
-def test_a_confirmation_under_another_name_is_complained_of(trust: Trust, name: str, complaint: str) -> None:
-    [said] = trust.put(name, (PUBLISHED / CONFIRMATION).read_bytes())
-    assert complaint in said
+def test_wrongly_named_confirmation_is_a_violation(trust: EsrRig, name: str, complaint: str) -> None:
+    [violation] = trust.submit(name, (PUBLISHED / CONFIRMATION).read_bytes())
+    assert complaint in violation
 
 
-def test_a_confirmation_that_changes_or_comes_under_a_second_name_is_complained_of(trust: Trust) -> None:
+def test_changed_or_second_confirmation_is_a_violation(trust: EsrRig) -> None:
     assert trust.confirm(2) == []
-    [said] = trust.confirm(2, message_text="other")
-    assert said == f"{CONFIRMATION}: received again with different content"
-    [_, said] = trust.confirm(3)
-    assert said.endswith(f"{CHANGES} was already confirmed by {CONFIRMATION}")
+    [violation] = trust.confirm(2, message_text="other")
+    assert violation == f"{CONFIRMATION}: received again with different content"
+    [_, violation] = trust.confirm(3)
+    assert violation.endswith(f"{CHANGES} was already confirmed by {CONFIRMATION}")
     assert trust.esr.inspect().refused_records(CHANGES) == [(8, "B201")]
 
 
-def test_confirmations_are_numbered_without_a_gap(trust: Trust) -> None:
+def test_confirmations_are_numbered_without_a_gap(trust: EsrRig) -> None:
     summary = CFH | {"confirmed_file": FULL, "file_status": "SUCCESS", "records_read": "19", "records_success": "19"}
     summary |= {"records_failed": "0", "message_type": "", "message_code": "", "message_text": ""}
-    assert trust.put(*ctc(7, format_record("CFH", summary))) == []
-    [said] = trust.confirm(9)
-    assert said.endswith("expected sequence number 00000008")
+    assert trust.submit(*ctc(7, format_record("CFH", summary))) == []
+    [violation] = trust.confirm(9)
+    assert violation.endswith("expected sequence number 00000008")
     assert trust.esr.inspect().confirmation(CHANGES) is not None
 
 
-def test_confirmations_that_lie_there_together_are_read_in_the_order_of_their_numbers(trust: Trust) -> None:
+def test_confirmations_are_read_in_sequence_order(trust: EsrRig) -> None:
     summary = CFH | {"confirmed_file": FULL, "file_status": "SUCCESS", "records_read": "19", "records_success": "19"}
     summary |= {"records_failed": "0", "message_type": "", "message_code": "", "message_text": ""}
     name, content = ctc(9, format_record("CFH", summary))
@@ -299,34 +305,34 @@ def test_confirmations_that_lie_there_together_are_read_in_the_order_of_their_nu
 
 
 @given(data=st.data())
-def test_a_damaged_confirmation_is_broken_or_says_the_same(data: st.DataObject) -> None:
-    whole = (PUBLISHED / CONFIRMATION).read_bytes()
+def test_damaged_confirmation_is_rejected_or_means_the_same(data: st.DataObject) -> None:
+    original = (PUBLISHED / CONFIRMATION).read_bytes()
     sent = [("", "")] * 7 + [("CMA", "12000032"), ("CMD", "12000002")]
-    at = data.draw(st.integers(0, len(whole) - 1))
-    put = data.draw(st.binary(max_size=3) | st.sampled_from([b"~", b"\r\n", b"0"]))
-    damaged = whole[:at] + put + whole[at + data.draw(st.integers(0, 5)) :]
+    offset = data.draw(st.integers(0, len(original) - 1))
+    inserted = data.draw(st.binary(max_size=3) | st.sampled_from([b"~", b"\r\n", b"0"]))
+    damaged = original[:offset] + inserted + original[offset + data.draw(st.integers(0, 5)) :]
     try:
         confirmed, refused = read_confirmation(CONFIRMATION, damaged, "999", {CHANGES: sent}.get)
     except InvalidInboundFileError:
         return
     # Only damage to a code, a free text or a still-consistent warning count can get this far.
     assert (confirmed.file, confirmed.records_read, confirmed.records_failed) == (CHANGES, 9, 1)
-    assert [one.position for one in refused] == [8]
+    assert [record.position for record in refused] == [8]
 
 
 # --- requests ---------------------------------------------------------------------------------------------------
 
 
-def csr(day: str, moment: str = "", number: int = 1) -> tuple[str, bytes]:
+def csr(day: str, timestamp: str = "", number: int = 1) -> tuple[str, bytes]:
     name = f"CS_999_CST_CSR_{day}_{number:08d}.DAT"
-    return name, f"HDR~{name}~{moment or day + ' 000000'}\r\n".encode()
+    return name, f"HDR~{name}~{timestamp or day + ' 000000'}\r\n".encode()
 
 
 @pytest.fixture
-def living(tmp_path: Path) -> Trust:
+def living(tmp_path: Path) -> EsrRig:
     """An ESR with a generated trust that has sent a full file up to 2 March and changes up to 3 March."""
     (tmp_path / "own").mkdir()
-    trust = Trust(tmp_path)
+    trust = EsrRig(tmp_path)
     trust.esr = SandboxEsr(tmp_path / "own" / "esr.sqlite", "999")
     trust.esr.populate(40, DAY)
     trust.esr.write_full(trust.from_esr, DAY)
@@ -338,8 +344,8 @@ def header(path: Path) -> list[str]:
     return split_record(split_lines(path.read_bytes())[0])
 
 
-def test_a_full_file_is_written_once_the_moment_has_come_and_changes_go_on_from_there(living: Trust) -> None:
-    assert living.put(*csr("20260304")) == []
+def test_requested_full_file_is_written_when_due_and_changes_follow(living: EsrRig) -> None:
+    assert living.submit(*csr("20260304")) == []
     assert living.esr.write_requested(living.from_esr, datetime(2026, 3, 3, 23, 59)) == []  # noqa: DTZ001
     [full] = living.esr.write_requested(living.from_esr, datetime(2026, 3, 4, 3, 15))  # noqa: DTZ001
     assert full.name == "CS_999_CST_CSF_20260304_00000003.DAT"
@@ -350,7 +356,7 @@ def test_a_full_file_is_written_once_the_moment_has_come_and_changes_go_on_from_
     assert living.esr.write_requested(living.from_esr, datetime(2026, 3, 5, 3, 15)) == []  # noqa: DTZ001
 
 
-def test_the_same_full_file_comes_whether_or_not_the_days_changes_came_before_it(tmp_path: Path) -> None:
+def test_full_file_is_the_same_with_or_without_prior_changes(tmp_path: Path) -> None:
     bodies = []
     for changes_first in (False, True):
         folder = tmp_path / str(changes_first)
@@ -371,8 +377,8 @@ def test_the_same_full_file_comes_whether_or_not_the_days_changes_came_before_it
     assert bodies[0] == bodies[1]
 
 
-def test_no_changes_file_passes_by_a_full_file_that_was_asked_for(living: Trust) -> None:
-    assert living.put(*csr("20260304")) == []
+def test_changes_file_cannot_skip_a_requested_full_file(living: EsrRig) -> None:
+    assert living.submit(*csr("20260304")) == []
     with pytest.raises(ConfigurationError, match="as at 2026-03-04 was requested"):
         living.esr.write_changes(living.from_esr, date(2026, 3, 5))
     living.esr.write_changes(living.from_esr, date(2026, 3, 4))
@@ -380,19 +386,19 @@ def test_no_changes_file_passes_by_a_full_file_that_was_asked_for(living: Trust)
     living.esr.write_changes(living.from_esr, date(2026, 3, 5))
 
 
-def test_a_request_is_taken_once_however_often_it_is_looked_at(living: Trust) -> None:
+def test_request_is_fulfilled_only_once(living: EsrRig) -> None:
     for _ in range(2):
-        assert living.put(*csr("20260304")) == []
-    moment = datetime(2026, 3, 4, 6, tzinfo=UTC)
-    assert len(living.esr.write_requested(living.from_esr, moment)) == 1
-    assert living.esr.confirm_completions(living.to_esr, living.from_esr, moment) == []
-    assert living.esr.write_requested(living.from_esr, moment) == []
+        assert living.submit(*csr("20260304")) == []
+    now = datetime(2026, 3, 4, 6, tzinfo=UTC)
+    assert len(living.esr.write_requested(living.from_esr, now)) == 1
+    assert living.esr.confirm_completions(living.to_esr, living.from_esr, now) == []
+    assert living.esr.write_requested(living.from_esr, now) == []
     assert living.esr.inspect().violations() == []
 
 
-def test_several_requests_are_fulfilled_in_their_order(living: Trust) -> None:
+def test_several_requests_are_fulfilled_in_their_order(living: EsrRig) -> None:
     for day in ("20260305", "20260304"):
-        assert living.put(*csr(day)) == []
+        assert living.submit(*csr(day)) == []
     paths = living.esr.write_requested(living.from_esr, datetime(2026, 3, 5, 6))  # noqa: DTZ001
     assert [path.name[-21:-4] for path in paths] == ["20260304_00000003", "20260305_00000004"]
 
@@ -417,29 +423,29 @@ def test_several_requests_are_fulfilled_in_their_order(living: Trust) -> None:
         ((csr("20260304")[0].lower(), csr("20260304")[1]), "name does not match the required format"),
     ],
 )
-def test_a_request_that_could_leave_a_gap_or_breaks_the_format_is_complained_of_and_not_fulfilled(
-    living: Trust, request_: tuple[str, bytes], complaint: str
+def test_late_or_malformed_request_is_an_unfulfilled_violation(
+    living: EsrRig, request_: tuple[str, bytes], complaint: str
 ) -> None:
-    [said] = living.put(*request_)
-    assert complaint in said
+    [violation] = living.submit(*request_)
+    assert complaint in violation
     assert living.esr.write_requested(living.from_esr, datetime(2026, 3, 9)) == []  # noqa: DTZ001
 
 
-def test_a_request_is_in_time_until_its_midnight_in_the_uk(living: Trust) -> None:
+def test_a_request_is_in_time_until_its_midnight_in_the_uk(living: EsrRig) -> None:
     last = datetime(2026, 6, 3, 22, 59, 59, tzinfo=UTC)  # 23:59:59 in the UK's summer
     name, content = csr("20260604")
-    assert living.put(name, content, last) == []
-    [said] = living.put(*csr("20260605"), last + timedelta(days=1, seconds=1))
-    assert "arrived after the requested time" in said
+    assert living.submit(name, content, last) == []
+    [violation] = living.submit(*csr("20260605"), last + timedelta(days=1, seconds=1))
+    assert "arrived after the requested time" in violation
 
 
-def test_a_request_for_a_window_that_is_sent_already_is_complained_of(living: Trust) -> None:
+def test_request_for_a_closed_window_is_a_violation(living: EsrRig) -> None:
     living.esr.write_changes(living.from_esr, date(2026, 3, 6))
-    [said] = living.put(*csr("20260305"))
-    assert "that window is closed" in said
+    [violation] = living.submit(*csr("20260305"))
+    assert "that window is closed" in violation
 
 
-def test_a_watching_esr_reads_what_comes_back_and_writes_what_was_asked_for(trust: Trust, tmp_path: Path) -> None:
+def test_watch_reads_confirmations_and_fulfils_requests(trust: EsrRig, tmp_path: Path) -> None:
     state = tmp_path / "esr.sqlite"
     (trust.to_esr / CONFIRMATION).write_bytes((PUBLISHED / CONFIRMATION).read_bytes())
     name, content = csr("20260304")
@@ -449,12 +455,12 @@ def test_a_watching_esr_reads_what_comes_back_and_writes_what_was_asked_for(trus
     assert trust.esr.inspect().violations() == []
     assert trust.esr.inspect().refused_records(CHANGES) == [(8, "B201")]
     clock.set(NOON + timedelta(days=1))
-    wanted = "CS_999_CST_CSF_20260304_00000003.DAT"
+    expected = "CS_999_CST_CSF_20260304_00000003.DAT"
     assert list(watch_folders(state, "999", tmp_path, max_polls=2, clock=clock)) == [
-        f"wrote {wanted}"
+        f"wrote {expected}"
     ]  # and it is not imported
-    assert people(tmp_path / "from-esr" / wanted) == people(PUBLISHED / FULL)  # no people were generated
+    assert people(tmp_path / "from-esr" / expected) == people(PUBLISHED / FULL)  # no people were generated
 
 
 def people(path: Path) -> set[str]:
-    return {fields[6] for one in split_lines(path.read_bytes()) if (fields := split_record(one))[0] == "PRA"}
+    return {fields[6] for line in split_lines(path.read_bytes()) if (fields := split_record(line))[0] == "PRA"}

@@ -38,16 +38,16 @@ def populated(folder: Path, people: int = 60, seed: int = 1) -> SandboxEsr:
 
 
 def records(path: Path, kind: str) -> list[dict[str, str]]:
-    found = [split_record(one) for one in split_lines(path.read_bytes())]
-    return [parse_fields(fields) for fields in found if fields[0] == kind]
+    rows = [split_record(line) for line in split_lines(path.read_bytes())]
+    return [parse_fields(fields) for fields in rows if fields[0] == kind]
 
 
 def header(path: Path) -> list[str]:
     return split_record(split_lines(path.read_bytes())[0])
 
 
-def week(esr: SandboxEsr, folder: Path, days: int = 5) -> list[Path]:
-    return [esr.write_changes(folder, DAY + timedelta(days=one)) for one in range(1, days + 1)]
+def write_days(esr: SandboxEsr, folder: Path, days: int = 5) -> list[Path]:
+    return [esr.write_changes(folder, DAY + timedelta(days=offset)) for offset in range(1, days + 1)]
 
 
 @pytest.mark.parametrize("published", sorted(PUBLISHED.glob("*.DAT")), ids=lambda path: path.name)
@@ -55,7 +55,7 @@ def test_a_published_file_is_read_and_written_back_byte_for_byte(published: Path
     head, *body, trailer = split_lines(published.read_bytes())
     name = parse_name(published.name)
     assert name is not None
-    written = [format_record(one[:3], parse_fields(split_record(one))) for one in body]
+    written = [format_record(line[:3], parse_fields(split_record(line))) for line in body]
     _, _, created, _, previous, current, _ = split_record(head)
     assert trailer == f"TRL~{len(body)}"
     composed = build_file(name, created=created, previous=previous, current=current, records=written)
@@ -73,16 +73,16 @@ def test_the_same_seed_gives_the_same_files_byte_for_byte(tmp_path: Path) -> Non
         esr = populated(tmp_path / run)
         folder = tmp_path / run / "from-esr"
         esr.write_full(folder, DAY)
-        week(esr, folder)
+        write_days(esr, folder)
         contents.append({path.name: path.read_bytes() for path in sorted(folder.iterdir())})
     assert contents[0] == contents[1]
     assert len(contents[0]) == 6
 
 
 def test_another_seed_gives_other_people(tmp_path: Path) -> None:
-    one = populated(tmp_path / "1", seed=1).write_full(tmp_path / "1" / "out", DAY)
-    two = populated(tmp_path / "2", seed=2).write_full(tmp_path / "2" / "out", DAY)
-    assert records(one, "PRA") != records(two, "PRA")
+    first = populated(tmp_path / "1", seed=1).write_full(tmp_path / "1" / "out", DAY)
+    second = populated(tmp_path / "2", seed=2).write_full(tmp_path / "2" / "out", DAY)
+    assert records(first, "PRA") != records(second, "PRA")
 
 
 def test_a_state_made_with_another_seed_is_refused(tmp_path: Path) -> None:
@@ -93,7 +93,7 @@ def test_a_state_made_with_another_seed_is_refused(tmp_path: Path) -> None:
 
 def test_every_file_ends_with_a_trailer_that_counts_its_records(tmp_path: Path) -> None:
     esr = populated(tmp_path)
-    for path in [esr.write_full(tmp_path, DAY), *week(esr, tmp_path)]:
+    for path in [esr.write_full(tmp_path, DAY), *write_days(esr, tmp_path)]:
         text = path.read_bytes().decode("iso-8859-1")
         lines = text.split("\r\n")
         assert lines.pop() == ""
@@ -103,7 +103,11 @@ def test_every_file_ends_with_a_trailer_that_counts_its_records(tmp_path: Path) 
 
 def test_names_follow_the_pattern_and_full_and_changes_share_one_counter_from_one(tmp_path: Path) -> None:
     esr = populated(tmp_path)
-    paths = [esr.write_full(tmp_path, DAY), *week(esr, tmp_path, 2), esr.write_full(tmp_path, DAY + timedelta(days=2))]
+    paths = [
+        esr.write_full(tmp_path, DAY),
+        *write_days(esr, tmp_path, 2),
+        esr.write_full(tmp_path, DAY + timedelta(days=2)),
+    ]
     assert [path.name for path in paths] == [
         "CS_999_CST_CSF_20260302_00000001.DAT",
         "CS_999_CST_CSC_20260303_00000002.DAT",
@@ -113,11 +117,11 @@ def test_names_follow_the_pattern_and_full_and_changes_share_one_counter_from_on
     assert all(header(path)[1] == path.name for path in paths)
 
 
-def test_windows_meet_from_midnight_to_midnight(tmp_path: Path) -> None:
+def test_windows_are_contiguous_from_midnight_to_midnight(tmp_path: Path) -> None:
     esr = populated(tmp_path)
     full = header(esr.write_full(tmp_path, DAY))
     assert full[2:] == ["20260302 031500", "999", "00000000 000000", "20260302 000000", "01"]
-    changes = [header(path) for path in week(esr, tmp_path)]
+    changes = [header(path) for path in write_days(esr, tmp_path)]
     for before, after in pairwise([full, *changes]):
         assert after[4] == before[5]
         assert after[5].endswith(" 000000")
@@ -158,33 +162,39 @@ def test_a_trust_of_two_hundred_has_the_promised_mix(tmp_path: Path) -> None:
     truth = esr.inspect()
     counts = {state: len(truth.people(state)) for state in ("interviewed", "applicant", "employee", "left")}
     assert counts == {"interviewed": 2, "applicant": 10, "employee": 176, "left": 12}
-    held = [len(truth.achievements(person_id)) for person_id in truth.people()]
-    assert 6 <= sum(held) / len(held) <= 8
-    statuses = {one["user_assignment_status"] for who in truth.people() for one in truth.current_assignments(who)}
+    achievement_counts = [len(truth.achievements(person_id)) for person_id in truth.people()]
+    assert 6 <= sum(achievement_counts) / len(achievement_counts) <= 8
+    statuses = {
+        record["user_assignment_status"] for person in truth.people() for record in truth.current_assignments(person)
+    }
     assert statuses >= {"Offered Post Conditional", "Offered Post Unconditional", "Offer Accepted", "Interview"}
     assert statuses >= {"Terminated", "Active Assignment"}
     assert statuses & {"Maternity", "Career Break"}
-    assert any(len(truth.current_assignments(who)) == 2 for who in truth.people("employee"))
-    names = "".join(truth.person(who)["last_name"] + truth.person(who)["first_name"] for who in truth.people())
+    assert any(len(truth.current_assignments(person)) == 2 for person in truth.people("employee"))
+    names = "".join(truth.person(person)["last_name"] + truth.person(person)["first_name"] for person in truth.people())
     assert "'" in names
-    assert any(ord(one) > 127 for one in names)
+    assert any(ord(character) > 127 for character in names)
 
 
-def test_most_competences_of_a_new_trust_are_current_and_were_achieved_before_it_was_made(tmp_path: Path) -> None:
+def test_initial_achievements_are_in_the_past_and_mostly_current(tmp_path: Path) -> None:
     full = populated(tmp_path, people=200).write_full(tmp_path, DAY)
-    achieved = [one for one in records(full, "CMA") if one["competency_type"] == "PERSONAL"]
-    assert all(one["date_from"] < "20260302" for one in achieved)
-    current = sum(one["date_to"] >= "20260302" for one in achieved)
+    achieved = [record for record in records(full, "CMA") if record["competency_type"] == "PERSONAL"]
+    assert all(record["date_from"] < "20260302" for record in achieved)
+    current = sum(record["date_to"] >= "20260302" for record in achieved)
     assert current / len(achieved) > 0.8
 
 
 def test_mail_addresses_and_ni_numbers_are_invented_and_unique(tmp_path: Path) -> None:
     full = populated(tmp_path, people=300).write_full(tmp_path, DAY)
-    people = {one["person_id"]: one for one in records(full, "PRA")}.values()
-    ni_numbers = [one["ni_number"] for one in people]
-    addresses = [one["contact_email"] or one["office_email"] for one in people if one["system_person_type"] != "EX_EMP"]
-    assert all(re.fullmatch(r"QQ[0-9]{6}[A-D]", one) for one in ni_numbers)
-    assert all(one.endswith(".example") for one in addresses)
+    people = {record["person_id"]: record for record in records(full, "PRA")}.values()
+    ni_numbers = [record["ni_number"] for record in people]
+    addresses = [
+        record["contact_email"] or record["office_email"]
+        for record in people
+        if record["system_person_type"] != "EX_EMP"
+    ]
+    assert all(re.fullmatch(r"QQ[0-9]{6}[A-D]", value) for value in ni_numbers)
+    assert all(value.endswith(".example") for value in addresses)
     assert len(set(ni_numbers)) == len(ni_numbers)
     assert len(set(addresses)) == len(addresses)
 
@@ -197,14 +207,14 @@ def test_a_hire_keeps_person_id_and_assignment_id_with_a_new_slice(tmp_path: Pat
     hired = applicants & set(esr.inspect().people("employee"))
     assert hired
     for person_id in hired:
-        was, is_now = [one for one in records(changes, "PRA") if one["person_id"] == person_id]
-        assert (was["system_person_type"], was["effective_end"]) == ("APL", "20260301")
-        assert (is_now["system_person_type"], is_now["effective_start"]) == ("EMP", "20260302")
-        assert is_now["applicant_number"] == was["applicant_number"]
-        slices = [one for one in records(changes, "ASA") if one["person_id"] == person_id]
-        assert len({one["assignment_id"] for one in slices}) == 1
-        assert [one["assignment_type"] for one in slices][-2:] == ["A", "E"]
-        assert slices[-1]["assignment_number"] == is_now["employee_number"] != ""
+        old_slice, new_slice = [record for record in records(changes, "PRA") if record["person_id"] == person_id]
+        assert (old_slice["system_person_type"], old_slice["effective_end"]) == ("APL", "20260301")
+        assert (new_slice["system_person_type"], new_slice["effective_start"]) == ("EMP", "20260302")
+        assert new_slice["applicant_number"] == old_slice["applicant_number"]
+        slices = [record for record in records(changes, "ASA") if record["person_id"] == person_id]
+        assert len({record["assignment_id"] for record in slices}) == 1
+        assert [record["assignment_type"] for record in slices][-2:] == ["A", "E"]
+        assert slices[-1]["assignment_number"] == new_slice["employee_number"] != ""
 
 
 def test_a_leaver_is_sent_as_former_employee_with_every_assignment_terminated(tmp_path: Path) -> None:
@@ -213,66 +223,70 @@ def test_a_leaver_is_sent_as_former_employee_with_every_assignment_terminated(tm
     before = set(esr.inspect().people("left"))
     changes = esr.write_changes(tmp_path, DAY + timedelta(days=1))
     (leaver,) = set(esr.inspect().people("left")) - before
-    last = [one for one in records(changes, "PRA") if one["person_id"] == leaver][-1]
+    last = [record for record in records(changes, "PRA") if record["person_id"] == leaver][-1]
     assert (last["system_person_type"], last["actual_termination_date"]) == ("EX_EMP", "20260302")
     ended = [
-        one for one in records(changes, "ASA") if one["person_id"] == leaver and one["effective_end"] == "47121231"
+        record
+        for record in records(changes, "ASA")
+        if record["person_id"] == leaver and record["effective_end"] == "47121231"
     ]
     assert ended
-    assert {one["system_assignment_status"] for one in ended} == {"TERM_ASSIGN"}
+    assert {record["system_assignment_status"] for record in ended} == {"TERM_ASSIGN"}
 
 
 def test_a_competence_comes_one_file_before_its_person(tmp_path: Path) -> None:
     esr = populated(tmp_path)
-    known = {one["person_id"] for one in records(esr.write_full(tmp_path, DAY), "PRA")}
-    first, second = week(esr, tmp_path, 2)
-    known |= {one["person_id"] for one in records(first, "PRA")}
-    early = {one["person_id"] for one in records(first, "CMA") if one["person_id"] not in known}
+    known = {record["person_id"] for record in records(esr.write_full(tmp_path, DAY), "PRA")}
+    first, second = write_days(esr, tmp_path, 2)
+    known |= {record["person_id"] for record in records(first, "PRA")}
+    early = {record["person_id"] for record in records(first, "CMA") if record["person_id"] not in known}
     assert len(early) == 1
-    assert early <= {one["person_id"] for one in records(second, "PRA")}
+    assert early <= {record["person_id"] for record in records(second, "PRA")}
 
 
-def test_a_changes_file_holds_one_record_that_can_never_be_loaded_unless_told_not_to(tmp_path: Path) -> None:
+def test_changes_file_has_one_invalid_record_unless_disabled(tmp_path: Path) -> None:
     esr = populated(tmp_path)
     esr.write_full(tmp_path, DAY)
     faulty = esr.write_changes(tmp_path, DAY + timedelta(days=1))
-    sound = esr.write_changes(tmp_path, DAY + timedelta(days=2), with_faults=False)
-    assert [one["date_from"] for one in records(faulty, "CMA") if parse_day(one["date_from"]) is None] == ["20260231"]
-    assert [one for one in records(sound, "CMA") if parse_day(one["date_from"]) is None] == []
+    valid = esr.write_changes(tmp_path, DAY + timedelta(days=2), with_faults=False)
+    assert [record["date_from"] for record in records(faulty, "CMA") if parse_day(record["date_from"]) is None] == [
+        "20260231"
+    ]
+    assert [record for record in records(valid, "CMA") if parse_day(record["date_from"]) is None] == []
 
 
 def test_a_month_of_changes_applied_to_the_full_file_gives_the_next_full_file(tmp_path: Path) -> None:
     esr = populated(tmp_path, people=120)
-    held: dict[tuple[str, str, str], str] = {}
+    applied: dict[tuple[str, str, str], str] = {}
     full = esr.write_full(tmp_path, DAY)
-    changes = [esr.write_changes(tmp_path, DAY + timedelta(days=one), with_faults=False) for one in range(1, 31)]
+    changes = [esr.write_changes(tmp_path, DAY + timedelta(days=offset), with_faults=False) for offset in range(1, 31)]
     for path in [full, *changes]:
-        _apply(held, path)
+        _apply(applied, path)
     esr.write_full(tmp_path, DAY + timedelta(days=30))
     last: dict[tuple[str, str, str], str] = {}
     _apply(last, next(tmp_path.glob("*CSF*00000032.DAT")))
-    late = set(last) - set(held)
-    assert {key: held[key] for key in held} == {key: last[key] for key in last if key not in late}
+    late = set(last) - set(applied)
+    assert {key: applied[key] for key in applied} == {key: last[key] for key in last if key not in late}
     assert {kind for kind, _, _ in late} == {"PRA", "ASA"}  # the one person delayed until the next file
     assert len(late) == 2
 
 
-def _apply(held: dict[tuple[str, str, str], str], path: Path) -> None:
+def _apply(applied: dict[tuple[str, str, str], str], path: Path) -> None:
     keys = {"PRA": (1, 2), "ASA": (2, 3), "CMA": (2, None)}
-    for one in split_lines(path.read_bytes()):
-        fields = split_record(one)
+    for line in split_lines(path.read_bytes()):
+        fields = split_record(line)
         if fields[0] in keys:
             key, start = keys[fields[0]]
-            held[fields[0], fields[key], fields[start] if start else ""] = one
+            applied[fields[0], fields[key], fields[start] if start else ""] = line
         elif fields[0] in {"ASD", "CMD"}:
-            for found in [one for one in held if one[:2] == (fields[0][:2] + "A", fields[1])]:
-                del held[found]
+            for removed in [candidate for candidate in applied if candidate[:2] == (fields[0][:2] + "A", fields[1])]:
+                del applied[removed]
 
 
-def test_what_one_changes_file_said_the_next_does_not_repeat(tmp_path: Path) -> None:
+def test_changes_file_does_not_repeat_the_previous_one(tmp_path: Path) -> None:
     esr = populated(tmp_path)
     esr.write_full(tmp_path, DAY)
-    first, second = (set(split_lines(path.read_bytes())[1:-1]) for path in week(esr, tmp_path, 2))
+    first, second = (set(split_lines(path.read_bytes())[1:-1]) for path in write_days(esr, tmp_path, 2))
     assert not first & second
 
 
@@ -284,7 +298,9 @@ def test_a_second_change_on_one_day_leaves_one_slice_for_that_day(tmp_path: Path
         for name in ("Firstchange", "Secondchange"):
             changes = {"last_name": name, "last_update": "20260302"}
             ledger.new_slice("PRA", ledger.get_latest("PRA", person_id) or {}, DAY, changes)
-        slices = [(one["effective_start"], one["last_name"]) for one in ledger.list_for_person("PRA", person_id)]
+        slices = [
+            (record["effective_start"], record["last_name"]) for record in ledger.list_for_person("PRA", person_id)
+        ]
     assert slices[1:] == [("20260302", "Secondchange")]
 
 
@@ -308,32 +324,32 @@ def test_each_kind_of_change_happens_within_a_month(tmp_path: Path) -> None:
     kinds: set[str] = set()
     types: dict[str, list[str]] = {}
     renamed = False
-    for path in week(esr, tmp_path, 30):
-        kinds |= {one[:3] for one in split_lines(path.read_bytes())}
+    for path in write_days(esr, tmp_path, 30):
+        kinds |= {line[:3] for line in split_lines(path.read_bytes())}
         for person in records(path, "PRA"):
             renamed |= bool(person["previous_last_name"])
             types.setdefault(person["person_id"], []).append(person["system_person_type"])
     assert kinds == {"HDR", "PRA", "ASA", "ASD", "CMA", "CMD", "TRL"}
     assert renamed
-    assert any(("EX_EMP", "EMP") in pairwise(one) for one in types.values())  # somebody was rehired
+    assert any(("EX_EMP", "EMP") in pairwise(history) for history in types.values())  # somebody was rehired
 
 
 def test_date_slices_of_one_key_never_overlap(tmp_path: Path) -> None:
     esr = populated(tmp_path, people=120)
     esr.write_full(tmp_path, DAY)
-    week(esr, tmp_path, 30)
-    truth = esr.inspect()
-    for person_id in truth.people():
-        slices = truth.assignments(person_id)
+    write_days(esr, tmp_path, 30)
+    state = esr.inspect()
+    for person_id in state.people():
+        slices = state.assignments(person_id)
         for before, after in pairwise(slices):
             if before["assignment_id"] == after["assignment_id"]:
                 assert before["effective_end"] < after["effective_start"]
-        assert all(one["effective_start"] <= one["effective_end"] for one in slices)
+        assert all(record["effective_start"] <= record["effective_end"] for record in slices)
 
 
 def test_a_trust_of_two_thousand_people_is_written_whole(tmp_path: Path) -> None:
     full = populated(tmp_path, people=2000).write_full(tmp_path, DAY)
-    assert len({one["person_id"] for one in records(full, "PRA")}) == 2000
+    assert len({record["person_id"] for record in records(full, "PRA")}) == 2000
 
 
 def test_a_value_with_a_delimiter_is_refused() -> None:

@@ -36,49 +36,49 @@ def drop(folder: Path, name: str, into: str = "from-esr") -> None:
     shutil.copy(PUBLISHED / name, folder / into / name)
 
 
-def look(folder: Path) -> list[str]:
+def poll_once(folder: Path) -> list[str]:
     return list(watch_folders(folder.parent / "esr.sqlite", "999", folder, max_polls=1, clock=CLOCK))
 
 
-def test_it_knows_the_people_of_feed_files_that_were_dropped(folder: Path) -> None:
+def test_people_are_imported_from_dropped_feed_files(folder: Path) -> None:
     drop(folder, CHANGES)
     drop(folder, FULL)
-    assert look(folder) == [f"imported {FULL}", f"imported {CHANGES}"]
-    truth = SandboxEsr(folder.parent / "esr.sqlite", "999").inspect()
-    assert truth.person("9000002")["employee_number"] == "29900012"
-    assert [one["competency_element_id"] for one in truth.achievements("9000001")] == ["12000001"]
-    assert look(folder) == []
+    assert poll_once(folder) == [f"imported {FULL}", f"imported {CHANGES}"]
+    state = SandboxEsr(folder.parent / "esr.sqlite", "999").inspect()
+    assert state.person("9000002")["employee_number"] == "29900012"
+    assert [achievement["competency_element_id"] for achievement in state.achievements("9000001")] == ["12000001"]
+    assert poll_once(folder) == []
 
 
-def test_it_judges_completions_by_what_it_took_in(folder: Path) -> None:
+def test_completions_are_validated_against_imported_files(folder: Path) -> None:
     SandboxEsr(folder.parent / "esr.sqlite", "999").expect_completions_from(15)
     for name in (FULL, CHANGES):
         drop(folder, name)
     drop(folder, COMPLETIONS, "to-esr")
-    written = look(folder)[-1]
+    written = poll_once(folder)[-1]
     assert written == "wrote CS_999_CST_CMC_20260304_00000001.DAT"
-    answer = split_lines((folder / "from-esr" / written.removeprefix("wrote ")).read_bytes())
-    assert [split_record(one)[4] for one in answer[2:-1]] == ["SUCCESS", "SUCCESS", "FAIL", "SUCCESS", "FAIL"]
-    new_elements = [split_record(one)[9] for one in answer[2:4]]
+    confirmation = split_lines((folder / "from-esr" / written.removeprefix("wrote ")).read_bytes())
+    assert [split_record(line)[4] for line in confirmation[2:-1]] == ["SUCCESS", "SUCCESS", "FAIL", "SUCCESS", "FAIL"]
+    new_elements = [split_record(line)[9] for line in confirmation[2:4]]
     assert new_elements == ["12000901", "12000902"]  # the full file used 12000900
 
 
 def test_a_feed_file_that_is_still_being_written_waits(folder: Path) -> None:
-    whole = (PUBLISHED / FULL).read_bytes()
-    (folder / "from-esr" / FULL).write_bytes(whole[: whole.rindex(b"TRL")])
-    assert look(folder) == []
+    content = (PUBLISHED / FULL).read_bytes()
+    (folder / "from-esr" / FULL).write_bytes(content[: content.rindex(b"TRL")])
+    assert poll_once(folder) == []
     drop(folder, FULL)
-    assert look(folder) == [f"imported {FULL}"]
+    assert poll_once(folder) == [f"imported {FULL}"]
 
 
-def test_a_record_that_cannot_be_held_does_not_stop_the_rest(folder: Path) -> None:
-    odd = (PUBLISHED / FULL).read_bytes().replace(b"TRL~19", b"PRD~9000001\r\nPRA~9000002~cut\r\nTRL~21")
-    (folder / "from-esr" / FULL).write_bytes(odd)
-    assert look(folder) == [f"imported {FULL}"]
+def test_invalid_record_does_not_stop_the_import(folder: Path) -> None:
+    damaged = (PUBLISHED / FULL).read_bytes().replace(b"TRL~19", b"PRD~9000001\r\nPRA~9000002~cut\r\nTRL~21")
+    (folder / "from-esr" / FULL).write_bytes(damaged)
+    assert poll_once(folder) == [f"imported {FULL}"]
     assert SandboxEsr(folder.parent / "esr.sqlite", "999").inspect().person("9000002")["last_name"] == "Mockford"
 
 
-def test_an_esr_with_a_trust_of_its_own_takes_nothing_in(folder: Path) -> None:
+def test_esr_with_a_generated_trust_imports_nothing(folder: Path) -> None:
     state = folder.parent / "esr.sqlite"
     SandboxEsr(state, "999").populate(5, date(2026, 3, 2))
     drop(folder, FULL)
@@ -96,7 +96,7 @@ def test_the_command_makes_the_folders_it_watches(tmp_path: Path) -> None:
     assert sorted(path.name for path in (tmp_path / "999").iterdir()) == ["from-esr", "to-esr"]
 
 
-def test_it_goes_on_until_it_is_stopped(folder: Path) -> None:
+def test_watch_runs_until_it_is_stopped(folder: Path) -> None:
     state = ["--state", str(folder.parent / "esr.sqlite"), "--vpd", "999"]
     command = [sys.executable, "-m", "sandbox", "esr", "watch", *state, "--folder", str(folder), "--every", "0.05"]
     with subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as process:
@@ -110,7 +110,7 @@ def test_it_goes_on_until_it_is_stopped(folder: Path) -> None:
             os.kill(process.pid, signal.SIGTERM)
 
 
-def test_it_pauses_between_two_looks(folder: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_watch_sleeps_between_polls(folder: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     pauses: list[float] = []
     monkeypatch.setattr("sandbox.esr.watch.time", SimpleNamespace(sleep=pauses.append))
     list(watch_folders(folder.parent / "esr.sqlite", "999", folder, interval_seconds=0.1, max_polls=3, clock=CLOCK))

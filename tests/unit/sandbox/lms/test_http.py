@@ -47,8 +47,8 @@ def lms(tmp_path: Path, clock: Clock) -> SandboxLms:
 async def client(lms: SandboxLms) -> AsyncIterator[httpx2.AsyncClient]:
     transport = httpx2.ASGITransport(create_app(lms, token=TOKEN))
     headers = {"Authorization": f"Bearer {TOKEN}"}
-    async with httpx2.AsyncClient(transport=transport, base_url="http://lms.example", headers=headers) as made:
-        yield made
+    async with httpx2.AsyncClient(transport=transport, base_url="http://lms.example", headers=headers) as http_client:
+        yield http_client
 
 
 async def post(client: httpx2.AsyncClient, *operations: dict[str, Any]) -> httpx2.Response:
@@ -56,14 +56,14 @@ async def post(client: httpx2.AsyncClient, *operations: dict[str, Any]) -> httpx
 
 
 async def test_operations_are_answered_in_order(client: httpx2.AsyncClient) -> None:
-    answer = await post(client, ACCOUNT, {"operation": "suspend", "idnumber": "999-9"}, ACCOUNT)
-    assert answer.status_code == 200
-    assert [(one["status"], one["code"]) for one in answer.json()["answers"]] == [
+    response = await post(client, ACCOUNT, {"operation": "suspend", "idnumber": "999-9"}, ACCOUNT)
+    assert response.status_code == 200
+    assert [(result["status"], result["code"]) for result in response.json()["answers"]] == [
         ("applied", "created"),
         ("rejected", "unknown-account"),
         ("applied", "unchanged"),
     ]
-    assert set(answer.json()["answers"][1]) == {"status", "code", "reason"}
+    assert set(response.json()["answers"][1]) == {"status", "code", "reason"}
 
 
 async def test_what_was_applied_can_be_read(client: httpx2.AsyncClient) -> None:
@@ -79,11 +79,11 @@ async def test_what_was_applied_can_be_read(client: httpx2.AsyncClient) -> None:
     account = {name: value for name, value in ACCOUNT.items() if name != "operation"} | {"suspended": False, "id": 1}
     assert (await client.get(f"/api/accounts/{idnumber}")).json() == account
     assert (await client.get("/api/accounts")).json() == {"accounts": [account]}
-    held = (await client.get("/api/certifications", params={"idnumber": idnumber})).json()
-    assert held == {"current": [{"idnumber": idnumber, **certified}], "history": []}
+    certifications = (await client.get("/api/certifications", params={"idnumber": idnumber})).json()
+    assert certifications == {"current": [{"idnumber": idnumber, **certified}], "history": []}
     assert (await client.get("/api/certifications", params={"idnumber": "999-9"})).json()["current"] == []
-    kept = (await client.get("/api/evidence", params={"idnumber": idnumber})).json()
-    assert kept == {"evidence": [{"idnumber": idnumber, **item}]}
+    evidence = (await client.get("/api/evidence", params={"idnumber": idnumber})).json()
+    assert evidence == {"evidence": [{"idnumber": idnumber, **item}]}
 
 
 async def test_an_unknown_account_is_not_found(client: httpx2.AsyncClient) -> None:
@@ -116,10 +116,10 @@ async def test_two_hundred_operations_are_taken_and_one_more_is_413(
 async def test_a_body_of_the_wrong_shape_is_422_and_not_repeated(
     client: httpx2.AsyncClient, operation: dict[str, Any]
 ) -> None:
-    answer = await post(client, operation)
-    assert answer.status_code == 422
-    assert "Placeholder" not in answer.text
-    assert "trust.example" not in answer.text
+    response = await post(client, operation)
+    assert response.status_code == 422
+    assert "Placeholder" not in response.text
+    assert "trust.example" not in response.text
 
 
 @pytest.mark.parametrize("path", ["/health", *PATHS])

@@ -39,8 +39,8 @@ def lms_with(folder: Path, people: int = 10) -> SandboxLms:
 
 
 def record(lms: SandboxLms, certification: str, completed_on: str, expires_on: str | None) -> None:
-    given = {"certification": certification, "completed_on": completed_on, "expires_on": expires_on}
-    operation = {"operation": "record_completion", "idnumber": "999-9000000", **given}
+    fields = {"certification": certification, "completed_on": completed_on, "expires_on": expires_on}
+    operation = {"operation": "record_completion", "idnumber": "999-9000000", **fields}
     lms.apply(OPERATIONS.validate_python([operation]))
 
 
@@ -52,15 +52,15 @@ def rows(path: Path | None) -> list[dict[str, str]]:
 def test_a_share_of_accounts_learns_something_within_office_hours(tmp_path: Path) -> None:
     lms = lms_with(tmp_path)
     assert lms.simulate_day(DAY, 0.5) == 5
-    done = rows(lms.export_completions(tmp_path, NOW))
-    assert len({one["user_idnumber"] for one in done}) == 5
-    for one in done:
-        moment = datetime.fromisoformat(one["completed_at"])
-        assert moment.date() == DAY
-        assert (8, 30) <= (moment.hour, moment.minute) <= (17, 30)
-        assert one["certification_idnumber"] in dict(CATALOGUE)
-        (held,) = lms.certifications(one["user_idnumber"])["current"]
-        assert (held["completed_on"], held["expires_on"]) == ("2026-03-03", one["expires_on"])
+    completions = rows(lms.export_completions(tmp_path, NOW))
+    assert len({row["user_idnumber"] for row in completions}) == 5
+    for row in completions:
+        completed_at = datetime.fromisoformat(row["completed_at"])
+        assert completed_at.date() == DAY
+        assert (8, 30) <= (completed_at.hour, completed_at.minute) <= (17, 30)
+        assert row["certification_idnumber"] in dict(CATALOGUE)
+        (stored,) = lms.certifications(row["user_idnumber"])["current"]
+        assert (stored["completed_on"], stored["expires_on"]) == ("2026-03-03", row["expires_on"])
 
 
 def test_completion_times_carry_the_uk_offset_of_their_day(tmp_path: Path) -> None:
@@ -83,7 +83,7 @@ def test_the_same_seed_gives_the_same_completions(tmp_path: Path) -> None:
     assert contents[0] == contents[1]
 
 
-def test_a_day_is_lived_once(tmp_path: Path) -> None:
+def test_day_is_simulated_only_once(tmp_path: Path) -> None:
     lms = lms_with(tmp_path)
     assert lms.simulate_day(DAY, 1.0) == lms.simulate_day(DAY, 1.0) == 10
     assert len(rows(lms.export_completions(tmp_path, NOW))) == 10
@@ -99,7 +99,7 @@ def test_suspended_accounts_do_not_learn(tmp_path: Path) -> None:
 @pytest.mark.parametrize(
     ("expires_on", "learns"), [("2026-03-01", True), ("2026-05-02", True), ("2026-05-03", False), (None, False)]
 )
-def test_only_what_is_expired_or_near_expiry_or_not_held_is_learnt(
+def test_only_expired_expiring_or_missing_training_is_completed(
     tmp_path: Path, expires_on: str | None, learns: bool
 ) -> None:
     lms = lms_with(tmp_path, people=1)
@@ -109,14 +109,14 @@ def test_only_what_is_expired_or_near_expiry_or_not_held_is_learnt(
     assert lms.simulate_day(DAY, 1.0) == int(learns)
 
 
-def test_a_renewal_archives_what_was_held(tmp_path: Path) -> None:
+def test_renewal_moves_the_previous_completion_to_history(tmp_path: Path) -> None:
     lms = lms_with(tmp_path, people=1)
     for idnumber, _ in CATALOGUE:
         record(lms, idnumber, "2025-01-01", None if idnumber != "FIRE-2Y" else "2026-03-01")
     lms.simulate_day(DAY, 1.0)
-    held = lms.certifications()
-    assert [(one["certification"], one["completed_on"]) for one in held["history"]] == [("FIRE-2Y", "2025-01-01")]
-    (fire,) = [one for one in held["current"] if one["certification"] == "FIRE-2Y"]
+    stored = lms.certifications()
+    assert [(row["certification"], row["completed_on"]) for row in stored["history"]] == [("FIRE-2Y", "2025-01-01")]
+    (fire,) = [row for row in stored["current"] if row["certification"] == "FIRE-2Y"]
     assert (fire["completed_on"], fire["expires_on"]) == ("2026-03-03", "2028-03-03")
 
 
@@ -126,7 +126,7 @@ def test_the_export_file_has_the_agreed_name_header_and_references(tmp_path: Pat
     path = lms.export_completions(tmp_path / "out", NOW)
     assert path == tmp_path / "out" / "completions_999_20260303_00000001.csv"
     assert path.read_bytes().decode().splitlines()[0] == HEADER
-    assert [one["reference"] for one in rows(path)] == ["C0000000001", "C0000000002", "C0000000003"]
+    assert [row["reference"] for row in rows(path)] == ["C0000000001", "C0000000002", "C0000000003"]
 
 
 def test_each_completion_is_exported_once_and_an_idle_day_makes_no_file(tmp_path: Path) -> None:
@@ -138,10 +138,10 @@ def test_each_completion_is_exported_once_and_an_idle_day_makes_no_file(tmp_path
     second = lms.export_completions(tmp_path, NOW + timedelta(days=1))
     assert second is not None
     assert second.name == "completions_999_20260304_00000002.csv"
-    assert not {one["reference"] for one in first} & {one["reference"] for one in rows(second)}
+    assert not {row["reference"] for row in first} & {row["reference"] for row in rows(second)}
 
 
-def test_what_was_recorded_from_outside_is_never_exported(tmp_path: Path) -> None:
+def test_completions_recorded_by_the_api_are_not_exported(tmp_path: Path) -> None:
     lms = lms_with(tmp_path, people=1)
     record(lms, "FIRE-2Y", "2026-03-03", None)
     assert lms.export_completions(tmp_path, NOW) is None
@@ -157,15 +157,15 @@ def test_after_a_crash_the_same_file_is_exported_again_with_the_same_bytes(
         patch.setattr(lms_learners, step, _crash)
         with pytest.raises(sqlite3.OperationalError):
             lms.export_completions(tmp_path / "out", NOW)
-    left = {path.name: path.read_bytes() for path in (tmp_path / "out").glob("*")}
+    leftover = {path.name: path.read_bytes() for path in (tmp_path / "out").glob("*")}
     lms.simulate_day(DAY + timedelta(days=1), 1.0)
     again = SandboxLms(tmp_path / "lms.sqlite", "999").export_completions(tmp_path / "out", NOW + timedelta(days=1))
     assert again is not None
     assert again.name == "completions_999_20260303_00000001.csv"
     assert len(rows(again)) == 3
-    assert left in ({}, {again.name: again.read_bytes()})
+    assert leftover in ({}, {again.name: again.read_bytes()})
     following = lms.export_completions(tmp_path / "out", NOW + timedelta(days=1))
-    assert [one["reference"] for one in rows(following)] == ["C0000000004", "C0000000005", "C0000000006"]
+    assert [row["reference"] for row in rows(following)] == ["C0000000004", "C0000000005", "C0000000006"]
 
 
 def _crash(*_: object) -> None:

@@ -29,9 +29,9 @@ ROWAN = {**FERN, "idnumber": "999-9000002", "username": "rowan", "email": "rowan
 
 @pytest.fixture
 def lms(tmp_path: Path) -> SandboxLms:
-    made = SandboxLms(tmp_path / "lms.sqlite", "999")
-    apply(made, ensure())
-    return made
+    sandbox = SandboxLms(tmp_path / "lms.sqlite", "999")
+    apply(sandbox, ensure())
+    return sandbox
 
 
 def apply(lms: SandboxLms, *operations: dict[str, Any]) -> list[SandboxResult]:
@@ -43,8 +43,8 @@ def ensure(**changes: Any) -> dict[str, Any]:
 
 
 def complete(completed_on: str, expires_on: str | None = None, **changes: Any) -> dict[str, Any]:
-    given = {"certification": "FIRE-2Y", "completed_on": completed_on, "expires_on": expires_on}
-    return {"operation": "record_completion", "idnumber": FERN["idnumber"], **given, **changes}
+    fields = {"certification": "FIRE-2Y", "completed_on": completed_on, "expires_on": expires_on}
+    return {"operation": "record_completion", "idnumber": FERN["idnumber"], **fields, **changes}
 
 
 def evidence(**changes: Any) -> dict[str, Any]:
@@ -52,8 +52,8 @@ def evidence(**changes: Any) -> dict[str, Any]:
     return {"operation": "add_evidence", "idnumber": FERN["idnumber"], **item, **changes}
 
 
-def codes(answers: list[SandboxResult]) -> list[tuple[str, str]]:
-    return [(one.status, one.code) for one in answers]
+def codes(results: list[SandboxResult]) -> list[tuple[str, str]]:
+    return [(entry.status, entry.code) for entry in results]
 
 
 def dates(rows: list[dict[str, Any]]) -> list[tuple[str, str | None]]:
@@ -67,9 +67,9 @@ def test_an_account_is_created_once_and_stays_the_same_when_asked_again(lms: San
 
 def test_ensuring_an_existing_account_updates_it_and_keeps_fields_not_named(lms: SandboxLms) -> None:
     assert codes(apply(lms, ensure(lastname="Mockford", fields={"ward": "7"}))) == [("applied", "updated")]
-    found = lms.account("999-9000001")
-    assert found is not None
-    assert (found["lastname"], found["fields"]) == ("Mockford", {"employee_number": "29900001", "ward": "7"})
+    account = lms.account("999-9000001")
+    assert account is not None
+    assert (account["lastname"], account["fields"]) == ("Mockford", {"employee_number": "29900001", "ward": "7"})
 
 
 def test_updating_promotes_a_temporary_account(lms: SandboxLms) -> None:
@@ -118,11 +118,11 @@ def test_a_bad_operation_is_rejected_with_its_code_and_changes_nothing(
     lms: SandboxLms, operation: dict[str, Any], code: str
 ) -> None:
     before = (lms.accounts(), lms.certifications(), lms.evidence())
-    (answer,) = apply(lms, operation)
-    assert (answer.status, answer.code) == ("rejected", code)
+    (result,) = apply(lms, operation)
+    assert (result.status, result.code) == ("rejected", code)
     assert (lms.accounts(), lms.certifications(), lms.evidence()) == before
-    said = answer.reason.lower()
-    assert not any(str(FERN[name]).lower() in said for name in ("username", "firstname", "lastname", "email"))
+    reason = result.reason.lower()
+    assert not any(str(FERN[name]).lower() in reason for name in ("username", "firstname", "lastname", "email"))
 
 
 def test_values_of_the_greatest_length_are_accepted(lms: SandboxLms) -> None:
@@ -131,8 +131,8 @@ def test_values_of_the_greatest_length_are_accepted(lms: SandboxLms) -> None:
 
 
 def test_a_rejected_operation_does_not_stop_the_rest(lms: SandboxLms) -> None:
-    answers = apply(lms, complete("2026-03-03"), complete("2026-03-03", certification="NOSUCH"), evidence())
-    assert codes(answers) == [("applied", "certified"), ("rejected", "unknown-certification"), ("applied", "recorded")]
+    results = apply(lms, complete("2026-03-03"), complete("2026-03-03", certification="NOSUCH"), evidence())
+    assert codes(results) == [("applied", "certified"), ("rejected", "unknown-certification"), ("applied", "recorded")]
 
 
 def test_suspending_and_reactivating_twice_changes_nothing_the_second_time(lms: SandboxLms) -> None:
@@ -155,35 +155,35 @@ def test_a_first_completion_certifies(lms: SandboxLms) -> None:
 
 
 def test_a_newer_completion_certifies_and_the_former_goes_to_history(lms: SandboxLms) -> None:
-    answers = apply(lms, complete("2024-04-10", "2026-04-10"), complete("2026-03-03", "2028-03-03"))
-    assert codes(answers) == [("applied", "certified")] * 2
+    results = apply(lms, complete("2024-04-10", "2026-04-10"), complete("2026-03-03", "2028-03-03"))
+    assert codes(results) == [("applied", "certified")] * 2
     assert dates(lms.certifications()["current"]) == [("2026-03-03", "2028-03-03")]
     assert dates(lms.certifications()["history"]) == [("2024-04-10", "2026-04-10")]
 
 
 def test_the_same_date_changes_nothing_whatever_the_expiry(lms: SandboxLms) -> None:
-    answers = apply(lms, complete("2026-03-03", "2028-03-03"), complete("2026-03-03", "2027-03-03"))
-    assert codes(answers)[1] == ("applied", "unchanged")
+    results = apply(lms, complete("2026-03-03", "2028-03-03"), complete("2026-03-03", "2027-03-03"))
+    assert codes(results)[1] == ("applied", "unchanged")
     assert dates(lms.certifications()["current"]) == [("2026-03-03", "2028-03-03")]
     assert lms.certifications()["history"] == []
 
 
 def test_an_older_completion_is_history_only_and_repeats_do_not_pile_up(lms: SandboxLms) -> None:
-    answers = apply(lms, complete("2026-03-03"), complete("2024-04-10"), complete("2024-04-10"))
-    assert codes(answers)[1:] == [("applied", "history")] * 2
+    results = apply(lms, complete("2026-03-03"), complete("2024-04-10"), complete("2024-04-10"))
+    assert codes(results)[1:] == [("applied", "history")] * 2
     assert dates(lms.certifications()["current"]) == [("2026-03-03", None)]
     assert dates(lms.certifications()["history"]) == [("2024-04-10", None)]
 
 
 def test_a_suspended_account_is_certified_like_any_other(lms: SandboxLms) -> None:
-    answers = apply(lms, {"operation": "suspend", "idnumber": FERN["idnumber"]}, complete("2026-03-03"))
-    assert codes(answers)[1] == ("applied", "certified")
+    results = apply(lms, {"operation": "suspend", "idnumber": FERN["idnumber"]}, complete("2026-03-03"))
+    assert codes(results)[1] == ("applied", "certified")
 
 
 def test_evidence_is_kept_once_for_each_reference(lms: SandboxLms) -> None:
-    answers = apply(lms, evidence(), evidence(), evidence(reference="E2"), evidence(name="Gases"))
-    assert [one.code for one in answers] == ["recorded", "unchanged", "recorded", "updated"]
-    assert [(one["reference"], one["name"]) for one in lms.evidence("999-9000001")] == [
+    results = apply(lms, evidence(), evidence(), evidence(reference="E2"), evidence(name="Gases"))
+    assert [entry.code for entry in results] == ["recorded", "unchanged", "recorded", "updated"]
+    assert [(entry["reference"], entry["name"]) for entry in lms.evidence("999-9000001")] == [
         ("E1", "Gases"),
         ("E2", "Medical Gases"),
     ]
@@ -197,8 +197,8 @@ def test_an_unknown_member_is_refused() -> None:
 def test_a_new_lms_offers_the_catalogue_and_a_state_of_another_trust_is_refused(tmp_path: Path) -> None:
     lms = SandboxLms(tmp_path / "lms.sqlite", "999")
     apply(lms, ensure())
-    answers = apply(lms, *(complete("2026-03-03", certification=idnumber) for idnumber, _ in CATALOGUE))
-    assert {one.code for one in answers} == {"certified"}
+    results = apply(lms, *(complete("2026-03-03", certification=idnumber) for idnumber, _ in CATALOGUE))
+    assert {entry.code for entry in results} == {"certified"}
     with pytest.raises(ConfigurationError, match="vpd 999, not 998"):
         SandboxLms(tmp_path / "lms.sqlite", "998")
 
@@ -216,10 +216,10 @@ def test_the_state_outlives_the_object(tmp_path: Path, lms: SandboxLms) -> None:
 
 @settings(max_examples=30)
 @given(st.permutations(["2024-01-01", "2025-01-01", "2026-01-01", "2026-01-01"]))
-def test_in_whatever_order_dates_come_the_newest_is_current_and_each_other_is_history_once(order: list[str]) -> None:
+def test_newest_date_is_current_and_others_are_history_in_any_order(order: list[str]) -> None:
     with tempfile.TemporaryDirectory() as folder:
         lms = SandboxLms(Path(folder, "lms.sqlite"), "999")
         apply(lms, ensure(), *map(complete, order))
-        held = lms.certifications()
-    assert dates(held["current"]) == [("2026-01-01", None)]
-    assert dates(held["history"]) == [("2024-01-01", None), ("2025-01-01", None)]
+        stored = lms.certifications()
+    assert dates(stored["current"]) == [("2026-01-01", None)]
+    assert dates(stored["history"]) == [("2024-01-01", None), ("2025-01-01", None)]

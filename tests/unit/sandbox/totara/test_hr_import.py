@@ -35,7 +35,7 @@ class Importer:
         self.ready = folder / "csv" / "ready"
         self.ready.mkdir(parents=True)
         self.folder = folder
-        self.read = 0
+        self.log_offset = 0
 
     def run(self, element: str, header: str, *rows: str, encoding: str = "utf-8") -> list[str]:
         """Import one file and return its log lines, except those for the start and end."""
@@ -44,17 +44,17 @@ class Importer:
     def run_bytes(self, element: str, content: bytes) -> list[str]:
         (self.ready / f"{element}.csv").write_bytes(content)
         self.site.run_hr_import(self.folder)
-        lines = [line for line in self.site.log()[self.read :] if line["element"] == element]
-        self.read = len(self.site.log())
+        lines = [line for line in self.site.log()[self.log_offset :] if line["element"] == element]
+        self.log_offset = len(self.site.log())
         return [f"{line['logtype']}: {line['info']}" for line in lines if not line["info"].startswith("HR Import ")]
 
     def users(self, *rows: str) -> list[str]:
         return self.run("user", USER, *rows)
 
     def user(self, idnumber: str) -> dict[str, object]:
-        found = self.site.user(idnumber)
-        assert found is not None
-        return found
+        account = self.site.user(idnumber)
+        assert account is not None
+        return account
 
 
 def row(key: str = "P1", modified: str = "0", **values: str) -> str:
@@ -73,7 +73,7 @@ def hr(tmp_path: Path) -> Importer:
 # Creating and changing
 
 
-def test_a_new_row_makes_a_user_that_hr_import_owns(hr: Importer) -> None:
+def test_new_row_creates_a_user_owned_by_hr_import(hr: Importer) -> None:
     assert hr.users(row("P1", "12345", firstname="Siân", lastname="O'Connor-李")) == ["info: created user P1"]
     user = hr.user("P1")
     assert (user["firstname"], user["lastname"], user["totarasync"]) == ("Siân", "O'Connor-李", 1)
@@ -83,9 +83,7 @@ def test_a_new_row_makes_a_user_that_hr_import_owns(hr: Importer) -> None:
 @pytest.mark.parametrize(
     ("modified", "applied"), [("500", False), ("499", True), ("501", True), ("0", True), ("", True)]
 )
-def test_a_row_is_applied_when_its_time_is_another_not_when_it_is_newer(
-    hr: Importer, modified: str, applied: bool
-) -> None:
+def test_row_is_applied_if_its_time_differs_even_if_older(hr: Importer, modified: str, applied: bool) -> None:
     hr.users(row(modified="500"))
     assert hr.users(row(modified=modified, firstname="New")) == (["info: updated user P1"] if applied else [])
     assert hr.user("P1")["firstname"] == ("New" if applied else "Zoë")
@@ -99,7 +97,7 @@ def test_an_edit_in_the_lms_is_overwritten_by_the_same_row(hr: Importer) -> None
     assert hr.user("P1")["firstname"] == "Zoë"
 
 
-def test_keys_are_compared_by_case_and_another_case_is_a_second_person(hr: Importer) -> None:
+def test_keys_are_case_sensitive(hr: Importer) -> None:
     hr.users(row("P1"))
     hr.users(row("p1", username="other", email="other@trust.example"))
     assert len(hr.site.users()) == 2
@@ -121,7 +119,7 @@ def test_an_empty_cell_is_ignored_unless_the_site_says_it_erases(hr: Importer, e
     assert hr.user("P1")["department"] == ("" if erases else "Ward")
 
 
-def test_what_may_not_be_created_is_passed_over_in_silence(hr: Importer) -> None:
+def test_new_user_is_silently_skipped_if_creation_is_disabled(hr: Importer) -> None:
     hr.site.settings.allow_create = False
     assert hr.users(row()) == []
     assert hr.site.users() == []
@@ -132,10 +130,10 @@ def test_tags_and_outer_blanks_are_removed(hr: Importer) -> None:
     assert hr.user("P1")["firstname"] == "Bob"
 
 
-def test_two_who_exchange_addresses_in_one_file_are_both_skipped(hr: Importer) -> None:
+def test_users_swapping_emails_in_one_file_are_both_skipped(hr: Importer) -> None:
     hr.users(row("P1"), row("P2"))
-    said = hr.users(row("P1", email="p2@trust.example"), row("P2", email="p1@trust.example"))
-    assert [line.rpartition(" ")[2] for line in said if "is already registered" in line] == ["P1", "P2"]
+    log_lines = hr.users(row("P1", email="p2@trust.example"), row("P2", email="p1@trust.example"))
+    assert [line.rpartition(" ")[2] for line in log_lines if "is already registered" in line] == ["P1", "P2"]
 
 
 # Suspending
@@ -150,9 +148,7 @@ def test_deleted_suspends_whatever_its_time_and_needs_no_other_column(hr: Import
 
 
 @pytest.mark.parametrize(("modified", "suspended"), [("500", 1), ("501", 0), ("0", 0)])
-def test_a_row_opens_what_an_administrator_suspended_unless_its_time_is_the_one_held(
-    hr: Importer, modified: str, suspended: int
-) -> None:
+def test_row_with_a_different_time_undoes_a_manual_suspension(hr: Importer, modified: str, suspended: int) -> None:
     hr.users(row(modified="500"))
     hr.site.edit_user("p1", suspended=1, timemodified=500)
     hr.users(row(modified=modified))
@@ -188,8 +184,8 @@ def test_a_file_of_all_records_suspends_everybody_it_leaves_out(hr: Importer) ->
     hr.users(*(row(f"P{number}") for number in range(30)))
     hr.site.add_user(username="byhand", idnumber="H1")
     hr.site.settings.all_records = True
-    said = hr.run("user", USER.replace("deleted,", ""), row("P0").replace(",0,Zoë", ",Zoë"))
-    assert len([line for line in said if line.startswith("info: suspended")]) == 29
+    log_lines = hr.run("user", USER.replace("deleted,", ""), row("P0").replace(",0,Zoë", ",Zoë"))
+    assert len([line for line in log_lines if line.startswith("info: suspended")]) == 29
     assert hr.user("H1")["suspended"] == 0
 
 
@@ -197,8 +193,8 @@ def test_a_file_of_all_records_suspends_everybody_it_leaves_out(hr: Importer) ->
 
 
 def test_a_missing_column_refuses_the_file(hr: Importer) -> None:
-    said = hr.run("user", USER.replace(",email", ""), "P1,0,p1,0,A,B,manual,,")
-    assert said == ['error: CSV file not valid, missing field "email"']
+    log_lines = hr.run("user", USER.replace(",email", ""), "P1,0,p1,0,A,B,manual,,")
+    assert log_lines == ['error: CSV file not valid, missing field "email"']
     hr.site.settings.import_columns["user"] = ("suspended",)
     assert hr.users(row()) == ['error: CSV file not valid, missing field "suspended"']
 
@@ -207,23 +203,25 @@ def test_a_header_with_other_characters_refuses_the_file(hr: Importer) -> None:
     assert 'invalid characters (".")' in hr.run("user", f"{USER},pay.band", f"{row()},1")[0]
 
 
-def test_an_unknown_column_is_ignored_in_silence(hr: Importer) -> None:
+def test_unknown_column_is_silently_ignored(hr: Importer) -> None:
     assert hr.run("user", f"{USER},nhsband", f"{row()},8a") == ["info: created user P1"]
 
 
 def test_rows_of_another_width_are_skipped_and_the_others_applied(hr: Importer) -> None:
-    said = hr.users("P9,0,p9", "", row())
-    assert [line.partition(" - ")[0] for line in said[:2]] == [
+    log_lines = hr.users("P9,0,p9", "", row())
+    assert [line.partition(" - ")[0] for line in log_lines[:2]] == [
         "error: Skipping row 1 in CSV file",
         "error: Skipping row 2 in CSV file",
     ]
-    assert said[2:] == ["info: created user P1"]
+    assert log_lines[2:] == ["info: created user P1"]
 
 
 def test_an_idle_day_is_an_error_for_users_and_a_warning_for_the_others(hr: Importer) -> None:
     hr.site.run_hr_import(hr.folder)
-    said = [(line["element"], line["logtype"], line["action"]) for line in hr.site.log() if line["logtype"] != "info"]
-    assert said == [
+    log_lines = [
+        (line["element"], line["logtype"], line["action"]) for line in hr.site.log() if line["logtype"] != "info"
+    ]
+    assert log_lines == [
         ("org", "warn", "populatesynctablecsv"),
         ("pos", "warn", "populatesynctablecsv"),
         ("user", "error", "unknown"),
@@ -231,14 +229,14 @@ def test_an_idle_day_is_an_error_for_users_and_a_warning_for_the_others(hr: Impo
     ]
 
 
-def test_a_file_of_no_bytes_ends_the_run_before_the_elements_that_follow(hr: Importer) -> None:
+def test_empty_file_ends_the_run_before_later_elements(hr: Importer) -> None:
     (hr.ready / "jobassignment.csv").write_text(JOB)
     assert hr.run_bytes("user", b"") == []
     assert [line["element"] for line in hr.site.log()][-1] == "user"
     assert (hr.ready / "jobassignment.csv").exists()
 
 
-def test_a_header_alone_starts_and_ends(hr: Importer) -> None:
+def test_header_only_file_logs_just_start_and_finish(hr: Importer) -> None:
     assert hr.users() == []
     assert [line["info"] for line in hr.site.log() if line["element"] == "user"] == [
         "HR Import started",
@@ -246,7 +244,7 @@ def test_a_header_alone_starts_and_ends(hr: Importer) -> None:
     ]
 
 
-def test_letters_of_another_encoding_vanish_without_a_word(hr: Importer) -> None:
+def test_wrongly_encoded_characters_are_silently_dropped(hr: Importer) -> None:
     hr.run("user", USER, row(firstname="Siân", lastname="Núñez"), encoding="latin-1")
     assert (hr.user("P1")["firstname"], hr.user("P1")["lastname"]) == ("Sin", "Nez")
     hr.site.settings.encoding = "ISO-8859-1"
@@ -291,8 +289,8 @@ REFUSED = [
 def test_a_bad_row_is_skipped_and_the_others_are_done(hr: Importer, rows: list[str], text: str) -> None:
     hr.users(row("HELD"))
     hr.site.add_user(username="g1", idnumber="G1")
-    said = hr.users(row("GOOD"), *rows)
-    assert any(line.startswith(f"error: {text}") for line in said)
+    log_lines = hr.users(row("GOOD"), *rows)
+    assert any(line.startswith(f"error: {text}") for line in log_lines)
     assert len([user for user in hr.site.users() if user["idnumber"] not in ("HELD", "G1", "GOOD")]) == 0
     assert hr.user("GOOD")
 
@@ -308,8 +306,8 @@ def test_a_mixed_case_username_is_lowered_with_a_warning(hr: Importer) -> None:
 
 
 def test_an_unknown_menu_value_makes_the_user_without_it_and_case_does_not_matter(hr: Importer) -> None:
-    said = hr.users(row("P1", kind="Casual"), row("P2", kind="temp"))
-    assert any(line.startswith("warn: Option 'Casual' does not exist") for line in said)
+    log_lines = hr.users(row("P1", kind="Casual"), row("P2", kind="temp"))
+    assert any(line.startswith("warn: Option 'Casual' does not exist") for line in log_lines)
     assert hr.user("P1")["fields"] == {}
     assert hr.user("P2")["fields"] == {"accounttype": "TEMP"}
 
@@ -318,23 +316,23 @@ def test_a_value_of_a_unique_field_is_refused_twice(hr: Importer) -> None:
     header = f"{USER},customfield_esrnumber"
     hr.run("user", header, f"{row('P1')},E1")
     assert "is a duplicate of existing data" in hr.run("user", header, f"{row('P2')},E1")[0]
-    said = hr.run("user", header, f"{row('P3')},E3", f"{row('P4')},E3")
-    assert all("is duplicated in the uploaded data" in line for line in said)
+    log_lines = hr.run("user", header, f"{row('P3')},E3", f"{row('P4')},E3")
+    assert all("is duplicated in the uploaded data" in line for line in log_lines)
 
 
 @pytest.mark.parametrize(
     ("cell", "kept"), [("31/02/1990", "1990-03-03"), ("1990-02-01", ""), ("01/02/1990", "1990-02-01")]
 )
-def test_impossible_dates_roll_over_and_others_are_dropped_in_silence(hr: Importer, cell: str, kept: str) -> None:
+def test_impossible_dates_roll_over_and_other_formats_are_dropped(hr: Importer, cell: str, kept: str) -> None:
     assert hr.run("user", f"{USER},customfield_dob", f"{row()},{cell}") == ["info: created user P1"]
     fields = hr.site.users()[0]["fields"]
     assert (as_day(fields["dob"]) if fields else "") == kept
 
 
-def test_one_overlong_value_makes_a_user_under_a_name_nobody_gave(hr: Importer) -> None:
-    said = hr.users(row("L7", department="d" * 256))
-    assert said[0].endswith("It cannot be longer than 255 characters. Skipped user L7")
-    assert said[1] == "info: created user L7"
+def test_overlong_value_creates_a_user_with_a_placeholder_name(hr: Importer) -> None:
+    log_lines = hr.users(row("L7", department="d" * 256))
+    assert log_lines[0].endswith("It cannot be longer than 255 characters. Skipped user L7")
+    assert log_lines[1] == "info: created user L7"
     assert hr.user("L7")["username"] == "data_exceeded_length"
     assert hr.user("L7")["department"] == "d" * 75 + " ..."
     again = hr.users(row("L20", department="d" * 256))
@@ -364,7 +362,7 @@ def staff(hr: Importer) -> Importer:
 
 
 @pytest.mark.parametrize("turned", [False, True])
-def test_a_manager_and_a_report_may_stand_in_one_file_in_any_order(staff: Importer, turned: bool) -> None:
+def test_manager_and_report_can_be_in_one_file_in_any_order(staff: Importer, turned: bool) -> None:
     rows = ["J-M1,M1,0,0,Boss,,,O1,,,", "J-S1,S1,0,0,Nurse,01/06/2026,,,,M1,J-M1"]
     assert jobs(staff, *(rows[::-1] if turned else rows)) == [
         "info: Created job assignment 'J-M1' for user 'M1'.",
@@ -400,15 +398,15 @@ def test_a_bad_job_assignment_is_skipped(staff: Importer, line: str, text: str) 
 
 
 def test_a_date_of_another_format_is_left_out_with_a_warning(staff: Importer) -> None:
-    said = jobs(staff, "J,S1,0,0,A,,2026-01-01,,,,")
-    assert said[0].startswith("warn: Invalid date format for field 'enddate'")
-    assert said[1] == "info: Created job assignment 'J' for user 'S1'."
+    log_lines = jobs(staff, "J,S1,0,0,A,,2026-01-01,,,,")
+    assert log_lines[0].startswith("warn: Invalid date format for field 'enddate'")
+    assert log_lines[1] == "info: Created job assignment 'J' for user 'S1'."
 
 
-def test_the_same_pair_twice_is_not_taken_at_all(staff: Importer) -> None:
-    said = jobs(staff, "J,S1,0,0,A,,,,,,", "J,S1,0,0,B,,,,,,")
+def test_duplicate_job_assignment_rows_are_both_skipped(staff: Importer) -> None:
+    log_lines = jobs(staff, "J,S1,0,0,A,,,,,,", "J,S1,0,0,B,,,,,,")
     text = "Multiple entries found for job assignment 'J' for user 'S1'. No updates made to this job assignment."
-    assert said == [f"error: {text}"] * 2
+    assert log_lines == [f"error: {text}"] * 2
     assert staff.site.jobs() == []
 
 
@@ -419,7 +417,7 @@ def test_one_persons_job_assignment_masks_that_of_another_with_the_same_key_and_
     assert jobs(staff, "J,S2,501,0,A,,,,,,") == ["info: Created job assignment 'J' for user 'S2'."]
 
 
-def test_removing_a_manager_leaves_the_reports_without_one_and_no_line_tells(staff: Importer) -> None:
+def test_removing_a_manager_silently_clears_it_for_their_reports(staff: Importer) -> None:
     jobs(staff, "J-M1,M1,0,0,Boss,,,,,,", "J-S1,S1,0,0,Nurse,,,,,M1,J-M1")
     assert jobs(staff, "J-M1,M1,0,1,,,,,,,") == ["info: Deleted job assignment 'J-M1' for user 'M1'."]
     assert staff.site.jobs("S1")[0]["manager_job"] is None
@@ -428,14 +426,14 @@ def test_removing_a_manager_leaves_the_reports_without_one_and_no_line_tells(sta
 
 def test_the_column_of_a_managers_job_has_another_name_in_version_12(staff: Importer) -> None:
     staff.site.settings.version = 12
-    said = jobs(staff, "J-M1,M1,0,0,Boss,,,,,,", "J-S1,S1,0,0,Nurse,,,,,M1,J-M1")
-    assert said[1].startswith("error: Missing manager's job assignment id number")
+    log_lines = jobs(staff, "J-M1,M1,0,0,Boss,,,,,,", "J-S1,S1,0,0,Nurse,,,,,M1,J-M1")
+    assert log_lines[1].startswith("error: Missing manager's job assignment id number")
 
 
 # Organisations
 
 
-def test_a_parent_may_stand_in_the_same_file(hr: Importer) -> None:
+def test_parent_can_be_in_the_same_file(hr: Importer) -> None:
     assert hr.run("org", ORG, "O2,Two,F1,O1,0", "O1,One,F1,,0") == ["info: created org O2", "info: created org O1"]
 
 
@@ -447,12 +445,12 @@ def test_a_parent_may_stand_in_the_same_file(hr: Importer) -> None:
         (",Two,F1,,0", "could not import all records. Error details: Error writing to database"),
     ],
 )
-def test_one_bad_row_and_nothing_of_a_hierarchy_file_is_applied(hr: Importer, line: str, text: str) -> None:
+def test_one_bad_row_rejects_a_whole_hierarchy_file(hr: Importer, line: str, text: str) -> None:
     assert hr.run("org", ORG, "O1,One,F1,,0", line)[0] == f"error: {text}"
     assert hr.site.items("organisation") == []
 
 
-def test_of_a_duplicate_in_a_hierarchy_file_the_last_wins(hr: Importer) -> None:
+def test_last_duplicate_in_a_hierarchy_file_wins(hr: Importer) -> None:
     assert hr.run("pos", ORG, "P1,One,F1,,0", "P1,Two,F1,,0")[0] == "warn: Duplicate idnumber P1"
     assert [item["fullname"] for item in hr.site.items("position")] == ["Two"]
 

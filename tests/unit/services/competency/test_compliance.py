@@ -56,22 +56,24 @@ def fact(entity: str, key: str, owner: str = "7", **data: Any) -> Fact:
 
 
 def element(key: str, competence: str, day: str, until: str = "", **data: Any) -> Fact:
-    said = {"competency_element_id": key, "competency_type": "PERSONAL", "competency_name": NAMES[competence]}
-    said |= {"competence_id": competence, "date_from": day, **({"date_to": until} if until else {})}
-    return fact("competency_element", key, **said, **data)
+    fields = {"competency_element_id": key, "competency_type": "PERSONAL", "competency_name": NAMES[competence]}
+    fields |= {"competence_id": competence, "date_from": day, **({"date_to": until} if until else {})}
+    return fact("competency_element", key, **fields, **data)
 
 
 def completion(certification: str, day: str, until: str = "") -> Fact:
-    said = {"reference": "r", "user_idnumber": "991-7", "certification_idnumber": certification}
-    said |= {"completed_at": f"{day}T10:00:00"}
-    return fact("completion", f"{certification}{day}", **said, **({"expires_on": until} if until else {}))
+    fields = {"reference": "r", "user_idnumber": "991-7", "certification_idnumber": certification}
+    fields |= {"completed_at": f"{day}T10:00:00"}
+    return fact("completion", f"{certification}{day}", **fields, **({"expires_on": until} if until else {}))
 
 
-def row(status: str, **said: str) -> Fact:
-    return fact("certification", "7|FIRE", user_idnumber="991-7", certification_idnumber="FIRE", status=status, **said)
+def row(status: str, **fields: str) -> Fact:
+    return fact(
+        "certification", "7|FIRE", user_idnumber="991-7", certification_idnumber="FIRE", status=status, **fields
+    )
 
 
-def held(*facts: Fact, catalogue: Catalogue = CATALOGUE) -> list[Holding]:
+def holdings(*facts: Fact, catalogue: Catalogue = CATALOGUE) -> list[Holding]:
     return compute_holdings(facts, catalogue, decide(PersonState("employee"), facts, catalogue, {}))
 
 
@@ -87,7 +89,7 @@ def test_each_status_begins_and_ends_on_its_day(left: int, status: str) -> None:
     assert status_on(DAY, DAY + timedelta(days=left)) == status
 
 
-def test_what_does_not_expire_is_compliant_on_every_day_and_what_was_never_achieved_is_so_on_none() -> None:
+def test_no_expiry_is_always_compliant_and_no_record_is_never() -> None:
     assert status_on(date.max, NEVER_EXPIRES) == "compliant"
     assert status_on(DAY, None) == "never"
 
@@ -98,7 +100,7 @@ def test_as_days_pass_a_status_only_moves_towards_expired(expires: date, day: da
     assert order.index(status_on(day, expires)) <= order.index(status_on(day + timedelta(days=1), expires))
 
 
-def test_the_choices_of_several_statuses_are_made_of_the_single_ones() -> None:
+def test_status_filters_are_made_of_the_individual_statuses() -> None:
     assert (
         sorted((*STATUS_FILTERS["valid"], *STATUS_FILTERS["lacking"]))
         == sorted(STATUSES)
@@ -110,101 +112,106 @@ def test_the_choices_of_several_statuses_are_made_of_the_single_ones() -> None:
 # --- training held ----------------------------------------------------------------------------------------------
 
 
-def test_an_achievement_counts_to_its_last_day_and_for_ever_without_one_and_without_a_renewal_period() -> None:
-    assert held(element("E1", "1", "2026-01-01", "2028-01-01"), element("E2", "4", "2026-01-01")) == [
+def test_achievement_lasts_to_its_end_date_or_indefinitely() -> None:
+    assert holdings(element("E1", "1", "2026-01-01", "2028-01-01"), element("E2", "4", "2026-01-01")) == [
         Holding("1", date(2026, 1, 1), date(2028, 1, 1)),
         Holding("4", date(2026, 1, 1), None),
     ]
 
 
-def test_an_achievement_without_a_last_day_counts_by_the_renewal_period_of_its_definition() -> None:
-    said = {"competence_id": "1", "competence_name": FIRE, "date_from": "2020-01-01"}
-    said |= {"renewal_period_frequency": "2", "renewal_period_units": "Year"}
-    catalogue = Catalogue({"1": msgspec.convert(said, Definition, strict=False)})
-    (one,) = held(element("E1", "1", "2026-01-01"), catalogue=catalogue)
-    assert one.expires_on == date(2028, 1, 1)
+def test_achievement_without_an_end_date_uses_the_renewal_period() -> None:
+    fields = {"competence_id": "1", "competence_name": FIRE, "date_from": "2020-01-01"}
+    fields |= {"renewal_period_frequency": "2", "renewal_period_units": "Year"}
+    catalogue = Catalogue({"1": msgspec.convert(fields, Definition, strict=False)})
+    (item,) = holdings(element("E1", "1", "2026-01-01"), catalogue=catalogue)
+    assert item.expires_on == date(2028, 1, 1)
 
 
-def test_a_requirement_and_an_achievement_of_an_unknown_competence_are_held_by_nobody() -> None:
+def test_requirements_and_unknown_competences_are_not_holdings() -> None:
     unknown = fact(
         "competency_element", "E9", competency_element_id="E9", competency_type="PERSONAL", competency_name="?",
         competence_id="999", date_from="2026-01-01",
     )  # fmt: skip
-    wanted = fact(
+    requirement = fact(
         "competency_element", "R1", competency_element_id="R1", competency_type="REQUIREMENT", competency_name=FIRE,
         competence_id="1", date_from="2026-01-01",
     )  # fmt: skip
-    assert held(unknown, wanted) == []
+    assert holdings(unknown, requirement) == []
 
 
-def test_a_completion_counts_as_what_it_is_mapped_to_towards_esr_while_the_mapping_is_about_its_day() -> None:
-    assert held(completion("FIRE", "2026-01-01", "2028-01-01")) == [Holding("1", date(2026, 1, 1), date(2028, 1, 1))]
-    assert held(completion("KNOTS", "2025-12-31")) == [Holding("4", date(2025, 12, 31), None)]
-    assert held(completion("KNOTS", "2026-01-01"), completion("SGA", "2026-01-01"), completion("X", "2026-01-01")) == []
+def test_completion_counts_if_mapped_to_esr_on_its_date() -> None:
+    assert holdings(completion("FIRE", "2026-01-01", "2028-01-01")) == [
+        Holding("1", date(2026, 1, 1), date(2028, 1, 1))
+    ]
+    assert holdings(completion("KNOTS", "2025-12-31")) == [Holding("4", date(2025, 12, 31), None)]
+    assert (
+        holdings(completion("KNOTS", "2026-01-01"), completion("SGA", "2026-01-01"), completion("X", "2026-01-01"))
+        == []
+    )
 
 
-def test_a_report_row_that_shows_a_completion_counts_and_one_that_has_lost_its_dates_does_not() -> None:
+def test_report_row_counts_only_if_it_has_its_dates() -> None:
     dates = {"completed_at": "2026-01-01T10:00:00", "expires_on": "2028-01-01"}
-    whole = [Holding("1", date(2026, 1, 1), date(2028, 1, 1))]
+    expected = [Holding("1", date(2026, 1, 1), date(2028, 1, 1))]
     for status in ("certified", "window-open", "expired", "history"):
-        assert held(row(status, **dates)) == whole
-    assert held(row("expired", completed_at="2026-01-01T10:00:00")) == held(row("assigned")) == []
+        assert holdings(row(status, **dates)) == expected
+    assert holdings(row("expired", completed_at="2026-01-01T10:00:00")) == holdings(row("assigned")) == []
 
 
 def test_training_whose_renewal_period_cannot_be_read_does_not_count_for_ever() -> None:
-    odd = Definition(
+    unreadable = Definition(
         competence_id="1", competence_name=FIRE, date_from=date(2020, 1, 1), renewal_period_frequency="3",
         renewal_period_units="Y",
     )  # fmt: skip
-    by = Catalogue(DEFINITIONS | {"1": odd}, CATALOGUE.mapping_set)
-    assert held(element("E", "1", "2015-05-01"), completion("FIRE", "2016-05-01"), catalogue=by) == []
-    assert len(held(element("E", "1", "2015-05-01", "2027-05-01"), catalogue=by)) == 1
+    with_unreadable = Catalogue(DEFINITIONS | {"1": unreadable}, CATALOGUE.mapping_set)
+    assert holdings(element("E", "1", "2015-05-01"), completion("FIRE", "2016-05-01"), catalogue=with_unreadable) == []
+    assert len(holdings(element("E", "1", "2015-05-01", "2027-05-01"), catalogue=with_unreadable)) == 1
 
 
-def test_what_the_lms_has_taken_back_does_not_count_by_any_route() -> None:
+def test_withdrawn_completion_does_not_count_from_any_source() -> None:
     day, at = "2026-01-01", "2026-01-01T10:00:00"
-    said = {"reference": "r", "user_idnumber": "991-7", "certification_idnumber": "FIRE", "completed_at": at}
-    gone = fact("completion", f"FIRE{day}", **said, withdrawn="yes")
-    assert held(gone, row("history", completed_at=at, expires_on="2028-01-01"), element("E", "1", day)) == []
+    fields = {"reference": "r", "user_idnumber": "991-7", "certification_idnumber": "FIRE", "completed_at": at}
+    withdrawn = fact("completion", f"FIRE{day}", **fields, withdrawn="yes")
+    assert holdings(withdrawn, row("history", completed_at=at, expires_on="2028-01-01"), element("E", "1", day)) == []
 
 
-def test_the_same_learning_by_two_routes_is_one_record_and_a_date_beats_none() -> None:
+def test_same_training_from_two_sources_merges_keeping_the_expiry() -> None:
     both = (element("E1", "1", "2026-01-01", "2027-12-31"), completion("FIRE", "2026-01-01"))
-    assert held(*both) == [Holding("1", date(2026, 1, 1), date(2027, 12, 31))]
+    assert holdings(*both) == [Holding("1", date(2026, 1, 1), date(2027, 12, 31))]
 
 
-def test_a_record_that_an_earlier_one_outlasts_is_left_out_and_a_later_one_that_lasts_longer_stays() -> None:
+def test_record_outlasted_by_an_earlier_one_is_dropped() -> None:
     first, short, last = ("2025-01-01", "2027-01-01"), ("2025-06-01", "2026-06-01"), ("2026-01-01", "2028-01-01")
-    assert held(element("E1", "1", *first), element("E2", "1", *short), element("E3", "1", *last)) == [
+    assert holdings(element("E1", "1", *first), element("E2", "1", *short), element("E3", "1", *last)) == [
         Holding("1", date(2025, 1, 1), date(2027, 1, 1)),
         Holding("1", date(2026, 1, 1), date(2028, 1, 1)),
     ]
 
 
-def test_a_record_that_lasts_no_longer_than_an_earlier_one_is_left_out_and_nothing_outlasts_what_never_ends() -> None:
+def test_record_is_dropped_after_one_with_equal_or_no_expiry() -> None:
     same = (element("E1", "1", "2025-01-01", "2027-01-01"), element("E2", "1", "2025-06-01", "2027-01-01"))
-    assert [one.achieved_on for one in held(*same)] == [date(2025, 1, 1)]
-    ever = (element("E1", "4", "2025-01-01"), element("E2", "4", "2025-06-01", "2027-01-01"))
-    assert held(*ever, element("E3", "4", "2025-07-01")) == [Holding("4", date(2025, 1, 1), None)]
+    assert [item.achieved_on for item in holdings(*same)] == [date(2025, 1, 1)]
+    unlimited = (element("E1", "4", "2025-01-01"), element("E2", "4", "2025-06-01", "2027-01-01"))
+    assert holdings(*unlimited, element("E3", "4", "2025-07-01")) == [Holding("4", date(2025, 1, 1), None)]
 
 
 Record = tuple[date, date | None]
 
 
-def best(records: list[Record], day: date) -> date | None:
+def best_expiry(records: list[Record], day: date) -> date | None:
     """Return the latest expiry among records achieved by ``day``, computed naively."""
     begun = [NEVER_EXPIRES if until is None else until for start, until in records if start <= day]
     return max(begun, default=None)
 
 
 @given(st.dictionaries(days, st.one_of(st.none(), days), max_size=6), days)
-def test_what_is_left_out_would_never_have_counted_on_any_day(said: dict[date, date | None], day: date) -> None:
+def test_dropped_records_never_affect_the_best_expiry(said: dict[date, date | None], day: date) -> None:
     facts = [
         element(f"E{n}", "4", start.isoformat(), until.isoformat() if until else "")
         for n, (start, until) in enumerate(said.items())
     ]
-    kept = [(one.achieved_on, one.expires_on) for one in held(*facts)]
-    assert best(kept, day) == best(list(said.items()), day)
+    kept = [(item.achieved_on, item.expires_on) for item in holdings(*facts)]
+    assert best_expiry(kept, day) == best_expiry(list(said.items()), day)
 
 
 SEVERAL = [
@@ -217,7 +224,7 @@ SEVERAL = [
 
 @given(st.permutations(SEVERAL))
 def test_the_order_of_facts_does_not_matter(facts: list[Fact]) -> None:
-    assert held(*facts) == [
+    assert holdings(*facts) == [
         Holding("1", date(2025, 1, 1), date(2027, 1, 1)),
         Holding("1", date(2025, 2, 1), date(2029, 1, 1)),
         Holding("4", date(2025, 3, 1), None),
@@ -227,40 +234,40 @@ def test_the_order_of_facts_does_not_matter(facts: list[Fact]) -> None:
 # --- what is required -------------------------------------------------------------------------------------------
 
 
-def rules(*said: dict[str, Any], **more: Any) -> ComplianceSettings:
-    return ComplianceSettings.model_validate({"rules": said, **more})
+def rules(*rule_fields: dict[str, Any], **options: Any) -> ComplianceSettings:
+    return ComplianceSettings.model_validate({"rules": rule_fields, **options})
 
 
 def requirements(settings: ComplianceSettings, *by_esr: EsrRequirement, day: date = DAY) -> Requirements:
     return Requirements(settings, by_esr, DEFINITIONS, day)
 
 
-def test_a_new_version_of_a_competence_of_the_cstf_meets_what_asks_for_the_old_one() -> None:
-    asked = requirements(rules({"competence_id": "1"}))
-    assert [competence for _, competence in asked.met_by()] == ["1", "2"]
+def test_new_cstf_version_meets_a_requirement_for_the_old_one() -> None:
+    required = requirements(rules({"competence_id": "1"}))
+    assert [competence for _, competence in required.met_by()] == ["1", "2"]
 
 
-def test_a_competence_of_the_trusts_own_is_met_by_itself_only_by_id_or_by_name() -> None:
+def test_local_competence_is_met_only_by_itself() -> None:
     for rule in ({"competence_id": "4"}, {"competence": NAMES["4"]}):
         assert [competence for _, competence in requirements(rules(rule)).met_by()] == ["4"]
 
 
-def test_what_is_not_defined_is_met_by_nothing_unless_its_name_tells_the_subject() -> None:
-    asked = requirements(
+def test_requirement_by_name_resolves_to_its_cstf_subject() -> None:
+    required = requirements(
         rules({"competence_id": "1"}, esr_requirements="added"),
         EsrRequirement(competency_name=NAMES["2"], position_id="P1"),
     )
-    assert asked.targets == [Target("fire_safety", "1")]
-    assert [one.trait for one in asked.needs] == ["everyone:", "position:p1"]
+    assert required.targets == [Target("fire_safety", "1")]
+    assert [item.trait for item in required.needs] == ["everyone:", "position:p1"]
 
 
-def test_esr_may_come_first_be_added_stand_alone_or_be_ignored() -> None:
+def test_esr_requirements_can_be_first_added_only_or_ignored() -> None:
     by_esr = EsrRequirement(competency_name=NAMES["4"], position_id="P1")
-    found = {}
+    results = {}
     for choice in ("first", "added", "only", "ignored"):
-        asked = requirements(rules({"subject": "fire_safety"}, esr_requirements=choice), by_esr)
-        found[choice] = [(one.target.subject, one.by_esr) for one in asked.needs]
-    assert found == {
+        required = requirements(rules({"subject": "fire_safety"}, esr_requirements=choice), by_esr)
+        results[choice] = [(item.target.subject, item.by_esr) for item in required.needs]
+    assert results == {
         "first": [("fire_safety", False), (NAMES["4"], True)],
         "added": [("fire_safety", False), (NAMES["4"], False)],
         "only": [(NAMES["4"], False)],
@@ -274,32 +281,32 @@ def test_esr_may_come_first_be_added_stand_alone_or_be_ignored() -> None:
      ({"date_to": DAY - timedelta(days=1)}, False), ({"essential_flag": "Y"}, True), ({"essential_flag": "n"}, False),
      ({"essential_flag": "No"}, False), ({"job_id": "J1"}, False)],
 )  # fmt: skip
-def test_a_requirement_of_esr_counts_on_its_days_unless_it_is_a_wish(said: dict[str, Any], counts: bool) -> None:
-    asked = requirements(rules(esr_requirements="only"), EsrRequirement(competency_name=FIRE, **said))
-    assert [one.trait for one in asked.needs] == (["everyone:"] if counts else [])
+def test_esr_requirement_applies_within_its_dates_if_essential(said: dict[str, Any], counts: bool) -> None:
+    required = requirements(rules(esr_requirements="only"), EsrRequirement(competency_name=FIRE, **said))
+    assert [item.trait for item in required.needs] == (["everyone:"] if counts else [])
 
 
 def test_a_competence_is_required_with_its_level_and_its_topic() -> None:
-    asked = requirements(rules({"competence_id": "5"}))
-    assert asked.targets == [Target("resuscitation", "2", "adult basic life support")]
+    required = requirements(rules({"competence_id": "5"}))
+    assert required.targets == [Target("resuscitation", "2", "adult basic life support")]
 
 
-def test_a_rule_names_whom_it_is_about_and_every_employee_only_when_it_names_nobody() -> None:
-    def about(**said: Any) -> list[str]:
-        return [one.trait for one in requirements(rules({"subject": "fire_safety", **said})).needs]
+def test_rule_without_an_audience_applies_to_every_employee() -> None:
+    def traits_for(**fields: Any) -> list[str]:
+        return [item.trait for item in requirements(rules({"subject": "fire_safety", **fields})).needs]
 
-    assert about() == ["everyone:"]
-    assert about(non_staff=["bank"]) == ["non_staff:bank"]
-    assert about(positions=["Matron"], staff_groups=["Nursing"]) == ["position:matron", "staff_group:nursing"]
+    assert traits_for() == ["everyone:"]
+    assert traits_for(non_staff=["bank"]) == ["non_staff:bank"]
+    assert traits_for(positions=["Matron"], staff_groups=["Nursing"]) == ["position:matron", "staff_group:nursing"]
 
 
-def test_a_requirement_of_esr_is_about_the_closest_it_names_and_one_of_a_job_about_nobody() -> None:
-    of = {"person_id": "7", "position_id": "P1", "organisation_id": "O1", "job_id": "J1"}
-    found = []
+def test_esr_requirement_uses_its_most_specific_audience() -> None:
+    identifiers = {"person_id": "7", "position_id": "P1", "organisation_id": "O1", "job_id": "J1"}
+    results = []
     for missing in range(5):
-        said = dict(list(of.items())[missing:])
-        found.append(msgspec.convert({"competency_name": FIRE, **said}, EsrRequirement).audience_trait)
-    assert found == ["person:7", "position:p1", "organisation:o1", "", "everyone:"]
+        fields = dict(list(identifiers.items())[missing:])
+        results.append(msgspec.convert({"competency_name": FIRE, **fields}, EsrRequirement).audience_trait)
+    assert results == ["person:7", "position:p1", "organisation:o1", "", "everyone:"]
 
 
 @pytest.mark.parametrize(
@@ -309,7 +316,7 @@ def test_a_requirement_of_esr_is_about_the_closest_it_names_and_one_of_a_job_abo
      ("3-5", "basic", False, True), ("basic", "3-5", False, False), ("odd", "odd", True, True),
      ("odd", "1", False, False)],
 )  # fmt: skip
-def test_a_level_is_met_exactly_or_by_a_higher_one_where_the_trust_says_so(
+def test_level_is_met_exactly_or_by_a_higher_one_if_enabled(
     held_level: str, wanted: str, exactly: bool, with_higher: bool
 ) -> None:
     skill, target = CoreSkill("resuscitation", held_level), Target("resuscitation", wanted)
@@ -317,7 +324,7 @@ def test_a_level_is_met_exactly_or_by_a_higher_one_where_the_trust_says_so(
     assert meets_target(skill, target, higher_levels=True) is with_higher
 
 
-def test_another_topic_of_the_same_level_does_not_meet_a_requirement_and_another_subject_never_does() -> None:
+def test_other_topic_at_the_same_level_or_other_subject_fails() -> None:
     adult = Target("resuscitation", "2", "adult basic life support")
     assert meets_target(CoreSkill("resuscitation", "2", "Adult Basic Life Support"), adult, higher_levels=False)
     assert not meets_target(CoreSkill("resuscitation", "2", "Newborn Basic Life Support"), adult, higher_levels=True)
@@ -330,19 +337,23 @@ def test_a_competence_always_meets_its_own_subject_level_and_topic(subject: str,
     assert meets_target(CoreSkill(subject, level, "A Topic"), Target(subject, level, "a topic"), higher_levels=higher)
 
 
-def test_a_subject_at_any_level_is_implied_by_it_at_a_level_and_a_lower_level_only_where_higher_ones_count() -> None:
-    said = [{"subject": "resuscitation"}, {"subject": "resuscitation", "level": "2"}, {"competence_id": "5"}]
-    said += [{"subject": "resuscitation", "level": "3"}, {"subject": "fire_safety"}, {"competence_id": "4"}]
-    whole, second, third = (Target("resuscitation", level) for level in ("", "2", "3"))
+def test_specific_targets_imply_general_and_optionally_lower_ones() -> None:
+    rule_fields = [{"subject": "resuscitation"}, {"subject": "resuscitation", "level": "2"}, {"competence_id": "5"}]
+    rule_fields += [{"subject": "resuscitation", "level": "3"}, {"subject": "fire_safety"}, {"competence_id": "4"}]
+    any_level, second, third = (Target("resuscitation", level) for level in ("", "2", "3"))
     adult = Target("resuscitation", "2", "adult basic life support")
-    exactly = [(whole, second), (whole, adult), (whole, third), (second, adult)]
-    assert requirements(rules(*said)).implied() == exactly
-    assert requirements(rules(*said, higher_levels=True)).implied() == [*exactly, (second, third), (adult, third)]
+    exactly = [(any_level, second), (any_level, adult), (any_level, third), (second, adult)]
+    assert requirements(rules(*rule_fields)).implied() == exactly
+    assert requirements(rules(*rule_fields, higher_levels=True)).implied() == [
+        *exactly,
+        (second, third),
+        (adult, third),
+    ]
 
 
 def test_of_two_targets_that_imply_each_other_one_stays() -> None:
-    said = [{"subject": "preventing_radicalisation", "level": level} for level in ("basic", "1-2")]
-    assert len(requirements(rules(*said)).implied()) == 1
+    rule_fields = [{"subject": "preventing_radicalisation", "level": level} for level in ("basic", "1-2")]
+    assert len(requirements(rules(*rule_fields)).implied()) == 1
 
 
 levels = st.sampled_from(["1", "2", "3", "1-2", "3-5", "basic", "odd"])
@@ -350,17 +361,17 @@ topics = st.sampled_from(["", "adult"])
 
 
 @given(levels, topics, st.one_of(st.just(""), levels), topics, levels, topics, st.booleans())
-def test_whoever_meets_a_target_meets_what_it_implies(
+def test_meeting_a_target_meets_the_targets_it_implies(
     level: str, topic: str, one_level: str, one_topic: str, other_level: str, other_topic: str, higher: bool
 ) -> None:
-    one, other = Target("fire_safety", one_level, one_topic), Target("fire_safety", other_level, other_topic)
-    implies = meets_target(CoreSkill("fire_safety", other_level, other_topic), one, higher_levels=higher)
+    implied, other = Target("fire_safety", one_level, one_topic), Target("fire_safety", other_level, other_topic)
+    implies = meets_target(CoreSkill("fire_safety", other_level, other_topic), implied, higher_levels=higher)
     skill = CoreSkill("fire_safety", level, topic)
     if implies and meets_target(skill, other, higher_levels=higher):
-        assert meets_target(skill, one, higher_levels=higher)
+        assert meets_target(skill, implied, higher_levels=higher)
 
 
-def test_a_target_is_told_in_words() -> None:
+def test_target_has_a_readable_title() -> None:
     assert Target("equality_diversity_human_rights").title == "Equality, diversity and human rights"
     assert Target("resuscitation", "2", "adult basic life support").title == (
         "Resuscitation, level 2, adult basic life support"
@@ -371,38 +382,38 @@ def test_a_target_is_told_in_words() -> None:
 
 
 def test_an_employee_has_the_traits_of_every_job() -> None:
-    told = to_staff(
+    staff = to_staff(
         Person(
             person_id="7", state="employee", staff_group="Nursing", assignment_category="Permanent",
             organisation_id="O1", position_id="P1", position_name="Nurse",
             jobs=(Job("A1", position_id="P1", organisation_id="O1"), Job("A2", position_id="P2", organisation_id="O2")),
         )
     )  # fmt: skip
-    assert sorted(told.traits) == [
+    assert sorted(staff.traits) == [
         "assignment_category:permanent", "everyone:", "organisation:o1", "organisation:o2", "person:7",
         "position:nurse", "position:p1", "position:p2", "staff_group:nursing",
     ]  # fmt: skip
 
 
 @pytest.mark.parametrize("state", ["unknown", "out_of_scope", "applicant", "leaver"])
-def test_nothing_is_required_of_who_is_not_an_employee(state: Any) -> None:
+def test_non_employees_have_no_traits(state: Any) -> None:
     assert to_staff(Person(person_id="7", state=state, staff_group="Nursing")).traits == ()
 
 
-def test_people_who_are_no_staff_have_the_trait_of_their_kind_only() -> None:
+def test_non_staff_have_only_the_trait_of_their_kind() -> None:
     assert to_staff(Person(person_id="N-7", state="non_staff", kind="student")).traits == ("non_staff:student",)
 
 
-def test_people_tell_the_category_of_the_assignment_that_stands_for_somebody() -> None:
-    said = {"person_id": "7", "effective_start": "2020-01-01"}
-    of_person = {**said, "system_person_type": "EMP", "last_name": "Mockford", "first_name": "Rowan"}
-    of_job = {
-        **said, "assignment_id": "8", "assignment_type": "E", "user_assignment_status": "Active Assignment",
+def test_assignment_category_comes_from_the_main_assignment() -> None:
+    fields = {"person_id": "7", "effective_start": "2020-01-01"}
+    person_fields = {**fields, "system_person_type": "EMP", "last_name": "Mockford", "first_name": "Rowan"}
+    job_fields = {
+        **fields, "assignment_id": "8", "assignment_type": "E", "user_assignment_status": "Active Assignment",
         "system_assignment_status": "ACTIVE_ASSIGN", "assignment_category": "Fixed Term Temp",
     }  # fmt: skip
     facts = [
-        Fact("991", "person", "7", "2020-01-01", "7", Version("F", 1, 2), of_person),
-        Fact("991", "assignment", "8", "2020-01-01", "7", Version("F", 1, 3), of_job),
+        Fact("991", "person", "7", "2020-01-01", "7", Version("F", 1, 2), person_fields),
+        Fact("991", "assignment", "8", "2020-01-01", "7", Version("F", 1, 3), job_fields),
     ]
     assert "assignment_category:fixed term temp" in to_staff(derive_person("7", facts, DAY).person).traits
 
@@ -416,6 +427,6 @@ def test_people_tell_the_category_of_the_assignment_that_stands_for_somebody() -
      {"competence_id": "1", "level": "2"}, {"subject": "fire_safety", "staff_groups": [""]},
      {"subject": "fire_safety", "non_staff": ["robot"]}, {"subject": "fire_safety", "grade": ["5"]}],
 )  # fmt: skip
-def test_a_rule_that_does_not_require_one_thing_of_somebody_is_refused(wrong: dict[str, Any]) -> None:
+def test_invalid_rule_is_rejected(wrong: dict[str, Any]) -> None:
     with pytest.raises(ValidationError):
         ComplianceRule.model_validate(wrong)

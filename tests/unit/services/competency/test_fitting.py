@@ -16,8 +16,10 @@ from shared.events import ListedCertification
 
 TODAY: Final = date(2026, 3, 3)
 DEFINED: Final = [
-    Definition(competence_id=one.competence_id, competence_name=one.name.format(vpd="999"), date_from=date(2020, 1, 1))
-    for one in COMPETENCES
+    Definition(
+        competence_id=item.competence_id, competence_name=item.name.format(vpd="999"), date_from=date(2020, 1, 1)
+    )
+    for item in COMPETENCES
 ]
 FIRE, SGA1, BLS_ADULT, CONFLICT, PREVENT_HIGH, RESUS1, SGC1, GASES = (
     "3100001", "3100002", "3100003", "3100004", "3100013", "3100014", "3100018", "3190001"
@@ -28,23 +30,23 @@ def title(name: str) -> str:
     return name.split("|")[2]
 
 
-def fit(competence_id: str, *offers: CertificationOption) -> tuple[str, bool, str]:
-    (definition,) = [one for one in DEFINED if one.competence_id == competence_id]
-    found = CertificationMatcher(offers, DEFINED).best_match(definition)
-    return found.certification, found.sure, found.reason
+def best_match(competence_id: str, *offers: CertificationOption) -> tuple[str, bool, str]:
+    (definition,) = [item for item in DEFINED if item.competence_id == competence_id]
+    match = CertificationMatcher(offers, DEFINED).best_match(definition)
+    return match.certification, match.sure, match.reason
 
 
 @pytest.mark.parametrize("named", [True, False])
-def test_a_whole_trust_is_proposed_by_names_and_also_by_id_numbers_alone(named: bool) -> None:
-    there = [one for one in COMPETENCES if one.certification]
+def test_whole_catalogue_is_matched_by_name_or_by_idnumber_alone(named: bool) -> None:
+    mapped_competences = [item for item in COMPETENCES if item.certification]
     offers = [
-        CertificationOption(one.certification or "", *((title(one.name), f"{one.months} month") if named else ()))
-        for one in there
+        CertificationOption(item.certification or "", *((title(item.name), f"{item.months} month") if named else ()))
+        for item in mapped_competences
     ]
-    fitting = CertificationMatcher(offers, DEFINED)
-    found = {one.competence_id: fitting.best_match(one) for one in DEFINED}
-    assert {key: one.certification for key, one in found.items() if one.sure} == {
-        one.competence_id: one.certification for one in there
+    matcher = CertificationMatcher(offers, DEFINED)
+    matches = {item.competence_id: matcher.best_match(item) for item in DEFINED}
+    assert {key: item.certification for key, item in matches.items() if item.sure} == {
+        item.competence_id: item.certification for item in mapped_competences
     }
 
 
@@ -63,11 +65,9 @@ def test_a_whole_trust_is_proposed_by_names_and_also_by_id_numbers_alone(named: 
         (GASES, CertificationOption("X", "ward medical gases", "2 year"), "Same name"),
     ],
 )
-def test_what_people_call_a_certification_is_understood(
-    competence_id: str, offer: CertificationOption, reason: str
-) -> None:
-    name, sure, said = fit(competence_id, offer)
-    assert (name, sure, reason in said) == ("X" if offer.name else offer.idnumber, True, True), said
+def test_common_certification_names_are_recognised(competence_id: str, offer: CertificationOption, reason: str) -> None:
+    name, sure, actual_reason = best_match(competence_id, offer)
+    assert (name, sure, reason in actual_reason) == ("X" if offer.name else offer.idnumber, True, True), actual_reason
 
 
 @pytest.mark.parametrize(
@@ -108,55 +108,58 @@ def test_what_people_call_a_certification_is_understood(
         (GASES, [CertificationOption("X", "Gases")], "", "No LMS certification has a matching name"),
     ],
 )
-def test_what_is_not_certain_is_left_to_a_person_with_the_reason(
+def test_uncertain_match_is_left_to_a_person_with_a_reason(
     competence_id: str, offers: list[CertificationOption], name: str, reason: str
 ) -> None:
-    found, sure, said = fit(competence_id, *offers)
-    assert (found, sure, reason in said) == (name, False, True), said
+    certification, sure, actual_reason = best_match(competence_id, *offers)
+    assert (certification, sure, reason in actual_reason) == (name, False, True), actual_reason
 
 
 @given(
     st.lists(st.builds(CertificationOption, st.text(min_size=1), st.text(), st.text() | st.just("3 year")), max_size=5)
 )
-def test_whatever_certifications_are_called_a_proposal_names_one_of_them_or_none(
+def test_match_is_always_an_offered_certification_or_none(
     offers: list[CertificationOption],
 ) -> None:
-    fitting = CertificationMatcher(offers, DEFINED)
-    names = {"", *(one.idnumber for one in offers)}
-    for one in DEFINED:
-        found = fitting.best_match(one)
-        assert {found.certification, *found.others} <= names
-        assert found.certification or not found.sure
+    matcher = CertificationMatcher(offers, DEFINED)
+    names = {"", *(item.idnumber for item in offers)}
+    for item in DEFINED:
+        match = matcher.best_match(item)
+        assert {match.certification, *match.others} <= names
+        assert match.certification or not match.sure
 
 
 def catalogue(*mapped: dict[str, str], listed: bool = True) -> Catalogue:
     lms = {"FIRE": ListedCertification("FIRE", "Fire safety", "expiry", "2 year", "3 month")} if listed else None
     ended = Definition(competence_id="1", competence_name="NHS|CSTF|Fire Safety - 1 Year|", date_from=date(2010, 1, 1),
                        date_to=date(2019, 12, 31))  # fmt: skip
-    known = {one.competence_id: one for one in (*DEFINED, ended)}
+    known = {item.competence_id: item for item in (*DEFINED, ended)}
     return Catalogue(known, mappings_from_json({"mappings": mapped}), lms)
 
 
-def test_a_proposal_leaves_out_what_is_mapped_what_has_ended_and_what_nobody_holds() -> None:
+def test_proposal_omits_mapped_ended_and_unused_competences() -> None:
     mapped = catalogue({"competence_id": SGA1, "certification": "SGA"})
-    said = build_proposal(mapped, [], {GASES: 3}, TODAY)
-    ids = [one["competence_id"] for one in said["competences"]]
+    proposal = build_proposal(mapped, [], {GASES: 3}, TODAY)
+    ids = [item["competence_id"] for item in proposal["competences"]]
     assert (len(ids), SGA1 in ids, "1" in ids, ids[-1]) == (20, False, False, GASES)
-    (fire,) = [one for one in said["competences"] if one["competence_id"] == FIRE]
+    (fire,) = [item for item in proposal["competences"] if item["competence_id"] == FIRE]
     assert (fire["certification"], fire["direction"], fire["subject"]) == ("FIRE", "both", "Fire safety")
-    assert (said["competences"][-1]["people"], said["competences"][-1]["direction"]) == (3, "to-lms")
-    assert (said["listed"], [one["idnumber"] for one in said["certifications"]]) == (True, ["FIRE"])
+    assert (proposal["competences"][-1]["people"], proposal["competences"][-1]["direction"]) == (3, "to-lms")
+    assert (proposal["listed"], [item["idnumber"] for item in proposal["certifications"]]) == (True, ["FIRE"])
 
 
-def test_what_esr_has_ended_is_proposed_for_the_lms_alone_as_long_as_people_hold_it() -> None:
+def test_ended_competence_still_in_use_is_proposed_to_the_lms_only() -> None:
     (fire,) = [
-        one for one in build_proposal(catalogue(), [], {"1": 7}, TODAY)["competences"] if one["competence_id"] == "1"
+        item for item in build_proposal(catalogue(), [], {"1": 7}, TODAY)["competences"] if item["competence_id"] == "1"
     ]
     assert (fire["ended"], fire["direction"], fire["people"]) == (True, "to-lms", 7)
 
 
-def test_where_the_lms_lists_nothing_the_certifications_that_are_known_are_proposed() -> None:
-    said = build_proposal(
+def test_known_certifications_are_offered_if_the_lms_lists_none() -> None:
+    proposal = build_proposal(
         catalogue({"competence_id": SGA1, "certification": "SGA"}, listed=False), ["FIRE-2Y"], {}, TODAY
     )
-    assert (said["listed"], [one["idnumber"] for one in said["certifications"]]) == (False, ["FIRE-2Y", "SGA"])
+    assert (proposal["listed"], [item["idnumber"] for item in proposal["certifications"]]) == (
+        False,
+        ["FIRE-2Y", "SGA"],
+    )

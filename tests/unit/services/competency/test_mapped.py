@@ -21,15 +21,15 @@ NAMES = {
     COOKING: "999|LOCAL|Cooking|",
 }
 DAY = "2026-03-03"
-HERE = PersonState("employee", "2026-01-01")
+EMPLOYEE = PersonState("employee", "2026-01-01")
 
 
-def row(competence_id: str, certification: str, direction: str = "both", **said: Any) -> dict[str, Any]:
-    return {"competence_id": competence_id, "certification": certification, "direction": direction, **said}
+def row(competence_id: str, certification: str, direction: str = "both", **overrides: Any) -> dict[str, Any]:
+    return {"competence_id": competence_id, "certification": certification, "direction": direction, **overrides}
 
 
-def mapped(
-    *rows: dict[str, Any], ended: Mapping[str, date] | None = None, names: Mapping[str, str] = NAMES, **said: Any
+def make_catalogue(
+    *rows: dict[str, Any], ended: Mapping[str, date] | None = None, names: Mapping[str, str] = NAMES, **overrides: Any
 ) -> Catalogue:
     known = {
         key: Definition(
@@ -40,10 +40,10 @@ def mapped(
         )
         for key, name in names.items()
     }
-    return Catalogue(known, mappings_from_json({"mappings": rows, **said}))
+    return Catalogue(known, mappings_from_json({"mappings": rows, **overrides}))
 
 
-def achieved(competence_id: str = FIRE, day: str = DAY, key: str = "7", **said: str) -> Fact:
+def achievement(competence_id: str = FIRE, day: str = DAY, key: str = "7", **overrides: str) -> Fact:
     data = {
         "competency_element_id": key,
         "competency_type": "PERSONAL",
@@ -51,12 +51,12 @@ def achieved(competence_id: str = FIRE, day: str = DAY, key: str = "7", **said: 
         "competence_id": competence_id,
         "person_id": "1",
         "date_from": day,
-        **said,
+        **overrides,
     }
     return Fact("999", "competency_element", key, "", "1", Version("A.DAT", 1, 1), data)
 
 
-def completed(certification: str = "FIRE", day: str = DAY) -> Fact:
+def completion(certification: str = "FIRE", day: str = DAY) -> Fact:
     at = f"{day}T10:00:00"
     data = {
         "reference": "r",
@@ -67,60 +67,64 @@ def completed(certification: str = "FIRE", day: str = DAY) -> Fact:
     return Fact("999", "completion", f"999-1|{certification}|{at}", "", "1", Version("C.csv", 7, 1), data)
 
 
-def decided(
-    by: Catalogue, *facts: Fact, known: PersonState = HERE, before: Mapping[Identity, Decision] | None = None
+def run_decide(
+    catalogue: Catalogue, *facts: Fact, known: PersonState = EMPLOYEE, before: Mapping[Identity, Decision] | None = None
 ) -> dict[Identity, Decision]:
-    return decide(known, facts, by, before or {})
+    return decide(known, facts, catalogue, before or {})
 
 
-def said(found: Mapping[Identity, Decision]) -> set[tuple[str, str, str]]:
-    return {(one.verdict, one.competence_id, one.certification) for one in found.values()}
+def summarise(decisions: Mapping[Identity, Decision]) -> set[tuple[str, str, str]]:
+    return {(decision.verdict, decision.competence_id, decision.certification) for decision in decisions.values()}
 
 
 # Many-to-many mappings
 
 
-def test_one_competence_stands_for_several_certifications() -> None:
-    found = decided(mapped(row(FIRE, "FIRE"), row(FIRE, "WARD")), achieved())
-    assert said(found) == {("certification", FIRE, "FIRE"), ("certification", FIRE, "WARD")}
-    assert set(found) == {("esr", "7"), ("esr", "7|WARD")}
+def test_one_competence_maps_to_several_certifications() -> None:
+    decisions = run_decide(make_catalogue(row(FIRE, "FIRE"), row(FIRE, "WARD")), achievement())
+    assert summarise(decisions) == {("certification", FIRE, "FIRE"), ("certification", FIRE, "WARD")}
+    assert set(decisions) == {("esr", "7"), ("esr", "7|WARD")}
 
 
-def test_several_competences_stand_for_one_certification_and_it_for_all_of_them() -> None:
-    both = mapped(row(FIRE, "FIRE"), row(COOKING, "FIRE"), for_esr=[COOKING])
-    found = decided(both, achieved(FIRE), achieved(COOKING, key="8"))
-    assert said(found) == {("certification", FIRE, "FIRE"), ("certification", COOKING, "FIRE")}
-    assert said(decided(both, completed())) == {("to_esr", FIRE, "FIRE"), ("to_esr", COOKING, "FIRE")}
+def test_several_competences_map_to_one_certification_both_ways() -> None:
+    both = make_catalogue(row(FIRE, "FIRE"), row(COOKING, "FIRE"), for_esr=[COOKING])
+    decisions = run_decide(both, achievement(FIRE), achievement(COOKING, key="8"))
+    assert summarise(decisions) == {("certification", FIRE, "FIRE"), ("certification", COOKING, "FIRE")}
+    assert summarise(run_decide(both, completion())) == {("to_esr", FIRE, "FIRE"), ("to_esr", COOKING, "FIRE")}
 
 
 def test_a_certification_keeps_its_key_when_others_come_and_go() -> None:
-    one = decided(mapped(row(FIRE, "FIRE")), achieved())
-    two = decided(mapped(row(FIRE, "WARD"), row(FIRE, "FIRE")), achieved(), before=one)
-    assert {key: one.certification for (_, key), one in two.items()} == {"7": "FIRE", "7|WARD": "WARD"}
-    left = decided(mapped(row(FIRE, "WARD")), achieved(), before=two)
-    assert {key: one.certification for (_, key), one in left.items()} == {"7|WARD": "WARD"}
-    other = decided(mapped(row(FIRE, "WARD"), row(FIRE, "NEW")), achieved(), before=left)
-    assert {key: one.certification for (_, key), one in other.items()} == {"7": "NEW", "7|WARD": "WARD"}
+    first = run_decide(make_catalogue(row(FIRE, "FIRE")), achievement())
+    two = run_decide(make_catalogue(row(FIRE, "WARD"), row(FIRE, "FIRE")), achievement(), before=first)
+    assert {key: first.certification for (_, key), first in two.items()} == {"7": "FIRE", "7|WARD": "WARD"}
+    left = run_decide(make_catalogue(row(FIRE, "WARD")), achievement(), before=two)
+    assert {key: decision.certification for (_, key), decision in left.items()} == {"7|WARD": "WARD"}
+    other = run_decide(make_catalogue(row(FIRE, "WARD"), row(FIRE, "NEW")), achievement(), before=left)
+    assert {key: decision.certification for (_, key), decision in other.items()} == {"7": "NEW", "7|WARD": "WARD"}
 
 
 # Directions
 
 
 def test_a_mapping_to_the_lms_only_sends_nothing_to_esr() -> None:
-    only = mapped(row(FIRE, "FIRE", "to-lms"))
-    assert said(decided(only, achieved())) == {("certification", FIRE, "FIRE")}
-    assert said(decided(only, completed())) == {("not_for_esr", "", "FIRE")}
+    only = make_catalogue(row(FIRE, "FIRE", "to-lms"))
+    assert summarise(run_decide(only, achievement())) == {("certification", FIRE, "FIRE")}
+    assert summarise(run_decide(only, completion())) == {("not_for_esr", "", "FIRE")}
 
 
-def test_a_mapping_to_esr_only_makes_evidence_of_achievements() -> None:
-    only = mapped(row(FIRE, "FIRE", "to-esr"))
-    assert said(decided(only, achieved())) == {("evidence", FIRE, "")}
-    assert said(decided(only, completed())) == {("to_esr", FIRE, "FIRE")}
+def test_to_esr_only_mapping_records_achievements_as_evidence() -> None:
+    only = make_catalogue(row(FIRE, "FIRE", "to-esr"))
+    assert summarise(run_decide(only, achievement())) == {("evidence", FIRE, "")}
+    assert summarise(run_decide(only, completion())) == {("to_esr", FIRE, "FIRE")}
 
 
 def test_a_competence_neither_of_the_cstf_nor_on_the_trusts_list_is_not_sent_to_esr() -> None:
-    assert said(decided(mapped(row(COOKING, "COOK")), completed("COOK"))) == {("not_for_esr", "", "COOK")}
-    assert said(decided(mapped(row(COOKING, "COOK")), achieved(COOKING))) == {("certification", COOKING, "COOK")}
+    assert summarise(run_decide(make_catalogue(row(COOKING, "COOK")), completion("COOK"))) == {
+        ("not_for_esr", "", "COOK")
+    }
+    assert summarise(run_decide(make_catalogue(row(COOKING, "COOK")), achievement(COOKING))) == {
+        ("certification", COOKING, "COOK")
+    }
 
 
 # Dates
@@ -135,23 +139,23 @@ def test_a_competence_neither_of_the_cstf_nor_on_the_trusts_list_is_not_sent_to_
         ("2026-04-01", {"evidence", "unmapped"}),
     ],
 )
-def test_a_mapping_is_about_what_was_achieved_from_its_first_day_to_its_last(day: str, verdicts: set[str]) -> None:
-    by = mapped(row(FIRE, "FIRE", **{"from": "2026-03-01", "until": "2026-03-31"}))
-    facts = achieved(day=day), completed(day=day)
-    assert {one.verdict for fact in facts for one in decided(by, fact).values()} == verdicts
+def test_mapping_applies_from_its_first_day_to_its_last_inclusive(day: str, verdicts: set[str]) -> None:
+    catalogue = make_catalogue(row(FIRE, "FIRE", **{"from": "2026-03-01", "until": "2026-03-31"}))
+    facts = achievement(day=day), completion(day=day)
+    assert {decision.verdict for fact in facts for decision in run_decide(catalogue, fact).values()} == verdicts
 
 
-def test_a_version_that_esr_ended_is_not_told_where_another_of_the_same_subject_runs() -> None:
+def test_ended_competence_is_not_sent_when_a_current_version_exists() -> None:
     ended = {FIRE: date(2026, 3, 2)}
-    by = mapped(row(FIRE, "FIRE"), row(NEWER, "FIRE"), ended=ended)
-    assert said(decided(by, completed())) == {("to_esr", NEWER, "FIRE")}
-    alone = mapped(row(FIRE, "FIRE"), ended=ended)
-    assert said(decided(alone, completed())) == {("to_esr", FIRE, "FIRE")}
+    catalogue = make_catalogue(row(FIRE, "FIRE"), row(NEWER, "FIRE"), ended=ended)
+    assert summarise(run_decide(catalogue, completion())) == {("to_esr", NEWER, "FIRE")}
+    alone = make_catalogue(row(FIRE, "FIRE"), ended=ended)
+    assert summarise(run_decide(alone, completion())) == {("to_esr", FIRE, "FIRE")}
 
 
 def test_achievements_of_an_ended_version_go_on_counting_in_the_lms() -> None:
-    by = mapped(row(FIRE, "FIRE", "to-lms"), row(NEWER, "FIRE"), ended={FIRE: date(2026, 3, 2)})
-    assert said(decided(by, achieved(day="2026-02-01"))) == {("certification", FIRE, "FIRE")}
+    catalogue = make_catalogue(row(FIRE, "FIRE", "to-lms"), row(NEWER, "FIRE"), ended={FIRE: date(2026, 3, 2)})
+    assert summarise(run_decide(catalogue, achievement(day="2026-02-01"))) == {("certification", FIRE, "FIRE")}
 
 
 # Acceptance rules
@@ -160,99 +164,109 @@ def test_achievements_of_an_ended_version_go_on_counting_in_the_lms() -> None:
 @pytest.mark.parametrize(
     ("known", "day", "written", "source"),
     [
-        (HERE, "2026-01-01", "", "own"),
-        (HERE, "2025-12-31", "2025-12-31T10:00:00", "brought_before_hire"),
-        (HERE, "2025-12-31", "", "brought_before_hire"),
-        (HERE, "2025-12-31", "2026-01-01T08:00:00", "brought_after_hire"),
+        (EMPLOYEE, "2026-01-01", "", "own"),
+        (EMPLOYEE, "2025-12-31", "2025-12-31T10:00:00", "brought_before_hire"),
+        (EMPLOYEE, "2025-12-31", "", "brought_before_hire"),
+        (EMPLOYEE, "2025-12-31", "2026-01-01T08:00:00", "brought_after_hire"),
         (PersonState("applicant"), "2025-12-31", "", "brought_before_hire"),
         (PersonState("employee"), "2025-12-31", "", "own"),
     ],
 )
-def test_learning_is_accepted_by_where_it_comes_from(known: PersonState, day: str, written: str, source: str) -> None:
-    for one in ("own", "brought_before_hire", "brought_after_hire"):
-        by = mapped(row(FIRE, "FIRE"), accept=[{"sources": [one]}])
-        (found,) = decided(by, achieved(day=day, last_update=written), known=known).values()
-        assert (found.verdict, found.why) == (("certification", "") if one == source else ("evidence", "not_accepted"))
+def test_learning_is_accepted_by_source(known: PersonState, day: str, written: str, source: str) -> None:
+    for accepted_source in ("own", "brought_before_hire", "brought_after_hire"):
+        catalogue = make_catalogue(row(FIRE, "FIRE"), accept=[{"sources": [accepted_source]}])
+        (decision,) = run_decide(catalogue, achievement(day=day, last_update=written), known=known).values()
+        assert (decision.verdict, decision.why) == (
+            ("certification", "") if accepted_source == source else ("evidence", "not_accepted")
+        )
 
 
 @pytest.mark.parametrize(
     ("day", "accepted"), [("2025-01-01", True), ("2024-12-02", True), ("2024-12-01", False), ("2026-02-01", True)]
 )
 def test_learning_that_was_too_old_on_the_day_of_hire_is_evidence(day: str, accepted: bool) -> None:
-    by = mapped(row(FIRE, "FIRE"), accept=[{"max_age_months": 12}])
-    (found,) = decided(by, achieved(day=day)).values()
-    assert (found.verdict == "certification") is accepted
+    catalogue = make_catalogue(row(FIRE, "FIRE"), accept=[{"max_age_months": 12}])
+    (decision,) = run_decide(catalogue, achievement(day=day)).values()
+    assert (decision.verdict == "certification") is accepted
 
 
-def test_the_first_rule_that_fits_subject_and_level_decides_and_a_mappings_own_word_beats_it() -> None:
+def test_first_matching_rule_applies_unless_the_mapping_has_its_own() -> None:
     rules = [{"subject": "fire_safety", "level": "2", "sources": []}, {"subject": "fire_safety", "sources": ["own"]}]
     everything_else: dict[str, Any] = {"sources": []}
-    own, brought = achieved(day="2026-02-01"), achieved(day="2025-02-01")
-    by = mapped(row(FIRE, "FIRE"), accept=[*rules, everything_else])
-    assert said(decided(by, own)) == {("certification", FIRE, "FIRE")}
-    assert said(decided(by, brought)) == {("evidence", FIRE, "")}
-    itself = mapped(row(FIRE, "FIRE", accept={"sources": ["brought_before_hire"]}), accept=[*rules, everything_else])
-    assert said(decided(itself, brought)) == {("certification", FIRE, "FIRE")}
+    own, brought = achievement(day="2026-02-01"), achievement(day="2025-02-01")
+    catalogue = make_catalogue(row(FIRE, "FIRE"), accept=[*rules, everything_else])
+    assert summarise(run_decide(catalogue, own)) == {("certification", FIRE, "FIRE")}
+    assert summarise(run_decide(catalogue, brought)) == {("evidence", FIRE, "")}
+    with_own_rule = make_catalogue(
+        row(FIRE, "FIRE", accept={"sources": ["brought_before_hire"]}), accept=[*rules, everything_else]
+    )
+    assert summarise(run_decide(with_own_rule, brought)) == {("certification", FIRE, "FIRE")}
 
 
-def test_what_is_not_accepted_does_not_stop_a_completion_for_esr() -> None:
-    by = mapped(row(FIRE, "FIRE"), accept=[{"sources": []}])
-    assert said(decided(by, completed())) == {("to_esr", FIRE, "FIRE")}
+def test_acceptance_rules_do_not_block_completions_for_esr() -> None:
+    catalogue = make_catalogue(row(FIRE, "FIRE"), accept=[{"sources": []}])
+    assert summarise(run_decide(catalogue, completion())) == {("to_esr", FIRE, "FIRE")}
 
 
 # Changing the mappings later
 
 
-def test_what_esr_was_told_is_not_taken_back_by_other_mappings() -> None:
-    told = decided(mapped(row(FIRE, "FIRE")), completed())
-    for other in (mapped(), mapped(row(FIRE, "FIRE", "to-lms")), mapped(row(FIRE, "OTHER"))):
-        assert decided(other, completed(), before=told) == told
-    added = decided(mapped(row(COOKING, "FIRE"), for_esr=[COOKING]), completed(), before=told)
-    assert said(added) == {("to_esr", FIRE, "FIRE"), ("to_esr", COOKING, "FIRE")}
+def test_mapping_change_does_not_withdraw_sent_completions() -> None:
+    sent = run_decide(make_catalogue(row(FIRE, "FIRE")), completion())
+    for other in (make_catalogue(), make_catalogue(row(FIRE, "FIRE", "to-lms")), make_catalogue(row(FIRE, "OTHER"))):
+        assert run_decide(other, completion(), before=sent) == sent
+    added = run_decide(make_catalogue(row(COOKING, "FIRE"), for_esr=[COOKING]), completion(), before=sent)
+    assert summarise(added) == {("to_esr", FIRE, "FIRE"), ("to_esr", COOKING, "FIRE")}
 
 
-def test_the_expiry_that_esr_was_told_stays_when_its_mapping_ends() -> None:
-    told = decided(mapped(row(FIRE, "FIRE", expiry="local", period="1 year")), completed())
-    assert [one.expires_on for one in told.values()] == ["2027-03-03"]
-    for other in (mapped(), mapped(row(FIRE, "FIRE", "to-lms"))):
-        assert decided(other, completed(), before=told) == told
+def test_sent_expiry_is_kept_when_its_mapping_ends() -> None:
+    sent = run_decide(make_catalogue(row(FIRE, "FIRE", expiry="local", period="1 year")), completion())
+    assert [decision.expires_on for decision in sent.values()] == ["2027-03-03"]
+    for other in (make_catalogue(), make_catalogue(row(FIRE, "FIRE", "to-lms"))):
+        assert run_decide(other, completion(), before=sent) == sent
 
 
-def test_what_esr_was_told_stays_when_it_renames_the_competence() -> None:
+def test_sent_completion_is_kept_when_esr_renames_the_competence() -> None:
     by_name = {"competence": NAMES[FIRE], "certification": "FIRE"}
-    told = decided(mapped(by_name), completed())
+    sent = run_decide(make_catalogue(by_name), completion())
     renamed = NAMES | {FIRE: "NHS|CSTF|Fire Safety - 2 Years (new)|"}
     for rows in ([by_name], [{"competence": renamed[FIRE], "certification": "FIRE"}]):
-        found = decided(mapped(*rows, names=renamed), completed(), before=told)
-        assert [(one.identity, one.verdict) for one in found.values()] == [(one, "to_esr") for one in told]
+        decisions = run_decide(make_catalogue(*rows, names=renamed), completion(), before=sent)
+        assert [(item.identity, item.verdict) for item in decisions.values()] == [(item, "to_esr") for item in sent]
 
 
-def test_what_was_completed_before_a_new_version_of_a_competence_began_is_told_as_the_old_one() -> None:
+def test_completion_before_a_new_version_starts_is_sent_as_the_old_one() -> None:
     new = Definition(competence_id=NEWER, competence_name=NAMES[FIRE], date_from=date(2026, 4, 1))
     old = Definition(
         competence_id=FIRE, competence_name=NAMES[FIRE], date_from=date(2020, 1, 1), date_to=date(2026, 3, 31)
     )
     both = {"mappings": [row(FIRE, "FIRE"), row(NEWER, "FIRE")]}
     by_name = {"mappings": [{"competence": NAMES[FIRE], "certification": "FIRE"}]}
-    for said_now in (both, by_name):
-        before = decided(Catalogue({FIRE: old}, mappings_from_json(said_now)), completed())
-        now = Catalogue({FIRE: old, NEWER: new}, mappings_from_json(said_now))
-        assert said(decided(now, completed())) == {("to_esr", FIRE, "FIRE")}
-        told = decided(now, completed(), before=before)
-        assert {one.competence_id for one in told.values() if one.verdict == "to_esr"} == {FIRE}
-        assert said(decided(now, completed(day="2026-04-02"))) == {("to_esr", NEWER, "FIRE")}
+    for config in (both, by_name):
+        before = run_decide(Catalogue({FIRE: old}, mappings_from_json(config)), completion())
+        now = Catalogue({FIRE: old, NEWER: new}, mappings_from_json(config))
+        assert summarise(run_decide(now, completion())) == {("to_esr", FIRE, "FIRE")}
+        sent = run_decide(now, completion(), before=before)
+        assert {decision.competence_id for decision in sent.values() if decision.verdict == "to_esr"} == {FIRE}
+        assert summarise(run_decide(now, completion(day="2026-04-02"))) == {("to_esr", NEWER, "FIRE")}
 
 
-def test_what_is_mapped_later_but_the_lms_holds_by_itself_is_not_written_to_it() -> None:
-    before = decided(mapped(), achieved(), completed())
-    assert {one.verdict for one in before.values()} == {"evidence", "unmapped"}
-    after = decided(mapped(row(FIRE, "FIRE")), achieved(), completed(), before=before)
-    assert {one.verdict for one in after.values()} == {"mirror", "held_by_esr"}
+def test_later_mapping_does_not_write_the_lms_own_completion_back() -> None:
+    before = run_decide(make_catalogue(), achievement(), completion())
+    assert {decision.verdict for decision in before.values()} == {"evidence", "unmapped"}
+    after = run_decide(make_catalogue(row(FIRE, "FIRE")), achievement(), completion(), before=before)
+    assert {decision.verdict for decision in after.values()} == {"mirror", "held_by_esr"}
 
 
 ROWS = [row(c, x, d) for c in (FIRE, NEWER, COOKING) for x in ("FIRE", "COOK") for d in ("both", "to-lms", "to-esr")]
-FACTS = [achieved(), achieved(COOKING, key="8"), achieved(NEWER, "2026-01-01", "9"), completed(), completed("COOK")]
-versions = st.lists(st.sampled_from(ROWS), max_size=5).map(lambda rows: mapped(*rows, for_esr=[COOKING]))
+FACTS = [
+    achievement(),
+    achievement(COOKING, key="8"),
+    achievement(NEWER, "2026-01-01", "9"),
+    completion(),
+    completion("COOK"),
+]
+versions = st.lists(st.sampled_from(ROWS), max_size=5).map(lambda rows: make_catalogue(*rows, for_esr=[COOKING]))
 facts = st.lists(st.sampled_from(FACTS), unique_by=lambda fact: fact.identity)
 
 
@@ -261,38 +275,46 @@ def test_deciding_again_under_the_same_mappings_changes_nothing(
     last: Catalogue, facts: list[Fact], earlier: list[Catalogue]
 ) -> None:
     before: dict[Identity, Decision] = {}
-    for by in (*earlier, last):
-        before = decided(by, *facts, before=before)
-    assert decided(last, *facts, before=before) == before
+    for catalogue in (*earlier, last):
+        before = run_decide(catalogue, *facts, before=before)
+    assert run_decide(last, *facts, before=before) == before
 
 
 @given(versions, facts, versions)
-def test_whatever_the_versions_on_the_way_the_lms_is_to_hold_what_the_last_one_says(
+def test_desired_lms_state_follows_the_last_mapping_version(
     last: Catalogue, facts: list[Fact], earlier: Catalogue
 ) -> None:
-    def held(found: Mapping[Identity, Decision]) -> list[tuple[str, str]]:
+    def lms_contents(decisions: Mapping[Identity, Decision]) -> list[tuple[str, str]]:
         verdicts = ("certification", "mirror", "evidence")
-        return sorted((one.competence_id, one.certification) for one in found.values() if one.verdict in verdicts)
+        return sorted(
+            (decision.competence_id, decision.certification)
+            for decision in decisions.values()
+            if decision.verdict in verdicts
+        )
 
-    fresh = decided(last, *facts)
-    older = {(one.competence_id, one.certification) for one in fresh.values() if one.verdict == "older"}
-    on_the_way = decided(last, *facts, before=decided(earlier, *facts))
+    fresh = run_decide(last, *facts)
+    older = {
+        (decision.competence_id, decision.certification) for decision in fresh.values() if decision.verdict == "older"
+    }
+    after_earlier = run_decide(last, *facts, before=run_decide(earlier, *facts))
     # What was published under an earlier version stays published, although a newer achievement now counts.
-    assert [one for one in held(on_the_way) if one not in older] == [one for one in held(fresh) if one not in older]
-    assert set(held(on_the_way)) <= {*held(fresh), *older}
+    assert [pair for pair in lms_contents(after_earlier) if pair not in older] == [
+        pair for pair in lms_contents(fresh) if pair not in older
+    ]
+    assert set(lms_contents(after_earlier)) <= {*lms_contents(fresh), *older}
 
 
 @given(st.lists(versions, min_size=2, max_size=4), facts)
 def test_what_was_sent_to_esr_stays_sent_under_every_version(by: list[Catalogue], facts: list[Fact]) -> None:
     before: dict[Identity, Decision] = {}
-    for one in by:
-        after = decided(one, *facts, before=before)
-        sent = {identity: said for identity, said in before.items() if said.verdict == "to_esr"}
+    for version in by:
+        after = run_decide(version, *facts, before=before)
+        sent = {identity: decision for identity, decision in before.items() if decision.verdict == "to_esr"}
         assert {identity: after[identity].content for identity in sent} == {k: v.content for k, v in sent.items()}
         before = after
 
 
 def test_a_competence_mapped_by_name_instead_of_by_id_is_not_sent_to_esr_again() -> None:
-    by_id = decided(mapped(row(FIRE, "FIRE")), completed())
-    by_name = mapped({"competence": NAMES[FIRE], "certification": "FIRE"})
-    assert decided(by_name, completed(), before=by_id) == by_id
+    by_id = run_decide(make_catalogue(row(FIRE, "FIRE")), completion())
+    by_name = make_catalogue({"competence": NAMES[FIRE], "certification": "FIRE"})
+    assert run_decide(by_name, completion(), before=by_id) == by_id

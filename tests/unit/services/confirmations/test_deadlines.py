@@ -21,7 +21,7 @@ calendars = st.builds(
 days = st.dates(date(2024, 1, 1), date(2030, 12, 31))
 
 
-def test_an_answer_is_due_at_the_latest_time_of_the_file_day_after() -> None:
+def test_confirmation_is_due_at_the_latest_time_of_the_next_file_day() -> None:
     assert due_at(DAILY, 1, FRIDAY) == datetime(2026, 3, 7, 10, tzinfo=UTC)
     assert due_at(DAILY, 3, FRIDAY) == datetime(2026, 3, 9, 10, tzinfo=UTC)
 
@@ -53,7 +53,7 @@ def test_without_a_day_that_has_a_file_nothing_is_ever_due() -> None:
     assert latest_overdue_day(FileCalendar(days=()), 1, datetime(2030, 1, 1, tzinfo=UTC)) is None
 
 
-def test_what_is_due_at_this_very_moment_is_overdue() -> None:
+def test_confirmation_is_overdue_exactly_at_the_deadline() -> None:
     due = datetime(2026, 3, 7, 10, tzinfo=UTC)
     assert latest_overdue_day(DAILY, 1, due) == FRIDAY
     assert latest_overdue_day(DAILY, 1, due - timedelta(seconds=1)) == FRIDAY - timedelta(days=1)
@@ -74,9 +74,7 @@ def test_a_day_is_overdue_exactly_when_its_deadline_has_passed(
 
 
 @given(calendars, st.integers(1, 31), days)
-def test_a_deadline_lies_on_a_file_day_after_the_day_of_sending_and_never_falls(
-    calendar: FileCalendar, answer_days: int, day: date
-) -> None:
+def test_deadline_is_on_a_later_file_day_and_is_monotonic(calendar: FileCalendar, answer_days: int, day: date) -> None:
     due, following = due_at(calendar, answer_days, day), due_at(calendar, answer_days, day + timedelta(days=1))
     assert due is not None
     assert following is not None

@@ -33,13 +33,13 @@ def rows(first: str) -> list[list[str]]:
     ]
 
 
-def test_the_page_tells_of_every_refusal_what_it_means_what_to_do_and_what_follows() -> None:
-    told = [describe_code(code) for code in REFUSALS]
-    assert rows("[BRF]") == [[one["code"], one["meaning"], one["advice"], one["next"]] for one in told]
+def test_page_lists_meaning_advice_and_next_step_of_every_rejection() -> None:
+    described = [describe_code(code) for code in REFUSALS]
+    assert rows("[BRF]") == [[entry["code"], entry["meaning"], entry["advice"], entry["next"]] for entry in described]
 
 
-def test_the_page_tells_of_everything_odd_what_it_means_and_what_to_do() -> None:
-    assert rows("C") == [[one.value, one.meaning, one.advice] for one in ConfirmationCode]
+def test_page_lists_meaning_and_advice_of_every_anomaly() -> None:
+    assert rows("C") == [[entry.value, entry.meaning, entry.advice] for entry in ConfirmationCode]
 
 
 def test_each_remedy_has_plain_words_on_the_page() -> None:
@@ -48,7 +48,7 @@ def test_each_remedy_has_plain_words_on_the_page() -> None:
     assert {describe_code(code)["remedy"] for code in REFUSALS} <= set(NEXT_STEPS)
 
 
-def test_advice_of_our_own_files_is_for_codes_there_are_and_a_strange_code_is_for_an_operator() -> None:
+def test_advice_is_for_existing_codes_and_unknown_codes_need_an_operator() -> None:
     assert [code for code in OUTBOUND_ADVICE if code not in [*RecordCode, *FileCode]] == []
     assert describe_code("Z999")["remedy"] == "operator"
     assert describe_code("C101") == {
@@ -60,18 +60,18 @@ def _metrics(text: str) -> set[str]:
     return set(re.findall(r"esrbridge_[a-z_]+", text))
 
 
-def test_alerts_and_panels_look_at_metrics_there_are_and_name_a_part_of_the_page() -> None:
-    there = {
+def test_alerts_and_panels_use_existing_metrics_and_link_to_the_page() -> None:
+    exposed = {
         f"{family.name}{'_total' if family.type == 'counter' else ''}"
         for family in Metrics().registry.collect()
         if family.name.startswith(("esrbridge_completions_", "esrbridge_confirmations_"))
     }
-    written = (MONITORING / "confirmations.rules.yml").read_text("utf-8")
-    rules: list[dict[str, Any]] = yaml.safe_load(written)["groups"][0]["rules"]
-    assert {name for rule in rules for name in _metrics(rule["expr"].partition("unless")[0])} == there
+    rules_text = (MONITORING / "confirmations.rules.yml").read_text("utf-8")
+    rules: list[dict[str, Any]] = yaml.safe_load(rules_text)["groups"][0]["rules"]
+    assert {name for rule in rules for name in _metrics(rule["expr"].partition("unless")[0])} == exposed
     panels = json.loads((MONITORING / "confirmations.dashboard.json").read_text("utf-8"))["panels"]
-    assert {name for panel in panels for target in panel["targets"] for name in _metrics(target["expr"])} == there
-    assert _metrics(PAGE.partition("## Alerts")[2]) == there
-    headings = {one.lower().replace(" ", "-") for one in re.findall(r"^## (.+)$", PAGE, re.MULTILINE)}
+    assert {name for panel in panels for target in panel["targets"] for name in _metrics(target["expr"])} == exposed
+    assert _metrics(PAGE.partition("## Alerts")[2]) == exposed
+    headings = {heading.lower().replace(" ", "-") for heading in re.findall(r"^## (.+)$", PAGE, re.MULTILINE)}
     links = [rule["annotations"]["runbook_url"].partition("#") for rule in rules]
     assert [link for link in links if link[0] != "docs/confirmations.md" or link[2] not in headings] == []

@@ -19,7 +19,7 @@ def test_an_open_letter_may_be_replayed_discarded_and_edited(check: Callable[[De
     "letter", [DeadLetter("abc", "replayed", 1), DeadLetter("abc", "resolved", 1), DeadLetter("abc", "discarded", 0)]
 )
 @pytest.mark.parametrize(("check", "verb"), ACTIONS)
-def test_a_letter_that_is_not_open_is_left_alone_and_the_refusal_says_why(
+def test_actions_on_a_dead_letter_that_is_not_open_fail_with_a_reason(
     check: Callable[[DeadLetter], None], verb: str, letter: DeadLetter
 ) -> None:
     with pytest.raises(DeadLetterError) as refused:
@@ -27,5 +27,5 @@ def test_a_letter_that_is_not_open_is_left_alone_and_the_refusal_says_why(
     assert str(refused.value) == f"DEAD_LETTER: dead letter abc is {letter.state}. Only open dead letters can be {verb}"
 
 
-def test_a_refusal_is_not_worth_trying_again() -> None:
+def test_dead_letter_error_is_not_retryable() -> None:
     assert not DeadLetterError.retryable

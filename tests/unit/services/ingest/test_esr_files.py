@@ -15,7 +15,7 @@ HEADER = f"HDR~{NAME}~20260303 031500~999~20260302 000000~20260303 000000~01"
 IGNORED = min(PROFILE.ignored_types)
 
 
-def put(folder: Path, *lines: str, name: str = NAME) -> Path:
+def write_file(folder: Path, *lines: str, name: str = NAME) -> Path:
     path = folder / name
     text = "\r\n".join([HEADER.replace(NAME, name), *lines, f"TRL~{len(lines)}", ""])
     path.write_bytes(text.encode("iso-8859-1"))
@@ -23,7 +23,7 @@ def put(folder: Path, *lines: str, name: str = NAME) -> Path:
 
 
 def person(**values: str) -> str:
-    said = {
+    columns = {
         "person_id": "9000001",
         "effective_start": "20240401",
         "last_name": "Sampleton",
@@ -31,36 +31,36 @@ def person(**values: str) -> str:
         "system_person_type": "EMP",
         "user_person_type": "Employee",
     } | values
-    return "~".join(["PRA", *(said.get(column.name, "") for column in PROFILE.records["PRA"].columns[1:])])
+    return "~".join(["PRA", *(columns.get(column.name, "") for column in PROFILE.records["PRA"].columns[1:])])
 
 
 def read(path: Path, start: FileOffset | None = None) -> list[SourceLine]:
     return list(SOURCE.read_records(path, path.name, start or FileOffset()))
 
 
-def test_a_sound_file_tells_its_counter_number_window_and_records(tmp_path: Path) -> None:
-    found = SOURCE.check(put(tmp_path, person(), "ASD~8100001"), NAME, "999")
-    assert found.faults == ()
-    assert (found.stream, found.kind, found.mode) == ("feed", "CSC", "changes")
-    assert (found.number, found.seq, found.records) == (2026030300000002, 2, 2)
-    assert str(found.previous_run) == "2026-03-02 00:00:00"
-    assert str(found.current_run) == "2026-03-03 00:00:00"
+def test_valid_file_reports_its_stream_number_window_and_record_count(tmp_path: Path) -> None:
+    result = SOURCE.check(write_file(tmp_path, person(), "ASD~8100001"), NAME, "999")
+    assert result.faults == ()
+    assert (result.stream, result.kind, result.mode) == ("feed", "CSC", "changes")
+    assert (result.number, result.seq, result.records) == (2026030300000002, 2, 2)
+    assert str(result.previous_run) == "2026-03-02 00:00:00"
+    assert str(result.current_run) == "2026-03-03 00:00:00"
     assert SOURCE.exchange == RECORDS
 
 
-def test_a_file_of_another_trust_has_a_fault(tmp_path: Path) -> None:
-    assert [fault.code for fault in SOURCE.check(put(tmp_path, person()), NAME, "998").faults] == ["F004"]
+def test_file_of_another_trust_is_f004(tmp_path: Path) -> None:
+    assert [fault.code for fault in SOURCE.check(write_file(tmp_path, person()), NAME, "998").faults] == ["F004"]
 
 
-def test_a_file_with_a_name_of_no_profile_has_a_fault_and_no_counter(tmp_path: Path) -> None:
-    found = SOURCE.check(put(tmp_path, person(), name="notes.txt"), "notes.txt", "999")
-    assert [fault.code for fault in found.faults] == ["F001"]
-    assert (found.stream, found.number, found.records) == ("", 0, 0)
+def test_unrecognised_file_name_is_f001_and_has_no_stream(tmp_path: Path) -> None:
+    result = SOURCE.check(write_file(tmp_path, person(), name="notes.txt"), "notes.txt", "999")
+    assert [fault.code for fault in result.faults] == ["F001"]
+    assert (result.stream, result.number, result.records) == ("", 0, 0)
 
 
-def test_a_file_that_travels_the_other_way_has_a_fault(tmp_path: Path) -> None:
+def test_outbound_file_type_is_f011(tmp_path: Path) -> None:
     name = NAME.replace("CSC", "CMP")
-    assert "F011" in [fault.code for fault in SOURCE.check(put(tmp_path, name=name), name, "999").faults]
+    assert "F011" in [fault.code for fault in SOURCE.check(write_file(tmp_path, name=name), name, "999").faults]
 
 
 def test_a_name_that_is_not_of_the_profile_is_left_as_it_is() -> None:
@@ -69,7 +69,7 @@ def test_a_name_that_is_not_of_the_profile_is_left_as_it_is() -> None:
 
 
 def test_records_carry_routing_line_and_filled_columns(tmp_path: Path) -> None:
-    first, second = read(put(tmp_path, person(), "ASD~8100001"))
+    first, second = read(write_file(tmp_path, person(), "ASD~8100001"))
     assert (first.type, first.line, first.faults) == ("person.upsert", 2, ())
     assert first.fields["effective_start"] == "2024-04-01"
     assert "" not in first.fields.values()
@@ -77,49 +77,53 @@ def test_records_carry_routing_line_and_filled_columns(tmp_path: Path) -> None:
 
 
 def test_columns_that_are_not_needed_never_leave_the_parser(tmp_path: Path) -> None:
-    unkept = [column.name for column in PROFILE.records["PRA"].columns[1:] if not column.kept]
-    line = read(put(tmp_path, person(**dict.fromkeys(unkept, "QQ123456C"))))[0]
-    assert unkept
+    dropped = [column.name for column in PROFILE.records["PRA"].columns[1:] if not column.kept]
+    line = read(write_file(tmp_path, person(**dict.fromkeys(dropped, "QQ123456C"))))[0]
+    assert dropped
     assert "QQ123456C" not in str(line)
 
 
-def test_a_faulty_record_has_its_faults_and_the_others_none(tmp_path: Path) -> None:
-    lines = read(put(tmp_path, person(), person(last_name=""), person()))
-    assert [[(one.code, one.column) for one in line.faults] for line in lines] == [[], [("R101", "last_name")], []]
+def test_only_the_invalid_record_has_errors(tmp_path: Path) -> None:
+    lines = read(write_file(tmp_path, person(), person(last_name=""), person()))
+    assert [[(error.code, error.column) for error in line.faults] for line in lines] == [
+        [],
+        [("R101", "last_name")],
+        [],
+    ]
 
 
-def test_a_warning_is_no_fault(tmp_path: Path) -> None:
-    line = read(put(tmp_path, person(system_person_type="NEW_TYPE")))[0]
+def test_warning_is_not_an_error(tmp_path: Path) -> None:
+    line = read(write_file(tmp_path, person(system_person_type="NEW_TYPE")))[0]
     assert (line.faults, line.ignored) == ((), None)
 
 
-def test_what_the_profile_ignores_is_told_apart_from_what_it_does_not_know(tmp_path: Path) -> None:
-    listed, unknown = read(put(tmp_path, f"{IGNORED}~1", "ZZA~1"))
+def test_ignored_and_unknown_record_types_are_distinguished(tmp_path: Path) -> None:
+    listed, unknown = read(write_file(tmp_path, f"{IGNORED}~1", "ZZA~1"))
     assert (listed.ignored, listed.warned) == (Fate.IGNORED_LIST_OF_VALUES, False)
     assert (unknown.ignored, unknown.warned, unknown.faults) == (Fate.IGNORED_UNKNOWN_TYPE, True, ())
 
 
-def test_reading_goes_on_from_where_it_stopped(tmp_path: Path) -> None:
-    path = put(tmp_path, person(), person(), "ASD~8100001", person())
+def test_reading_resumes_from_an_offset(tmp_path: Path) -> None:
+    path = write_file(tmp_path, person(), person(), "ASD~8100001", person())
     lines = read(path)
     for number, line in enumerate(lines, start=1):
         assert read(path, line.after) == lines[number:]
 
 
-def test_reading_goes_on_behind_a_record_with_a_line_break_in_a_value(tmp_path: Path) -> None:
-    path = put(tmp_path, person(last_name="Sample\nton"), "ASD~8100001")
+def test_reading_resumes_after_a_value_with_a_line_break(tmp_path: Path) -> None:
+    path = write_file(tmp_path, person(last_name="Sample\nton"), "ASD~8100001")
     assert SOURCE.check(path, NAME, "999").records == 2
-    broken, sound = lines = read(path)
-    assert [(one.code, one.column) for one in broken.faults] == [("R106", "last_name")]
-    assert (broken.line, sound.line) == (2, 4)
+    broken, valid = lines = read(path)
+    assert [(error.code, error.column) for error in broken.faults] == [("R106", "last_name")]
+    assert (broken.line, valid.line) == (2, 4)
     for number, line in enumerate(lines, start=1):
         assert read(path, line.after) == lines[number:]
 
 
-def test_a_record_that_nothing_uses_is_passed_over_with_a_reason_of_its_own(tmp_path: Path) -> None:
+def test_unused_record_type_is_ignored_with_its_own_outcome(tmp_path: Path) -> None:
     name = "GO_999_GDW_GOC_20260303_00000002.DAT"
     source = EsrFileSource(load_profile("esr-go-gdw"))
-    path = put(tmp_path, "ABD~1", "ABD~", "LOV~x", "PRD~1", name=name)
+    path = write_file(tmp_path, "ABD~1", "ABD~", "LOV~x", "PRD~1", name=name)
     assert source.check(path, name, "999").faults == ()
     assert [(line.ignored, line.type) for line in source.read_records(path, name, FileOffset())] == [
         (Fate.IGNORED_NOT_USED, ""),
@@ -132,17 +136,17 @@ def test_a_record_that_nothing_uses_is_passed_over_with_a_reason_of_its_own(tmp_
 def test_a_full_file_named_like_a_request_is_a_full_file_of_the_feed(tmp_path: Path) -> None:
     name = "GO_999_GDW_GDR_20260303_00001632.DAT"
     source = EsrFileSource(load_profile("esr-go-gdw"))
-    found = source.check(put(tmp_path, "ORA~500001~Example~~20200401~~~~~~~~~~~", name=name), name, "999")
-    assert found.faults == ()
-    assert (found.stream, found.kind, found.mode) == ("feed", "GOF", "full")
-    assert (found.number, found.seq, found.records) == (2026030300001632, 1632, 1)
+    result = source.check(write_file(tmp_path, "ORA~500001~Example~~20200401~~~~~~~~~~~", name=name), name, "999")
+    assert result.faults == ()
+    assert (result.stream, result.kind, result.mode) == ("feed", "GOF", "full")
+    assert (result.number, result.seq, result.records) == (2026030300001632, 1632, 1)
     assert source.canonical_name(name.lower()) == name
 
 
-def test_a_request_among_the_files_from_esr_has_a_fault(tmp_path: Path) -> None:
+def test_request_file_in_the_inbox_is_f011(tmp_path: Path) -> None:
     name = "GO_999_GDW_GDR_20260303_00000001.DAT"
     path = tmp_path / name
     path.write_text(f"HDR~{name}~20260303 000000\r\n")
-    found = EsrFileSource(load_profile("esr-go-gdw")).check(path, name, "999")
-    assert [fault.code for fault in found.faults] == ["F011"]
-    assert (found.stream, found.mode) == ("fixed_1", "request")
+    result = EsrFileSource(load_profile("esr-go-gdw")).check(path, name, "999")
+    assert [fault.code for fault in result.faults] == ["F011"]
+    assert (result.stream, result.mode) == ("fixed_1", "request")

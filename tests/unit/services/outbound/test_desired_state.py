@@ -35,37 +35,37 @@ def policy(**settings: Any) -> AccountPolicy:
 
 
 @pytest.mark.parametrize("state", ["applicant", "employee", "non_staff"])
-def test_the_account_of_somebody_who_is_here_stays_open(state: PersonState) -> None:
+def test_current_person_has_no_suspension_date(state: PersonState) -> None:
     assert suspension_date(person(state), AccountPolicy()) is None
 
 
 @pytest.mark.parametrize("state", ["unknown", "out_of_scope"])
-def test_the_account_of_somebody_who_never_came_closes_at_once(state: PersonState) -> None:
+def test_unknown_or_out_of_scope_person_is_suspended_immediately(state: PersonState) -> None:
     assert suspension_date(person(state), policy(suspend_after_days=30)) == IMMEDIATELY
 
 
-def test_a_leavers_account_closes_after_the_last_day_and_the_days_of_grace() -> None:
+def test_leaver_is_suspended_after_the_last_day_and_grace_period() -> None:
     leaver = person("leaver", termination_date="2026-03-31")
     assert suspension_date(leaver, AccountPolicy()) == date(2026, 4, 1)
     assert suspension_date(leaver, policy(suspend_after_days=30)) == date(2026, 5, 1)
     assert suspension_date(leaver, policy(suspend_on_termination=False)) is None
 
 
-def test_a_leaver_without_a_last_day_closes_at_once() -> None:
+def test_leaver_without_a_last_day_is_suspended_immediately() -> None:
     assert suspension_date(person("leaver"), policy(suspend_after_days=30)) == IMMEDIATELY
 
 
-def test_a_record_for_which_another_stands_has_no_open_account() -> None:
+def test_account_of_a_duplicate_record_is_suspended() -> None:
     assert desired_account("999", person(same_as="9000002"), AccountPolicy(), DAY).suspended
 
 
 @given(st.dates(date(2020, 1, 1), date(2030, 1, 1)), st.integers(0, 400), st.dates(date(2020, 1, 1), date(2032, 1, 1)))
-def test_an_account_is_closed_from_the_day_it_closes_on(last: date, grace: int, day: date) -> None:
+def test_account_is_suspended_from_its_suspension_date(last: date, grace: int, day: date) -> None:
     leaver = person("leaver", termination_date=last.isoformat())
     settings = policy(suspend_after_days=grace)
-    closes = suspension_date(leaver, settings)
-    assert closes is not None
-    assert desired_account("999", leaver, settings, day).suspended == (day >= closes)
+    suspended_from = suspension_date(leaver, settings)
+    assert suspended_from is not None
+    assert desired_account("999", leaver, settings, day).suspended == (day >= suspended_from)
 
 
 def test_a_menu_value_the_lms_does_not_know_is_not_sent() -> None:
@@ -76,7 +76,7 @@ def test_a_menu_value_the_lms_does_not_know_is_not_sent() -> None:
     assert desired_account("999", person(grade="Band 9"), settings, DAY).fields == ()
 
 
-def test_a_manager_is_told_by_the_key_of_their_account() -> None:
+def test_manager_is_sent_as_their_account_key() -> None:
     settings = policy(fields=[{"from": "manager", "to": "boss"}])
     assert desired_account("999", person(manager_person_id="9000002"), settings, DAY).fields == (
         ProfileField("boss", "999-9000002"),
@@ -89,7 +89,7 @@ def test_fields_for_staff_are_not_sent_for_applicants() -> None:
     assert len(desired_account("999", person(), settings, DAY).fields) == 1
 
 
-def test_the_directory_names_staff_and_nobody_else() -> None:
+def test_only_staff_get_their_username_from_the_directory() -> None:
     settings = policy(username="directory", directory={"url": "ldaps://d.example", "base": "dc=d"})
     staff = person(employee_number="29000001")
     assert needs_directory_lookup(staff, settings)
@@ -128,26 +128,26 @@ def job(**details: Any) -> Job:
 
 
 def test_a_job_is_named_by_its_title_and_keyed_by_trust_and_assignment() -> None:
-    (wanted,) = jobs_for("999", person(jobs=(job(manager_person_id="7", manager_assignment_id="42"),)), JOBS).values()
-    assert wanted == JobAssignment(
+    (desired,) = jobs_for("999", person(jobs=(job(manager_person_id="7", manager_assignment_id="42"),)), JOBS).values()
+    assert desired == JobAssignment(
         "999-41", "999-9000001", "Staff Nurse", "2020-01-06", "", "999-O1", "999-P1", "999-7", "999-42"
     )
 
 
 def test_nobody_manages_themself() -> None:
-    (wanted,) = jobs_for("999", person(jobs=(job(manager_person_id="9000001"),)), JOBS).values()
-    assert (wanted.manager, wanted.manager_job) == ("", "")
+    (desired,) = jobs_for("999", person(jobs=(job(manager_person_id="9000001"),)), JOBS).values()
+    assert (desired.manager, desired.manager_job) == ("", "")
 
 
-def test_a_trust_that_does_not_want_jobs_wants_none() -> None:
+def test_no_jobs_when_the_policy_disables_them() -> None:
     assert jobs_for("999", person(jobs=(job(),)), AccountPolicy()) == {}
 
 
 def test_a_job_that_ends_never_ends_before_it_began() -> None:
-    seen = {"999-41": JobAssignment("999-41", "999-9000001", "Nurse", start="2026-05-01")}
-    assert ended_jobs(seen, person("leaver", termination_date="2026-03-01")) == seen
-    (ended,) = ended_jobs(seen, person("leaver", termination_date="2026-06-01")).values()
-    assert ended == replace(seen["999-41"], end="2026-06-01")
+    current = {"999-41": JobAssignment("999-41", "999-9000001", "Nurse", start="2026-05-01")}
+    assert ended_jobs(current, person("leaver", termination_date="2026-03-01")) == current
+    (ended,) = ended_jobs(current, person("leaver", termination_date="2026-06-01")).values()
+    assert ended == replace(current["999-41"], end="2026-06-01")
 
 
 @pytest.mark.parametrize(("name", "told"), [("1|Porter|Estates|Porter", "Porter"), ("Porter", "Porter"), ("", "")])
@@ -155,12 +155,12 @@ def test_the_title_is_the_second_part_of_a_position_name(name: str, told: str) -
     assert position_title(name) == told
 
 
-def test_what_is_no_more_in_esr_is_left_as_it_is_in_the_lms() -> None:
-    said = HierarchyChanged(
+def test_inactive_hierarchy_item_is_left_unchanged_in_the_lms() -> None:
+    event = HierarchyChanged(
         vpd="999", cause=Cause("feed", "f", 1), kind="organisation", key="O1", revision=2, name="Ward", parent="O0"
     )
-    assert desired_hierarchy_item("999", said) == HierarchyItem("organisation", "999-O1", "Ward", "999-O0")
-    gone = HierarchyChanged(
+    assert desired_hierarchy_item("999", event) == HierarchyItem("organisation", "999-O1", "Ward", "999-O0")
+    inactive = HierarchyChanged(
         vpd="999", cause=Cause("feed", "f", 1), kind="organisation", key="O1", revision=3, active=False
     )
-    assert desired_hierarchy_item("999", gone) is None
+    assert desired_hierarchy_item("999", inactive) is None

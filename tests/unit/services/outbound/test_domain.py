@@ -37,8 +37,8 @@ def person(state: PersonState = "employee", *, number: str = "2990 0012A", email
     )
 
 
-def wanted(said: Person, policy: AccountPolicy = POLICY) -> Account:
-    return desired_account("999", said, policy, DAY)
+def account_for(subject: Person, policy: AccountPolicy = POLICY) -> Account:
+    return desired_account("999", subject, policy, DAY)
 
 
 def test_an_account_is_keyed_by_trust_and_person() -> None:
@@ -47,7 +47,7 @@ def test_an_account_is_keyed_by_trust_and_person() -> None:
 
 
 def test_an_employee_has_a_permanent_account_with_their_own_names() -> None:
-    assert wanted(person()) == Account(
+    assert account_for(person()) == Account(
         idnumber="999-9000001",
         username="29900012a",
         first_name="Zoë",
@@ -58,12 +58,12 @@ def test_an_employee_has_a_permanent_account_with_their_own_names() -> None:
 
 
 def test_an_applicant_has_a_temporary_account_under_the_person_id() -> None:
-    account = wanted(person("applicant"))
+    account = account_for(person("applicant"))
     assert (account.account_type, account.username, account.suspended) == ("TEMP", "999-9000001", False)
 
 
 def test_hiring_keeps_the_key_of_the_account() -> None:
-    assert wanted(person("applicant")).idnumber == wanted(person()).idnumber
+    assert account_for(person("applicant")).idnumber == account_for(person()).idnumber
 
 
 @pytest.mark.parametrize(
@@ -72,17 +72,17 @@ def test_hiring_keeps_the_key_of_the_account() -> None:
 )
 def test_the_trust_decides_what_the_user_name_is_taken_from(source: str, username: str) -> None:
     policy = AccountPolicy.model_validate({"username": source})
-    assert wanted(person(), policy).username == username
+    assert account_for(person(), policy).username == username
 
 
 @pytest.mark.parametrize("source", ["employee_number", "email"])
 def test_a_user_name_falls_back_to_the_person_id(source: str) -> None:
     policy = AccountPolicy.model_validate({"username": source})
-    assert wanted(person(number="", email=""), policy).username == "999-9000001"
+    assert account_for(person(number="", email=""), policy).username == "999-9000001"
 
 
-def test_someone_without_an_address_gets_one_that_can_never_be_delivered_to() -> None:
-    assert wanted(person(email="")).email == "999-9000001@no-mail.invalid"
+def test_person_without_email_gets_an_undeliverable_address() -> None:
+    assert account_for(person(email="")).email == "999-9000001@no-mail.invalid"
 
 
 @pytest.mark.parametrize(
@@ -90,16 +90,16 @@ def test_someone_without_an_address_gets_one_that_can_never_be_delivered_to() ->
     [("applicant", False), ("employee", False), ("leaver", True), ("unknown", True), ("out_of_scope", True)],
 )
 def test_accounts_of_those_who_are_gone_are_suspended(state: PersonState, suspended: bool) -> None:
-    assert wanted(person(state)).suspended is suspended
+    assert account_for(person(state)).suspended is suspended
 
 
 def test_a_trust_may_keep_leavers_accounts_open_but_not_those_of_people_out_of_scope() -> None:
     keep = AccountPolicy(suspend_on_termination=False)
-    assert not wanted(person("leaver"), keep).suspended
-    assert wanted(person("out_of_scope"), keep).suspended
+    assert not account_for(person("leaver"), keep).suspended
+    assert account_for(person("out_of_scope"), keep).suspended
 
 
-def test_an_account_that_is_missing_is_made() -> None:
+def test_missing_account_is_created() -> None:
     assert next_step(ACCOUNT, None) == AccountStep("ensure_account", ACCOUNT)
 
 
@@ -107,11 +107,11 @@ def test_an_account_is_never_made_only_to_be_suspended() -> None:
     assert next_step(replace(ACCOUNT, suspended=True), None) is None
 
 
-def test_an_account_as_it_should_be_needs_nothing() -> None:
+def test_up_to_date_account_needs_no_step() -> None:
     assert next_step(ACCOUNT, ACCOUNT) is None
 
 
-def test_changed_details_are_brought_over() -> None:
+def test_changed_details_update_the_account() -> None:
     assert next_step(ACCOUNT, replace(ACCOUNT, email="old@trust.example")) == AccountStep("update_account", ACCOUNT)
 
 
@@ -123,9 +123,9 @@ def test_suspending_changes_nothing_else_of_the_account() -> None:
 
 
 def test_a_rehired_persons_account_is_reactivated_and_then_brought_up_to_date() -> None:
-    seen = replace(ACCOUNT, email="old@trust.example", suspended=True)
-    first = next_step(ACCOUNT, seen)
-    assert first == AccountStep("reactivate", replace(seen, suspended=False))
+    current = replace(ACCOUNT, email="old@trust.example", suspended=True)
+    first = next_step(ACCOUNT, current)
+    assert first == AccountStep("reactivate", replace(current, suspended=False))
     assert not first.is_final
     second = next_step(ACCOUNT, first.account)
     assert second == AccountStep("update_account", ACCOUNT)
@@ -145,7 +145,7 @@ accounts = st.builds(
 
 
 @given(accounts, st.none() | accounts)
-def test_a_few_steps_bring_any_account_to_what_is_wanted(wanted: Account, seen: Account | None) -> None:
+def test_any_account_reaches_the_desired_state_in_two_steps(wanted: Account, seen: Account | None) -> None:
     steps: list[AccountStep] = []
     while (step := next_step(wanted, seen)) is not None:
         assert step.account != seen

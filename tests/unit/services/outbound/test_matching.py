@@ -17,12 +17,18 @@ FERN = AccountSearchCriteria(
 )  # fmt: skip
 
 
-def account(lms_id: str = "17", **told: str) -> Candidate:
+def account(lms_id: str = "17", **overrides: str) -> Candidate:
     """Return an existing LMS account with Fern's details, unless overridden."""
-    said = {"idnumber": "", "first": "Fern", "last": "O'Placeholder", "nino": "QQ123456A", "dob": "1990-02-01"} | told
+    values = {
+        "idnumber": "",
+        "first": "Fern",
+        "last": "O'Placeholder",
+        "nino": "QQ123456A",
+        "dob": "1990-02-01",
+    } | overrides
     return Candidate(
-        lms_id, said["idnumber"], said.get("username", f"user{lms_id}"), said["first"], said["last"],
-        said.get("email", ""), fields={"nino": said["nino"], "dob": said["dob"]},
+        lms_id, values["idnumber"], values.get("username", f"user{lms_id}"), values["first"], values["last"],
+        values.get("email", ""), fields={"nino": values["nino"], "dob": values["dob"]},
     )  # fmt: skip
 
 
@@ -44,7 +50,7 @@ def test_ni_number_birth_date_and_last_name_that_agree_in_one_account_link_it() 
     "told",
     [{"nino": "qq 12 34 56 a"}, {"last": "o placeholder"}, {"last": "O\u2019PLACEHOLDER"}, {"first": "F."}],
 )
-def test_case_blanks_signs_and_first_names_make_no_difference(told: dict[str, str]) -> None:
+def test_case_spaces_punctuation_and_first_names_are_ignored(told: dict[str, str]) -> None:
     assert by_ni(account(**told)).verdict == "link"
 
 
@@ -64,7 +70,7 @@ def test_accents_make_no_difference() -> None:
         ({"nino": "", "last": "Mockford"}, "ni-number-missing"),
     ],
 )
-def test_what_agrees_in_part_is_put_to_an_operator(told: dict[str, str], reason: str) -> None:
+def test_partial_match_is_referred_to_an_operator(told: dict[str, str], reason: str) -> None:
     assert by_ni(account(**told)) == Match("ask", reason, among=("17",))  # type: ignore[arg-type]
 
 
@@ -79,7 +85,7 @@ def test_what_agrees_in_part_is_put_to_an_operator(told: dict[str, str], reason:
     ],
     ids=["a twin", "the same birthday", "a namesake", "the same family name", "another namesake"],
 )
-def test_somebody_else_is_not_taken_for_the_person(told: dict[str, str]) -> None:
+def test_account_of_a_different_person_is_not_a_candidate(told: dict[str, str]) -> None:
     assert by_ni(account(**told)) == Match("new", "no-candidate")
 
 
@@ -89,8 +95,8 @@ def test_two_accounts_that_agree_are_put_to_an_operator() -> None:
 
 def test_one_account_that_agrees_and_one_that_may_are_put_to_an_operator() -> None:
     stranger = account("19", first="Rowan", last="Mockford", nino="QQ999999A", dob="1980-01-01")
-    asked = by_ni(account("17"), stranger, account("18", nino=""))
-    assert asked == Match("ask", "several-candidates", among=("17", "18"))
+    match = by_ni(account("17"), stranger, account("18", nino=""))
+    assert match == Match("ask", "several-candidates", among=("17", "18"))
 
 
 @pytest.mark.parametrize("key", ["999-9000002", "998-9000001", "1234-5"])
@@ -110,7 +116,7 @@ def test_without_a_rule_nobody_is_linked() -> None:
         ("employee_number", {"idnumber": "29000001"}),
     ],
 )
-def test_another_key_links_with_the_last_name_and_asks_without(by: str, told: dict[str, str]) -> None:
+def test_other_keys_link_if_the_last_name_agrees_and_ask_otherwise(by: str, told: dict[str, str]) -> None:
     settings = LinkSettings.model_validate({"by": by})
     assert match_account(FERN, "Fern", [account(**told)], settings) == Match("link", "all-agree", "17")
     assert match_account(FERN, "Fern", [account(**told, last="Mockford")], settings).reason == "name-differs"
@@ -118,14 +124,14 @@ def test_another_key_links_with_the_last_name_and_asks_without(by: str, told: di
     assert match_account(FERN, "Fern", [account(idnumber="29000009")], settings) == Match("new", "no-candidate")
 
 
-def test_an_employee_number_may_stand_in_a_profile_field() -> None:
+def test_employee_number_can_be_in_a_profile_field() -> None:
     settings = LinkSettings(by="employee_number", employee_number_field="esr")
-    held = Candidate("17", "", "x", "Fern", "OPlaceholder", fields={"esr": "29000001"})
-    assert match_account(FERN, "Fern", [held], settings).lms_id == "17"
+    candidate = Candidate("17", "", "x", "Fern", "OPlaceholder", fields={"esr": "29000001"})
+    assert match_account(FERN, "Fern", [candidate], settings).lms_id == "17"
 
 
 @pytest.mark.parametrize("by", ["email", "directory", "employee_number"])
-def test_nothing_known_agrees_with_nothing_known(by: str) -> None:
+def test_blank_values_do_not_match_each_other(by: str) -> None:
     settings = LinkSettings.model_validate({"by": by})
     blank = AccountSearchCriteria("999-9000001", last_name="Placeholder")
     assert match_account(blank, "Fern", [Candidate("17", "", "", "Fern", "Placeholder")], settings).verdict == "new"
@@ -133,9 +139,9 @@ def test_nothing_known_agrees_with_nothing_known(by: str) -> None:
 
 @given(st.lists(st.sampled_from(["QQ123456A", "QQ123465A", ""]), max_size=4), st.data())
 def test_the_order_of_the_candidates_makes_no_difference(numbers: list[str], data: st.DataObject) -> None:
-    several = [account(str(n), nino=number) for n, number in enumerate(numbers)]
-    shuffled = data.draw(st.permutations(several))
-    ours, theirs = by_ni(*several), by_ni(*shuffled)
+    candidates = [account(str(n), nino=number) for n, number in enumerate(numbers)]
+    shuffled = data.draw(st.permutations(candidates))
+    ours, theirs = by_ni(*candidates), by_ni(*shuffled)
     assert (ours.verdict, ours.lms_id) == (theirs.verdict, theirs.lms_id)
 
 
@@ -145,69 +151,69 @@ FIRST = ("Fern", "Rowan", "Orla", "Zoe", "Tom", "Sian", "Ivo", "Nia")
 LAST = ("Placeholder", "Mockford", "Sampleton", "Specimen", "Loosestrife", "Example")
 
 
-def human(dice: Random) -> dict[str, str]:
+def random_person(rng: Random) -> dict[str, str]:
     return {
-        "first": dice.choice(FIRST),
-        "last": dice.choice(LAST),
-        "dob": f"19{dice.randrange(60, 64)}-{dice.randrange(1, 13):02}-{dice.randrange(1, 29):02}",
-        "nino": f"QQ{dice.randrange(10**6):06}{dice.choice('ABCD')}",
+        "first": rng.choice(FIRST),
+        "last": rng.choice(LAST),
+        "dob": f"19{rng.randrange(60, 64)}-{rng.randrange(1, 13):02}-{rng.randrange(1, 29):02}",
+        "nino": f"QQ{rng.randrange(10**6):06}{rng.choice('ABCD')}",
     }
 
 
-def twin(dice: Random, of: dict[str, str]) -> dict[str, str]:
-    other = dice.choice([name for name in FIRST if name != of["first"]])
-    return of | {"first": other, "nino": human(dice)["nino"]}
+def twin(rng: Random, sibling: dict[str, str]) -> dict[str, str]:
+    other = rng.choice([name for name in FIRST if name != sibling["first"]])
+    return sibling | {"first": other, "nino": random_person(rng)["nino"]}
 
 
-def misspelt(dice: Random, told: dict[str, str]) -> dict[str, str]:
+def mistype(rng: Random, details: dict[str, str]) -> dict[str, str]:
     """Return the details as someone might type them: with a typo, a former name or a missing value."""
-    kind = dice.choice(["nothing", "nothing", "digit", "swap", "name", "married", "no-ni", "no-dob", "day"])
-    nino, last, dob = told["nino"], told["last"], told["dob"]
-    place = dice.randrange(2, 7)
+    kind = rng.choice(["nothing", "nothing", "digit", "swap", "name", "married", "no-ni", "no-dob", "day"])
+    nino, last, dob = details["nino"], details["last"], details["dob"]
+    position = rng.randrange(2, 7)
     changes = {
         "nothing": {},
-        "digit": {"nino": nino[:place] + str(dice.randrange(10)) + nino[place + 1 :]},
-        "swap": {"nino": nino[:place] + nino[place + 1] + nino[place] + nino[place + 2 :]},
+        "digit": {"nino": nino[:position] + str(rng.randrange(10)) + nino[position + 1 :]},
+        "swap": {"nino": nino[:position] + nino[position + 1] + nino[position] + nino[position + 2 :]},
         "name": {"last": last[:1] + last[2:]},
-        "married": {"last": dice.choice(LAST)},
+        "married": {"last": rng.choice(LAST)},
         "no-ni": {"nino": ""},
         "no-dob": {"dob": ""},
-        "day": {"dob": dob[:8] + f"{dice.randrange(1, 29):02}"},
+        "day": {"dob": dob[:8] + f"{rng.randrange(1, 29):02}"},
     }
-    return told | changes[kind]
+    return details | changes[kind]
 
 
 @pytest.mark.system
 def test_of_100_000_pairs_with_twins_errors_and_changed_names_none_is_linked_wrongly() -> None:
-    dice = Random(2026)
+    rng = Random(2026)
     linked = 0
     for number in range(100_000):
-        person = human(dice)
-        owners = [person, twin(dice, person), human(dice), human(dice)]
-        present = [owner for owner in owners if dice.random() < 0.7]
-        held = {str(n): owner for n, owner in enumerate(present)}
-        typed = {lms_id: misspelt(dice, owner) for lms_id, owner in held.items()}
-        candidates = [account(lms_id, **told) for lms_id, told in typed.items()]
-        sought = AccountSearchCriteria(
+        person = random_person(rng)
+        owners = [person, twin(rng, person), random_person(rng), random_person(rng)]
+        present = [owner for owner in owners if rng.random() < 0.7]
+        owner_by_id = {str(n): owner for n, owner in enumerate(present)}
+        typed = {lms_id: mistype(rng, owner) for lms_id, owner in owner_by_id.items()}
+        candidates = [account(lms_id, **details) for lms_id, details in typed.items()]
+        criteria = AccountSearchCriteria(
             f"999-{number}", last_name=person["last"], ni_number=person["nino"], birth_date=person["dob"]
         )
-        match = match_account(sought, person["first"], candidates, BY_NI)
+        match = match_account(criteria, person["first"], candidates, BY_NI)
         if match.verdict == "link":
             linked += 1
-            assert held[match.lms_id] is person
-        if any(typed[lms_id] == person for lms_id, owner in held.items() if owner is person):
+            assert owner_by_id[match.lms_id] is person
+        if any(typed[lms_id] == person for lms_id, owner in owner_by_id.items() if owner is person):
             assert match.verdict != "new"
     assert linked > 15_000
 
 
 def test_where_nobody_mistyped_anything_no_operator_is_asked() -> None:
-    dice = Random(7)
+    rng = Random(7)
     for number in range(10_000):
-        person = human(dice)
-        owners = [owner for owner in (person, twin(dice, person), human(dice)) if dice.random() < 0.7]
+        person = random_person(rng)
+        owners = [owner for owner in (person, twin(rng, person), random_person(rng)) if rng.random() < 0.7]
         candidates = [account(str(n), **owner) for n, owner in enumerate(owners)]
-        sought = AccountSearchCriteria(
+        criteria = AccountSearchCriteria(
             f"999-{number}", last_name=person["last"], ni_number=person["nino"], birth_date=person["dob"]
         )
-        verdict = match_account(sought, person["first"], candidates, BY_NI).verdict
+        verdict = match_account(criteria, person["first"], candidates, BY_NI).verdict
         assert verdict == ("link" if any(owner is person for owner in owners) else "new")

@@ -25,7 +25,7 @@ LONG_AGO = date(2020, 1, 1)
 
 
 def person(
-    kind: str = "EMP", start: date = LONG_AGO, *, end: date | None = None, left: date | None = None, **said: str
+    kind: str = "EMP", start: date = LONG_AGO, *, end: date | None = None, left: date | None = None, **columns: str
 ) -> Fact:
     data = {
         "person_id": PERSON,
@@ -33,7 +33,7 @@ def person(
         "system_person_type": kind,
         "last_name": "O'Placeholder",
         "first_name": "Zoë",
-    } | said
+    } | columns
     if end:
         data["effective_end"] = end.isoformat()
     if left:
@@ -50,7 +50,7 @@ def assignment(
     end: date | None = None,
     number: str = "8100001",
     line: int = 2,
-    **said: str,
+    **columns: str,
 ) -> Fact:
     data = {
         "person_id": PERSON,
@@ -60,7 +60,7 @@ def assignment(
         "user_assignment_status": status,
         "system_assignment_status": system,
         "assignment_number": f"N{number}",
-    } | said
+    } | columns
     if end:
         data["effective_end"] = end.isoformat()
     return Fact("999", "assignment", number, data["effective_start"], PERSON, Version("A.DAT", 1, line), data)
@@ -70,12 +70,12 @@ def application(status: str = "Offered Post Conditional", start: date = LONG_AGO
     return assignment("A", status, start, system="OFFER", end=end, number="8200001")
 
 
-def on(day: date, *facts: Fact) -> DerivedPerson:
+def derive_on(day: date, *facts: Fact) -> DerivedPerson:
     return derive_person(PERSON, facts, day)
 
 
 def state(*facts: Fact, day: date = TODAY) -> PersonState:
-    return on(day, *facts).person.state
+    return derive_on(day, *facts).person.state
 
 
 # Events for changes
@@ -86,7 +86,7 @@ def test_the_table_has_every_pair_of_different_states_and_no_other() -> None:
     assert set(transitions.TRANSITIONS) == {pair for pair in product(states, repeat=2) if pair[0] != pair[1]}
 
 
-TOLD = {
+EXPECTED_EVENTS = {
     ("unknown", "out_of_scope"): None,
     ("unknown", "applicant"): "ApplicantOffered",
     ("unknown", "employee"): "EmployeeHired",
@@ -123,9 +123,9 @@ TOLD = {
 @pytest.mark.parametrize(
     ("old", "new"), [pair for pair in product(get_args(PersonState), repeat=2) if len({*pair}) > 1]
 )
-def test_each_change_of_state_is_told_by_its_event(old: PersonState, new: PersonState) -> None:
-    told = event_for_change(Person(person_id=PERSON, state=old), Person(person_id=PERSON, state=new))
-    assert (told.__name__ if told else None) == TOLD[old, new]
+def test_each_state_change_has_its_event(old: PersonState, new: PersonState) -> None:
+    event = event_for_change(Person(person_id=PERSON, state=old), Person(person_id=PERSON, state=new))
+    assert (event.__name__ if event else None) == EXPECTED_EVENTS[old, new]
 
 
 @pytest.mark.parametrize("now", get_args(PersonState))
@@ -145,7 +145,7 @@ def test_someone_never_seen_before_is_like_someone_unknown(now: PersonState) -> 
         ("non_staff", events.NonStaffRegistered),
     ],
 )
-def test_changed_details_are_told_of_those_who_have_an_account(now: PersonState, event: object) -> None:
+def test_changed_details_are_published_for_people_with_an_account(now: PersonState, event: object) -> None:
     before = Person(person_id=PERSON, state=now, last_name="Placeholder", revision=3)
     assert event_for_change(before, with_revision(before, 0)) is None
     assert event_for_change(before, Person(person_id=PERSON, state=now, last_name="Other")) is event
@@ -175,7 +175,7 @@ def test_an_offer_counts_from_its_day_on_and_until_its_last() -> None:
 
 
 def test_a_deleted_application_withdraws_the_applicant() -> None:
-    before, after = on(TODAY, person("APL"), application()), on(TODAY, person("APL"))
+    before, after = derive_on(TODAY, person("APL"), application()), derive_on(TODAY, person("APL"))
     assert event_for_change(before.person, after.person) is events.ApplicantWithdrawn
 
 
@@ -206,35 +206,35 @@ def test_other_person_types_are_out_of_scope(kind: str) -> None:
 
 
 def test_a_person_who_begins_tomorrow_is_unknown_today_and_due_tomorrow() -> None:
-    derived = on(TODAY, person(start=TOMORROW))
+    derived = derive_on(TODAY, person(start=TOMORROW))
     assert (derived.person.state, derived.due) == ("unknown", TOMORROW)
     assert state(person(start=TOMORROW), day=TOMORROW) == "employee"
 
 
 def test_a_future_hire_is_an_applicant_until_the_second_slice_begins() -> None:
     facts = (person("APL", end=TODAY), application("Offer Accepted", end=TODAY), person("EMP", TOMORROW))
-    today, tomorrow = on(TODAY, *facts), on(TOMORROW, *facts)
+    today, tomorrow = derive_on(TODAY, *facts), derive_on(TOMORROW, *facts)
     assert (today.person.state, today.due) == ("applicant", TOMORROW)
     assert (tomorrow.person.state, tomorrow.due) == ("employee", None)
     assert event_for_change(today.person, tomorrow.person) is events.EmployeeHired
 
 
-def test_a_later_slice_speaks_from_its_day_on() -> None:
+def test_later_slice_applies_from_its_start_date() -> None:
     facts = (person(last_name="Old", end=YESTERDAY), person(start=TODAY, last_name="New"))
-    assert [on(day, *facts).person.last_name for day in (YESTERDAY, TODAY)] == ["Old", "New"]
+    assert [derive_on(day, *facts).person.last_name for day in (YESTERDAY, TODAY)] == ["Old", "New"]
 
 
-def test_of_open_slices_the_one_that_began_last_speaks() -> None:
-    assert on(TODAY, person(last_name="Old"), person(start=TODAY, last_name="New")).person.last_name == "New"
+def test_open_slice_with_the_latest_start_wins() -> None:
+    assert derive_on(TODAY, person(last_name="Old"), person(start=TODAY, last_name="New")).person.last_name == "New"
 
 
-def test_a_slice_in_force_stands_above_a_later_one_that_has_ended() -> None:
+def test_current_slice_overrides_a_later_one_that_has_ended() -> None:
     facts = (person(last_name="Open"), person(start=YESTERDAY, end=YESTERDAY, last_name="Ended"))
-    assert on(TODAY, *facts).person.last_name == "Open"
+    assert derive_on(TODAY, *facts).person.last_name == "Open"
 
 
 def test_a_person_whose_last_slice_ended_is_still_known_by_it() -> None:
-    derived = on(TODAY, person(end=YESTERDAY))
+    derived = derive_on(TODAY, person(end=YESTERDAY))
     assert (derived.person.state, derived.due) == ("employee", None)
 
 
@@ -243,7 +243,7 @@ def test_a_person_whose_last_slice_ended_is_still_known_by_it() -> None:
 
 def test_the_last_day_is_worked_and_the_day_after_makes_a_leaver() -> None:
     fact = person(left=TODAY)
-    today, tomorrow = on(TODAY, fact), on(TOMORROW, fact)
+    today, tomorrow = derive_on(TODAY, fact), derive_on(TOMORROW, fact)
     assert (today.person.state, today.due) == ("employee", TOMORROW)
     assert (tomorrow.person.state, tomorrow.due) == ("leaver", None)
     assert tomorrow.person.termination_date == TODAY.isoformat()
@@ -255,49 +255,55 @@ def test_the_person_type_alone_makes_a_leaver(kind: str) -> None:
 
 
 def test_a_new_slice_without_termination_date_is_a_rehire() -> None:
-    gone = person(end=YESTERDAY, left=TODAY - timedelta(days=9))
-    before, after = on(YESTERDAY, gone), on(TODAY, gone, person(start=TODAY))
+    leaver = person(end=YESTERDAY, left=TODAY - timedelta(days=9))
+    before, after = derive_on(YESTERDAY, leaver), derive_on(TODAY, leaver, person(start=TODAY))
     assert event_for_change(before.person, after.person) is events.EmployeeRehired
 
 
 @pytest.mark.parametrize("end", ["4712-12-31", "9999-12-31"])
-def test_an_end_of_time_is_no_day_on_which_anything_happens(end: str) -> None:
+def test_end_of_time_date_is_never_due(end: str) -> None:
     fact = person(effective_end=end, actual_termination_date=end)
-    assert (state(fact), on(TODAY, fact).due) == ("employee", None)
+    assert (state(fact), derive_on(TODAY, fact).due) == ("employee", None)
 
 
 # The main assignment
 
 
-def main(*assignments: Fact, kind: str = "EMP") -> str:
-    return on(TODAY, person(kind), *assignments).person.assignment_number
+def main_assignment_number(*assignments: Fact, kind: str = "EMP") -> str:
+    return derive_on(TODAY, person(kind), *assignments).person.assignment_number
 
 
 def test_the_one_flagged_primary_is_chosen_whatever_began_later() -> None:
     flagged = assignment(number="1", primary_assignment="Y")
-    assert main(flagged, assignment(start=TODAY, number="2")) == "N1"
-    assert main(assignment(number="1", primary_assignment="Yes"), assignment(start=TODAY, number="2")) == "N1"
+    assert main_assignment_number(flagged, assignment(start=TODAY, number="2")) == "N1"
+    assert (
+        main_assignment_number(assignment(number="1", primary_assignment="Yes"), assignment(start=TODAY, number="2"))
+        == "N1"
+    )
 
 
 def test_without_a_flag_the_latest_start_is_chosen() -> None:
-    assert main(assignment(start=TODAY, number="1"), assignment(number="2", primary_assignment="N")) == "N1"
+    assert (
+        main_assignment_number(assignment(start=TODAY, number="1"), assignment(number="2", primary_assignment="N"))
+        == "N1"
+    )
 
 
 def test_with_two_flags_the_latest_start_of_all_is_chosen() -> None:
     first = assignment(number="1", primary_assignment="Y")
     second = assignment(start=YESTERDAY, number="2", primary_assignment="Y")
-    assert main(first, second) == "N2"
-    assert main(first, second, assignment(start=TODAY, number="0")) == "N0"
+    assert main_assignment_number(first, second) == "N2"
+    assert main_assignment_number(first, second, assignment(start=TODAY, number="0")) == "N0"
 
 
-def test_of_two_that_began_on_one_day_always_the_same_is_chosen() -> None:
+def test_tie_between_start_dates_is_broken_deterministically() -> None:
     first, second = assignment(number="1"), assignment(number="2")
-    assert main(first, second) == main(second, first) == "N2"
+    assert main_assignment_number(first, second) == main_assignment_number(second, first) == "N2"
 
 
 def test_a_flag_on_an_ended_assignment_does_not_count() -> None:
     ended = assignment(number="1", primary_assignment="Y", end=YESTERDAY)
-    assert main(ended, assignment(number="2")) == "N2"
+    assert main_assignment_number(ended, assignment(number="2")) == "N2"
 
 
 @pytest.mark.parametrize(
@@ -310,68 +316,68 @@ def test_a_flag_on_an_ended_assignment_does_not_count() -> None:
         ("A status invented last week", "TERM_ASSIGN"),
     ],
 )
-def test_a_closed_assignment_stands_for_nobody(status: str, system: str) -> None:
-    assert main(assignment(status=status, system=system)) == ""
+def test_closed_assignment_is_never_the_main_one(status: str, system: str) -> None:
+    assert main_assignment_number(assignment(status=status, system=system)) == ""
 
 
 def test_an_unknown_user_status_is_read_by_its_system_status() -> None:
-    assert main(assignment(status="A status invented last week")) == "N8100001"
+    assert main_assignment_number(assignment(status="A status invented last week")) == "N8100001"
 
 
 def test_an_applicants_assignment_is_the_application_and_an_employees_is_not() -> None:
-    assert main(application(), assignment(), kind="APL") == "N8200001"
-    assert main(application(start=TODAY), assignment(), kind="EMP_APL") == "N8100001"
+    assert main_assignment_number(application(), assignment(), kind="APL") == "N8200001"
+    assert main_assignment_number(application(start=TODAY), assignment(), kind="EMP_APL") == "N8100001"
 
 
 def test_post_and_organisation_come_from_the_main_assignment() -> None:
-    told = on(TODAY, person(), assignment(position_name="Nurse", organisation_id="77")).person
-    assert (told.position_name, told.organisation_id) == ("Nurse", "77")
+    derived = derive_on(TODAY, person(), assignment(position_name="Nurse", organisation_id="77")).person
+    assert (derived.position_name, derived.organisation_id) == ("Nurse", "77")
 
 
 @pytest.mark.parametrize("status", ["Maternity", "Career Break", "Suspend No Pay", "OUT ON EXTERNAL SECONDMENT - PAID"])
 def test_someone_away_is_still_an_employee_and_paused(status: str) -> None:
-    told = on(TODAY, person(), assignment(status=status)).person
-    assert (told.state, told.paused) == ("employee", True)
+    derived = derive_on(TODAY, person(), assignment(status=status)).person
+    assert (derived.state, derived.paused) == ("employee", True)
 
 
 def test_an_unknown_status_whose_system_status_is_suspended_is_paused() -> None:
-    assert on(TODAY, person(), assignment(status="Sabbatical", system="SUSP_ASSIGN")).person.paused
-    assert not on(TODAY, person(), assignment(status="Sabbatical")).person.paused
+    assert derive_on(TODAY, person(), assignment(status="Sabbatical", system="SUSP_ASSIGN")).person.paused
+    assert not derive_on(TODAY, person(), assignment(status="Sabbatical")).person.paused
 
 
 # Details
 
 
-def test_the_office_address_stands_above_the_private_one() -> None:
+def test_office_email_overrides_the_private_one() -> None:
     both = person(office_email="z@trust.example", contact_email="z@home.example")
-    assert on(TODAY, both).person.email == "z@trust.example"
-    assert on(TODAY, person(contact_email="z@home.example")).person.email == "z@home.example"
+    assert derive_on(TODAY, both).person.email == "z@trust.example"
+    assert derive_on(TODAY, person(contact_email="z@home.example")).person.email == "z@home.example"
 
 
-def test_all_that_is_told_of_a_person_is_carried_over() -> None:
+def test_all_published_person_fields_are_copied() -> None:
     fact = person(title="Dr", middle_names="Q", preferred_name="Zo", hire_date="2020-01-01", employee_number="20000001")
-    told = on(TODAY, fact).person
-    assert (told.title, told.middle_names, told.preferred_name) == ("Dr", "Q", "Zo")
-    assert (told.hire_date, told.employee_number, told.applicant_number) == ("2020-01-01", "20000001", "")
-    assert (told.person_id, told.first_name, told.last_name) == (PERSON, "Zoë", "O'Placeholder")
+    derived = derive_on(TODAY, fact).person
+    assert (derived.title, derived.middle_names, derived.preferred_name) == ("Dr", "Q", "Zo")
+    assert (derived.hire_date, derived.employee_number, derived.applicant_number) == ("2020-01-01", "20000001", "")
+    assert (derived.person_id, derived.first_name, derived.last_name) == (PERSON, "Zoë", "O'Placeholder")
 
 
-def test_a_derivation_rests_on_the_newest_file_that_said_anything() -> None:
+def test_cause_is_the_newest_file_among_the_facts() -> None:
     newer = replace(assignment(), version=Version("B.DAT", 2, 1))
-    assert on(TODAY, newer, person()).cause == Cause("feed", "B.DAT", 2)
-    assert on(TODAY).cause == Cause("feed", "", 0)
+    assert derive_on(TODAY, newer, person()).cause == Cause("feed", "B.DAT", 2)
+    assert derive_on(TODAY).cause == Cause("feed", "", 0)
 
 
 def test_a_deletion_is_the_cause_when_it_is_newer_than_every_fact_that_is_left() -> None:
-    derived = on(TODAY, person())
+    derived = derive_on(TODAY, person())
     assert with_cause(derived, Cause("feed", "B.DAT", 2)).cause.file == "B.DAT"
     assert with_cause(derived, Cause("feed", "0.DAT", 0)) is derived
     assert with_cause(derived, Cause("feed", "same", 1)) is derived
 
 
-def test_facts_of_other_entities_are_not_looked_at() -> None:
+def test_facts_of_other_entities_are_ignored() -> None:
     position = Fact("999", "position", "5", "", "", Version("A.DAT", 1, 9), {"position_id": "5"})
-    assert on(TODAY, person(), position) == on(TODAY, person())
+    assert derive_on(TODAY, person(), position) == derive_on(TODAY, person())
 
 
 # Properties that hold for any facts
@@ -387,8 +393,8 @@ def people(draw: st.DrawFn) -> list[Fact]:
     for start in draw(st.sets(days, max_size=4)):
         left, hired = draw(st.none() | days), draw(st.none() | days)
         kind = draw(st.sampled_from(["EMP", "EMP_APL", "APL", "EX_EMP", "EX_EMP_APL", "OTHER"]))
-        said = {"hire_date": hired.isoformat()} if hired else {}
-        facts.append(person(kind, start, end=draw(st.none() | days), left=left, last_name=f"N{start:%d}", **said))
+        columns = {"hire_date": hired.isoformat()} if hired else {}
+        facts.append(person(kind, start, end=draw(st.none() | days), left=left, last_name=f"N{start:%d}", **columns))
     return facts
 
 
@@ -419,7 +425,7 @@ def test_the_order_of_facts_does_not_matter(both: tuple[Sequence[Fact], Sequence
 
 
 @given(slices())
-def test_nothing_changes_before_the_day_that_due_names(facts: Sequence[Fact]) -> None:
+def test_nothing_changes_before_the_due_date(facts: Sequence[Fact]) -> None:
     day = DAYS[0] - timedelta(days=1)
     last = DAYS[-1] + timedelta(days=3)
     derived = derive_person(PERSON, facts, day)
@@ -436,7 +442,7 @@ def test_nothing_changes_before_the_day_that_due_names(facts: Sequence[Fact]) ->
 
 
 @given(slices(), days)
-def test_an_event_tells_every_difference_and_only_differences(facts: Sequence[Fact], day: date) -> None:
+def test_event_is_published_for_every_change_and_only_for_changes(facts: Sequence[Fact], day: date) -> None:
     before, after = (
         derive_person(PERSON, facts, day).person,
         derive_person(PERSON, facts, day + timedelta(days=2)).person,

@@ -25,8 +25,8 @@ NURSE = Post(
 PORTER = Post(payroll="Bank", position_id="P2", organisation_id="O2", staff_group="Estates", number="A2")
 
 
-def restriction(**said: Any) -> Restriction:
-    return Restriction(PeopleSettings.model_validate(said))
+def restriction(**settings: Any) -> Restriction:
+    return Restriction(PeopleSettings.model_validate(settings))
 
 
 @pytest.mark.parametrize(
@@ -42,19 +42,19 @@ def restriction(**said: Any) -> Restriction:
         {"organisations": ["O9"], "payrolls": ["Monthly"]},
     ],
 )
-def test_any_value_of_any_list_chooses_a_job(include: Mapping[str, list[str]]) -> None:
+def test_any_value_of_any_list_selects_a_job(include: Mapping[str, list[str]]) -> None:
     assert restriction(include=include).admits([NURSE])
     assert not restriction(include=include).admits([PORTER])
     assert not restriction(exclude=include).admits([NURSE])
     assert restriction(exclude=include).admits([PORTER])
 
 
-def test_one_job_that_is_wanted_is_enough() -> None:
+def test_one_job_in_scope_is_enough() -> None:
     assert restriction(include={"payrolls": ["Monthly"]}).admits([PORTER, NURSE])
     assert restriction(exclude={"payrolls": ["Bank"]}).admits([PORTER, NURSE])
 
 
-def test_what_is_left_out_stands_above_what_is_chosen() -> None:
+def test_exclude_overrides_include() -> None:
     assert not restriction(include={"organisations": ["O1"]}, exclude={"positions": ["P1"]}).admits([NURSE])
 
 
@@ -67,13 +67,13 @@ def test_an_employee_whose_last_job_has_lapsed_is_judged_by_it() -> None:
     ] * 2
 
 
-def test_one_without_a_job_is_wanted_unless_the_trust_says_whom_it_wants() -> None:
+def test_person_without_a_job_is_in_scope_unless_include_is_set() -> None:
     assert EVERYONE.admits([])
     assert restriction(exclude={"payrolls": ["Bank"]}).admits([])
     assert not restriction(include={"payrolls": ["Monthly"]}).admits([])
 
 
-def test_a_blank_value_of_a_job_is_chosen_by_nothing() -> None:
+def test_blank_job_value_matches_nothing() -> None:
     assert not restriction(include={"payrolls": ["Monthly"]}).admits([Post()])
 
 
@@ -119,11 +119,11 @@ SELF = Identity("QQ123456C", "1990-01-15", frozenset({"mockford"}))
         (Identity(), ()),
     ],
 )
-def test_two_of_three_in_common_are_a_suspicion(other: Identity, agree: tuple[str, ...]) -> None:
+def test_two_of_three_matching_fields_suggest_a_duplicate(other: Identity, agree: tuple[str, ...]) -> None:
     assert agreeing_columns(SELF, other) == agreeing_columns(other, SELF) == agree
 
 
-def test_nothing_in_common_because_nothing_is_known_is_no_agreement() -> None:
+def test_blank_identities_do_not_agree() -> None:
     assert agreeing_columns(Identity(), Identity()) == ()
     assert Identity("QQ123456C").digest == ""
 
@@ -133,18 +133,18 @@ def test_spelling_makes_no_difference_to_a_name(name: str) -> None:
     assert normalise_name(name) == "oplaceholder"
 
 
-def test_an_identity_has_the_name_before_and_the_names_of_earlier_slices() -> None:
+def test_identity_includes_previous_names_and_earlier_slices() -> None:
     facts = [
         person(end=YESTERDAY, last_name="Rowan"),
         person(start=TODAY, last_name="Mockford", previous_last_name="Sampleton", ni_number=" qq 12 34 56 c "),
         person(start=TOMORROW, last_name="Tomorrow"),
     ]
-    now = build_identity(facts, TODAY)
-    assert (now.names, now.ni_number) == (frozenset({"rowan", "mockford", "sampleton"}), "QQ123456C")
+    identity = build_identity(facts, TODAY)
+    assert (identity.names, identity.ni_number) == (frozenset({"rowan", "mockford", "sampleton"}), "QQ123456C")
     assert build_identity(facts[2:], TODAY).names == frozenset({"tomorrow"})
 
 
-def test_a_temporary_ni_number_is_none() -> None:
+def test_temporary_ni_number_is_ignored() -> None:
     assert build_identity([person(ni_number="TN010190M0")], TODAY).ni_number == ""
 
 
@@ -152,7 +152,7 @@ def record(person_id: str, state: Any, hired: str = "") -> Person:
     return Person(person_id=person_id, state=state, hire_date=hired)
 
 
-def test_an_employee_stands_for_the_human_before_an_applicant_before_a_leaver() -> None:
+def test_primary_record_prefers_employee_then_applicant_then_leaver() -> None:
     group = [record("1", "leaver", "2026"), record("2", "applicant"), record("3", "employee", "2001")]
     assert choose_primary(group) == "3"
     assert choose_primary(group[:2]) == "2"
@@ -161,7 +161,7 @@ def test_an_employee_stands_for_the_human_before_an_applicant_before_a_leaver() 
 
 
 @given(st.permutations([record("1", "leaver"), record("2", "employee", "2020"), record("3", "employee", "2020")]))
-def test_the_same_record_stands_for_a_human_whatever_the_order(group: list[Person]) -> None:
+def test_primary_record_does_not_depend_on_order(group: list[Person]) -> None:
     assert choose_primary(group) == "2"
 
 
@@ -177,13 +177,13 @@ def post(start: date, end: date | None = None, name: str = "Nurse") -> Fact:
 
 def test_a_post_is_active_from_its_first_day_to_its_last_and_keeps_its_name() -> None:
     facts = [post(TODAY, TODAY)]
-    found = [derive_org_unit("position", facts, day) for day in (YESTERDAY, TODAY, TOMORROW)]
-    assert [(one.item.name, one.item.active, one.due) for one in found] == [
+    units = [derive_org_unit("position", facts, day) for day in (YESTERDAY, TODAY, TOMORROW)]
+    assert [(unit.item.name, unit.item.active, unit.due) for unit in units] == [
         ("Nurse", False, TODAY), ("Nurse", True, TOMORROW), ("Nurse", False, None),
     ]  # fmt: skip
 
 
-def test_of_overlapping_slices_of_a_post_the_later_one_speaks() -> None:
+def test_later_of_overlapping_position_slices_wins() -> None:
     facts = [post(YESTERDAY, name="Old"), post(TODAY, name="New"), post(TOMORROW, name="Next")]
     assert [derive_org_unit("position", facts, day).item.name for day in (YESTERDAY, TODAY, TOMORROW)] == [
         "Old", "New", "Next",
@@ -194,6 +194,6 @@ def test_of_overlapping_slices_of_a_post_the_later_one_speaks() -> None:
     )
 
 
-def test_a_slice_of_a_post_in_force_stands_above_a_later_one_that_has_ended() -> None:
+def test_current_position_slice_overrides_a_later_one_that_has_ended() -> None:
     facts = [post(date(2020, 1, 1), name="Open"), post(YESTERDAY, YESTERDAY, "Ended")]
     assert derive_org_unit("position", facts, TODAY).item.name == "Open"

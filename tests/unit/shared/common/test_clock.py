@@ -21,7 +21,7 @@ def test_the_business_day_is_the_day_in_london(moment: datetime, day: date) -> N
     assert FixedClock(moment).today() == day
 
 
-def test_a_naive_moment_is_uk_local_time() -> None:
+def test_naive_datetime_is_uk_local_time() -> None:
     clock = FixedClock(datetime(2026, 6, 1, 0, 30))  # noqa: DTZ001 - naive on purpose
     assert clock.now().astimezone(UTC) == datetime(2026, 5, 31, 23, 30, tzinfo=UTC)
     assert clock.today() == date(2026, 6, 1)
@@ -39,14 +39,14 @@ def test_the_day_on_which_clocks_go_forward_has_23_hours() -> None:
     assert end.now().astimezone(UTC) - start.now().astimezone(UTC) == timedelta(hours=23)
 
 
-def test_the_machines_clock_tells_the_present_in_london() -> None:
+def test_system_clock_returns_the_current_time_in_london() -> None:
     before = datetime.now(UTC)
     now = SystemClock().now()
     assert before <= now <= datetime.now(UTC)
     assert now.tzinfo is LONDON
 
 
-def test_the_machines_day_is_the_day_of_its_moment() -> None:
+def test_system_clock_today_is_the_date_of_now() -> None:
     clock = SystemClock()
     before = clock.now().date()
     assert before <= clock.today() <= clock.now().date()

@@ -19,7 +19,7 @@ from shared.common.structured_logging import ALLOWED_KEYS, configure_logging
 CANARY = "Zoë Canary-Placeholder"
 
 
-class Log:
+class CapturedLog:
     """The captured log output."""
 
     def __init__(self, stream: io.StringIO) -> None:
@@ -36,12 +36,12 @@ class Log:
 
 
 @pytest.fixture
-def written() -> Iterator[Log]:
+def written() -> Iterator[CapturedLog]:
     root = logging.getLogger()
     handlers, level, before = root.handlers, root.level, structlog.get_config()
     stream = io.StringIO()
     configure_logging("people", "DEBUG", to=stream)
-    yield Log(stream)
+    yield CapturedLog(stream)
     structlog.configure(**before)
     structlog.contextvars.clear_contextvars()
     root.handlers, root.level = handlers, level
@@ -51,9 +51,7 @@ def fail() -> None:
     raise ValueError(f"cannot handle {CANARY}")
 
 
-def test_a_standard_error_that_was_put_in_its_place_for_a_while_is_not_written_to_once_it_is_closed(
-    written: Log, monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_logging_follows_a_replaced_stderr(written: CapturedLog, monkeypatch: pytest.MonkeyPatch) -> None:
     first, second = io.StringIO(), io.StringIO()
     monkeypatch.setattr(sys, "stderr", first)
     configure_logging("people")
@@ -65,7 +63,7 @@ def test_a_standard_error_that_was_put_in_its_place_for_a_while_is_not_written_t
     assert "file complete" in second.getvalue()
 
 
-def test_a_line_is_json_and_says_service_level_event_and_time(written: Log) -> None:
+def test_a_line_is_json_and_says_service_level_event_and_time(written: CapturedLog) -> None:
     structlog.get_logger().info("file split", file="A.DAT", records=3)
     entry = written.last
     assert (entry["service"], entry["level"], entry["event"]) == ("people", "info", "file split")
@@ -74,13 +72,13 @@ def test_a_line_is_json_and_says_service_level_event_and_time(written: Log) -> N
 
 
 @pytest.mark.parametrize("key", ["last_name", "ni_number", "body", "reason", "person", "url", "exception", "stack"])
-def test_a_key_that_is_not_allowed_never_leaves_the_process(written: Log, key: str) -> None:
+def test_a_key_that_is_not_allowed_never_leaves_the_process(written: CapturedLog, key: str) -> None:
     structlog.get_logger().info("x", **{key: CANARY})
     assert "Canary" not in written.text
     assert set(written.last) <= ALLOWED_KEYS
 
 
-def test_a_key_bound_earlier_is_no_way_around(written: Log) -> None:
+def test_bound_keys_are_filtered_too(written: CapturedLog) -> None:
     structlog.contextvars.bind_contextvars(last_name=CANARY, vpd="999")
     structlog.get_logger().bind(email=CANARY).warning("x")
     assert "Canary" not in written.text
@@ -89,12 +87,12 @@ def test_a_key_bound_earlier_is_no_way_around(written: Log) -> None:
 
 @settings(suppress_health_check=[HealthCheck.function_scoped_fixture])
 @given(st.dictionaries(st.text(min_size=1), st.text(min_size=1), max_size=5))
-def test_no_key_whatever_passes_unless_it_is_allowed(written: Log, said: dict[str, str]) -> None:
+def test_only_allowed_keys_are_logged(written: CapturedLog, said: dict[str, str]) -> None:
     structlog.get_logger().info("x", **{key: value for key, value in said.items() if key != "event"})
     assert set(written.last) <= ALLOWED_KEYS
 
 
-def test_an_exceptions_text_never_appears_only_its_class_and_places(written: Log) -> None:
+def test_exception_is_logged_with_class_and_frames_but_no_text(written: CapturedLog) -> None:
     try:
         fail()
     except ValueError:
@@ -104,7 +102,7 @@ def test_an_exceptions_text_never_appears_only_its_class_and_places(written: Log
     assert [frame.rpartition(":")[2] for frame in written.last["frames"]][-1] == "fail"
 
 
-def test_the_text_of_the_cause_of_an_exception_never_appears_either(written: Log) -> None:
+def test_the_text_of_the_cause_of_an_exception_never_appears_either(written: CapturedLog) -> None:
     try:
         try:
             fail()
@@ -116,7 +114,7 @@ def test_the_text_of_the_cause_of_an_exception_never_appears_either(written: Log
     assert written.last["error"] == "RuntimeError"
 
 
-def test_an_exception_handed_over_as_an_object_is_told_the_same_way(written: Log) -> None:
+def test_exception_passed_as_exc_info_is_logged_without_text(written: CapturedLog) -> None:
     try:
         fail()
     except ValueError as error:
@@ -127,19 +125,19 @@ def test_an_exception_handed_over_as_an_object_is_told_the_same_way(written: Log
     assert written.last["frames"]
 
 
-def test_asking_for_an_exception_where_there_is_none_does_no_harm(written: Log) -> None:
+def test_exc_info_without_an_exception_is_harmless(written: CapturedLog) -> None:
     structlog.get_logger().error("x", exc_info=True)
     assert written.last["event"] == "x"
 
 
-def test_of_a_librarys_log_only_the_fixed_sentence_is_told(written: Log) -> None:
+def test_library_log_keeps_only_the_format_string(written: CapturedLog) -> None:
     logging.getLogger("library.part").warning("cannot store %s for %d", CANARY, 5)
     assert "Canary" not in written.text
     assert written.last["event"] == "cannot store %s for %d"
     assert written.last["logger"] == "library.part"
 
 
-def test_of_a_librarys_exception_only_the_class_is_told(written: Log) -> None:
+def test_library_exception_is_logged_by_class_only(written: CapturedLog) -> None:
     try:
         fail()
     except ValueError:
@@ -148,13 +146,13 @@ def test_of_a_librarys_exception_only_the_class_is_told(written: Log) -> None:
     assert (written.last["level"], written.last["error"]) == ("error", "ValueError")
 
 
-def test_an_exception_that_a_library_logs_as_its_sentence_is_told_by_its_class(written: Log) -> None:
+def test_exception_used_as_a_library_message_is_logged_without_text(written: CapturedLog) -> None:
     logging.getLogger("library").error(ValueError(CANARY))
     assert "Canary" not in written.text
     assert written.last["logger"] == "library"
 
 
-async def test_a_failure_that_nobody_asked_for_is_told_without_its_text(written: Log) -> None:
+async def test_unretrieved_future_exception_is_logged_without_text(written: CapturedLog) -> None:
     """The asyncio message includes the failed future and its exception text, after the first line."""
     future: asyncio.Future[None] = asyncio.get_running_loop().create_future()
     future.set_exception(ValueError(CANARY))
@@ -165,12 +163,12 @@ async def test_a_failure_that_nobody_asked_for_is_told_without_its_text(written:
     assert "Canary" not in written.text
 
 
-def test_what_libraries_say_below_a_warning_is_not_told(written: Log) -> None:
+def test_library_logs_below_warning_are_dropped(written: CapturedLog) -> None:
     logging.getLogger("library").info("chatter")
     assert written.text == ""
 
 
-def test_the_level_that_was_asked_for_decides(written: Log) -> None:
+def test_configured_level_is_applied(written: CapturedLog) -> None:
     configure_logging("people", "ERROR", to=written.stream)
     structlog.get_logger().warning("quiet")
     structlog.get_logger().error("loud")

@@ -13,7 +13,7 @@ from sqlalchemy.exc import TimeoutError as PoolTimeoutError
 from shared.common.transient_errors import get_error_code, is_transient
 from shared.errors import BrokerRefusedError, BrokerUnavailableError, LmsUnavailableError, RecordError, UnroutableError
 
-closed = cast("Callable[[str], Exception]", AsyncpgInterfaceError)
+interface_error = cast("Callable[[str], Exception]", AsyncpgInterfaceError)
 
 
 class DriverFailureError(Exception):
@@ -24,7 +24,7 @@ class DriverFailureError(Exception):
         self.sqlstate = state
 
 
-def database(state: str, kind: type[DBAPIError] = DBAPIError, *, invalidated: bool = False) -> DBAPIError:
+def database_error(state: str, kind: type[DBAPIError] = DBAPIError, *, invalidated: bool = False) -> DBAPIError:
     return kind("select 1", {}, DriverFailureError(state), connection_invalidated=invalidated)
 
 
@@ -39,27 +39,27 @@ def database(state: str, kind: type[DBAPIError] = DBAPIError, *, invalidated: bo
         ConnectionResetError(),
         PoolTimeoutError(),
         asyncpg.ConnectionDoesNotExistError(),
-        closed("connection is closed"),
+        interface_error("connection is closed"),
     ],
     ids=lambda error: type(error).__name__,
 )
-def test_what_is_down_or_slow_is_waited_for(error: Exception) -> None:
+def test_outages_and_timeouts_are_transient(error: Exception) -> None:
     assert is_transient(error)
 
 
 @pytest.mark.parametrize(
     "state", ["08006", "08001", "40001", "40P01", "53300", "53100", "55P03", "57P01", "57P03", "57014"]
 )
-def test_a_database_that_is_away_busy_or_full_is_waited_for(state: str) -> None:
-    assert is_transient(database(state))
+def test_unavailable_busy_or_full_database_is_transient(state: str) -> None:
+    assert is_transient(database_error(state))
 
 
-def test_a_lost_connection_is_waited_for_whatever_the_state_says() -> None:
-    assert is_transient(database("22001", invalidated=True))
+def test_lost_connection_is_transient_whatever_the_sqlstate() -> None:
+    assert is_transient(database_error("22001", invalidated=True))
 
 
-def test_an_operational_failure_without_a_state_is_waited_for() -> None:
-    assert is_transient(database("", OperationalError))
+def test_operational_error_without_a_sqlstate_is_transient() -> None:
+    assert is_transient(database_error("", OperationalError))
 
 
 @pytest.mark.parametrize(
@@ -86,23 +86,23 @@ def test_an_operational_failure_without_a_state_is_waited_for() -> None:
         ("58030", "DATABASE_FAILED"),
     ],
 )
-def test_a_fault_that_no_value_can_cause_is_waited_for_with_its_reason(state: str, code: str) -> None:
+def test_errors_not_caused_by_data_are_transient_and_have_a_code(state: str, code: str) -> None:
     for kind in (DBAPIError, ProgrammingError, OperationalError):
-        assert is_transient(database(state, kind))
-        assert get_error_code(database(state, kind)) == code
+        assert is_transient(database_error(state, kind))
+        assert get_error_code(database_error(state, kind)) == code
 
 
-def test_a_full_disk_is_no_fault_of_the_database() -> None:
+def test_file_system_errors_are_not_database_errors() -> None:
     assert get_error_code(OSError(errno.ENOSPC, "no space left on device")) == "STORAGE_UNAVAILABLE"
     assert get_error_code(FileNotFoundError(errno.ENOENT, "no such file", "a/b")) == "STORAGE_UNAVAILABLE"
     assert get_error_code(ConnectionRefusedError(errno.ECONNREFUSED, "refused")) == "DATABASE_UNAVAILABLE"
 
 
 @pytest.mark.parametrize("state", ["21000", "22001", "22021", "22P02", "23505", "23502", "54000"])
-def test_what_the_database_says_of_values_is_not_waited_for(state: str) -> None:
-    assert not is_transient(database(state))
-    assert not is_transient(database(state, ProgrammingError))
-    assert not is_transient(database(state, OperationalError))
+def test_data_errors_are_not_transient(state: str) -> None:
+    assert not is_transient(database_error(state))
+    assert not is_transient(database_error(state, ProgrammingError))
+    assert not is_transient(database_error(state, OperationalError))
 
 
 @pytest.mark.parametrize(
@@ -113,20 +113,20 @@ def test_what_the_database_says_of_values_is_not_waited_for(state: str) -> None:
         RecordError("R101", "x"),
         UnroutableError("x"),
         asyncpg.UniqueViolationError(),
-        database("", IntegrityError),
+        database_error("", IntegrityError),
     ],
     ids=lambda error: type(error).__name__,
 )
-def test_what_can_never_succeed_is_not_waited_for(error: Exception) -> None:
+def test_permanent_errors_are_not_transient(error: Exception) -> None:
     assert not is_transient(error)
 
 
-def test_a_value_that_the_driver_cannot_send_is_not_waited_for() -> None:
+def test_value_rejected_by_the_driver_is_not_transient() -> None:
     """asyncpg refuses a value, such as a number too large for its column, before anything reaches the server."""
     refused = asyncpg.DataError("invalid input for query argument $1")
     assert not is_transient(refused)
     assert not is_transient(DBAPIError("insert", {}, refused))
 
 
-def test_a_closed_connection_that_sqlalchemy_wraps_is_waited_for() -> None:
-    assert is_transient(InterfaceError("insert", {}, closed("connection is closed")))
+def test_wrapped_closed_connection_is_transient() -> None:
+    assert is_transient(InterfaceError("insert", {}, interface_error("connection is closed")))

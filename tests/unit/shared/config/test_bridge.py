@@ -10,7 +10,7 @@ from shared.errors import ConfigurationError
 
 SECRET = "canary-secret-4711"
 
-WHOLE = """
+FULL_CONFIG = """
 trusts:
   - vpd: "999"
     name: Invented Trust
@@ -31,21 +31,21 @@ def load(folder: Path, text: str) -> BridgeConfig:
     return load_config(path)
 
 
-def refusal(folder: Path, text: str) -> str:
+def load_error(folder: Path, text: str) -> str:
     with pytest.raises(ConfigurationError) as refused:
         load(folder, text)
     return str(refused.value)
 
 
-def trust(more: str) -> str:
-    return f'trusts:\n  - vpd: "999"\n{more}'
+def trust(extra_yaml: str) -> str:
+    return f'trusts:\n  - vpd: "999"\n{extra_yaml}'
 
 
-def test_everything_that_is_said_is_read(tmp_path: Path) -> None:
-    first = load(tmp_path, WHOLE).trusts[0]
+def test_all_settings_are_read(tmp_path: Path) -> None:
+    first = load(tmp_path, FULL_CONFIG).trusts[0]
     assert (first.vpd, first.name) == ("999", "Invented Trust")
     assert (first.lms.driver, first.lms.url, first.lms.batch) == ("sandbox", "http://lms.example", 50)
-    assert [(one.competence, one.competence_id, one.certification) for one in first.mappings] == [
+    assert [(mapping.competence, mapping.competence_id, mapping.certification) for mapping in first.mappings] == [
         ("NHS|CSTF|Fire Safety - 1 Year|", "", "FIRE"),
         ("", "5002", "MOVING"),
     ]
@@ -54,26 +54,26 @@ def test_everything_that_is_said_is_read(tmp_path: Path) -> None:
 
 
 def test_a_trust_needs_only_its_vpd(tmp_path: Path) -> None:
-    second = load(tmp_path, WHOLE).trusts[1]
+    second = load(tmp_path, FULL_CONFIG).trusts[1]
     assert (second.profile, second.lms.driver, second.mappings) == ("esr-cstf", "files", ())
     assert (second.accounts.username, second.accounts.suspend_on_termination) == ("employee_number", True)
     assert (second.completions.cut_off, second.completions.first_sequence) == ("18:00", 1)
 
 
 def test_paths_are_relative_to_the_file_and_names_of_profiles_are_not_paths(tmp_path: Path) -> None:
-    first, second = load(tmp_path, WHOLE).trusts
+    first, second = load(tmp_path, FULL_CONFIG).trusts
     assert first.profile == str(tmp_path / "mine.yaml")
     assert first.lms.token_file == tmp_path / "secrets" / "token"
     assert second.profile == "esr-cstf"
 
 
 def test_an_absolute_token_file_stays_where_it_is(tmp_path: Path) -> None:
-    read = load(tmp_path, trust("    lms: {token_file: /run/secrets/token}"))
-    assert read.trusts[0].lms.token_file == Path("/run/secrets/token")
+    config = load(tmp_path, trust("    lms: {token_file: /run/secrets/token}"))
+    assert config.trusts[0].lms.token_file == Path("/run/secrets/token")
 
 
-def test_a_trust_is_found_by_its_vpd_and_a_stranger_is_not(tmp_path: Path) -> None:
-    config = load(tmp_path, WHOLE)
+def test_trust_lookup_by_vpd_returns_none_if_unknown(tmp_path: Path) -> None:
+    config = load(tmp_path, FULL_CONFIG)
     assert config.trust("1000") is config.trusts[1]
     assert config.trust("998") is None
 
@@ -112,20 +112,20 @@ def test_a_trust_is_found_by_its_vpd_and_a_stranger_is_not(tmp_path: Path) -> No
         (trust("    completions: {first_sequence: 0}"), "trusts.0.completions.first_sequence"),
     ],
 )
-def test_a_mistake_is_refused_with_the_file_and_the_place(tmp_path: Path, text: str, place: str) -> None:
-    said = refusal(tmp_path, text)
-    assert said.startswith(f"CONFIGURATION: {tmp_path / 'bridge.yaml'}")
-    assert place in said
+def test_error_names_the_file_and_the_setting(tmp_path: Path, text: str, place: str) -> None:
+    message = load_error(tmp_path, text)
+    assert message.startswith(f"CONFIGURATION: {tmp_path / 'bridge.yaml'}")
+    assert place in message
 
 
-def test_all_mistakes_are_told_at_once(tmp_path: Path) -> None:
-    said = refusal(tmp_path, 'trusts: [{vpd: "9"}, {vpd: "999", accounts: {username: x}}]')
-    assert "trusts.0.vpd" in said
-    assert "trusts.1.accounts.username" in said
+def test_all_errors_are_reported_at_once(tmp_path: Path) -> None:
+    message = load_error(tmp_path, 'trusts: [{vpd: "9"}, {vpd: "999", accounts: {username: x}}]')
+    assert "trusts.0.vpd" in message
+    assert "trusts.1.accounts.username" in message
 
 
-def test_a_trust_that_stands_twice_is_refused_by_its_number(tmp_path: Path) -> None:
-    assert "trust 999 is listed more than once" in refusal(tmp_path, 'trusts: [{vpd: "999"}, {vpd: "999", name: x}]')
+def test_duplicate_trust_is_refused_by_its_vpd(tmp_path: Path) -> None:
+    assert "trust 999 is listed more than once" in load_error(tmp_path, 'trusts: [{vpd: "999"}, {vpd: "999", name: x}]')
 
 
 @pytest.mark.parametrize(
@@ -150,16 +150,16 @@ def test_a_refusal_does_not_repeat_values_which_may_be_secret(tmp_path: Path, te
 
 
 def test_bad_yaml_is_refused_with_its_line(tmp_path: Path) -> None:
-    said = refusal(tmp_path, 'trusts:\n  - vpd: "999"\n  name: x\n')
-    assert "YAML" in said
-    assert "line 3" in said
+    message = load_error(tmp_path, 'trusts:\n  - vpd: "999"\n  name: x\n')
+    assert "YAML" in message
+    assert "line 3" in message
 
 
 def test_a_control_character_is_refused(tmp_path: Path) -> None:
-    assert "YAML" in refusal(tmp_path, "trusts: \x07")
+    assert "YAML" in load_error(tmp_path, "trusts: \x07")
 
 
-def test_a_file_that_is_not_there_is_refused_by_its_name(tmp_path: Path) -> None:
+def test_missing_file_is_reported_by_name(tmp_path: Path) -> None:
     with pytest.raises(ConfigurationError, match=r"absent\.yaml cannot be read"):
         load_config(tmp_path / "absent.yaml")
 
@@ -171,7 +171,7 @@ def test_a_file_is_read_in_the_encodings_that_editors_save_it_in(tmp_path: Path,
     assert load_config(path).trusts[0].name == "Zoë’s – £1"
 
 
-def test_a_file_that_is_no_text_is_refused_like_any_other_mistake(tmp_path: Path) -> None:
+def test_binary_file_is_a_configuration_error(tmp_path: Path) -> None:
     (tmp_path / "bridge.yaml").write_bytes(b"PK\x03\x04\x14\0")
     with pytest.raises(ConfigurationError, match=r"bridge\.yaml is not a text file$"):
         load_config(tmp_path / "bridge.yaml")
@@ -190,13 +190,13 @@ def test_an_id_or_name_is_read_as_it_is_written(tmp_path: Path, said: str) -> No
 @pytest.mark.parametrize(
     ("said", "meant"), [("yes", True), ("On", True), ("TRUE", True), ("no", False), ("off", False)]
 )
-def test_a_yes_or_no_is_still_one_where_the_setting_is_one(tmp_path: Path, said: str, meant: bool) -> None:
+def test_yaml_booleans_are_parsed_for_boolean_settings(tmp_path: Path, said: str, meant: bool) -> None:
     (tmp_path / "bridge.yaml").write_text(f"trusts: [{{vpd: 999, accounts: {{reactivate_on_rehire: {said}}}}}]")
     assert load_config(tmp_path / "bridge.yaml").trusts[0].accounts.reactivate_on_rehire is meant
 
 
 def test_yaml_cannot_make_objects(tmp_path: Path) -> None:
-    assert "YAML" in refusal(tmp_path, "trusts: !!python/object/apply:os.getcwd []")
+    assert "YAML" in load_error(tmp_path, "trusts: !!python/object/apply:os.getcwd []")
 
 
 @pytest.mark.parametrize("vpd", ["999", "012", "0777", "1e3"])
@@ -219,35 +219,49 @@ SFTP = f"transport: sftp, host: esr.example, user: t999, key_file: keys/esr, hos
 FTPS = "transport: ftps, host: esr.example, user: t999, password_file: keys/word"
 
 
-def esr(said: str) -> str:
-    return trust(f"    esr: {{{said}}}")
+def esr(text: str) -> str:
+    return trust(f"    esr: {{{text}}}")
 
 
-def test_without_a_connection_nothing_is_connected(tmp_path: Path) -> None:
-    one = load(tmp_path, 'trusts: [{vpd: "999"}]').trusts[0]
-    assert (one.esr.transport, one.esr.remote, one.lms.connection.remote) == ("folder", False, False)
+def test_default_transport_is_a_local_folder(tmp_path: Path) -> None:
+    loaded = load(tmp_path, 'trusts: [{vpd: "999"}]').trusts[0]
+    assert (loaded.esr.transport, loaded.esr.remote, loaded.lms.connection.remote) == ("folder", False, False)
     assert not load(tmp_path, esr("transport: folder")).trusts[0].esr.remote
 
 
-def test_a_connection_by_sftp_is_read_and_its_files_lie_beside_bridge_yaml(tmp_path: Path) -> None:
-    said = f"{SFTP}, pattern: '*.dat', remove: yes, every_seconds: 300, timeout_seconds: 9.5, deliver_to: ''"
-    read = load(tmp_path, esr(said)).trusts[0].esr
-    assert (read.remote, read.address, read.user, read.host_key) == (True, "esr.example:22", "t999", HOST_KEY)
-    assert read.key_file == tmp_path / "keys" / "esr"
-    assert (read.collect_from, read.deliver_to, read.pattern, read.remove) == ("Out", "", "*.dat", True)
-    assert (read.every_seconds, read.timeout_seconds, read.transfer_seconds) == (300, 9.5, 3600)
+def test_sftp_connection_is_read_with_paths_relative_to_the_file(tmp_path: Path) -> None:
+    text = f"{SFTP}, pattern: '*.dat', remove: yes, every_seconds: 300, timeout_seconds: 9.5, deliver_to: ''"
+    connection = load(tmp_path, esr(text)).trusts[0].esr
+    assert (connection.remote, connection.address, connection.user, connection.host_key) == (
+        True,
+        "esr.example:22",
+        "t999",
+        HOST_KEY,
+    )
+    assert connection.key_file == tmp_path / "keys" / "esr"
+    assert (connection.collect_from, connection.deliver_to, connection.pattern, connection.remove) == (
+        "Out",
+        "",
+        "*.dat",
+        True,
+    )
+    assert (connection.every_seconds, connection.timeout_seconds, connection.transfer_seconds) == (300, 9.5, 3600)
 
 
 def test_a_connection_by_ftps_is_read_and_the_lms_may_have_one_too(tmp_path: Path) -> None:
     text = trust(f"    lms: {{connection: {{{FTPS}, port: 2121, ca_file: /etc/ca.pem, collect_from: /exports}}}}")
-    read = load(tmp_path, text).trusts[0].lms.connection
-    assert (read.remote, read.address, read.collect_from) == (True, "esr.example:2121", "/exports")
-    assert (read.password_file, read.ca_file) == (tmp_path / "keys" / "word", Path("/etc/ca.pem"))
+    connection = load(tmp_path, text).trusts[0].lms.connection
+    assert (connection.remote, connection.address, connection.collect_from) == (True, "esr.example:2121", "/exports")
+    assert (connection.password_file, connection.ca_file) == (tmp_path / "keys" / "word", Path("/etc/ca.pem"))
 
 
 def test_a_shared_folder_needs_only_its_path(tmp_path: Path) -> None:
-    read = load(tmp_path, esr("path: share")).trusts[0].esr
-    assert (read.remote, read.path, read.address) == (True, tmp_path / "share", str(tmp_path / "share"))
+    connection = load(tmp_path, esr("path: share")).trusts[0].esr
+    assert (connection.remote, connection.path, connection.address) == (
+        True,
+        tmp_path / "share",
+        str(tmp_path / "share"),
+    )
 
 
 @pytest.mark.parametrize(
@@ -294,22 +308,22 @@ def test_a_shared_folder_needs_only_its_path(tmp_path: Path) -> None:
     ],
 )
 def test_a_connection_that_cannot_work_is_refused_with_what_is_wrong(tmp_path: Path, said: str, word: str) -> None:
-    refused = refusal(tmp_path, esr(said))
+    refused = load_error(tmp_path, esr(said))
     assert "trusts.0.esr" in refused
     assert word in refused
 
 
 @pytest.mark.parametrize("key", ["password", "host_key", "host", "transport", "port"])
 def test_a_secret_in_a_wrong_place_is_not_repeated(tmp_path: Path, key: str) -> None:
-    said = f"{SFTP}, {key}: '{SECRET} {SECRET}'" if key not in SFTP else f"{key}: '{SECRET} {SECRET}'"
+    text = f"{SFTP}, {key}: '{SECRET} {SECRET}'" if key not in SFTP else f"{key}: '{SECRET} {SECRET}'"
     with pytest.raises(ConfigurationError) as refused:
-        load(tmp_path, esr(said))
+        load(tmp_path, esr(text))
     assert SECRET not in "".join(traceback.format_exception(refused.value))
 
 
-def test_several_host_keys_and_remarks_may_stand_in_one_text(tmp_path: Path) -> None:
-    said = SFTP.replace(HOST_KEY, f'"# old\\n{HOST_KEY}\\n\\n# new\\n{HOST_KEY} a remark\\n"')
-    assert load(tmp_path, esr(said)).trusts[0].esr.host_key.count(HOST_KEY) == 2
+def test_host_key_may_contain_several_keys_and_comments(tmp_path: Path) -> None:
+    text = SFTP.replace(HOST_KEY, f'"# old\\n{HOST_KEY}\\n\\n# new\\n{HOST_KEY} a remark\\n"')
+    assert load(tmp_path, esr(text)).trusts[0].esr.host_key.count(HOST_KEY) == 2
 
 
 @pytest.mark.parametrize(
@@ -324,11 +338,11 @@ def test_several_host_keys_and_remarks_may_stand_in_one_text(tmp_path: Path) -> 
     ],
 )
 def test_a_driver_that_could_not_work_is_refused(tmp_path: Path, lms: str, place: str) -> None:
-    assert place in refusal(tmp_path, trust(f"    lms: {lms}"))
+    assert place in load_error(tmp_path, trust(f"    lms: {lms}"))
 
 
-def test_an_lms_without_jobs_cannot_be_asked_for_them(tmp_path: Path) -> None:
-    said = trust("    lms: {driver: moodle-rest, url: 'https://lms.example', token_file: t}\n") + (
+def test_hierarchies_are_refused_for_an_lms_without_jobs(tmp_path: Path) -> None:
+    text = trust("    lms: {driver: moodle-rest, url: 'https://lms.example', token_file: t}\n") + (
         "    accounts: {hierarchies: true}\n"
     )
-    assert "hierarchies" in refusal(tmp_path, said)
+    assert "hierarchies" in load_error(tmp_path, text)

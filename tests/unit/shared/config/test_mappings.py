@@ -62,7 +62,7 @@ from shared.formats.cstf import SUBJECTS, CoreSkill, parse_core_skill
         ),
     ],
 )
-def test_a_national_name_tells_subject_level_and_period(name: str, skill: CoreSkill) -> None:
+def test_national_name_gives_subject_level_and_period(name: str, skill: CoreSkill) -> None:
     assert parse_core_skill(f"NHS|CSTF|{name}") == skill
 
 
@@ -71,7 +71,7 @@ def test_all_eleven_subjects_have_a_name_of_their_own() -> None:
 
 
 @pytest.mark.parametrize("name", ["NHS|CSTF|Cooking - 1 Year|", "999|LOCAL|Fire Safety|", "Fire Safety", ""])
-def test_what_is_of_none_of_the_subjects_is_none(name: str) -> None:
+def test_name_outside_the_cstf_subjects_parses_to_none(name: str) -> None:
     assert parse_core_skill(name) is None
 
 
@@ -93,7 +93,7 @@ ACCEPTED: dict[str, Any] = {
 def rows(draw: st.DrawFn) -> MappingRow:
     days = sorted(draw(st.lists(st.dates(), min_size=2, max_size=2)))
     expiry = draw(st.sampled_from(["lms", "esr", "local"]))
-    said = {
+    fields = {
         "competence": draw(TEXTS),
         "competence_id": draw(st.just("") | TEXTS),
         "certification": draw(TEXTS),
@@ -104,7 +104,7 @@ def rows(draw: st.DrawFn) -> MappingRow:
         "expiry": expiry,
         "period": draw(st.just("") | PERIODS) if expiry == "local" else "",
     }
-    return MappingRow.model_validate(said)
+    return MappingRow.model_validate(fields)
 
 
 SETS = st.builds(
@@ -132,14 +132,14 @@ SETS = st.builds(
             minimum=st.just("") | PERIODS,
         ),
         max_size=2,
-        unique_by=lambda one: one.certification,
+        unique_by=lambda renewal: renewal.certification,
     ).map(tuple),
     on_removal=st.sampled_from(["report", "withdraw"]),
 )
 
 
 @given(SETS)
-def test_what_is_written_as_yaml_is_read_again_without_loss(said: MappingSet) -> None:
+def test_mappings_round_trip_through_yaml(said: MappingSet) -> None:
     assert mappings_from_yaml(mappings_to_yaml(said)) == said
 
 
@@ -154,7 +154,7 @@ def test_ids_and_dates_are_read_as_they_are_written_with_quotation_marks_or_with
     ("written", "day"),
     [("31/03/2026", date(2026, 3, 31)), ("02/03/2026", date(2026, 3, 2)), ("1.4.2026", date(2026, 4, 1))],
 )
-def test_a_day_may_be_written_as_in_britain(written: str, day: date) -> None:
+def test_dates_may_be_in_uk_format(written: str, day: date) -> None:
     (row,) = mappings_from_yaml(f"mappings: [{{competence: A, certification: X, from: {written}}}]").mappings
     assert row.starts == day
 
@@ -174,7 +174,7 @@ def test_a_day_may_be_written_as_in_britain(written: str, day: date) -> None:
         ),
     ],
 )
-def test_a_slip_in_the_file_is_told_with_its_line(written: str, told: str) -> None:
+def test_yaml_mistake_is_reported_with_its_line(written: str, told: str) -> None:
     with pytest.raises(DecisionError) as refused:
         mappings_from_yaml(written)
     assert told in refused.value.sentence
@@ -201,22 +201,22 @@ def test_a_slip_in_the_file_is_told_with_its_line(written: str, told: str) -> No
         ("[]", "valid dictionary"),
     ],
 )
-def test_what_cannot_be_meant_is_refused_with_its_place(written: str, place: str) -> None:
+def test_invalid_mapping_is_refused_with_its_path(written: str, place: str) -> None:
     with pytest.raises(DecisionError, match=place):
         mappings_from_yaml(written)
 
 
-def test_an_empty_file_says_no_mappings() -> None:
+def test_empty_file_has_no_mappings() -> None:
     assert mappings_from_yaml("") == MappingSet()
 
 
 def test_mappings_of_bridge_yaml_go_both_ways_and_all_of_them_to_esr() -> None:
-    said = mappings_from_config(
+    mapping_set = mappings_from_config(
         [
             Mapping(competence="NHS|CSTF|Fire Safety - 1 Year|", certification="FIRE"),
             Mapping(competence="999|LOCAL|Cooking|", certification="COOK"),
             Mapping(competence_id="31", certification="X"),
         ]
     )
-    assert {row.direction for row in said.mappings} == {"both"}
-    assert said.for_esr == ("999|LOCAL|Cooking|", "31")
+    assert {row.direction for row in mapping_set.mappings} == {"both"}
+    assert mapping_set.for_esr == ("999|LOCAL|Cooking|", "31")

@@ -11,10 +11,10 @@ def test_trusts_that_name_the_same_profile_share_it() -> None:
     trusts = BridgeConfig.model_validate(
         {"trusts": [{"vpd": "901"}, {"vpd": "902"}, {"vpd": "903", "profile": "esr-go-gdw"}]}
     ).trusts
-    found = load_profiles(trusts)
-    assert found["901"] is found["902"]
-    assert found["901"] is not found["903"]
-    assert [found[vpd].name for vpd in ("901", "903")] == ["esr-cstf", "esr-go-gdw"]
+    profiles = load_profiles(trusts)
+    assert profiles["901"] is profiles["902"]
+    assert profiles["901"] is not profiles["903"]
+    assert [profiles[vpd].name for vpd in ("901", "903")] == ["esr-cstf", "esr-go-gdw"]
 
 
 def test_a_shared_profile_has_to_fit_every_trust_that_names_it() -> None:

@@ -7,7 +7,7 @@ from shared.accounting import Fate, LineFate, to_ranges
 from shared.contracts import outcomes
 from shared.contracts.outcomes import Outcomes
 
-FATES = [
+LINE_OUTCOMES = [
     LineFate(1, Fate.APPLIED, 1),
     LineFate(2, Fate.APPLIED, 1),
     LineFate(3, Fate.PARKED_PERSON_UNKNOWN, 4),
@@ -15,26 +15,26 @@ FATES = [
 ]
 
 
-def test_fates_come_out_as_they_went_in() -> None:
-    read = outcomes.decode_outcomes(outcomes.encode_outcomes(Outcomes.of("999", "A.DAT", FATES)))
-    assert (read.vpd, read.file) == ("999", "A.DAT")
-    assert read.known() == to_ranges(FATES)
+def test_outcomes_round_trip() -> None:
+    decoded = outcomes.decode_outcomes(outcomes.encode_outcomes(Outcomes.of("999", "A.DAT", LINE_OUTCOMES)))
+    assert (decoded.vpd, decoded.file) == ("999", "A.DAT")
+    assert decoded.known() == to_ranges(LINE_OUTCOMES)
 
 
 def test_a_whole_file_that_was_applied_is_one_range() -> None:
-    said = Outcomes.of("999", "A.DAT", [LineFate(line, Fate.APPLIED, 1) for line in range(1, 5001)])
-    assert said.ranges == [(1, 5000, Fate.APPLIED, 1)]
+    report = Outcomes.of("999", "A.DAT", [LineFate(line, Fate.APPLIED, 1) for line in range(1, 5001)])
+    assert report.ranges == [(1, 5000, Fate.APPLIED, 1)]
 
 
-def test_a_fate_of_a_newer_release_is_refused() -> None:
-    read = outcomes.decode_outcomes(b'{"vpd":"999","file":"A.DAT","ranges":[[1,2,239,1]]}')
+def test_outcome_of_a_newer_release_is_refused() -> None:
+    decoded = outcomes.decode_outcomes(b'{"vpd":"999","file":"A.DAT","ranges":[[1,2,239,1]]}')
     with pytest.raises(ValueError, match="239"):
-        read.known()
+        decoded.known()
 
 
-def test_a_member_added_by_a_newer_release_is_not_looked_at() -> None:
-    read = outcomes.decode_outcomes(b'{"vpd":"999","file":"A.DAT","ranges":[[1,1,16,1]],"new":true}')
-    assert read.known() == [(1, 1, Fate.APPLIED, 1)]
+def test_field_added_by_a_newer_release_is_ignored() -> None:
+    decoded = outcomes.decode_outcomes(b'{"vpd":"999","file":"A.DAT","ranges":[[1,1,16,1]],"new":true}')
+    assert decoded.known() == [(1, 1, Fate.APPLIED, 1)]
 
 
 @pytest.mark.parametrize("body", [b"", b"[]", b'{"vpd":"999"}', b'{"vpd":"9","file":"A","ranges":[[1,1]]}'])

@@ -32,27 +32,27 @@ def by_record(tmp_path_factory: pytest.TempPathFactory) -> Profile:
     return load_profile(path)
 
 
-def look(*lines: str, profile: Profile = CSTF, count: int | None = None) -> tuple[Structure, list[Record]]:
+def parse_lines(*lines: str, profile: Profile = CSTF, count: int | None = None) -> tuple[Structure, list[Record]]:
     """Return the structure and records of a file with these data lines; also check resuming at each record."""
     trailer = f"TRL~{len(lines) if count is None else count}"
     content = "\r\n".join([HEADER, *lines, trailer, ""]).encode("iso-8859-1")
-    return examine(content, NAME, profile)
+    return parse_content(content, NAME, profile)
 
 
-def examine(content: bytes, name: str, profile: Profile) -> tuple[Structure, list[Record]]:
-    found = check_structure(content, profile, name=name)
-    if found.faults:
-        return found, []
+def parse_content(content: bytes, name: str, profile: Profile) -> tuple[Structure, list[Record]]:
+    structure = check_structure(content, profile, name=name)
+    if structure.faults:
+        return structure, []
     records = list(read_records(content, profile, name=name))
-    assert len(records) == found.data_records
+    assert len(records) == structure.data_records
     for index, record in enumerate([None, *records]):
         after = record.after if record else START
         assert list(read_records(content, profile, name=name, start=after)) == records[index:]
-    return found, records
+    return structure, records
 
 
-def told(faults: tuple[Fault, ...]) -> list[tuple[str, int, str | None]]:
-    return [(fault.code, fault.line, fault.column) for fault in faults]
+def summarise(errors: tuple[Fault, ...]) -> list[tuple[str, int, str | None]]:
+    return [(error.code, error.line, error.column) for error in errors]
 
 
 FILES = [
@@ -67,148 +67,148 @@ FILES = [
 
 @settings(max_examples=400)
 @given(data=st.data())
-def test_a_line_break_anywhere_behind_the_record_type_parks_that_record_at_most(data: st.DataObject) -> None:
+def test_line_break_after_the_record_type_affects_only_that_record(data: st.DataObject) -> None:
     profile, kind, content = data.draw(st.sampled_from(FILES))
     name = profile.file_name("999", kind, DAY, 15)
-    _, sound = examine(content, name, profile)
+    _, intact = parse_content(content, name, profile)
     lines = content.split(b"\r\n")
-    number = data.draw(st.integers(1, len(sound)))
+    number = data.draw(st.integers(1, len(intact)))
     line = lines[number]
-    place = data.draw(st.integers(line.index(b"~") + 1, len(line)))
+    position = data.draw(st.integers(line.index(b"~") + 1, len(line)))
     breaks = data.draw(st.sampled_from([b"\n", b"\r\n", b"\n\n", b"\n \r\n", b"\n\0\n"]))
-    lines[number] = line[:place] + breaks + line[place:]
-    found, records = examine(b"\r\n".join(lines), name, profile)
-    assert found.faults == ()
+    lines[number] = line[:position] + breaks + line[position:]
+    structure, records = parse_content(b"\r\n".join(lines), name, profile)
+    assert structure.faults == ()
     broken = records[number - 1]
-    for before, after in zip(sound, records, strict=True):
+    for before, after in zip(intact, records, strict=True):
         if after is not broken:
             assert (after.code, after.fields, after.faults) == (before.code, before.fields, ())
     if broken.end_line > broken.line:
-        column = profile.records[broken.code].columns[line[:place].count(b"~")].name
-        assert ("R106", column) in [(fault.code, fault.column) for fault in broken.faults]
+        column = profile.records[broken.code].columns[line[:position].count(b"~")].name
+        assert ("R106", column) in [(error.code, error.column) for error in broken.faults]
         assert not any(character in value for value in broken.fields.values() for character in "\0\r\n")
     else:
-        assert broken.fields == sound[number - 1].fields
+        assert broken.fields == intact[number - 1].fields
 
 
 def test_a_broken_record_counts_once_and_says_where_it_begins_and_ends() -> None:
-    found, records = look(PERSON.replace("Sampleton", "Sample\nton"), "ASD~8100001", count=2)
-    assert (found.data_records, found.records_by_type) == (2, {"PRA": 1, "ASD": 1})
+    structure, records = parse_lines(PERSON.replace("Sampleton", "Sample\nton"), "ASD~8100001", count=2)
+    assert (structure.data_records, structure.records_by_type) == (2, {"PRA": 1, "ASD": 1})
     assert [(record.line, record.end_line, record.position) for record in records] == [(2, 3, 1), (4, 4, 2)]
-    assert told(records[0].faults) == [("R106", 2, "last_name")]
+    assert summarise(records[0].faults) == [("R106", 2, "last_name")]
     assert records[0].fields["last_name"] == "Sample\ufffdton"
     assert records[0].fields["first_name"] == "Fern"
 
 
-def test_a_break_in_the_last_column_is_mended_too() -> None:
-    found, records = look("ASD~81\n00001", "CMD~12000001\nrest\n", count=2)
-    assert found.faults == ()
-    assert [told(record.faults) for record in records] == [
+def test_break_in_the_last_column_is_rejoined() -> None:
+    structure, records = parse_lines("ASD~81\n00001", "CMD~12000001\nrest\n", count=2)
+    assert structure.faults == ()
+    assert [summarise(record.faults) for record in records] == [
         [("R106", 2, "assignment_id")],
         [("R106", 4, "competency_element_id")],
     ]
 
 
-def test_a_break_in_a_column_that_is_not_kept_is_told_and_its_value_is_not() -> None:
+def test_break_in_a_dropped_column_is_reported_without_its_value() -> None:
     parts = PERSON.split("~")
     parts[22] = "Qzx\nqzx"  # ethnic origin
-    _, records = look("~".join(parts), count=1)
-    assert told(records[0].faults) == [("R106", 2, "ethnic_origin")]
+    _, records = parse_lines("~".join(parts), count=1)
+    assert summarise(records[0].faults) == [("R106", 2, "ethnic_origin")]
     assert "qzx" not in repr(records[0]).lower()
 
 
 @pytest.mark.parametrize("only", ["\n", "\r", "\0"])
-def test_a_required_value_that_is_nothing_but_a_forbidden_character_is_never_kept_as_it_came(only: str) -> None:
-    _, records = look(PERSON.replace("Sampleton", only), count=1)
-    assert told(records[0].faults) == [("R106", 2, "last_name")]
+def test_required_value_of_only_a_forbidden_character_is_replaced(only: str) -> None:
+    _, records = parse_lines(PERSON.replace("Sampleton", only), count=1)
+    assert summarise(records[0].faults) == [("R106", 2, "last_name")]
     assert records[0].fields["last_name"] == "\ufffd"
 
 
-def test_several_breaks_are_mended_and_each_column_is_told_once() -> None:
+def test_several_breaks_are_rejoined_and_each_column_is_reported_once() -> None:
     broken = PERSON.replace("Sampleton", "Sa\nmple\r\nton").replace("Fern", "\nFern")
-    _, records = look(broken, count=1)
-    assert told(records[0].faults) == [("R106", 2, "last_name"), ("R106", 2, "first_name")]
+    _, records = parse_lines(broken, count=1)
+    assert summarise(records[0].faults) == [("R106", 2, "last_name"), ("R106", 2, "first_name")]
     assert records[0].end_line == 5
 
 
-def test_a_rest_that_looks_like_an_unknown_record_type_is_mended_where_it_completes_the_record() -> None:
-    found, records = look(PERSON.replace("~Sampleton~", "~Sam\nQQA~"), count=1)
-    assert found.faults == ()
+def test_fragment_like_an_unknown_type_is_joined_if_it_completes_the_record() -> None:
+    structure, records = parse_lines(PERSON.replace("~Sampleton~", "~Sam\nQQA~"), count=1)
+    assert structure.faults == ()
     assert records[0].fields["last_name"] == "Sam\ufffdQQA"
 
 
-def test_a_rest_that_begins_with_a_record_type_of_the_file_is_a_record_of_its_own() -> None:
-    found, _ = look(PERSON.replace("~Sampleton~", "~Sam\nCMA~"), count=2)
-    assert told(found.faults) == [("F010", 2, None), ("F010", 3, None)]
+def test_fragment_starting_with_a_known_type_is_a_separate_record() -> None:
+    structure, _ = parse_lines(PERSON.replace("~Sampleton~", "~Sam\nCMA~"), count=2)
+    assert summarise(structure.faults) == [("F010", 2, None), ("F010", 3, None)]
 
 
 def test_an_unknown_record_after_a_whole_one_stays_a_record_of_its_own() -> None:
-    found, records = look("ASD~8100001", "QQA", "QQA~1")
-    assert found.faults == ()
-    assert [(record.code, told(record.faults)) for record in records] == [
+    structure, records = parse_lines("ASD~8100001", "QQA", "QQA~1")
+    assert structure.faults == ()
+    assert [(record.code, summarise(record.faults)) for record in records] == [
         ("ASD", []),
         ("QQA", [("R105", 3, None)]),
         ("QQA", [("R105", 4, None)]),
     ]
 
 
-def test_rests_that_do_not_complete_the_record_leave_the_file_refused() -> None:
-    found, _ = look(PERSON.replace("Sampleton~", "Sample\nton"), "ASD~1", count=2)
-    assert told(found.faults) == [("F010", 2, None), ("F010", 3, None), ("F005", 5, "record_count")]
-    found, _ = look(PERSON.replace("Sampleton", "Sample\nt~on"), count=1)
-    assert told(found.faults)[:2] == [("F010", 2, None), ("F010", 3, None)]
+def test_file_is_refused_if_fragments_do_not_complete_the_record() -> None:
+    structure, _ = parse_lines(PERSON.replace("Sampleton~", "Sample\nton"), "ASD~1", count=2)
+    assert summarise(structure.faults) == [("F010", 2, None), ("F010", 3, None), ("F005", 5, "record_count")]
+    structure, _ = parse_lines(PERSON.replace("Sampleton", "Sample\nt~on"), count=1)
+    assert summarise(structure.faults)[:2] == [("F010", 2, None), ("F010", 3, None)]
 
 
 def test_a_record_type_cut_in_two_is_no_line_break_in_a_value() -> None:
-    found, _ = look("PR\nA~" + PERSON.removeprefix("PRA~"), count=1)
-    assert [code for code, _, _ in told(found.faults)] == ["F010", "F010", "F005"]
+    structure, _ = parse_lines("PR\nA~" + PERSON.removeprefix("PRA~"), count=1)
+    assert [code for code, _, _ in summarise(structure.faults)] == ["F010", "F010", "F005"]
     for rest in ("9000001", "~9000001", "x~9000001"):
-        found, _ = look("PRD", rest, count=1)
-        assert [code for code, _, _ in told(found.faults)] == ["F010", "F010", "F005"]
+        structure, _ = parse_lines("PRD", rest, count=1)
+        assert [code for code, _, _ in summarise(structure.faults)] == ["F010", "F010", "F005"]
 
 
-def test_list_of_value_rows_may_be_broken_as_they_like() -> None:
-    found, records = look("LOV~LKUP~a\nb~c\nd", "ASD~8100001", count=2)
-    assert found.faults == ()
+def test_list_of_value_rows_may_contain_any_line_breaks() -> None:
+    structure, records = parse_lines("LOV~LKUP~a\nb~c\nd", "ASD~8100001", count=2)
+    assert structure.faults == ()
     assert [(record.code, record.line, record.end_line, record.ignored) for record in records] == [
         ("LOV", 2, 4, True),
         ("ASD", 5, 5, False),
     ]
 
 
-def test_a_record_is_mended_from_a_handful_of_lines_and_not_from_more() -> None:
+def test_record_is_rejoined_from_at_most_max_parts_lines() -> None:
     few = PERSON.replace("Sampleton", "\n".join("x" * MAX_PARTS))
     many = PERSON.replace("Sampleton", "\n".join("x" * (MAX_PARTS + 1)))
-    assert look(few, count=1)[0].faults == ()
-    found, _ = look(many, count=1)
-    assert [code for code, _, _ in told(found.faults)] == ["F010"] * (MAX_PARTS + 1) + ["F005"]
+    assert parse_lines(few, count=1)[0].faults == ()
+    structure, _ = parse_lines(many, count=1)
+    assert [code for code, _, _ in summarise(structure.faults)] == ["F010"] * (MAX_PARTS + 1) + ["F005"]
 
 
-def test_a_record_is_not_mended_beyond_the_length_of_a_line() -> None:
+def test_record_is_not_rejoined_beyond_the_line_length_limit() -> None:
     half = "x" * (MAX_LINE_BYTES // 2)
-    found, _ = look(PERSON.replace("Sampleton", f"{half}\n{half}"), count=1)
-    assert [code for code, _, _ in told(found.faults)] == ["F010", "F010", "F005"]
+    structure, _ = parse_lines(PERSON.replace("Sampleton", f"{half}\n{half}"), count=1)
+    assert [code for code, _, _ in summarise(structure.faults)] == ["F010", "F010", "F005"]
 
 
-def test_a_broken_header_or_trailer_is_not_mended() -> None:
+def test_broken_header_or_trailer_is_not_rejoined() -> None:
     content = f"{HEADER}\nASD~1\nTRL~1\nrest\n".encode()
-    assert told(check_structure(content, CSTF, name=NAME).faults)[:1] == [("F005", 4, None)]
+    assert summarise(check_structure(content, CSTF, name=NAME).faults)[:1] == [("F005", 4, None)]
     content = f"{HEADER[:-2]}\n01\nASD~1\nTRL~1\n".encode()
-    assert told(check_structure(content, CSTF, name=NAME).faults)[0] == ("F009", 1, "interface_version")
+    assert summarise(check_structure(content, CSTF, name=NAME).faults)[0] == ("F009", 1, "interface_version")
 
 
-def test_a_rest_before_any_record_is_f010_under_either_rule(by_record: Profile) -> None:
+def test_fragment_before_any_record_is_f010_under_either_rule(by_record: Profile) -> None:
     for profile in (CSTF, by_record):
-        found, _ = look("rest", "ASD~1", profile=profile)
-        assert told(found.faults) == [("F010", 2, None)]
+        structure, _ = parse_lines("rest", "ASD~1", profile=profile)
+        assert summarise(structure.faults) == [("F010", 2, None)]
 
 
-def test_the_profile_may_make_a_wrong_number_of_columns_a_fault_of_its_record_only(by_record: Profile) -> None:
+def test_per_record_rule_makes_a_wrong_column_count_a_record_error(by_record: Profile) -> None:
     lines = ["ASD~8100001", "PRD~1~Sampleton", "PRD", PERSON + "~", ORGANISATION]
-    assert [code for code, _, _ in told(look(*lines)[0].faults)] == ["F010"] * 3
-    found, records = look(*lines, profile=by_record)
-    assert found.faults == ()
-    assert [told(record.faults) for record in records] == [
+    assert [code for code, _, _ in summarise(parse_lines(*lines)[0].faults)] == ["F010"] * 3
+    structure, records = parse_lines(*lines, profile=by_record)
+    assert structure.faults == ()
+    assert [summarise(record.faults) for record in records] == [
         [],
         [("R111", 3, None)],
         [("R111", 4, None)],
@@ -219,50 +219,50 @@ def test_the_profile_may_make_a_wrong_number_of_columns_a_fault_of_its_record_on
     assert not records[1].sound
 
 
-def test_under_that_rule_lines_without_a_record_type_belong_to_the_record_before_them(by_record: Profile) -> None:
-    found, records = look(
+def test_per_record_rule_joins_untyped_lines_to_the_previous_record(by_record: Profile) -> None:
+    structure, records = parse_lines(
         "ASD~8100001", "Fern~Sampleton", "PRD~1", "a~b", "c", "QQA~1", "d", profile=by_record, count=3
     )
-    assert found.faults == ()
+    assert structure.faults == ()
     assert [(record.code, record.line, record.end_line) for record in records] == [
         ("ASD", 2, 3),
         ("PRD", 4, 6),
         ("QQA", 7, 8),
     ]
-    assert [told(record.faults) for record in records] == [
+    assert [summarise(record.faults) for record in records] == [
         [("R111", 2, None)],
         [("R111", 4, None)],
         [("R105", 7, None)],
     ]
 
 
-def test_under_that_rule_a_line_break_alone_is_still_mended(by_record: Profile) -> None:
-    _, records = look(PERSON.replace("Sampleton", "Sample\nton"), profile=by_record, count=1)
-    assert told(records[0].faults) == [("R106", 2, "last_name")]
+def test_per_record_rule_still_rejoins_a_simple_line_break(by_record: Profile) -> None:
+    _, records = parse_lines(PERSON.replace("Sampleton", "Sample\nton"), profile=by_record, count=1)
+    assert summarise(records[0].faults) == [("R106", 2, "last_name")]
 
 
 @settings(max_examples=300)
 @given(data=st.data())
-def test_a_row_with_a_wrong_number_of_columns_keeps_nothing_that_might_be_of_a_dropped_column(
+def test_misaligned_row_keeps_nothing_that_may_be_from_a_dropped_column(
     by_record: Profile, data: st.DataObject
 ) -> None:
     code = data.draw(st.sampled_from(["PRA", "ASA", "CMA", "ORA", "TCA"]))
     columns = by_record.records[code].columns
-    odd = data.draw(st.sampled_from(["", "\0", "\r", "\n"]))
-    cells = [f"{'kept' if column.kept else 'secret'}{index}{odd}" for index, column in enumerate(columns)]
-    place = data.draw(st.integers(1, len(columns) - 1))
+    suffix = data.draw(st.sampled_from(["", "\0", "\r", "\n"]))
+    cells = [f"{'kept' if column.kept else 'secret'}{index}{suffix}" for index, column in enumerate(columns)]
+    position = data.draw(st.integers(1, len(columns) - 1))
     if data.draw(st.booleans()):
-        cells[place:place] = ["surplus"] * data.draw(st.integers(1, 3))
+        cells[position:position] = ["surplus"] * data.draw(st.integers(1, 3))
     else:
-        del cells[place : place + data.draw(st.integers(1, 3))]
+        del cells[position : position + data.draw(st.integers(1, 3))]
     row = by_record.rows[code]
-    fields, faults = row.read("~".join([code, *cells[1:]]), 7)
-    assert [fault.code for fault in faults] == ["R111"]
+    fields, errors = row.read("~".join([code, *cells[1:]]), 7)
+    assert [error.code for error in errors] == ["R111"]
     assert not any("secret" in value or set(value) & set("\0\r\n") for value in fields.values())
     assert fields.keys() <= {column.name for column in columns if column.kept}
 
 
-def test_a_row_with_a_column_too_many_shows_what_can_be_shown_so_that_a_person_can_mend_it(by_record: Profile) -> None:
+def test_row_with_an_extra_column_keeps_safe_values_for_editing(by_record: Profile) -> None:
     fields, _ = by_record.rows["PRA"].read(PERSON.replace("Sampleton", "Sample~ton"), 7)
     assert fields == {
         "person_id": "9000001",
@@ -292,14 +292,14 @@ def test_structure_and_reader_count_the_same_records_whatever_the_lines(
     lines = data.draw(st.lists(st.sampled_from(pieces), max_size=14))
     profile = data.draw(st.sampled_from([CSTF, by_record]))
     content = "\n".join([HEADER, *lines, "TRL~0"]).encode()
-    found = check_structure(content, profile, name=NAME)
+    structure = check_structure(content, profile, name=NAME)
     with tempfile.TemporaryDirectory() as folder:
         path = Path(folder) / NAME
         path.write_bytes(content)
         records = list(read_records(path, profile, leave_out_broken=True))
-    assert sum(found.records_by_type.values()) >= len(records)
-    if not set(found.fault_counts) - {"F005"}:
-        assert len(records) == found.data_records
+    assert sum(structure.records_by_type.values()) >= len(records)
+    if not set(structure.fault_counts) - {"F005"}:
+        assert len(records) == structure.data_records
         assert [record.position for record in records] == list(range(1, len(records) + 1))
         for index, record in enumerate(records):
             assert list(read_records(content, profile, name=NAME, start=record.after)) == records[index + 1 :]

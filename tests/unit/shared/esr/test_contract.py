@@ -25,21 +25,21 @@ def refusal(content: bytes, name: str = NAME, vpd: str = "999") -> FileRefusedEr
 
 @settings(max_examples=60)
 @given(data=st.data())
-def test_what_the_writer_writes_is_proved(data: st.DataObject) -> None:
+def test_writer_output_passes_verification(data: st.DataObject) -> None:
     code = data.draw(st.sampled_from(sorted(CSTF.kinds["CMP"].records | CSTF.kinds["CTC"].records)))
     kind = kind_with(CSTF, code)
     content = write(CSTF, kind, [(code, fields) for fields in data.draw(st.lists(records_of(CSTF, code), max_size=3))])
     prove_file(CSTF, CSTF.file_name("999", kind, DAY, 15), content, vpd="999")
 
 
-def test_a_request_is_proved_in_either_profile(tmp_path: Path) -> None:
+def test_request_passes_verification_in_either_profile(tmp_path: Path) -> None:
     for profile, kind in ((CSTF, "CSR"), (GDW, "GDR")):
         path = tmp_path / profile.file_name("999", kind, DAY, 1)
         path.write_bytes(write(profile, kind, [], seq=1))
         prove_file(profile, path.name, path, vpd="999")
 
 
-def test_a_file_on_disk_is_proved_under_the_name_it_will_have(tmp_path: Path) -> None:
+def test_file_on_disk_is_verified_under_its_final_name(tmp_path: Path) -> None:
     path = tmp_path / "5f1c.part"
     path.write_bytes(GOOD)
     prove_file(CSTF, NAME, path, vpd="999")
@@ -60,45 +60,45 @@ def test_a_file_on_disk_is_proved_under_the_name_it_will_have(tmp_path: Path) ->
         (b"", "F013"),
     ],
 )
-def test_what_esr_would_find_wrong_does_not_leave(content: bytes, code: str) -> None:
+def test_file_that_esr_would_reject_is_refused(content: bytes, code: str) -> None:
     error = refusal(content)
     assert error.file_code == code
     assert "L1" not in str(error)
 
 
-def test_a_line_of_list_values_does_not_leave_either() -> None:
+def test_list_of_values_line_is_refused() -> None:
     assert refusal(GOOD.replace(b"TCD~L1", b"LOV~L1")).file_code == "R105"
 
 
-def test_the_first_fault_is_told_with_its_line() -> None:
+def test_first_error_is_reported_with_its_line() -> None:
     error = refusal(GOOD.replace(b"TCD~L1", b"TCD~"))
     assert error.sentence == "Line 3: lms_reference is mandatory."
 
 
-def test_a_value_outside_an_open_list_may_leave_and_one_outside_a_closed_list_may_not(tmp_path: Path) -> None:
+def test_unlisted_value_is_allowed_only_if_the_list_is_open(tmp_path: Path) -> None:
     content = GOOD.replace(b"~CORRECTION~", b"~UNDO~")
     assert refusal(content).file_code == "R104"
     (tmp_path / "trust.yaml").write_text(SOURCE.replace("RESEND], closed: true", "RESEND]"), encoding="utf-8")
     prove_file(load_profile(tmp_path / "trust.yaml"), NAME, content, vpd="999")
 
 
-def test_a_file_that_travels_the_other_way_does_not_leave() -> None:
+def test_inbound_file_kind_is_refused() -> None:
     name = CSTF.file_name("999", "CSF", DAY, 15)
     assert refusal(write(CSTF, "CSF", []), name=name).file_code == "F011"
 
 
-def test_another_trusts_file_and_another_kind_of_name_do_not_leave() -> None:
+def test_wrong_trust_and_wrong_name_are_refused() -> None:
     assert refusal(GOOD, vpd="277").file_code == "F004"
     assert refusal(GOOD, name="Sampleton.DAT").file_code == "F001"
 
 
-def test_a_vpd_that_fits_its_profile_is_taken() -> None:
+def test_vpd_that_fits_its_profile_is_accepted() -> None:
     for profile in (CSTF, GDW):
         check_vpd(profile, "999")
 
 
 @pytest.mark.parametrize("vpd", ["99", "1234", "", "A12", "99 "])
-def test_a_vpd_that_the_names_of_a_profile_cannot_spell_is_a_configuration_error(vpd: str) -> None:
+def test_vpd_that_does_not_fit_the_file_names_is_a_configuration_error(vpd: str) -> None:
     for profile in (CSTF, GDW):
         with pytest.raises(
             ConfigurationError, match=r"VPD '.*' does not match profile .*: .* file names have the format .*_<vpd>_"

@@ -58,15 +58,15 @@ NAMES = sorted(FILES)
 def validate(name: str, content: bytes) -> Validation:
     """Validate a file and assert the invariants that hold for any file."""
     profile = FILES[name][0]
-    faults: list[Fault] = []
+    errors: list[Fault] = []
     with tempfile.TemporaryDirectory() as folder:
         path = Path(folder) / name
         path.write_bytes(content)
-        found = validate_file(path, profile, on_fault=faults.append)
+        result = validate_file(path, profile, on_fault=errors.append)
         with contextlib.suppress(FileRefusedError):  # structural errors are raised here too, with a code
             records = list(read_records(path, profile))
-            if found.status != "refused":
-                assert len(records) == found.structure.data_records == sum(found.records_by_type.values())
+            if result.status != "refused":
+                assert len(records) == result.structure.data_records == sum(result.records_by_type.values())
                 assert [record.position for record in records] == list(range(1, len(records) + 1))
                 positions = [START, *(record.after for record in records)]
                 for before, after in pairwise(positions):
@@ -74,18 +74,18 @@ def validate(name: str, content: bytes) -> Validation:
                     assert before.line < after.line
                 for record in records:
                     assert not any(set(value) & set("\0\r\n") for value in record.fields.values())
-    assert found.structure.size == len(content)
-    assert found.fault_counts == Counter(fault.code for fault in faults)
-    assert found.fault_counts.keys() <= CODES
-    assert (found.status == "refused") == bool(found.structure.faults)
-    for fault in faults:
-        assert not any(value in fault.text for value in VALUES)
-    assert not any(value.upper() == code for value in VALUES for code in found.records_by_type)
-    return found
+    assert result.structure.size == len(content)
+    assert result.fault_counts == Counter(error.code for error in errors)
+    assert result.fault_counts.keys() <= CODES
+    assert (result.status == "refused") == bool(result.structure.faults)
+    for error in errors:
+        assert not any(value in error.text for value in VALUES)
+    assert not any(value.upper() == code for value in VALUES for code in result.records_by_type)
+    return result
 
 
 @pytest.mark.parametrize("name", NAMES)
-def test_the_files_that_are_broken_here_are_sound_before(name: str) -> None:
+def test_files_are_valid_before_mutation(name: str) -> None:
     assert validate(name, FILES[name][1]).status == "valid"
 
 
@@ -94,7 +94,22 @@ def test_random_bytes_are_refused_with_named_codes(name: str, content: bytes) ->
     assert validate(name, content).status == "refused"
 
 
-ODD = [b"~", b"\r", b"\n", b"\r\n", b"\0", b"\\", b'"', b"TRL~", b"HDR~", b"PRA~", b"\xa0", b"\xeb", b"\xff", b"~" * 60]
+SPECIAL_BYTES = [
+    b"~",
+    b"\r",
+    b"\n",
+    b"\r\n",
+    b"\0",
+    b"\\",
+    b'"',
+    b"TRL~",
+    b"HDR~",
+    b"PRA~",
+    b"\xa0",
+    b"\xeb",
+    b"\xff",
+    b"~" * 60,
+]
 
 
 @settings(max_examples=300)
@@ -105,14 +120,14 @@ def test_a_file_with_changed_bytes_yields_only_named_codes(data: st.DataObject) 
     for _ in range(data.draw(st.integers(1, 5))):
         start = data.draw(st.integers(0, len(content) - 1))
         removed = data.draw(st.integers(0, 3))
-        content[start : start + removed] = data.draw(st.binary(max_size=3) | st.sampled_from(ODD))
+        content[start : start + removed] = data.draw(st.binary(max_size=3) | st.sampled_from(SPECIAL_BYTES))
         if not content:
             break
     validate(name, bytes(content))
 
 
 @given(data=st.data())
-def test_a_file_with_one_bit_turned_yields_only_named_codes(data: st.DataObject) -> None:
+def test_file_with_one_bit_flipped_yields_only_named_codes(data: st.DataObject) -> None:
     name = data.draw(st.sampled_from(NAMES))
     content = bytearray(FILES[name][1])
     content[data.draw(st.integers(0, len(content) - 1))] ^= 1 << data.draw(st.integers(0, 7))
@@ -125,8 +140,8 @@ def test_a_file_cut_off_anywhere_is_refused_unless_only_its_last_line_ending_is_
     content = FILES[name][1]
     kept = data.draw(st.integers(0, len(content) - 1))
     trailer = content.rindex(b"TRL~")
-    whole = len(content[trailer:].rstrip(b"\r\n")) + trailer
-    assert (validate(name, content[:kept]).status == "valid") == (kept >= whole)
+    complete_length = len(content[trailer:].rstrip(b"\r\n")) + trailer
+    assert (validate(name, content[:kept]).status == "valid") == (kept >= complete_length)
 
 
 @given(data=st.data())
@@ -141,31 +156,31 @@ def test_one_odd_byte_inside_a_value_touches_at_most_its_record(data: st.DataObj
     name = data.draw(st.sampled_from([FULL, "GO_999_GDW_GOC_20260303_00000077.DAT"]))
     content = bytearray(FILES[name][1])
     first = content.index(b"\n") + 1
-    places = [
-        place
-        for place in range(first, content.rindex(b"TRL"))
-        if content[place] not in b"~\r\n" and content.rfind(b"~", first, place) > content.rfind(b"\n", 0, place)
+    offsets = [
+        offset
+        for offset in range(first, content.rindex(b"TRL"))
+        if content[offset] not in b"~\r\n" and content.rfind(b"~", first, offset) > content.rfind(b"\n", 0, offset)
     ]
     byte = data.draw(st.integers(0, 255).filter(lambda number: number != ord("~")))
-    content[data.draw(st.sampled_from(places))] = byte
-    found = validate(name, bytes(content))
-    assert found.status in ("valid", "faults")
-    assert found.faulty_records <= 1
+    content[data.draw(st.sampled_from(offsets))] = byte
+    result = validate(name, bytes(content))
+    assert result.status in ("valid", "faults")
+    assert result.faulty_records <= 1
 
 
 @given(name=st.sampled_from(NAMES), data=st.data())
 def test_a_name_in_any_case_is_the_same_name(name: str, data: st.DataObject) -> None:
     profile, content = FILES[name]
-    spelt = "".join(data.draw(st.sampled_from([letter.lower(), letter.upper()])) for letter in name)
-    assert profile.parse_file_name(spelt).name == name
-    assert check_structure(content, profile, name=spelt) == check_structure(content, profile, name=name)
+    mixed_case = "".join(data.draw(st.sampled_from([letter.lower(), letter.upper()])) for letter in name)
+    assert profile.parse_file_name(mixed_case).name == name
+    assert check_structure(content, profile, name=mixed_case) == check_structure(content, profile, name=name)
 
 
 @pytest.mark.parametrize("name", NAMES)
 @pytest.mark.parametrize(
     "content", [b"", b"\n", b"\r\n\r\n", b" \t\n", b"\xa0\n", b"\0", b"~", b"\r", b"HDR", b"TRL~0"]
 )
-def test_a_file_of_next_to_nothing_is_refused(name: str, content: bytes) -> None:
+def test_almost_empty_file_is_refused(name: str, content: bytes) -> None:
     assert validate(name, content).status == "refused"
 
 
@@ -187,21 +202,21 @@ def test_a_line_of_100_mb_is_f012_in_bounded_memory(tmp_path: Path, name: str, p
             file.write(b"x")
     tracemalloc.start()
     try:
-        found = validate_file(path, profile)
+        result = validate_file(path, profile)
         peak = tracemalloc.get_traced_memory()[1]
     finally:
         tracemalloc.stop()
-    assert found.status == "refused"
-    assert found.fault_counts["F012"] == 1
-    assert found.structure.size == path.stat().st_size
+    assert result.status == "refused"
+    assert result.fault_counts["F012"] == 1
+    assert result.structure.size == path.stat().st_size
     assert peak < 8_000_000
     if place == "amid":
-        assert found.structure.data_records == len(lines) - 1
+        assert result.structure.data_records == len(lines) - 1
         with pytest.raises(FileRefusedError, match="Line 4 is too long"):
             list(read_records(path, profile))
 
 
-def test_a_line_just_too_long_by_blanks_is_no_blank_line() -> None:
+def test_overlong_line_of_mostly_spaces_is_not_treated_as_blank() -> None:
     _, content = FILES[FULL]
     for blanks in (MAX_LINE_BYTES, 3 * READ_BYTES):
         long = content.replace(b"\nTRL~", b"\n" + b" " * blanks + b"x" + b" " * blanks + b"\nTRL~")

@@ -16,7 +16,7 @@ GDW = load_profile("esr-go-gdw")
 SOURCE = (Path(__file__).parents[4] / "shared/esr/profiles/esr-cstf.yaml").read_text(encoding="utf-8")
 
 
-def test_the_profile_knows_its_kinds_and_what_answers_them() -> None:
+def test_profile_lists_file_kinds_and_their_confirmations() -> None:
     assert {code: kind.confirmed_by for code, kind in PROFILE.kinds.items()} == {
         "CSF": "CTC",
         "CSC": "CTC",
@@ -31,9 +31,9 @@ def test_the_profile_knows_its_kinds_and_what_answers_them() -> None:
 
 def test_every_record_a_file_may_hold_has_a_routing_key() -> None:
     for profile in (PROFILE, GDW):
-        held = frozenset[str]().union(*(kind.records for kind in profile.kinds.values()))
-        assert held >= profile.routing.keys()
-        assert {code for code in held if profile.records[code].routing} == profile.routing.keys()
+        record_codes = frozenset[str]().union(*(kind.records for kind in profile.kinds.values()))
+        assert record_codes >= profile.routing.keys()
+        assert {code for code in record_codes if profile.records[code].routing} == profile.routing.keys()
     assert PROFILE.routing["PRA"] == "person.upsert"
     assert PROFILE.routing["CFH"] == "confirmation_file.upsert"
 
@@ -56,7 +56,7 @@ def test_special_categories_and_pay_are_not_kept() -> None:
     assert {"gender", "ethnic_origin", "country_of_birth", "disability_flag", "annual_salary_value"} <= dropped
 
 
-def test_file_names_are_read_in_any_case_and_spelt_one_way() -> None:
+def test_file_names_are_parsed_in_any_case_and_normalised() -> None:
     name = PROFILE.parse_file_name("cs_999_cst_csf_20260302_00000001.dat")
     assert name.name == "CS_999_CST_CSF_20260302_00000001.DAT"
     assert (name.vpd, name.kind, name.date, name.seq) == ("999", "CSF", date(2026, 3, 2), 1)
@@ -97,7 +97,7 @@ def test_the_number_reads_as_date_and_sequence() -> None:
 
 
 @pytest.mark.parametrize(("vpd", "kind", "seq"), [("99", "CSF", 1), ("999", "GOF", 1), ("999", "CSF", 10**8)])
-def test_a_name_the_profile_does_not_have_is_not_spelt(vpd: str, kind: str, seq: int) -> None:
+def test_file_name_outside_the_profile_cannot_be_formed(vpd: str, kind: str, seq: int) -> None:
     with pytest.raises(ValueError, match="cannot form a file name"):
         PROFILE.file_name(vpd, kind, date(2026, 3, 2), seq)
 
@@ -116,7 +116,7 @@ def test_a_profile_is_loaded_from_a_file(tmp_path: Path) -> None:
     assert load_profile(str(changed)).name == "our-trust"
 
 
-def test_an_unknown_built_in_name_is_answered_with_the_known_ones() -> None:
+def test_unknown_built_in_name_error_lists_the_known_ones() -> None:
     with pytest.raises(ConfigurationError, match="Use one of esr-cstf, esr-go-gdw"):
         load_profile("esr-unknown")
 
@@ -211,7 +211,7 @@ def test_a_missing_or_undecodable_file_is_a_configuration_error(tmp_path: Path) 
         ("yes_no: {values:", "yes_no: {value:", "unknown setting value."),
     ],
 )
-def test_a_mistake_in_a_profile_is_told_in_a_sentence(tmp_path: Path, old: str, new: str, sentence: str) -> None:
+def test_profile_mistake_has_a_clear_message(tmp_path: Path, old: str, new: str, sentence: str) -> None:
     assert old in SOURCE
     changed = tmp_path / "wrong.yaml"
     changed.write_text(SOURCE.replace(old, new, 1), encoding="utf-8")
@@ -244,7 +244,7 @@ def test_a_document_that_is_no_mapping_is_refused(tmp_path: Path, text: str) -> 
         load_profile(wrong)
 
 
-def test_a_name_that_a_loose_pattern_lets_through_but_nobody_could_spell_is_f001(tmp_path: Path) -> None:
+def test_name_matching_a_loose_pattern_but_not_the_template_is_f001(tmp_path: Path) -> None:
     loose = tmp_path / "loose.yaml"
     loose.write_text(SOURCE.replace("(?P<seq>[0-9]{8})", "(?P<seq>[0-9A-F]{8,9})"), encoding="utf-8")
     profile = load_profile(loose)
@@ -254,7 +254,7 @@ def test_a_name_that_a_loose_pattern_lets_through_but_nobody_could_spell_is_f001
         assert refused.value.file_code == "F001"
 
 
-def test_the_profiles_say_how_files_follow_each_other_and_are_answered() -> None:
+def test_profiles_define_sequence_window_and_confirmation_rules() -> None:
     for profile in (PROFILE, GDW):
         control = profile.control
         assert (control.interface_versions, control.trailer_count) == (("01",), "data_records")
@@ -265,7 +265,7 @@ def test_the_profiles_say_how_files_follow_each_other_and_are_answered() -> None
     assert GDW.control.confirm_detail == {}
 
 
-def test_every_switch_of_control_can_be_thrown(tmp_path: Path) -> None:
+def test_every_control_option_can_be_changed(tmp_path: Path) -> None:
     text = SOURCE
     for old, new in (
         ('interface_versions: ["01"]', 'interface_versions: ["02", "01"]'),
@@ -298,11 +298,13 @@ def test_every_switch_of_control_can_be_thrown(tmp_path: Path) -> None:
 
 def test_a_record_that_nothing_uses_has_a_layout_and_no_routing() -> None:
     unused = {"PI", "ET", "ST", "TR", "AB", "CO", "DT", "EL", "QL"}
-    held = GDW.kinds["GOC"].records
-    assert {code[:2] for code in held if not GDW.records[code].routing} == unused
-    assert {code for code in held if code[:2] in unused} == {entity + action for entity in unused for action in "AD"}
-    assert len(held) == 32
-    assert GDW.kinds["GOF"].records == {code for code in held if code.endswith("A")}
+    record_codes = GDW.kinds["GOC"].records
+    assert {code[:2] for code in record_codes if not GDW.records[code].routing} == unused
+    assert {code for code in record_codes if code[:2] in unused} == {
+        entity + action for entity in unused for action in "AD"
+    }
+    assert len(record_codes) == 32
+    assert GDW.kinds["GOF"].records == {code for code in record_codes if code.endswith("A")}
 
 
 @pytest.mark.parametrize(
@@ -319,7 +321,7 @@ def test_layouts_of_records_that_nothing_uses_have_their_public_width(code: str,
     assert GDW.records[code].key[0] == key
 
 
-def test_what_is_sensitive_in_records_that_nothing_uses_is_not_kept() -> None:
+def test_sensitive_columns_of_unused_records_are_dropped() -> None:
     kept = {code: {c.name for c in GDW.records[code].columns if c.kept} for code in GDW.records}
     assert kept["ABA"] == {"person_id", "absence_attendance_id", "last_update"}
     assert kept["TRA"] == kept["ABA"]
@@ -334,5 +336,5 @@ def test_a_key_column_must_be_filled_whatever_its_use(tmp_path: Path) -> None:
                           "ORD: [record_type F(3) M, organisation_id X(30) O key]")  # fmt: skip
     assert text != SOURCE
     changed.write_text(text, encoding="utf-8")
-    faults = check_fields(load_profile(changed), "ORD", {})
-    assert [(fault.code, fault.column) for fault in faults] == [("R101", "organisation_id")]
+    errors = check_fields(load_profile(changed), "ORD", {})
+    assert [(error.code, error.column) for error in errors] == [("R101", "organisation_id")]

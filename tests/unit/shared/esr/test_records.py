@@ -50,19 +50,19 @@ def read_one(tmp_path: Path, code: str, values: dict[str, str]) -> Record:
     return records[0]
 
 
-def found(record: Record) -> list[tuple[str, str | None]]:
-    return [(fault.code, fault.column) for fault in record.faults]
+def errors_of(record: Record) -> list[tuple[str, str | None]]:
+    return [(error.code, error.column) for error in record.faults]
 
 
 def test_an_empty_mandatory_field_is_r101(tmp_path: Path) -> None:
     for blank in ("", "   ", "\u00a0"):
         record = read_one(tmp_path, "PRA", {**PERSON, "last_name": blank})
-        assert found(record) == [("R101", "last_name")]
+        assert errors_of(record) == [("R101", "last_name")]
         assert record.faults[0] == Fault("R101", 2, "last_name", "last_name is mandatory")
         assert not record.sound
 
 
-def test_every_fault_of_a_record_is_told_at_once(tmp_path: Path) -> None:
+def test_all_errors_of_a_record_are_reported_at_once(tmp_path: Path) -> None:
     wrong = {
         **ASSIGNMENT,
         "assignment_id": "",
@@ -73,7 +73,7 @@ def test_every_fault_of_a_record_is_told_at_once(tmp_path: Path) -> None:
         "last_update": "yesterday",
         "grade": "g" * 81,
     }
-    assert found(read_one(tmp_path, "ASA", wrong)) == [
+    assert errors_of(read_one(tmp_path, "ASA", wrong)) == [
         ("R101", "assignment_id"),
         ("R103", "effective_start"),
         ("R104", "assignment_type"),
@@ -90,16 +90,16 @@ def test_a_field_may_be_as_long_as_its_column_and_no_longer(tmp_path: Path) -> N
 
 
 @pytest.mark.parametrize("wrong", ["20240431", "2024-04-01", "240401", "20240401 101500", "00000000", "2024040²"])
-def test_a_date_that_is_none_is_r103_and_stays_as_it_was(tmp_path: Path, wrong: str) -> None:
+def test_invalid_date_is_r103_and_kept_unchanged(tmp_path: Path, wrong: str) -> None:
     record = read_one(tmp_path, "PRA", {**PERSON, "hire_date": wrong})
-    assert found(record) == [("R103", "hire_date")]
+    assert errors_of(record) == [("R103", "hire_date")]
     assert record.fields["hire_date"] == wrong
     assert record.fields["effective_start"] == "2024-04-01"
 
 
-def test_two_wrong_dates_are_two_faults(tmp_path: Path) -> None:
+def test_two_invalid_dates_are_two_errors(tmp_path: Path) -> None:
     record = read_one(tmp_path, "PRA", {**PERSON, "hire_date": "x", "date_of_birth": "y"})
-    assert found(record) == [("R103", "date_of_birth"), ("R103", "hire_date")]
+    assert errors_of(record) == [("R103", "date_of_birth"), ("R103", "hire_date")]
 
 
 def test_a_last_update_may_be_a_date_or_a_time(tmp_path: Path) -> None:
@@ -118,13 +118,13 @@ def test_an_open_end_is_dropped_where_a_date_may_be_missing(tmp_path: Path) -> N
 
 def test_a_value_outside_a_closed_list_is_r104(tmp_path: Path) -> None:
     record = read_one(tmp_path, "ASA", {**ASSIGNMENT, "assignment_type": "Z"})
-    assert found(record) == [("R104", "assignment_type")]
+    assert errors_of(record) == [("R104", "assignment_type")]
     assert not record.sound
 
 
 def test_a_value_outside_an_open_list_is_the_warning_r109(tmp_path: Path) -> None:
     record = read_one(tmp_path, "PRA", {**PERSON, "system_person_type": "VOLUNTEER"})
-    assert found(record) == [("R109", "system_person_type")]
+    assert errors_of(record) == [("R109", "system_person_type")]
     assert record.sound
     assert record.fields["system_person_type"] == "VOLUNTEER"
 
@@ -133,12 +133,12 @@ def test_an_unknown_record_type_is_the_warning_r105_and_is_ignored(tmp_path: Pat
     for line in ("QQA~1~Sampleton", raw_line("TCD", {"lms_reference": "Sampleton"})):
         record = read_lines(tmp_path, line)[0]
         assert (record.ignored, record.routing, record.fields, record.sound) == (True, "", {}, False)
-        assert found(record) == [("R105", None)]
+        assert errors_of(record) == [("R105", None)]
         assert record.faults[0].warning
         assert "Sampleton" not in record.faults[0].text
 
 
-def test_list_of_value_rows_are_ignored_without_a_word_and_keep_their_position(tmp_path: Path) -> None:
+def test_list_of_value_rows_are_ignored_silently_and_keep_their_position(tmp_path: Path) -> None:
     records = read_lines(tmp_path, "LOV~LKUP~a~b", raw_line("PRA", PERSON))
     assert [(r.code, r.position, r.line, r.ignored, r.faults) for r in records] == [
         ("LOV", 1, 2, True, ()),
@@ -150,47 +150,53 @@ def test_list_of_value_rows_are_ignored_without_a_word_and_keep_their_position(t
 def test_a_forbidden_character_is_r106_and_touches_only_its_record(tmp_path: Path, character: str) -> None:
     broken = raw_line("PRA", {**PERSON, "last_name": f"Sample{character}ton"})
     records = read_lines(tmp_path, raw_line("PRA", PERSON), broken, raw_line("PRA", PERSON))
-    assert [found(record) for record in records] == [[], [("R106", "last_name")], []]
+    assert [errors_of(record) for record in records] == [[], [("R106", "last_name")], []]
     assert records[1].fields["last_name"] == "Sample\ufffdton"
 
 
-def test_a_forbidden_character_in_a_column_that_is_not_kept_is_no_fault(tmp_path: Path) -> None:
+def test_forbidden_character_in_a_dropped_column_is_not_an_error(tmp_path: Path) -> None:
     assert read_one(tmp_path, "PRA", {**PERSON, "ethnic_origin": "\0"}).faults == ()
 
 
 def test_quotes_backslashes_and_every_other_byte_are_data(tmp_path: Path) -> None:
-    odd = "".join(chr(number) for number in range(256) if chr(number) not in "\0\r\n~" and not 0x80 <= number < 0xA0)
-    parts = {"last_name": odd[:120], "first_name": odd[120:], "preferred_name": '"\\"'}
+    all_bytes = "".join(
+        chr(number) for number in range(256) if chr(number) not in "\0\r\n~" and not 0x80 <= number < 0xA0
+    )
+    parts = {"last_name": all_bytes[:120], "first_name": all_bytes[120:], "preferred_name": '"\\"'}
     record = read_one(tmp_path, "PRA", {**PERSON, **parts})
     assert record.faults == ()
     assert {name: record.fields[name] for name in parts} == parts
 
 
-def test_signs_of_windows_are_read_as_such_and_never_as_control_characters(tmp_path: Path) -> None:
+def test_windows_1252_characters_are_not_read_as_control_characters(tmp_path: Path) -> None:
     record = read_one(tmp_path, "PRA", PERSON | {"last_name": "O\x92Sample\x96\x8aov\xe1"})
     assert (record.fields["last_name"], record.faults) == ("O'Sample–Šová", ())
     record = read_one(tmp_path, "PRA", PERSON | {"last_name": "O\x81Sample"})
-    assert (record.fields["last_name"], found(record)) == ("O\ufffdSample", [("R106", "last_name")])
+    assert (record.fields["last_name"], errors_of(record)) == ("O\ufffdSample", [("R106", "last_name")])
 
 
-def test_a_profile_may_refuse_signs_of_windows(tmp_path: Path) -> None:
+def test_profile_may_refuse_windows_1252_characters(tmp_path: Path) -> None:
     source = Path("shared/esr/profiles/esr-cstf.yaml").read_text("utf-8")
     strict = tmp_path / "strict.yaml"
     strict.write_text(source.replace("  encoding: iso", "  windows_signs: refuse\n  encoding: iso", 1), "utf-8")
-    _, faults = load_profile(strict).rows["PRA"].read(raw_line("PRA", PERSON | {"last_name": "O\x92Sample"}), 2)
-    assert [(fault.code, fault.column) for fault in faults] == [("R106", "last_name")]
+    _, errors = load_profile(strict).rows["PRA"].read(raw_line("PRA", PERSON | {"last_name": "O\x92Sample"}), 2)
+    assert [(error.code, error.column) for error in errors] == [("R106", "last_name")]
 
 
-def test_what_is_no_address_is_left_out_with_a_warning(tmp_path: Path) -> None:
+def test_invalid_email_is_dropped_with_a_warning(tmp_path: Path) -> None:
     record = read_one(tmp_path, "PRA", PERSON | {"contact_email": "none"})
-    assert (record.sound, found(record), "contact_email" in record.fields) == (True, [("R112", "contact_email")], False)
+    assert (record.sound, errors_of(record), "contact_email" in record.fields) == (
+        True,
+        [("R112", "contact_email")],
+        False,
+    )
     assert read_one(tmp_path, "PRA", PERSON | {"contact_email": "fern@mail.example"}).faults == ()
 
 
 @pytest.mark.parametrize("born", ["20610504", "18990101", "20240401"])
-def test_a_birth_that_cannot_be_right_is_kept_with_a_warning(tmp_path: Path, born: str) -> None:
+def test_implausible_birth_date_is_kept_with_a_warning(tmp_path: Path, born: str) -> None:
     record = read_one(tmp_path, "PRA", PERSON | {"date_of_birth": born})
-    assert (record.sound, found(record)) == (True, [("R113", "date_of_birth")])
+    assert (record.sound, errors_of(record)) == (True, [("R113", "date_of_birth")])
     assert record.fields["date_of_birth"].replace("-", "") == born
 
 
@@ -201,59 +207,59 @@ def test_a_malformed_number_is_r107(tmp_path: Path, wrong: str) -> None:
 
 
 def test_a_fixed_number_without_its_zeros_is_r107() -> None:
-    faults = check_fields(PROFILE, "TCA", {"vpd_code": "99"})
-    assert ("R107", "vpd_code") in [(fault.code, fault.column) for fault in faults]
+    errors = check_fields(PROFILE, "TCA", {"vpd_code": "99"})
+    assert ("R107", "vpd_code") in [(error.code, error.column) for error in errors]
 
 
 def test_an_undeclared_field_of_an_edited_record_is_r108() -> None:
     fields = {"person_id": "9000001", "shoe_size": "44", "Fern Sampleton": "x", "ethnic_origin": "x", "Person-ID": "x"}
-    faults = check_fields(PROFILE, "PRD", fields)
-    assert [(fault.code, fault.column) for fault in faults] == [
+    errors = check_fields(PROFILE, "PRD", fields)
+    assert [(error.code, error.column) for error in errors] == [
         ("R108", "shoe_size"),
         ("R108", None),
         ("R108", "ethnic_origin"),
         ("R108", None),
     ]
-    assert "Sampleton" not in faults[1].text
-    assert faults[3].text == "A field is not a field of PRD records (person_id is one)"
+    assert "Sampleton" not in errors[1].text
+    assert errors[3].text == "A field is not a field of PRD records (person_id is one)"
 
 
 def test_a_record_type_without_layout_is_r110() -> None:
-    assert [fault.code for fault in check_fields(PROFILE, "QQA", {})] == ["R110"]
-    assert [fault.code for fault in check_fields(PROFILE, "HDR", {})] == ["R110"]
+    assert [error.code for error in check_fields(PROFILE, "QQA", {})] == ["R110"]
+    assert [error.code for error in check_fields(PROFILE, "HDR", {})] == ["R110"]
 
 
-def test_what_was_read_checks_as_it_read(tmp_path: Path) -> None:
+def test_check_fields_agrees_with_the_reader(tmp_path: Path) -> None:
     good = read_one(tmp_path, "PRA", {**PERSON, "hire_date": "20240401", "last_update": "20240401 101500"})
     assert check_fields(PROFILE, "PRA", good.fields) == ()
     bad = read_one(tmp_path, "PRA", {**PERSON, "hire_date": "20240431", "last_name": "", "title": "t" * 31})
-    assert {fault.code for fault in check_fields(PROFILE, "PRA", bad.fields)} == {"R101", "R102", "R103"}
-    mended = {**bad.fields, "hire_date": "2024-04-30", "last_name": "Sampleton", "title": "Ms."}
-    assert check_fields(PROFILE, "PRA", mended) == ()
+    assert {error.code for error in check_fields(PROFILE, "PRA", bad.fields)} == {"R101", "R102", "R103"}
+    corrected = {**bad.fields, "hire_date": "2024-04-30", "last_name": "Sampleton", "title": "Ms."}
+    assert check_fields(PROFILE, "PRA", corrected) == ()
 
 
 @pytest.mark.parametrize("value", ["a~b", "a\nb", "a\rb", "a\0b", "a\ufffdb", "Łukasz"])
 def test_an_edited_value_no_file_can_carry_is_r106(tmp_path: Path, value: str) -> None:
     fields = {**read_one(tmp_path, "PRA", PERSON).fields, "last_name": value}
-    assert [(fault.code, fault.column) for fault in check_fields(PROFILE, "PRA", fields)] == [("R106", "last_name")]
+    assert [(error.code, error.column) for error in check_fields(PROFILE, "PRA", fields)] == [("R106", "last_name")]
 
 
 @pytest.mark.parametrize("value", ["20240401", "2024-4-1", "4712-12-31", "2024-04-31", "2024-04-01T00:00:00"])
 def test_an_edited_date_must_be_an_iso_date_and_an_open_end_empty(tmp_path: Path, value: str) -> None:
     fields = {**read_one(tmp_path, "PRA", PERSON).fields, "effective_end": value}
-    faults = check_fields(PROFILE, "PRA", fields)
-    assert [(fault.code, fault.column) for fault in faults] == [("R103", "effective_end")]
+    errors = check_fields(PROFILE, "PRA", fields)
+    assert [(error.code, error.column) for error in errors] == [("R103", "effective_end")]
 
 
 @pytest.mark.parametrize("path", SAMPLES, ids=lambda path: path.name[11:14])
-def test_reading_on_from_any_record_equals_the_full_read(path: Path) -> None:
+def test_resuming_from_any_record_equals_the_full_read(path: Path) -> None:
     full = list(read_records(path, PROFILE))
     for index, record in enumerate(full):
         assert list(read_records(path, PROFILE, start=record.after)) == full[index + 1 :]
     assert list(read_records(path, PROFILE, start=Position(path.stat().st_size, 99, 99))) == []
 
 
-def test_reading_on_works_across_blank_lines_and_without_a_last_line_ending(tmp_path: Path) -> None:
+def test_resuming_works_across_blank_lines_and_without_a_final_newline(tmp_path: Path) -> None:
     path = tmp_path / NAMES["changes"]
     path.write_bytes(b"\nHDR~x\n\nPRD~1\r\n\r\nPRD~2\nQQA~3\nLOV~4\n\nPRD~5")
     full = list(read_records(path, PROFILE))
@@ -271,7 +277,7 @@ def test_bytes_the_encoding_cannot_decode_are_r106_in_their_column(tmp_path: Pat
     line = raw_line("PRA", {**PERSON, "last_name": "Zoë", "first_name": "Zo\udceb"})
     path.write_bytes(f"HDR~x\n{line}\nTRL~1\n".encode("utf-8", "surrogateescape"))
     record = next(read_records(path, load_profile(tmp_path / "trust.yaml")))
-    assert found(record) == [("R106", "first_name")]
+    assert errors_of(record) == [("R106", "first_name")]
     assert record.fields["last_name"] == "Zoë"
 
 
@@ -307,22 +313,22 @@ def test_columns_that_are_not_kept_never_leave_the_parser(tmp_path: Path, code: 
 
 
 @given(data=st.data())
-def test_no_value_of_a_record_appears_in_a_fault_text(data: st.DataObject) -> None:
+def test_no_record_value_appears_in_an_error_message(data: st.DataObject) -> None:
     code = data.draw(st.sampled_from(sorted(PROFILE.routing)))
     row = PROFILE.rows[code]
     marker = "qzx"  # appears in no column name, code or message
     # without and with the delimiter, so the column count is right or arbitrary
-    signs = data.draw(st.sampled_from(["\0\r09azZë 1", "~\0\r\n09azZë 1"]))
-    value = st.text(st.sampled_from(signs), max_size=300).map(lambda text: f"{marker}{text}{marker}")
+    alphabet = data.draw(st.sampled_from(["\0\r09azZë 1", "~\0\r\n09azZë 1"]))
+    value = st.text(st.sampled_from(alphabet), max_size=300).map(lambda text: f"{marker}{text}{marker}")
     parts = [code, *data.draw(st.lists(value, min_size=row.width - 1, max_size=row.width - 1))]
-    _, faults = row.read("~".join(parts), 7)
+    _, errors = row.read("~".join(parts), 7)
     fields = dict(zip((column.name for column in row.layout.columns[1:]), parts[1:], strict=True))
-    for fault in (*faults, *check_fields(PROFILE, code, fields)):
-        assert marker not in fault.text
-        assert marker not in (fault.column or "")
+    for error in (*errors, *check_fields(PROFILE, code, fields)):
+        assert marker not in error.text
+        assert marker not in (error.column or "")
 
 
-def test_every_code_says_what_it_means_and_how_to_mend_it() -> None:
+def test_every_code_has_a_meaning_and_advice() -> None:
     for code in (*FileCode, *RecordCode):
         assert code == code.value == code.name
         assert code.meaning

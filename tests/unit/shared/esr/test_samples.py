@@ -12,8 +12,8 @@ PROFILE = load_profile("esr-cstf")
 FULL = "CS_999_CST_CSF_20260302_00000001.DAT"
 CHANGES = "CS_999_CST_CSC_20260303_00000002.DAT"
 COMPLETIONS = "CS_999_CST_CMP_20260303_00000015.DAT"
-COMPLETIONS_ANSWER = "CS_999_CST_CMC_20260304_00000015.DAT"
-CHANGES_ANSWER = "CS_999_CST_CTC_20260303_00000002.DAT"
+COMPLETIONS_CONFIRMATION = "CS_999_CST_CMC_20260304_00000015.DAT"
+CHANGES_CONFIRMATION = "CS_999_CST_CTC_20260303_00000002.DAT"
 REQUEST = "CS_999_CST_CSR_20260310_00000001.DAT"
 at = datetime.fromisoformat
 
@@ -28,16 +28,16 @@ def records_of(name: str) -> list[Record]:
         (FULL, {"ORA": 2, "LCA": 1, "POA": 2, "CDA": 4, "PRA": 3, "ASA": 4, "CMA": 3}),
         (CHANGES, {"PRA": 2, "ASA": 3, "ASD": 1, "CMA": 2, "CMD": 1}),
         (COMPLETIONS, {"TCA": 4, "TCD": 1}),
-        (COMPLETIONS_ANSWER, {"CFH": 1, "CFD": 5}),
-        (CHANGES_ANSWER, {"CFH": 1, "CFD": 1}),
+        (COMPLETIONS_CONFIRMATION, {"CFH": 1, "CFD": 5}),
+        (CHANGES_CONFIRMATION, {"CFH": 1, "CFD": 1}),
         (REQUEST, {}),
     ],
 )
 def test_a_sample_is_valid_and_has_its_records(name: str, by_type: dict[str, int]) -> None:
-    found = validate_file(SAMPLES / name, PROFILE, vpd="999")
-    assert (found.status, found.fault_counts, found.records_by_type) == ("valid", {}, by_type)
-    assert found.structure.data_records == sum(by_type.values()) == len(records_of(name))
-    assert found.structure.size == (SAMPLES / name).stat().st_size
+    result = validate_file(SAMPLES / name, PROFILE, vpd="999")
+    assert (result.status, result.fault_counts, result.records_by_type) == ("valid", {}, by_type)
+    assert result.structure.data_records == sum(by_type.values()) == len(records_of(name))
+    assert result.structure.size == (SAMPLES / name).stat().st_size
 
 
 def test_the_full_file_has_no_previous_run() -> None:
@@ -62,7 +62,7 @@ def test_a_request_is_one_line_with_one_time() -> None:
     assert (structure.header.vpd, structure.header.previous_run) == ("999", None)
 
 
-def test_an_employee_is_read_with_iso_dates_and_without_what_is_not_kept() -> None:
+def test_employee_is_read_with_iso_dates_and_without_dropped_columns() -> None:
     fern = next(record for record in records_of(FULL) if record.code == "PRA")
     assert fern.fields == {
         "person_id": "9000001",
@@ -121,13 +121,13 @@ def test_a_requirement_has_a_position_and_no_person() -> None:
 
 
 def test_the_confirmation_echoes_reference_and_position() -> None:
-    fields = records_of(COMPLETIONS_ANSWER)[3].fields
+    fields = records_of(COMPLETIONS_CONFIRMATION)[3].fields
     assert (fields["record_position"], fields["echoed_reference"]) == ("3", "L999-0000000103")
     assert (fields["load_status"], fields["message_code"]) == ("FAIL", "B202")
 
 
 def test_a_confirmation_points_at_the_position_the_reader_gives() -> None:
-    fields = records_of(CHANGES_ANSWER)[1].fields
+    fields = records_of(CHANGES_CONFIRMATION)[1].fields
     refused = next(r for r in records_of(CHANGES) if r.position == int(fields["record_position"]))
     assert refused.fields["competency_element_id"] == fields["echoed_reference"]
 

@@ -20,7 +20,7 @@ def name_of(profile: Profile, seq: int = 1632) -> str:
     return f"{PROFILES[profile.name][0]}_20260302_{seq:08d}.DAT"
 
 
-def full_of(profile: Profile) -> str:
+def full_kind_of(profile: Profile) -> str:
     return PROFILES[profile.name][1]
 
 
@@ -40,21 +40,21 @@ def check(profile: Profile, name: str, *lines: str, end: str = "\r\n") -> Struct
 def test_a_single_line_is_a_request_and_does_not_come_from_esr(profile: Profile) -> None:
     for seq in (1, 1632):
         name = name_of(profile, seq)
-        found = check(profile, name, request_line(name))
-        assert [fault.code for fault in found.faults] == ["F011"]
-        assert found.kind is not None
-        assert (found.kind.mode, found.data_records) == ("request", 0)
+        structure = check(profile, name, request_line(name))
+        assert [error.code for error in structure.faults] == ["F011"]
+        assert structure.kind is not None
+        assert (structure.kind.mode, structure.data_records) == ("request", 0)
 
 
 @pytest.mark.parametrize("seq", [1, 1632])
 def test_a_file_of_that_name_with_records_is_a_full_file_of_the_feed(profile: Profile, seq: int) -> None:
     name = name_of(profile, seq)
-    found = check(profile, name, header(name), *RECORDS, "TRL~2")
-    assert found.faults == ()
-    assert found.kind is profile.kinds[full_of(profile)]
-    assert (found.kind.mode, found.kind.counter, found.data_records) == ("full", "feed", 2)
-    assert found.name is not None
-    assert (found.name.name, found.name.seq) == (name, seq)
+    structure = check(profile, name, header(name), *RECORDS, "TRL~2")
+    assert structure.faults == ()
+    assert structure.kind is profile.kinds[full_kind_of(profile)]
+    assert (structure.kind.mode, structure.kind.counter, structure.data_records) == ("full", "feed", 2)
+    assert structure.name is not None
+    assert (structure.name.name, structure.name.seq) == (name, seq)
 
 
 def test_the_records_of_such_a_file_are_read(profile: Profile, tmp_path: Path) -> None:
@@ -67,21 +67,21 @@ def test_the_records_of_such_a_file_are_read(profile: Profile, tmp_path: Path) -
 
 def test_its_header_may_name_it_as_a_full_file(profile: Profile) -> None:
     name = name_of(profile)
-    other = name.replace(name.split("_")[3], full_of(profile))
+    other = name.replace(name.split("_")[3], full_kind_of(profile))
     assert check(profile, name, header(other), *RECORDS, "TRL~2").faults == ()
     wrong = check(profile, name, header(other.replace("1632", "1633")), *RECORDS, "TRL~2")
-    assert [fault.code for fault in wrong.faults] == ["F003"]
+    assert [error.code for error in wrong.faults] == ["F003"]
 
 
 def test_a_full_file_cut_off_after_its_header_is_no_request(profile: Profile) -> None:
     name = name_of(profile)
-    assert [fault.code for fault in check(profile, name, header(name)).faults] == ["F005"]
+    assert [error.code for error in check(profile, name, header(name)).faults] == ["F005"]
 
 
 def test_records_behind_the_header_of_a_request_make_a_full_file_with_a_wrong_header(profile: Profile) -> None:
     name = name_of(profile)
-    found = check(profile, name, request_line(name), *RECORDS, "TRL~2")
-    assert [fault.text for fault in found.faults] == ["Header has 3 columns, 7 expected"]
+    structure = check(profile, name, request_line(name), *RECORDS, "TRL~2")
+    assert [error.text for error in structure.faults] == ["Header has 3 columns, 7 expected"]
 
 
 def test_blank_lines_and_a_missing_end_make_no_difference(profile: Profile) -> None:

@@ -61,7 +61,7 @@ def test_a_pattern_that_is_no_whole_date_is_refused(pattern: str) -> None:
         TimeFormat(pattern)
 
 
-def test_a_table_reads_what_stands_for_nothing_as_empty() -> None:
+def test_table_reads_null_values_as_empty() -> None:
     table = IsoTable([STAMP, DATE], ["47121231"])
     assert (table["47121231"], table["20260301"], table["20260301 101500"], table["x"]) == (
         "",
@@ -75,20 +75,20 @@ def test_a_table_reads_what_stands_for_nothing_as_empty() -> None:
 
 @settings(max_examples=300)
 @given(data=st.data())
-def test_what_a_table_remembers_changes_nothing_of_what_it_says(data: st.DataObject) -> None:
+def test_table_cache_does_not_change_results(data: st.DataObject) -> None:
     patterns = ["YYYYMMDD HHMMSS", "DD/MM/YYYY HH:MM:SS", "YYYYMMDD HHSSMM", "YYYY-MM-DDTHH:MM:SSZ"]
     stamp = TimeFormat(data.draw(st.sampled_from(patterns)))
     table = IsoTable([stamp, DATE], [])
-    texts = [stamp.write(moment) for moment in data.draw(st.lists(st.datetimes(), min_size=1, max_size=6))]
+    texts = [stamp.write(timestamp) for timestamp in data.draw(st.lists(st.datetimes(), min_size=1, max_size=6))]
     cut = data.draw(st.integers(0, 20))
-    texts += [one[:cut] + other[cut:] for one in texts for other in reversed(texts)]
+    texts += [head[:cut] + tail[cut:] for head in texts for tail in reversed(texts)]
     texts += ["".join(data.draw(st.permutations(texts[0]))), "20260301"]
     for text in texts * 2:
         assert table[text] == (stamp.to_iso(text) or DATE.to_iso(text))
 
 
 @pytest.mark.parametrize("clock", ["240000", "236000", "235960", "23596", "2359590", ""])
-def test_a_time_that_no_clock_shows_is_none_however_many_good_ones_came_before(clock: str) -> None:
+def test_invalid_time_is_none_even_after_valid_ones_were_cached(clock: str) -> None:
     table = IsoTable([STAMP], [])
     assert (table["20260301 235959"], table["20260301 000000"]) == ("2026-03-01T23:59:59", "2026-03-01T00:00:00")
     assert table[f"20260301 {clock}"] is None

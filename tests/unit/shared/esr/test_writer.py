@@ -74,9 +74,9 @@ def test_any_record_written_reads_back_equal(profile: Profile, code: str, data: 
     with tempfile.TemporaryDirectory() as folder:
         path = Path(folder) / profile.file_name("999", kind, DAY, 15)
         path.write_bytes(content)
-        found = validate_file(path, profile, vpd="999")
+        result = validate_file(path, profile, vpd="999")
         records = list(read_records(path, profile))
-    assert (found.status, found.fault_counts) == ("valid", {})
+    assert (result.status, result.fault_counts) == ("valid", {})
     columns = [column.name for column in profile.records[code].columns if column.kept]
     for record, fields in zip(records, drawn, strict=True):
         assert list(record.fields.items()) == [(name, fields[name]) for name in columns if fields[name]]
@@ -98,14 +98,24 @@ def test_a_file_of_all_types_reads_back_in_the_order_it_was_written(data: st.Dat
 
 
 def test_a_large_file_is_written_in_bounded_memory(tmp_path: Path) -> None:
-    moment = at("2026-03-03T18:00:00")
+    timestamp = at("2026-03-03T18:00:00")
     path = tmp_path / CSTF.file_name("999", "CMP", DAY, 15)
     records = (("TCD", {"lms_reference": f"L999-{number}"}) for number in range(100_000))
     tracemalloc.start()
     try:
         with path.open("wb") as target:
-            count = write_records(target, CSTF, "CMP", vpd="999", date=DAY, seq=15, created=moment, previous_run=None,
-                                  current_run=moment, records=records)  # fmt: skip
+            count = write_records(
+                target,
+                CSTF,
+                "CMP",
+                vpd="999",
+                date=DAY,
+                seq=15,
+                created=timestamp,
+                previous_run=None,
+                current_run=timestamp,
+                records=records,
+            )
         peak = tracemalloc.get_traced_memory()[1]
     finally:
         tracemalloc.stop()
@@ -114,11 +124,11 @@ def test_a_large_file_is_written_in_bounded_memory(tmp_path: Path) -> None:
     assert validate_file(path, CSTF).records_by_type == {"TCD": 100_000}
 
 
-def test_what_is_written_to_a_file_are_the_bytes_that_write_file_gives(tmp_path: Path) -> None:
-    moment = at("2026-03-03T18:00:00")
+def test_write_records_and_write_file_produce_the_same_bytes(tmp_path: Path) -> None:
+    timestamp = at("2026-03-03T18:00:00")
     target = io.BytesIO()
-    write_records(target, CSTF, "CMP", vpd="999", date=DAY, seq=15, created=moment,
-                  previous_run=at("2026-03-02T18:00:00"), current_run=moment,
+    write_records(target, CSTF, "CMP", vpd="999", date=DAY, seq=15, created=timestamp,
+                  previous_run=at("2026-03-02T18:00:00"), current_run=timestamp,
                   records=[("TCA", COMPLETION)])  # fmt: skip
     assert target.getvalue() == write([("TCA", COMPLETION)])
 
@@ -137,7 +147,7 @@ def test_a_request_always_has_the_number_one() -> None:
 
 @given(st.lists(st.datetimes(min_value=at("0001-01-02")), min_size=3, max_size=3), st.booleans())
 def test_a_header_written_reads_back_equal(moments: list[datetime], full: bool) -> None:
-    created, previous, current = (moment.replace(microsecond=0) for moment in moments)
+    created, previous, current = (timestamp.replace(microsecond=0) for timestamp in moments)
     content = write_file(
         CSTF,
         "CSF",
@@ -190,7 +200,7 @@ def test_characters_no_file_can_carry_are_refused(name: str) -> None:
         ({"vpd_code": "99"}, "R107"),
     ],
 )
-def test_a_record_the_reader_would_fault_is_refused(changes: dict[str, str], code: str) -> None:
+def test_record_that_the_reader_would_reject_is_refused(changes: dict[str, str], code: str) -> None:
     assert refusal(**changes).record_code == code
 
 
@@ -218,13 +228,13 @@ def test_a_record_of_another_kind_is_a_mistake_of_the_caller() -> None:
 
 
 def test_unsupported_versions_and_zoned_times_are_mistakes_of_the_caller() -> None:
-    moment = at("2026-03-03T18:00:00")
+    timestamp = at("2026-03-03T18:00:00")
     with pytest.raises(ValueError, match="interface version 02"):
-        write_file(CSTF, "CMP", vpd="999", date=DAY, seq=1, created=moment, previous_run=None, current_run=moment,
+        write_file(CSTF, "CMP", vpd="999", date=DAY, seq=1, created=timestamp, previous_run=None, current_run=timestamp,
                    records=[], interface_version="02")  # fmt: skip
     with pytest.raises(ValueError, match="naive"):
-        write_file(CSTF, "CMP", vpd="999", date=DAY, seq=1, created=moment.replace(tzinfo=UTC), previous_run=None,
-                   current_run=moment, records=[])  # fmt: skip
+        write_file(CSTF, "CMP", vpd="999", date=DAY, seq=1, created=timestamp.replace(tzinfo=UTC), previous_run=None,
+                   current_run=timestamp, records=[])  # fmt: skip
 
 
 def test_a_profile_decides_delimiter_dates_line_ends_and_the_trailers_count(tmp_path: Path) -> None:

@@ -26,8 +26,8 @@ PLAUSIBLE = {
 def values_of(column: Column, profile: Profile) -> st.SearchStrategy[str]:
     """Return a strategy for the column's values, including "" if it is optional."""
     # Windows-1252 characters in the C1 control range are converted on reading, so they do not round-trip.
-    of_windows = "".join(map(chr, range(0x80, 0xA0)))
-    letters = st.characters(codec=profile.encoding, exclude_characters="~\0\r\n" + of_windows)
+    c1_range = "".join(map(chr, range(0x80, 0xA0)))
+    letters = st.characters(codec=profile.encoding, exclude_characters="~\0\r\n" + c1_range)
     if column.name in PLAUSIBLE:
         return PLAUSIBLE[column.name]
     strategy: st.SearchStrategy[str]
@@ -37,7 +37,7 @@ def values_of(column: Column, profile: Profile) -> st.SearchStrategy[str]:
         strategy = st.dates(max_value=date(4712, 12, 30)).map(date.isoformat)
     elif column.type in ("T", "DT"):
         strategy = st.datetimes(max_value=at("4712-12-30")).map(
-            lambda moment: moment.replace(microsecond=0).isoformat()
+            lambda timestamp: timestamp.replace(microsecond=0).isoformat()
         )
         if column.type == "DT":
             strategy |= st.dates(max_value=date(4712, 12, 30)).map(date.isoformat)

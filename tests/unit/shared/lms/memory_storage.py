@@ -8,7 +8,7 @@ from shared.lms.driver_state import StateEntries
 from shared.lms.writer_port import Account
 
 
-class Shelf:
+class MemoryDriverStorage:
     def __init__(self) -> None:
         self.entries: dict[str, str] = {}
 
@@ -23,15 +23,15 @@ class Shelf:
                 self.entries[key] = json.dumps(value)
 
 
-class Records:
+class FakeBridgeRecords:
     """The bridge's data for a trust's drivers: one account for everybody, and a storage per driver."""
 
     def __init__(self, account: Account) -> None:
         self._account = account
-        self.shelves: dict[str, Shelf] = {}
+        self.storages: dict[str, MemoryDriverStorage] = {}
 
     async def get_account(self, idnumber: str) -> Account | None:
         return replace(self._account, idnumber=idnumber)
 
-    def driver_storage(self, driver: str) -> Shelf:
-        return self.shelves.setdefault(driver, Shelf())
+    def driver_storage(self, driver: str) -> MemoryDriverStorage:
+        return self.storages.setdefault(driver, MemoryDriverStorage())

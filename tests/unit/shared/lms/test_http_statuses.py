@@ -38,20 +38,20 @@ CLIENTS = {
 each_client = pytest.mark.parametrize("call", CLIENTS.values(), ids=CLIENTS)
 
 
-def answering(status, headers):
-    def answer(request):
+def transport_with_status(status, headers):
+    def respond(request):
         if request.url.path == TOKEN_PATH:
             return httpx2.Response(200, json={"access_token": "token"})
         return httpx2.Response(status, headers=headers, text="canary")
 
-    return httpx2.MockTransport(answer)
+    return httpx2.MockTransport(respond)
 
 
 @each_client
 @pytest.mark.parametrize("status", [301, 308, 401, 403, 407, 413])
 async def test_a_refusal_is_a_finding_that_names_the_status(call, status):
     with pytest.raises(LmsMisconfiguredError, match=str(status)) as refusal:
-        await call(answering(status, {"Location": "https://canary@new.example/canary?canary"}))
+        await call(transport_with_status(status, {"Location": "https://canary@new.example/canary?canary"}))
     assert "canary" not in str(refusal.value)
     assert ("https://new.example" in str(refusal.value)) == (status in (301, 308))
     assert f"`{refusal.value.finding}`" in MANUAL
@@ -72,7 +72,7 @@ async def test_a_refusal_is_a_finding_that_names_the_status(call, status):
 )
 async def test_retry_after_is_read_as_seconds_or_as_a_date(call, status, value, seconds):
     with pytest.raises(LmsUnavailableError) as refusal:
-        await call(answering(status, {"Retry-After": value, "Date": "Tue, 03 Mar 2026 06:00:00 GMT"}))
+        await call(transport_with_status(status, {"Retry-After": value, "Date": "Tue, 03 Mar 2026 06:00:00 GMT"}))
     assert refusal.value.retry_after_seconds == seconds
     assert isinstance(refusal.value, LmsBusyError) == (status != 503)
 

@@ -32,7 +32,7 @@ async def started(chaos: Chaos | None = None, topology: Topology = SMALL) -> Mem
 async def consume(broker: MemoryBroker, seen: list[str], limit: int = 3) -> None:
     async with broker.subscribe("a.events", prefetch=2 * limit) as subscription:
         while True:
-            seen += [one.message_id for one in await subscription.next(limit, 0)]
+            seen += [delivery.message_id for delivery in await subscription.next(limit, 0)]
             await subscription.ack()
 
 
@@ -41,7 +41,7 @@ async def run(chaos: Chaos | None, number: int = 20) -> list[str]:
     broker = await started(chaos)
     seen: list[str] = []
     task = asyncio.create_task(consume(broker, seen))
-    await broker.publish([message(one) for one in range(number)])
+    await broker.publish([message(index) for index in range(number)])
     async with asyncio.timeout(TIMEOUT_SECONDS):
         await broker.idle()
     task.cancel()
@@ -49,41 +49,41 @@ async def run(chaos: Chaos | None, number: int = 20) -> list[str]:
     return seen
 
 
-def rough(seed: int) -> Chaos:
+def heavy_chaos(seed: int) -> Chaos:
     return Chaos(seed, duplicate=0.3, reorder=0.5, lose_ack=0.3)
 
 
 async def test_without_chaos_messages_come_once_and_in_order() -> None:
-    assert await run(None) == [str(one) for one in range(20)]
+    assert await run(None) == [str(index) for index in range(20)]
 
 
 @given(st.integers())
-async def test_a_seed_repeats_the_same_mishaps(seed: int) -> None:
-    assert await run(rough(seed)) == await run(rough(seed))
+async def test_same_seed_injects_the_same_faults(seed: int) -> None:
+    assert await run(heavy_chaos(seed)) == await run(heavy_chaos(seed))
 
 
 @given(st.integers())
 async def test_chaos_loses_nothing(seed: int) -> None:
-    assert set(await run(rough(seed))) == {str(one) for one in range(20)}
+    assert set(await run(heavy_chaos(seed))) == {str(index) for index in range(20)}
 
 
-async def test_other_seeds_bring_other_mishaps() -> None:
-    assert len({tuple(await run(rough(seed))) for seed in range(5)}) == 5
+async def test_different_seeds_inject_different_faults() -> None:
+    assert len({tuple(await run(heavy_chaos(seed))) for seed in range(5)}) == 5
 
 
 async def test_duplicates_reordering_and_lost_acknowledgements_all_happen() -> None:
-    inorder = [str(one) for one in range(20)]
-    assert sorted(await run(Chaos(1, duplicate=1.0)), key=int) == sorted(inorder * 2, key=int)
+    in_order = [str(index) for index in range(20)]
+    assert sorted(await run(Chaos(1, duplicate=1.0)), key=int) == sorted(in_order * 2, key=int)
     reordered = await run(Chaos(1, reorder=1.0))
-    assert reordered != inorder
-    assert sorted(reordered, key=int) == inorder
+    assert reordered != in_order
+    assert sorted(reordered, key=int) == in_order
     assert len(await run(Chaos(1, lose_ack=0.5))) > 20
 
 
-async def test_a_mishap_that_is_switched_off_uses_up_no_dice() -> None:
-    one, other = Chaos(5), Chaos(5)
-    assert not any(one.happens(0.0) for _ in range(10))
-    assert one.dice.random() == other.dice.random()
+async def test_disabled_fault_consumes_no_random_numbers() -> None:
+    first, second = Chaos(5), Chaos(5)
+    assert not any(first.happens(0.0) for _ in range(10))
+    assert first.dice.random() == second.dice.random()
 
 
 async def test_an_idle_broker_is_known_at_once() -> None:
@@ -92,7 +92,7 @@ async def test_an_idle_broker_is_known_at_once() -> None:
         await broker.idle()
 
 
-async def test_a_broker_is_not_idle_before_what_was_handed_out_is_acknowledged() -> None:
+async def test_broker_is_not_idle_while_deliveries_are_unacknowledged() -> None:
     broker = await started()
     await broker.publish([message(1)])
     async with broker.subscribe("a.events", prefetch=5) as subscription:
@@ -116,8 +116,8 @@ async def test_work_that_makes_more_work_is_waited_for() -> None:
     async def relay() -> None:
         async with broker.subscribe("b.events", prefetch=10) as subscription:
             while True:
-                for one in await subscription.next(1, 0):
-                    await broker.publish([message(100 + int(one.message_id))])
+                for delivery in await subscription.next(1, 0):
+                    await broker.publish([message(100 + int(delivery.message_id))])
                 await subscription.ack()
 
     tasks = [asyncio.create_task(relay()), asyncio.create_task(consume(broker, seen))]
@@ -127,16 +127,16 @@ async def test_work_that_makes_more_work_is_waited_for() -> None:
     for task in tasks:
         task.cancel()
     await asyncio.gather(*tasks, return_exceptions=True)
-    assert sorted(seen, key=int) == [str(one) for one in (0, 1, 2, 3, 4, 100, 101, 102, 103, 104)]
+    assert sorted(seen, key=int) == [str(index) for index in (0, 1, 2, 3, 4, 100, 101, 102, 103, 104)]
 
 
-async def test_what_was_not_acknowledged_comes_back_in_front() -> None:
+async def test_unacknowledged_messages_are_requeued_at_the_front() -> None:
     broker = await started()
     await broker.publish([message(1), message(2), message(3)])
     async with broker.subscribe("a.events", prefetch=5) as subscription:
         await subscription.next(2, 0)
     async with broker.subscribe("a.events", prefetch=5) as subscription:
-        assert [one.message_id for one in await subscription.next(5, 0)] == ["1", "2", "3"]
+        assert [delivery.message_id for delivery in await subscription.next(5, 0)] == ["1", "2", "3"]
 
 
 async def test_a_full_queue_refuses_the_whole_publication() -> None:
@@ -175,13 +175,13 @@ async def test_a_replay_goes_to_the_one_queue_it_names() -> None:
 
 
 @pytest.mark.parametrize("lost", [message(1).to("", "c.events"), message(1).to(DEAD, "c.events.dead")])
-async def test_what_has_to_arrive_and_cannot_is_refused(lost: Message) -> None:
+async def test_unroutable_mandatory_message_is_refused(lost: Message) -> None:
     broker = await started()
     with pytest.raises(UnroutableError):
         await broker.publish([lost])
 
 
-async def test_an_event_that_nobody_wants_is_dropped() -> None:
+async def test_event_without_a_subscriber_is_dropped() -> None:
     broker = await started()
     await broker.publish([message(1, "y.one")])
     assert (await broker.depth("a.events"), await broker.depth("b.events")) == (0, 0)

@@ -10,18 +10,18 @@ from shared.messaging.message import Message, Origin, derived_id, trace_of
 HIRED = Message(exchange="bridge.events", type="people.EmployeeHired", message_id="m", vpd="999", body=b"{}")
 
 
-def test_a_message_goes_by_its_type_unless_it_is_addressed_elsewhere() -> None:
+def test_routing_key_is_the_type_unless_overridden() -> None:
     assert HIRED.routing_key == "people.EmployeeHired"
     replayed = HIRED.to("", "outbound.events")
     assert (replayed.exchange, replayed.routing_key) == ("", "outbound.events")
 
 
-def test_addressing_a_message_elsewhere_keeps_what_it_is() -> None:
+def test_rerouting_a_message_keeps_its_other_fields() -> None:
     moved = HIRED.to("bridge.dead", "people.records.dead")
     assert moved.to("bridge.events", "") == HIRED
 
 
-def test_ids_repeat_with_their_cause_and_differ_with_it() -> None:
+def test_derived_ids_are_deterministic_and_differ_by_cause() -> None:
     assert derived_id("a", 1) == derived_id("a", 1)
     assert derived_id("a", 1) != derived_id("a", 2)
 

@@ -33,28 +33,28 @@ def test_a_completion_from_the_lms_has_exactly_one_owner() -> None:
     assert TOPOLOGY.routes(LMS, "completion.upsert") == ("competency.records",)
 
 
-def test_confirmations_hears_what_was_sent() -> None:
+def test_confirmations_receives_completion_sent() -> None:
     assert "confirmations.events" in TOPOLOGY.routes(EVENTS, "outbound.CompletionSent")
 
 
-def test_whoever_acts_on_whole_files_hears_that_one_adds_up() -> None:
-    heard = {"competency.events", "confirmations.events", "outbound.events"}
-    assert set(TOPOLOGY.routes(EVENTS, "ingest.FileCompleted")) == heard
+def test_file_completed_reaches_every_service_that_acts_on_whole_files() -> None:
+    subscribers = {"competency.events", "confirmations.events", "outbound.events"}
+    assert set(TOPOLOGY.routes(EVENTS, "ingest.FileCompleted")) == subscribers
 
 
-def test_those_who_count_hear_every_outcome() -> None:
+def test_ingest_and_console_receive_every_outcome() -> None:
     for service in ("people", "competency", "confirmations"):
         assert set(TOPOLOGY.routes(OUTCOMES, f"{service}.outcomes")) == {"ingest.outcomes", "console.outcomes"}
 
 
 @pytest.mark.parametrize("name", sorted(TYPES))
-def test_no_service_hears_its_own_events(name: str) -> None:
-    speaker = name.partition(".")[0]
-    assert speaker not in {TOPOLOGY.queue(queue).owner for queue in TOPOLOGY.routes(EVENTS, name)}
+def test_no_service_receives_its_own_events(name: str) -> None:
+    publisher = name.partition(".")[0]
+    assert publisher not in {TOPOLOGY.queue(queue).owner for queue in TOPOLOGY.routes(EVENTS, name)}
 
 
 @pytest.mark.parametrize("name", sorted(name for name in TYPES if name.startswith(("people.", "competency."))))
-def test_what_people_and_competency_say_reaches_outbound(name: str) -> None:
+def test_people_and_competency_events_reach_outbound(name: str) -> None:
     assert "outbound.events" in TOPOLOGY.routes(EVENTS, name)
 
 
@@ -72,7 +72,7 @@ def test_every_binding_is_to_an_exchange_that_is_declared() -> None:
     assert {binding.exchange for queue in QUEUES for binding in queue.bindings} <= set(EXCHANGES)
 
 
-def test_what_nothing_is_bound_to_goes_nowhere() -> None:
+def test_unbound_routing_key_has_no_routes() -> None:
     assert TOPOLOGY.routes(RECORDS, "vacancy.upsert") == ()
     assert TOPOLOGY.routes(DEAD, "people.nothing.dead") == ()
     assert TOPOLOGY.routes("elsewhere", "person.upsert") == ()
@@ -92,7 +92,7 @@ def test_records_go_through_direct_exchanges_and_nothing_else_does() -> None:
     assert TOPOLOGY.routes(RECORDS, "person.rename") == ()
 
 
-def test_asking_twice_gives_the_same_answer() -> None:
+def test_route_lookup_is_repeatable() -> None:
     assert [TOPOLOGY.routes(EVENTS, "people.EmployeeHired") for _ in range(2)] == [
         ("competency.events", "outbound.events")
     ] * 2

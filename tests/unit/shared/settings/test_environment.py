@@ -28,8 +28,8 @@ def environment(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
     monkeypatch.setenv("ESRBRIDGE_SECRETS_DIR", str(tmp_path))
 
 
-def load(monkeypatch: pytest.MonkeyPatch, **said: str) -> Settings:
-    for name, value in (GOOD | said).items():
+def load(monkeypatch: pytest.MonkeyPatch, **overrides: str) -> Settings:
+    for name, value in (GOOD | overrides).items():
         monkeypatch.setenv(f"ESRBRIDGE_{name}", value)
     return load_settings()
 
@@ -42,7 +42,7 @@ def test_the_environment_is_read(monkeypatch: pytest.MonkeyPatch) -> None:
     assert (settings.api_token, settings.host) == ("t", "::1")
 
 
-def test_defaults_are_those_of_a_container_that_listens_to_nobody_else(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_defaults_listen_only_on_loopback(monkeypatch: pytest.MonkeyPatch) -> None:
     settings = load(monkeypatch)
     assert (settings.host, settings.port, settings.api_token, settings.log_level) == ("127.0.0.1", 8000, "", "INFO")
 
@@ -59,19 +59,19 @@ def test_a_mandatory_setting_may_come_from_a_secret_file(monkeypatch: pytest.Mon
     assert load_settings().database_url == GOOD["DATABASE_URL"]
 
 
-def test_the_environment_stands_above_a_secret_file(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
+def test_environment_overrides_a_secret_file(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
     (tmp_path / "esrbridge_api_token").write_text("from-a-file")
     assert load(monkeypatch, API_TOKEN="from-the-environment").api_token == "from-the-environment"
 
 
-def test_a_folder_of_secrets_that_is_not_there_is_no_mistake(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
+def test_missing_secrets_folder_is_not_an_error(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
     assert load(monkeypatch, SECRETS_DIR=str(tmp_path / "absent")).port == 8000
 
 
 @pytest.mark.parametrize("name", ["DATABASE_URL", "BROKER_URL", "CONFIG"])
 def test_a_missing_setting_is_named(monkeypatch: pytest.MonkeyPatch, name: str) -> None:
-    for given in GOOD.keys() - {name}:
-        monkeypatch.setenv(f"ESRBRIDGE_{given}", GOOD[given])
+    for other_name in GOOD.keys() - {name}:
+        monkeypatch.setenv(f"ESRBRIDGE_{other_name}", GOOD[other_name])
     with pytest.raises(ConfigurationError, match=name.lower()):
         load_settings()
 
@@ -100,17 +100,17 @@ def test_a_wrong_setting_is_named_and_its_value_is_not(monkeypatch: pytest.Monke
     assert PASSWORD not in "".join(traceback.format_exception(refused.value))
 
 
-def test_all_wrong_settings_are_told_at_once(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_all_invalid_settings_are_reported_at_once(monkeypatch: pytest.MonkeyPatch) -> None:
     with pytest.raises(ConfigurationError) as refused:
         load(monkeypatch, PORT="x", LOG_LEVEL="loud", DATABASE_URL="x")
     assert all(name in str(refused.value) for name in ("port", "log_level", "database_url"))
 
 
-def test_the_clock_is_the_machines_unless_it_is_stopped(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_clock_defaults_to_the_system_clock(monkeypatch: pytest.MonkeyPatch) -> None:
     assert isinstance(load(monkeypatch).clock(), SystemClock)
 
 
-def test_a_stopped_clock_stands_at_uk_local_time(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_fixed_clock_setting_is_uk_local_time(monkeypatch: pytest.MonkeyPatch) -> None:
     clock = load(monkeypatch, NOW="2026-06-02T00:30").clock()
     assert isinstance(clock, FixedClock)
     assert clock.now() == datetime(2026, 6, 1, 23, 30, tzinfo=UTC)

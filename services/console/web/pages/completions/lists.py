@@ -25,7 +25,7 @@ Result = TypeVar("Result")
 
 async def list_items(context: PageRequest) -> Response:
     """List items: all, or those of a state, a code or a file."""
-    filters = {name: context.asked(name) for name in ("state", "code", "file", "reference")}
+    filters = {name: context.query_param(name) for name in ("state", "code", "file", "reference")}
     if filters["state"] not in ("", *STATES):
         raise PageError(404, "This status does not exist.")
     return await show_items(context, {name: value for name, value in filters.items() if value})
@@ -40,7 +40,7 @@ async def show_items(
         params["overdue"] = True
     elif "state" in filters:
         params["state"] = filters["state"]
-    after = context.asked("after")
+    after = context.query_param("after")
     result = await _fetch_page(context, confirmations.LIST_ITEMS, limit=PAGE_SIZE + 1, after=after, **params)
     shown = result[:PAGE_SIZE]
     last = shown[-1].sent if len(result) > PAGE_SIZE else None
@@ -55,7 +55,7 @@ async def show_items(
         after=f"{last.sent_file}~{last.position}" if last else "",
         of_code=set(filters) == {"state", "code"} and filters["state"] == "rejected",
         problem=problem,
-        done=SUCCESS_MESSAGE if context.asked("done") == "resend" else "",
+        done=SUCCESS_MESSAGE if context.query_param("done") == "resend" else "",
     )
 
 
@@ -67,7 +67,7 @@ async def list_rejections(context: PageRequest) -> Response:
 
 async def list_unmatched(context: PageRequest) -> Response:
     """Show ESR confirmations that match nothing sent, or that contradict others."""
-    after = context.asked("after")
+    after = context.query_param("after")
     result = await _fetch_page(context, confirmations.LIST_ANOMALIES, after=after, limit=PAGE_SIZE)
     return context.page(
         "completions/unmatched.html",
@@ -103,7 +103,7 @@ async def _render_cases(context: PageRequest, person_id: str, key: str) -> Respo
 
 async def list_files(context: PageRequest) -> Response:
     """Show the completion files, newest first."""
-    after = context.asked("after")
+    after = context.query_param("after")
     result = await _fetch_page(context, confirmations.LIST_SENT_FILES, after=after, limit=PAGE_SIZE)
     return context.page(
         "completions/files.html", trust=context.trust, files=result.files, after=result.next, paged=bool(after)
@@ -112,7 +112,7 @@ async def list_files(context: PageRequest) -> Response:
 
 async def file_detail(context: PageRequest) -> Response:
     """Show one completion file: its totals, ESR's confirmations and the open items."""
-    done = SUCCESS_MESSAGE if context.asked("done") == "resend" else ""
+    done = SUCCESS_MESSAGE if context.query_param("done") == "resend" else ""
     return await show_file(context, str(context.request.path_params["name"]), done=done)
 
 

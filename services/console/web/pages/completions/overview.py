@@ -44,7 +44,7 @@ SUCCESS_MESSAGES: Final = {
 
 async def overview(context: PageRequest) -> Response:
     """Show the nightly totals, the issues that need attention and the search forms."""
-    return await _render_overview(context, done=SUCCESS_MESSAGES.get(context.asked("done"), ""))
+    return await _render_overview(context, done=SUCCESS_MESSAGES.get(context.query_param("done"), ""))
 
 
 async def _render_overview(context: PageRequest, status: int = 200, **extra: Any) -> Response:  # noqa: ANN401 - for the template
@@ -115,7 +115,7 @@ async def _render_person(context: PageRequest, number: str, status: int = 200, *
 
 async def show_history(context: PageRequest) -> Response:
     """Show one completion's history, found by any of its references."""
-    return await _render_history(context, done=SUCCESS_MESSAGES.get(context.asked("done"), ""))
+    return await _render_history(context, done=SUCCESS_MESSAGES.get(context.query_param("done"), ""))
 
 
 async def _render_history(context: PageRequest, status: int = 200, **extra: Any) -> Response:  # noqa: ANN401 - for the template
@@ -127,8 +127,8 @@ async def _render_history(context: PageRequest, status: int = 200, **extra: Any)
 
 
 async def _render_completions(
-    context: PageRequest, completions: list[confirmations.CompletionHistory], status: int, **extra: Any
-) -> Response:  # noqa: ANN401 - for the template
+    context: PageRequest, completions: list[confirmations.CompletionHistory], status: int, **extra: object
+) -> Response:
     decisions = await asyncio.gather(*(fetch_decisions(context, completion) for completion in completions))
     columns = await _find_fault_columns(context, completions)
     variables = {

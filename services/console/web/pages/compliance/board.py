@@ -50,7 +50,7 @@ class Bar:
 
 async def show(context: PageRequest) -> Response:
     """Show compliance by subject, organisation or staff group."""
-    query, problem = parse_query(context.asked)
+    query, problem = parse_query(context.query_param)
     statistics, months, names = await asyncio.gather(
         fetch_compliance(context, compliance.GET_STATISTICS, by=query.by, **query.params),
         _fetch_trend(context, query),
@@ -81,13 +81,13 @@ async def show(context: PageRequest) -> Response:
 
 async def download(context: PageRequest) -> Response:
     """Download the statistics as a workbook or CSV. They contain no names."""
-    query, problem = parse_query(context.asked)
+    query, problem = parse_query(context.query_param)
     if problem:
         return await show(context)
     statistics = await fetch_compliance(context, compliance.GET_STATISTICS, by=query.by, **query.params)
     rows = [*_sort_lowest_first(statistics.rows), statistics.total.model_copy(update={"name": "Total"})]
     cells = [[row.name or "None", *(getattr(row, name) for name in COLUMNS)] for row in rows]
-    file_format: DownloadFormat = "xlsx" if context.asked("format") == "xlsx" else "csv"
+    file_format: DownloadFormat = "xlsx" if context.query_param("format") == "xlsx" else "csv"
     table = Sheet(f"Compliance {statistics.day}", [GROUPINGS[query.by], *COLUMNS.values()], cells)
     return table_response(f"compliance-{context.vpd}-{query.by}-{statistics.day}", file_format, table)
 

@@ -31,7 +31,7 @@ COLUMNS: Final = {
 
 async def list_people(context: PageRequest) -> Response:
     """List the people behind a statistic, without identifying them."""
-    query, problem = parse_query(context.asked)
+    query, problem = parse_query(context.query_param)
     return await _render(context, query, problem)
 
 

@@ -53,7 +53,7 @@ async def show_line(context: PageRequest) -> Response:
     content, _ = await fetch_current(context)
     number, row = _find_row(context, content)
     blank = dict.fromkeys(FIELDS, "") | {"direction": "both", "expiry": "lms"}
-    prefilled = {name: context.asked(name) for name in ("competence_id", "competence", "certification")}
+    prefilled = {name: context.query_param(name) for name in ("competence_id", "competence", "certification")}
     return await _render_form(
         context, number, form_values(row) if row else blank | prefilled, content_hash(content), preselect=row is None
     )

@@ -149,11 +149,11 @@ def _restore_hidden_fields(row: MappingRow, existing: MappingSet) -> MappingRow:
     ]
     name = "" if row.competence_id else row.competence
     row = row.model_copy(update={"competence": same[0].competence if same else name})
-    identity = (row.said, row.certification, row.direction)
+    identity = (row.competence_reference, row.certification, row.direction)
     accept = [
         mapping.accept
         for mapping in existing.mappings
-        if (mapping.said, mapping.certification, mapping.direction) == identity
+        if (mapping.competence_reference, mapping.certification, mapping.direction) == identity
     ]
     return row.model_copy(update={"accept": accept[0] if accept else None})
 

@@ -50,7 +50,7 @@ async def download(context: PageRequest) -> Response:
     if certification_rows:
         lists[sheet.CERTIFICATION] = f"=Certifications!$A$2:$A${len(certification_rows) + 1}"
     rows = sheet.to_rows(mappings_from_json(content), display_names, proposal.competences)
-    file_format: DownloadFormat = "csv" if context.asked("format") == "csv" else "xlsx"
+    file_format: DownloadFormat = "csv" if context.query_param("format") == "csv" else "xlsx"
     mappings = Sheet("Mappings", sheet.HEADINGS, rows, lists)
     return table_response(
         f"mappings-{context.vpd}", file_format, mappings, Sheet("Certifications", ["Certification"], certification_rows)

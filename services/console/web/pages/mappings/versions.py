@@ -43,7 +43,7 @@ SUCCESS_MESSAGES: Final = {
 
 async def overview(context: PageRequest) -> Response:
     """Show the active and scheduled mappings, the draft, unmapped items and the history."""
-    return await _render_overview(context, done=SUCCESS_MESSAGES.get(context.asked("done"), ""))
+    return await _render_overview(context, done=SUCCESS_MESSAGES.get(context.query_param("done"), ""))
 
 
 async def _render_overview(context: PageRequest, status: int = 200, **extra: Any) -> Response:  # noqa: ANN401 - for the template
@@ -114,7 +114,7 @@ async def start_draft(context: PageRequest) -> Response:
 
 async def draft(context: PageRequest) -> Response:
     """Show the draft, its validation errors and the available actions."""
-    return await _render_draft(context, done=SUCCESS_MESSAGES.get(context.asked("done"), ""))
+    return await _render_draft(context, done=SUCCESS_MESSAGES.get(context.query_param("done"), ""))
 
 
 async def _render_draft(context: PageRequest, status: int = 200, **extra: Any) -> Response:  # noqa: ANN401 - for the template
@@ -181,7 +181,7 @@ async def show_version(context: PageRequest) -> Response:
 
 async def download(context: PageRequest) -> Response:
     """Download a version as YAML; by default the draft, or else the active mappings."""
-    number = context.asked("version")
+    number = context.query_param("version")
     try:
         if number:
             content = await fetch(context, mappings.GET_VERSION.at(context.vpd, number))

@@ -15,9 +15,9 @@ CONFLICT_MESSAGE: Final = "This issue has got worse since you opened the page. C
 
 async def show(context: PageRequest, status: int = 200, problem: tuple[str, str] | None = None) -> Response:
     """Show one issue, with the form to acknowledge it or to undo that."""
-    cause = (context.vpd, context.request.path_params["what"], context.asked("code"))
+    cause = (context.vpd, context.request.path_params["what"], context.query_param("code"))
     needs = await context.site.fetch_issues([context.trust])
-    issue = next((item for item in needs.matters if item.cause == cause), None)
+    issue = next((item for item in needs.issues if item.cause == cause), None)
     acknowledgement = next((item for item in needs.acknowledged if (item.vpd, item.what, item.code) == cause), None)
     if not (issue or acknowledgement):
         raise PageError(404, "This issue no longer needs attention.")
@@ -33,7 +33,7 @@ async def show(context: PageRequest, status: int = 200, problem: tuple[str, str]
 
 async def decide(context: PageRequest) -> Response:
     """Acknowledge the issue as it was shown, or undo its acknowledgement."""
-    why, code, who = form_reason(context), context.asked("code"), context.caller.who
+    why, code, who = form_reason(context), context.query_param("code"), context.caller.who
     if not why or context.request.path_params["what"] not in list(IssueKind):
         return await show(context, 422, ("why", REASON_REQUIRED_MESSAGE))
     what, shown = IssueKind(context.request.path_params["what"]), parse_number(context.form.get("number", ""))

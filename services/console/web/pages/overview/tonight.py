@@ -37,18 +37,18 @@ class TrustRow:
     """One trust's row on the home page."""
 
     trust: TrustConfig
-    matters: Sequence[Issue]
+    issues: Sequence[Issue]
     nights: Sequence[Night]
 
     @property
     def state(self) -> str:
         """``act`` for an urgent issue, ``see`` for any other issue, ``good`` for none."""
-        return "good" if not self.matters else "act" if self.matters[0].what in URGENT_KINDS else "see"
+        return "good" if not self.issues else "act" if self.issues[0].what in URGENT_KINDS else "see"
 
     @property
     def page(self) -> str:
         """The page for resolving the most severe issue."""
-        return SEEN_TO.get(self.matters[0].what, "tonight") if self.matters else "tonight"
+        return SEEN_TO.get(self.issues[0].what, "tonight") if self.issues else "tonight"
 
 
 async def home(context: PageRequest) -> Response:
@@ -62,15 +62,15 @@ async def home(context: PageRequest) -> Response:
         TrustRow(trust, [issue for issue in needs.of(trust.vpd) if not issue.is_transient(now)], nights[trust.vpd])
         for trust in trusts
     ]
-    lines.sort(
-        key=lambda line: (not line.matters, rank_issue(line.matters[0]) if line.matters else (), -len(line.matters))
+    lines.sort(key=lambda line: (not line.issues, rank_issue(line.issues[0]) if line.issues else (), -len(line.issues)))
+    return context.page(
+        "home.html", lines=lines, unread=needs.unread, now=now, live=context.query_param("updates") != "off"
     )
-    return context.page("home.html", lines=lines, unread=needs.unread, now=now, live=context.asked("updates") != "off")
 
 
 async def switch(context: PageRequest) -> Response:
     """Redirect to another trust's nightly summary."""
-    vpd = context.asked("trust")
+    vpd = context.query_param("trust")
     if vpd not in context.caller.trusts:
         raise PageError(404, "This trust does not exist, or you do not have a role there.")
     return RedirectResponse(f"/trusts/{vpd}/tonight", 303)
@@ -85,11 +85,11 @@ async def tonight(context: PageRequest) -> Response:
         trust=context.trust,
         parts=parts,
         state=worst_state(parts),
-        matters=[issue for issue in data.matters if not issue.is_transient(data.now)],
+        issues=[issue for issue in data.issues if not issue.is_transient(data.now)],
         acknowledged=data.acknowledged,
         seen_to=SEEN_TO,
         nights=nights[context.vpd],
-        live=context.asked("updates") != "off",
+        live=context.query_param("updates") != "off",
         now=data.now,
     )
 
@@ -118,7 +118,7 @@ async def _fetch_night_data(context: PageRequest) -> NightData:
         letters, uncounted = await grouping.count_open_by_code(connection, context.vpd)
     return NightData(
         now=context.site.clock.now(),
-        matters=needs.of(context.vpd),
+        issues=needs.of(context.vpd),
         acknowledged=needs.acknowledged_in(context.vpd),
         unread=needs.unread,
         files=files,

@@ -30,7 +30,9 @@ PERIOD = st.builds("{} {}".format, st.integers(1, 30), st.sampled_from(["month",
     "{} year".format, st.integers(1, 4)
 )
 DAYS = st.dates(date(2018, 1, 1), date(2032, 1, 1))
-MOMENTS = st.datetimes(datetime(2018, 1, 1), datetime(2032, 1, 1)).map(lambda one: to_utc(one.replace(microsecond=0)))  # noqa: DTZ001
+MOMENTS = st.datetimes(datetime(2018, 1, 1), datetime(2032, 1, 1)).map(  # noqa: DTZ001
+    lambda value: to_utc(value.replace(microsecond=0))
+)
 
 
 @dataclass(frozen=True)
@@ -41,12 +43,12 @@ class Uploaded:
 
 
 @dataclass(frozen=True)
-class Learnt:
+class LearnerCompleted:
     at: datetime
 
 
 @dataclass(frozen=True)
-class Hour:
+class CronRan:
     at: datetime
 
 
@@ -60,18 +62,18 @@ class Suspended:
     now: bool
 
 
-ACTS = (
+ACTIONS = (
     st.builds(Uploaded, st.sampled_from([0, 1, 1, 2]), DAYS, st.none() | DAYS)
-    | st.builds(Learnt, MOMENTS)
-    | st.builds(Hour, MOMENTS)
+    | st.builds(LearnerCompleted, MOMENTS)
+    | st.builds(CronRan, MOMENTS)
     | st.builds(Extended, st.integers(1, 90))
     | st.builds(Suspended, st.booleans())
 )
-Act = Uploaded | Learnt | Hour | Extended | Suspended
+Action = Uploaded | LearnerCompleted | CronRan | Extended | Suspended
 
 
 @given(METHOD, PERIOD, PERIOD, st.just("") | PERIOD, MOMENTS, st.none() | MOMENTS, st.none() | MOMENTS)
-def test_both_count_the_same_dates(
+def test_both_calculate_the_same_dates(
     method: str,
     active: str,
     window: str,
@@ -80,13 +82,13 @@ def test_both_count_the_same_dates(
     expires: datetime | None,
     due: datetime | None,
 ) -> None:
-    ours = calculate_dates(RenewalRules.parse(method, active, window, minimum), completed, expires, due)
-    seconds = [int(one.timestamp()) if one else 0 for one in (completed, expires, due)]
-    theirs = calculate_renewal(RenewalTerms(METHODS[method], active, minimum, window, LONDON), *seconds)
-    assert theirs == (int(ours.expires.timestamp()), int(ours.window_opens.timestamp()))
+    predicted = calculate_dates(RenewalRules.parse(method, active, window, minimum), completed, expires, due)
+    seconds = [int(value.timestamp()) if value else 0 for value in (completed, expires, due)]
+    actual = calculate_renewal(RenewalTerms(METHODS[method], active, minimum, window, LONDON), *seconds)
+    assert actual == (int(predicted.expires.timestamp()), int(predicted.window_opens.timestamp()))
 
 
-class Theirs:
+class SandboxSite:
     """One sandbox site; each example uses a new person and a new certification."""
 
     def __init__(self, folder: Path) -> None:
@@ -105,7 +107,7 @@ class Theirs:
         self.site.add_certification(self.name, method, active, window, minimum)  # type: ignore[arg-type]
         self.site.assign(self.name, self.name)
 
-    def act(self, act: Act) -> None:
+    def act(self, act: Action) -> None:
         match act:
             case Uploaded():
                 self.now += 2
@@ -113,67 +115,67 @@ class Theirs:
                 header = "username,certificationshortname,certificationidnumber,completiondate,duedate"
                 self.site.upload_completions(f"{header}\n{row}\n".encode(), settings=UploadSettings(act.action))
                 self.site.run_adhoc()
-            case Learnt():
+            case LearnerCompleted():
                 self.site.learner_completes(self.name, self.name, int(act.at.timestamp()))
-            case Hour():
+            case CronRan():
                 self.site.cron(int(act.at.timestamp()))
             case Extended():
-                (held,) = self.site.completions(self.name)
-                if held["expires"]:
-                    self.site.extend(self.name, self.name, held["expires"] + act.days * 86_400)
+                (state,) = self.site.completions(self.name)
+                if state["expires"]:
+                    self.site.extend(self.name, self.name, state["expires"] + act.days * 86_400)
             case Suspended():
                 self.site.edit_user(self.name, suspended=int(act.now))
 
-    def stands(self) -> tuple[object, ...]:
+    def snapshot(self) -> tuple[object, ...]:
         (row,) = self.site.completions(self.name)
-        history = frozenset((one["completed"], one["expires"]) for one in self.site.history(self.name))
+        history = frozenset((past["completed"], past["expires"]) for past in self.site.history(self.name))
         names = ("completed", "expires", "opens", "baseline", "due")
         return (row["state"].replace(" ", "-"), *(row[name] for name in names), history)
 
 
-def ours(held: TotaraCertificationState, renewal: RenewalRules, act: Act) -> TotaraCertificationState:
+def predict(state: TotaraCertificationState, renewal: RenewalRules, act: Action) -> TotaraCertificationState:
     match act:
         case Uploaded():
             row = UploadRow(UploadAction(act.action), midnight(act.day), midnight(act.due) if act.due else None)
-            return after_upload(held, renewal, row).record
-        case Learnt():
-            return after_learner(held, renewal, act.at).record
-        case Hour():
-            return after_hourly_task(held, act.at)[0]
+            return after_upload(state, renewal, row).record
+        case LearnerCompleted():
+            return after_learner(state, renewal, act.at).record
+        case CronRan():
+            return after_hourly_task(state, act.at)[0]
         case Extended():
-            if held.expires is None:
-                return held
-            later = held.expires + timedelta(days=act.days)
-            return replace(held, expires=later, due=later)
+            if state.expires is None:
+                return state
+            later = state.expires + timedelta(days=act.days)
+            return replace(state, expires=later, due=later)
         case Suspended():
-            return replace(held, suspended=act.now)
+            return replace(state, suspended=act.now)
 
 
-def as_seconds(moment: datetime | None) -> int:
-    return int(moment.timestamp()) if moment else 0
+def as_seconds(timestamp: datetime | None) -> int:
+    return int(timestamp.timestamp()) if timestamp else 0
 
 
-def ours_stands(held: TotaraCertificationState) -> tuple[object, ...]:
-    history = frozenset((as_seconds(done), as_seconds(ends)) for done, ends in held.history)
-    moments = (held.completed, held.expires, held.window_opens, held.baseline, held.due)
-    return (str(held.state), *map(as_seconds, moments), history)
+def predicted_snapshot(state: TotaraCertificationState) -> tuple[object, ...]:
+    history = frozenset((as_seconds(completed), as_seconds(expires)) for completed, expires in state.history)
+    timestamps = (state.completed, state.expires, state.window_opens, state.baseline, state.due)
+    return (str(state.state), *map(as_seconds, timestamps), history)
 
 
 @pytest.fixture(scope="module")
-def site(tmp_path_factory: pytest.TempPathFactory) -> Theirs:
-    return Theirs(tmp_path_factory.mktemp("totara"))
+def site(tmp_path_factory: pytest.TempPathFactory) -> SandboxSite:
+    return SandboxSite(tmp_path_factory.mktemp("totara"))
 
 
 @settings(max_examples=60, deadline=None)
-@given(METHOD, st.tuples(PERIOD, PERIOD, st.just("") | PERIOD), st.lists(ACTS, min_size=1, max_size=8))
-def test_whatever_happens_to_a_person_both_hold_the_same(
-    site: Theirs, method: str, periods: tuple[str, str, str], acts: list[Act]
+@given(METHOD, st.tuples(PERIOD, PERIOD, st.just("") | PERIOD), st.lists(ACTIONS, min_size=1, max_size=8))
+def test_prediction_matches_the_sandbox_after_any_actions(
+    site: SandboxSite, method: str, periods: tuple[str, str, str], acts: list[Action]
 ) -> None:
     active, window, minimum = periods
     renewal = RenewalRules.parse(method, active, window, minimum)
     site.begin(method, periods)
-    held = TotaraCertificationState()
+    state = TotaraCertificationState()
     for act in acts:
         site.act(act)
-        held = ours(held, renewal, act)
-        assert site.stands() == ours_stands(held), act
+        state = predict(state, renewal, act)
+        assert site.snapshot() == predicted_snapshot(state), act

@@ -16,10 +16,10 @@ from services.competency.renewal.esr_expiry import (
 from services.competency.renewal.periods import MonthRule, Period, PeriodUnit
 
 
-def test_an_expiry_by_esr_s_definition_says_which() -> None:
-    found = expiry_from_esr(date(2024, 4, 10), 3, "Year", "3100002")
-    assert found.day == date(2027, 4, 10)
-    assert found.reason == "3 years from 2024-04-10 under ESR definition 3100002"
+def test_expiry_from_esr_names_the_definition() -> None:
+    expiry = expiry_from_esr(date(2024, 4, 10), 3, "Year", "3100002")
+    assert expiry.day == date(2027, 4, 10)
+    assert expiry.reason == "3 years from 2024-04-10 under ESR definition 3100002"
 
 
 @pytest.mark.parametrize(
@@ -32,37 +32,37 @@ def test_every_unit_of_esr_is_read(units: str, day: str) -> None:
 
 @pytest.mark.parametrize("frequency", [None, 0])
 def test_a_definition_without_renewal_does_not_expire(frequency: int | None) -> None:
-    found = expiry_from_esr(date(2024, 4, 10), frequency, "Year", "31")
-    assert (found.day, found.known) == (None, True)
-    assert found.reason == "does not expire: ESR definition 31 has no renewal period"
+    expiry = expiry_from_esr(date(2024, 4, 10), frequency, "Year", "31")
+    assert (expiry.day, expiry.known) == (None, True)
+    assert expiry.reason == "does not expire: ESR definition 31 has no renewal period"
 
 
 @pytest.mark.parametrize(("frequency", "units"), [(3, "Fortnight"), (3, ""), (9999, "Year"), (-1, "Year")])
 def test_a_renewal_period_that_cannot_be_used_is_not_guessed(frequency: int, units: str) -> None:
-    found = expiry_from_esr(date(2024, 4, 10), frequency, units, "31")
-    assert (found.day, found.known) == (None, False)
-    assert found.reason == "unknown: ESR definition 31 has an unusable renewal period"
+    expiry = expiry_from_esr(date(2024, 4, 10), frequency, units, "31")
+    assert (expiry.day, expiry.known) == (None, False)
+    assert expiry.reason == "unknown: ESR definition 31 has an unusable renewal period"
 
 
-def test_the_day_before_the_anniversary_is_a_switch() -> None:
-    counting = ExpiryRules(MonthRule.SHORTEN, DayRule.DAY_BEFORE)
-    found = expiry_from_esr(date(2024, 2, 29), 1, "Year", "31", counting)
-    assert found.day == date(2025, 2, 27)
-    assert found.reason == "1 year from 2024-02-29 under ESR definition 31, minus 1 day"
+def test_expiry_can_be_set_to_the_day_before_the_anniversary() -> None:
+    rules = ExpiryRules(MonthRule.SHORTEN, DayRule.DAY_BEFORE)
+    expiry = expiry_from_esr(date(2024, 2, 29), 1, "Year", "31", rules)
+    assert expiry.day == date(2025, 2, 27)
+    assert expiry.reason == "1 year from 2024-02-29 under ESR definition 31, minus 1 day"
 
 
-def test_a_local_period_says_that_it_is_the_trust_s() -> None:
-    found = expiry_from_local_period(date(2024, 4, 10), Period(2, PeriodUnit.YEAR), "FIRE-L1")
-    assert (found.day, found.reason) == (
+def test_expiry_from_a_local_period_names_the_trust_rule() -> None:
+    expiry = expiry_from_local_period(date(2024, 4, 10), Period(2, PeriodUnit.YEAR), "FIRE-L1")
+    assert (expiry.day, expiry.reason) == (
         date(2026, 4, 10),
         "2 years from 2024-04-10 under the trust's rule for FIRE-L1",
     )
     assert expiry_from_local_period(date(2024, 4, 10), None, "FIRE-L1").day is None
 
 
-def test_the_lms_s_expiry_is_taken_at_its_uk_day() -> None:
-    found = expiry_from_lms(datetime(2027, 6, 30, 23, tzinfo=UTC), "FIRE-L1")
-    assert (found.day, found.reason) == (date(2027, 7, 1), "the LMS shows 2027-07-01 for FIRE-L1")
+def test_lms_expiry_uses_the_uk_date() -> None:
+    expiry = expiry_from_lms(datetime(2027, 6, 30, 23, tzinfo=UTC), "FIRE-L1")
+    assert (expiry.day, expiry.reason) == (date(2027, 7, 1), "the LMS shows 2027-07-01 for FIRE-L1")
     before = expiry_from_lms(date(2027, 7, 1), "FIRE-L1", DayRule.DAY_BEFORE)
     assert (before.day, before.reason) == (date(2027, 6, 30), "the LMS shows 2027-07-01 for FIRE-L1, minus 1 day")
 

@@ -24,9 +24,9 @@ PERIODS = st.builds(Period, st.integers(1, 60), st.sampled_from(PeriodUnit))
 
 
 def period(text: str) -> Period:
-    read = Period.parse(text)
-    assert read is not None
-    return read
+    parsed = Period.parse(text)
+    assert parsed is not None
+    return parsed
 
 
 @pytest.mark.parametrize(
@@ -43,7 +43,7 @@ def period(text: str) -> Period:
         ("2026-12-30", "10 days", "2027-01-09"),
     ],
 )
-def test_a_period_added_as_php_does_runs_over_the_end_of_the_month(day: str, added: str, reached: str) -> None:
+def test_php_style_addition_overflows_the_end_of_the_month(day: str, added: str, reached: str) -> None:
     start = midnight(date.fromisoformat(day))
     assert uk_day(add_period(start, period(added))) == date.fromisoformat(reached)
 
@@ -57,7 +57,7 @@ def test_a_period_added_as_php_does_runs_over_the_end_of_the_month(day: str, add
         ("2025-03-03", "3 week", "2025-02-10"),
     ],
 )
-def test_a_period_taken_away_as_php_does_runs_over_as_well(day: str, taken: str, reached: str) -> None:
+def test_php_style_subtraction_overflows_too(day: str, taken: str, reached: str) -> None:
     start = midnight(date.fromisoformat(day))
     assert uk_day(subtract_period(start, period(taken))) == date.fromisoformat(reached)
 
@@ -69,7 +69,7 @@ def test_the_wall_clock_is_kept_over_summer_time() -> None:
     assert add_period(datetime(2026, 3, 28, 12, tzinfo=UTC), period("1 day")) == datetime(2026, 3, 29, 11, tzinfo=UTC)
 
 
-def test_a_time_that_is_skipped_is_moved_on_and_one_that_comes_twice_is_the_first() -> None:
+def test_skipped_time_moves_forward_and_ambiguous_time_is_the_first() -> None:
     assert add_period(datetime(2026, 3, 28, 1, 30, tzinfo=UTC), period("1 day")) == datetime(
         2026, 3, 29, 1, 30, tzinfo=UTC
     )
@@ -78,7 +78,7 @@ def test_a_time_that_is_skipped_is_moved_on_and_one_that_comes_twice_is_the_firs
     )
 
 
-def test_the_uk_day_of_a_moment_late_in_the_evening_utc_is_the_next_one_in_summer() -> None:
+def test_late_evening_utc_is_the_next_uk_day_in_summer() -> None:
     assert uk_day(datetime(2026, 5, 31, 23, 30, tzinfo=UTC)) == date(2026, 6, 1)
     assert uk_day(datetime(2026, 1, 31, 23, 30, tzinfo=UTC)) == date(2026, 1, 31)
     assert uk_day(datetime(2026, 6, 1, 0, 0)) == date(2026, 6, 1)  # noqa: DTZ001 - no offset is UK time
@@ -95,7 +95,7 @@ def test_the_uk_day_of_a_moment_late_in_the_evening_utc_is_the_next_one_in_summe
         (MonthRule.OVERFLOW, "2025-01-31", "2025-03-03"),
     ],
 )
-def test_what_becomes_of_a_day_a_month_does_not_have_is_a_switch(rule: MonthRule, day: str, reached: str) -> None:
+def test_month_rule_decides_days_that_a_month_does_not_have(rule: MonthRule, day: str, reached: str) -> None:
     assert period("1 month").after(date.fromisoformat(day), rule) == date.fromisoformat(reached)
 
 
@@ -106,12 +106,12 @@ def test_a_last_day_of_february_is_the_last_day_years_later_as_in_oracle() -> No
 
 
 @pytest.mark.parametrize("text", ["", "  ", "0 year"])
-def test_no_period_is_none(text: str) -> None:
+def test_empty_period_parses_to_none(text: str) -> None:
     assert Period.parse(text) is None
 
 
 @pytest.mark.parametrize("text", ["year", "3", "3 fortnight", "-1 year", "3 s", "three years", "99999 day"])
-def test_what_is_no_period_is_refused(text: str) -> None:
+def test_invalid_period_is_refused(text: str) -> None:
     with pytest.raises(ConfigurationError):
         Period.parse(text)
 
@@ -126,12 +126,12 @@ def test_a_period_that_leads_out_of_the_calendar_is_refused() -> None:
 
 
 @given(PERIODS)
-def test_a_period_reads_what_it_says(one: Period) -> None:
+def test_period_round_trips_through_str(one: Period) -> None:
     assert Period.parse(str(one)) == one
 
 
 @given(DAYS, DAYS, PERIODS, st.sampled_from(MonthRule))
-def test_a_later_day_never_runs_out_before_an_earlier_one_but_for_days_that_run_over(
+def test_adding_a_period_is_monotonic_except_for_overflow(
     one: date, other: date, span: Period, rule: MonthRule
 ) -> None:
     first, second = sorted((one, other))

@@ -44,32 +44,32 @@ def certified(day: str, renewal: RenewalRules = COMPLETION, now: str = NOW) -> T
     return after_hourly_task(after_upload(TotaraCertificationState(), renewal, upload(day)).record, at(now))[0]
 
 
-def found(
-    held: TotaraCertificationState,
+def warnings_for(
+    record: TotaraCertificationState,
     row: UploadRow,
     renewal: RenewalRules = COMPLETION,
     esr: Expiry | None = None,
     now: str = NOW,
 ) -> list[RenewalWarning]:
-    return list(upload_warnings(held, renewal, row, at(now), esr))
+    return list(upload_warnings(record, renewal, row, at(now), esr))
 
 
 def codes(
-    held: TotaraCertificationState, row: UploadRow, renewal: RenewalRules = COMPLETION, esr: Expiry | None = None
+    record: TotaraCertificationState, row: UploadRow, renewal: RenewalRules = COMPLETION, esr: Expiry | None = None
 ) -> set[RenewalCode]:
-    return {one.code for one in found(held, row, renewal, esr)}
+    return {warning.code for warning in warnings_for(record, row, renewal, esr)}
 
 
-def test_a_newer_completion_that_esr_dates_alike_gives_no_warning() -> None:
+def test_newer_completion_with_the_same_esr_expiry_gives_no_warning() -> None:
     esr = expiry_from_esr(date(2026, 2, 10), 1, "Year", "31")
-    assert found(certified("2025-06-01"), upload("2026-02-10"), esr=esr) == []
-    assert found(TotaraCertificationState(), upload("2026-02-10"), esr=esr) == []
+    assert warnings_for(certified("2025-06-01"), upload("2026-02-10"), esr=esr) == []
+    assert warnings_for(TotaraCertificationState(), upload("2026-02-10"), esr=esr) == []
 
 
-def test_dates_that_differ_by_a_day_are_told_with_both_reasons() -> None:
+def test_dates_one_day_apart_are_reported_with_both_reasons() -> None:
     esr = expiry_from_esr(date(2024, 2, 29), 3, "Year", "31")
     three = RenewalRules.parse("completion", "3 year", "1 month")
-    assert found(TotaraCertificationState(), upload("2024-02-29"), three, esr) == [
+    assert warnings_for(TotaraCertificationState(), upload("2024-02-29"), three, esr) == [
         RenewalWarning(
             RenewalCode.DATES_DIFFER,
             "1 day apart: it would expire on 2027-03-01 in the LMS (3 years from 2024-02-29, the completion date; the "
@@ -79,7 +79,7 @@ def test_dates_that_differ_by_a_day_are_told_with_both_reasons() -> None:
     ]
 
 
-def test_an_expiry_that_esr_does_not_have_is_told_and_one_that_is_not_known_is_not() -> None:
+def test_no_esr_expiry_is_reported_but_an_unknown_one_is_not() -> None:
     never = expiry_from_esr(date(2026, 2, 10), None, "", "31")
     assert codes(TotaraCertificationState(), upload("2026-02-10"), esr=never) == {RenewalCode.ONE_SIDE_EXPIRES}
     unknown = expiry_from_esr(date(2026, 2, 10), 3, "Fortnight", "31")
@@ -101,49 +101,49 @@ def test_an_expiry_that_esr_does_not_have_is_told_and_one_that_is_not_known_is_n
         (replace(certified("2025-06-01"), baseline=None), upload("2026-02-01"), {RenewalCode.INCONSISTENT}),
     ],
 )
-def test_each_harm_of_a_row_has_its_code(
+def test_each_upload_problem_has_its_code(
     held: TotaraCertificationState, row: UploadRow, expected: set[RenewalCode]
 ) -> None:
     assert codes(held, row) == expected
 
 
 def test_an_expired_person_without_due_date_loses_the_anniversary_except_by_completion() -> None:
-    held = certified("2024-06-01", EXPIRY)
-    assert held.state is TotaraStatus.EXPIRED
-    assert RenewalCode.ANNIVERSARY_LOST in codes(held, upload("2026-02-01"), EXPIRY)
-    assert RenewalCode.ANNIVERSARY_LOST not in codes(held, upload("2026-02-01", due="2025-06-01"), EXPIRY)
-    assert RenewalCode.ANNIVERSARY_LOST not in codes(held, upload("2026-02-01"), COMPLETION)
+    record = certified("2024-06-01", EXPIRY)
+    assert record.state is TotaraStatus.EXPIRED
+    assert RenewalCode.ANNIVERSARY_LOST in codes(record, upload("2026-02-01"), EXPIRY)
+    assert RenewalCode.ANNIVERSARY_LOST not in codes(record, upload("2026-02-01", due="2025-06-01"), EXPIRY)
+    assert RenewalCode.ANNIVERSARY_LOST not in codes(record, upload("2026-02-01"), COMPLETION)
 
 
-def test_a_window_longer_than_the_active_period_is_told() -> None:
+def test_window_longer_than_the_active_period_is_reported() -> None:
     assert codes(
         TotaraCertificationState(), upload("2026-02-10"), RenewalRules.parse("completion", "1 year", "2 year")
     ) == {RenewalCode.NEVER_OPENS}
 
 
-def test_an_upload_that_takes_an_extension_back_is_told() -> None:
+def test_upload_that_undoes_an_extension_is_reported() -> None:
     opened = certified("2025-03-10", EXPIRY)
     extended = replace(opened, expires=at("2026-09-01"), due=at("2026-09-01"))
     assert codes(extended, upload("2026-02-20"), EXPIRY) == {RenewalCode.EXTENSION_LOST}
 
 
 def test_a_completion_before_the_window_leaves_the_expiry_and_says_so() -> None:
-    row = found(certified("2025-08-01", EXPIRY), upload("2026-02-20"), EXPIRY)
+    row = warnings_for(certified("2025-08-01", EXPIRY), upload("2026-02-20"), EXPIRY)
     text = "It was completed before the window opened, so the expiry date is still 2026-08-01."
     assert row == [RenewalWarning(RenewalCode.BEFORE_WINDOW, text)]
 
 
-def test_two_rows_of_one_person_in_a_file_and_a_date_that_is_current_are_told_by_their_place() -> None:
+def test_duplicate_rows_and_current_dates_are_reported_by_index() -> None:
     rows = [("a", "F", date(2026, 1, 1)), ("b", "F", date(2026, 1, 2)), ("a", "F", date(2026, 2, 1))]
-    told = file_warnings(rows, {("a", "F"): date(2026, 1, 1), ("b", "G"): date(2026, 1, 2)})
-    assert [(place, one.code) for place, one in told] == [
+    reported = file_warnings(rows, {("a", "F"): date(2026, 1, 1), ("b", "G"): date(2026, 1, 2)})
+    assert [(index, warning.code) for index, warning in reported] == [
         (0, RenewalCode.TWICE_IN_FILE),
         (0, RenewalCode.CURRENT_IN_FILE),
         (2, RenewalCode.TWICE_IN_FILE),
     ]
 
 
-def test_what_is_kept_back_does_not_include_what_is_only_worth_knowing() -> None:
+def test_informational_codes_do_not_withhold_a_row() -> None:
     assert {
         RenewalCode.PAST_WINDOW,
         RenewalCode.DATES_DIFFER,
@@ -160,10 +160,10 @@ UPLOADS = st.builds(UploadRow, st.sampled_from(UploadAction), DAYS, st.none() | 
 def test_a_row_without_warning_to_withhold_leaves_the_person_certified_on_its_date(
     renewal: RenewalRules, before: list[UploadRow], done: datetime, now: datetime
 ) -> None:
-    held = TotaraCertificationState()
-    for one in before:
-        held = after_hourly_task(after_upload(held, renewal, one).record, now)[0]
+    record = TotaraCertificationState()
+    for earlier in before:
+        record = after_hourly_task(after_upload(record, renewal, earlier).record, now)[0]
     row = UploadRow(UploadAction.CERTIFY_IF_NEWER, done)
-    if not {one.code for one in upload_warnings(held, renewal, row, now)} & WITHHOLD_CODES:
-        after = predict_state(held, renewal, row, now).record
+    if not {warning.code for warning in upload_warnings(record, renewal, row, now)} & WITHHOLD_CODES:
+        after = predict_state(record, renewal, row, now).record
         assert (after.certified, after.completed) == (True, done)

@@ -29,15 +29,15 @@ from shared.lms.files.field_error import MAX_FIELD_LENGTH
 from shared.messaging.message import Message
 
 NOW = datetime(2026, 3, 9, 11, tzinfo=UTC)
-FAULT = RecordFinding("R103", "hire_date", "hire_date is not a valid date")
+FINDING = RecordFinding("R103", "hire_date", "hire_date is not a valid date")
 LETTER: dict[str, Any] = {
     "state": "open", "code": "R103", "queue": "people.records", "edited_since": False, "hold_until": None,
     "fate": Fate.DEAD_LETTERED, "newer": False, "findings": (),
 }  # fmt: skip
 
 
-def known(**more: Any) -> LetterFacts:
-    return LetterFacts(**(LETTER | more))
+def letter_facts(**overrides: Any) -> LetterFacts:
+    return LetterFacts(**(LETTER | overrides))
 
 
 @pytest.mark.parametrize(
@@ -45,15 +45,15 @@ def known(**more: Any) -> LetterFacts:
     [
         ({}, "apply", "it failed with R103, but is valid under the current profile"),
         ({"code": "L103"}, "apply", "it failed with L103"),
-        ({"findings": (FAULT,)}, "fail_again", "R103: hire_date is not a valid date"),
-        ({"findings": (FAULT,), "edited_since": True}, "fail_again", "R103: hire_date is not a valid date"),
+        ({"findings": (FINDING,)}, "fail_again", "R103: hire_date is not a valid date"),
+        ({"findings": (FINDING,), "edited_since": True}, "fail_again", "R103: hire_date is not a valid date"),
         ({"code": "R902"}, "fail_again", "nothing has changed since it failed with R902"),
         ({"code": "B202"}, "fail_again", "nothing has changed since it failed with B202"),
         ({"code": "R902", "edited_since": True}, "apply", "it has been edited and its format is valid"),
         ({"code": "B202", "edited_since": True}, "apply", "it has been edited and its format is valid"),
         ({"code": "UNEXPECTED"}, "unknown", "the cause was not in the record"),
         ({"code": "UNEXPECTED", "edited_since": True}, "apply", "it has been edited"),
-        ({"newer": True, "findings": (FAULT,)}, "superseded", "a newer line for the same record has been applied"),
+        ({"newer": True, "findings": (FINDING,)}, "superseded", "a newer line for the same record has been applied"),
         (
             {"fate": Fate.APPLIED, "newer": True},
             "unchanged",
@@ -66,22 +66,22 @@ def known(**more: Any) -> LetterFacts:
         ({"hold_until": NOW}, "apply", "it failed with R103"),
     ],
 )
-def test_what_a_replay_would_do_follows_from_what_is_known(
+def test_replay_forecast_follows_from_the_dead_letter_facts(
     more: dict[str, Any], expected: ExpectedResult, because: str
 ) -> None:
-    told = forecast_replay(known(**more), NOW)
-    assert told.expected == expected
-    assert told.because.startswith(because)
+    forecast = forecast_replay(letter_facts(**more), NOW)
+    assert forecast.expected == expected
+    assert forecast.because.startswith(because)
 
 
-def test_a_discard_closes_what_is_open_and_leaves_out_the_rest_held_or_not() -> None:
-    assert forecast_discard(known(hold_until=NOW + timedelta(days=1), queue=""), NOW).expected == "close"
+def test_discard_closes_open_letters_even_on_hold_and_skips_the_rest() -> None:
+    assert forecast_discard(letter_facts(hold_until=NOW + timedelta(days=1), queue=""), NOW).expected == "close"
     for state in ("replayed", "resolved", "discarded"):
-        told = forecast_discard(known(state=state), NOW)
-        assert (told.expected, told.because) == ("left_out", f"it is {state}")
+        forecast = forecast_discard(letter_facts(state=state), NOW)
+        assert (forecast.expected, forecast.because) == ("left_out", f"it is {state}")
 
 
-def test_refusals_of_an_owner_are_no_faults_of_form() -> None:
+def test_service_rejections_are_not_format_errors() -> None:
     assert [code for code in FORMAT_CODES if code.startswith(("R9", "B2", "F"))] == []
     assert {"R101", "R108", "L103"} <= FORMAT_CODES
 
@@ -89,7 +89,7 @@ def test_refusals_of_an_owner_are_no_faults_of_form() -> None:
 # --- format check edge cases ---
 
 SCHEMAS = RecordValidator(BridgeConfig.model_validate({"trusts": [{"vpd": "991"}]}))
-DONE = {
+COMPLETION = {
     "reference": "r",
     "user_idnumber": "991-1",
     "certification_idnumber": "FIRE",
@@ -103,19 +103,19 @@ def message(fields: dict[str, str], type_: str, stream: str) -> Message:
     )
 
 
-def test_a_text_of_the_lms_may_be_as_long_as_is_allowed_and_no_longer() -> None:
-    fits = DONE | {"method": "x" * MAX_FIELD_LENGTH}
+def test_lms_field_length_limit_is_inclusive() -> None:
+    fits = COMPLETION | {"method": "x" * MAX_FIELD_LENGTH}
     assert SCHEMAS.check(message(fits, "completion.upsert", "lms")) == ()
-    longer = DONE | {"method": "x" * (MAX_FIELD_LENGTH + 1)}
-    assert [one.code for one in SCHEMAS.check(message(longer, "completion.upsert", "lms"))] == ["L104"]
+    longer = COMPLETION | {"method": "x" * (MAX_FIELD_LENGTH + 1)}
+    assert [finding.code for finding in SCHEMAS.check(message(longer, "completion.upsert", "lms"))] == ["L104"]
 
 
 def test_a_nul_is_found_in_rows_of_the_lms_too() -> None:
-    found = SCHEMAS.check(message(DONE | {"course_idnumber": "a\0b"}, "completion.upsert", "lms"))
-    assert [(one.code, one.column) for one in found] == [("R106", "")]
+    findings = SCHEMAS.check(message(COMPLETION | {"course_idnumber": "a\0b"}, "completion.upsert", "lms"))
+    assert [(finding.code, finding.column) for finding in findings] == [("R106", "")]
 
 
-def test_a_value_that_no_open_list_knows_is_no_finding() -> None:
+def test_unknown_value_in_an_open_list_is_not_a_finding() -> None:
     person = {
         "person_id": "1", "effective_start": "2026-03-01", "last_name": "Sample", "first_name": "Fern",
         "system_person_type": "SOMETHING_NEW", "user_person_type": "Employee",
@@ -123,30 +123,30 @@ def test_a_value_that_no_open_list_knows_is_no_finding() -> None:
     assert SCHEMAS.check(message(person, "person.upsert", "feed")) == ()
 
 
-def test_a_completion_that_esr_speaks_of_is_held_to_esrs_form_and_not_to_that_of_the_lms() -> None:
-    by_esr = SCHEMAS.check(message(DONE, "completion.upsert", "feed"))
+def test_completion_from_the_feed_is_checked_against_the_esr_format() -> None:
+    by_esr = SCHEMAS.check(message(COMPLETION, "completion.upsert", "feed"))
     assert by_esr
-    assert by_esr != SCHEMAS.check(message(DONE, "completion.upsert", "lms"))
+    assert by_esr != SCHEMAS.check(message(COMPLETION, "completion.upsert", "lms"))
 
 
-def test_a_fault_that_moves_to_another_column_is_a_new_one() -> None:
-    here, there = RecordFinding("R103", "hire_date", "x"), RecordFinding("R103", "date_of_birth", "x")
-    assert list_new_findings((here,), (there,)) == (there,)
-    assert list_new_findings((here,), (RecordFinding("R103", "hire_date", "said otherwise"),)) == ()
+def test_same_error_in_another_column_is_a_new_finding() -> None:
+    original, moved = RecordFinding("R103", "hire_date", "x"), RecordFinding("R103", "date_of_birth", "x")
+    assert list_new_findings((original,), (moved,)) == (moved,)
+    assert list_new_findings((original,), (RecordFinding("R103", "hire_date", "said otherwise"),)) == ()
 
 
-def test_a_profile_that_was_mended_is_read_anew_when_it_is_forgotten(tmp_path: Path) -> None:
-    whole = resources.files("shared.esr.profiles").joinpath("esr-cstf.yaml").read_text("utf-8")
-    own = tmp_path / "own.yaml"
-    own.write_text(whole.replace("user_person_type X(80)", "user_person_type X(5)"), "utf-8")
-    schemas = RecordValidator(BridgeConfig.model_validate({"trusts": [{"vpd": "991", "profile": str(own)}]}))
+def test_fixed_profile_is_reloaded_after_clearing_the_cache(tmp_path: Path) -> None:
+    profile_text = resources.files("shared.esr.profiles").joinpath("esr-cstf.yaml").read_text("utf-8")
+    profile_path = tmp_path / "own.yaml"
+    profile_path.write_text(profile_text.replace("user_person_type X(80)", "user_person_type X(5)"), "utf-8")
+    schemas = RecordValidator(BridgeConfig.model_validate({"trusts": [{"vpd": "991", "profile": str(profile_path)}]}))
     person = {
         "person_id": "1", "effective_start": "2026-03-01", "last_name": "Sample", "first_name": "Fern",
         "system_person_type": "EMP", "user_person_type": "Employee",
     }  # fmt: skip
     letter = message(person, "person.upsert", "feed")
-    assert [one.code for one in schemas.check(letter)] == ["R102"]
-    own.write_text(whole, "utf-8")
+    assert [finding.code for finding in schemas.check(letter)] == ["R102"]
+    profile_path.write_text(profile_text, "utf-8")
     clear_profile_cache()
     assert schemas.check(letter) == ()
-    assert [one.code for one in schemas.check(msgspec.structs.replace(letter, body=b"{"))] == [MessageCode.R901]
+    assert [finding.code for finding in schemas.check(msgspec.structs.replace(letter, body=b"{"))] == [MessageCode.R901]

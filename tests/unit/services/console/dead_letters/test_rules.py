@@ -33,7 +33,7 @@ from shared.messaging.message import Message
 
 CONFIG = BridgeConfig.model_validate({"trusts": [{"vpd": "991"}]})
 SCHEMAS = RecordValidator(CONFIG)
-SOUND = {
+VALID_PERSON = {
     "person_id": "1",
     "effective_start": "2026-03-01",
     "last_name": "Sample",
@@ -53,7 +53,7 @@ def message(fields: dict[str, str], type_: str = "person.upsert", stream: str = 
 
 
 @given(total=st.integers(1, 2_000_000), canary=st.integers(1, 100))
-def test_the_stages_of_a_run_grow_end_at_the_whole_and_are_few(total: int, canary: int) -> None:
+def test_run_stages_grow_to_the_total_in_few_steps(total: int, canary: int) -> None:
     stage, end, ends = "canary", min(canary, total), []
     while end < total:
         before = end
@@ -87,21 +87,21 @@ def test_a_canary_of_five_ramps_to_fifteen_forty_five_and_so_on() -> None:
 def test_a_run_halts_when_more_fail_than_is_allowed(
     failed: int, told: int, waiting: int, forgiven: int, halts: bool
 ) -> None:
-    said = should_halt(failed=failed, finished=told, waiting=waiting, forgiven=forgiven, allowed_percent=10, canary=5)
-    assert said is halts
+    result = should_halt(failed=failed, finished=told, waiting=waiting, forgiven=forgiven, allowed_percent=10, canary=5)
+    assert result is halts
 
 
 # --- second-person approval ---
 
 
 @given(st.text(max_size=20))
-def test_capitals_and_blanks_make_nobody_another_person(name: str) -> None:
+def test_person_comparison_ignores_case_and_whitespace(name: str) -> None:
     assert is_same_person(name, f"  {name} ")
     assert is_same_person("Ann Other", " ann   OTHER")
     assert not is_same_person(f"a{name}", f"b{name}")
 
 
-def test_what_may_be_done_to_an_operation_follows_from_its_state() -> None:
+def test_allowed_actions_depend_on_the_operation_state() -> None:
     proposed = BulkOperation(1, "discard", "proposed", "ann", 50)
     with pytest.raises(DeadLetterError, match="A second person must approve"):
         check_start(proposed)
@@ -117,7 +117,7 @@ def test_what_may_be_done_to_an_operation_follows_from_its_state() -> None:
         check_undo(DeadLetter("a", "resolved", 0))
 
 
-def test_the_limits_of_one_person_differ_between_replays_and_discards() -> None:
+def test_approval_thresholds_differ_between_replays_and_discards() -> None:
     limits = {"replays_alone": 500, "discards_alone": 10}
     assert [needs_approval("replay", number, **limits) for number in (500, 501)] == [False, True]
     assert [needs_approval("discard", number, **limits) for number in (10, 11)] == [False, True]
@@ -127,18 +127,20 @@ def test_the_limits_of_one_person_differ_between_replays_and_discards() -> None:
 
 
 @given(st.text(min_size=1, max_size=30))
-def test_a_staff_number_has_one_hash_however_it_is_written_and_another_under_another_key(number: str) -> None:
+def test_staff_number_hash_ignores_whitespace_and_depends_on_the_key(number: str) -> None:
     key = generate_key()
-    said = hash_staff_number(key, "991", number)
-    assert said == hash_staff_number(key, "991", f" {number} ")
-    assert said != hash_staff_number(generate_key(), "991", number)
-    assert len(said) == 32
+    digest = hash_staff_number(key, "991", number)
+    assert digest == hash_staff_number(key, "991", f" {number} ")
+    assert digest != hash_staff_number(generate_key(), "991", number)
+    assert len(digest) == 32
 
 
 def test_staff_numbers_are_found_in_records_and_within_events() -> None:
     key = generate_key()
-    found = compute_search_hashes(key, message({**SOUND, "employee_number": "E1"}), ("person_id", "effective_start"))
-    assert set(found.staff) == {hash_staff_number(key, "991", "1"), hash_staff_number(key, "991", "E1")}
+    hashes = compute_search_hashes(
+        key, message({**VALID_PERSON, "employee_number": "E1"}), ("person_id", "effective_start")
+    )
+    assert set(hashes.staff) == {hash_staff_number(key, "991", "1"), hash_staff_number(key, "991", "E1")}
     nested = msgspec.structs.replace(message({}), body=msgspec.json.encode({"person": {"person_id": "7"}, "more": [1]}))
     assert compute_search_hashes(key, nested).staff == (hash_staff_number(key, "991", "7"),)
     assert compute_search_hashes(key, msgspec.structs.replace(nested, body=b"\xff")).staff == ()
@@ -146,25 +148,28 @@ def test_staff_numbers_are_found_in_records_and_within_events() -> None:
 
 def test_a_completion_of_an_account_is_found_by_the_person_id_alone() -> None:
     key = generate_key()
-    found = compute_search_hashes(
+    hashes = compute_search_hashes(
         key, message({"user_idnumber": "991-77", "reference": "r"}, "completion.upsert", "lms")
     )
-    assert found.staff == (hash_staff_number(key, "991", "77"),)
+    assert hashes.staff == (hash_staff_number(key, "991", "77"),)
 
 
 def test_two_letters_about_the_same_record_have_the_same_subject() -> None:
-    key, own = generate_key(), ("person_id", "effective_start")
-    one = compute_search_hashes(key, message(SOUND), own).subject
-    assert one
-    assert one == compute_search_hashes(key, message({**SOUND, "last_name": "Other"}), own).subject
-    assert one != compute_search_hashes(key, message({**SOUND, "effective_start": "2026-04-01"}), own).subject
+    key, key_fields = generate_key(), ("person_id", "effective_start")
+    subject = compute_search_hashes(key, message(VALID_PERSON), key_fields).subject
+    assert subject
+    assert subject == compute_search_hashes(key, message({**VALID_PERSON, "last_name": "Other"}), key_fields).subject
+    assert (
+        subject
+        != compute_search_hashes(key, message({**VALID_PERSON, "effective_start": "2026-04-01"}), key_fields).subject
+    )
 
 
 # --- format checks ---
 
 
-def test_a_sound_record_has_no_findings() -> None:
-    assert SCHEMAS.check(message(SOUND)) == ()
+def test_valid_record_has_no_findings() -> None:
+    assert SCHEMAS.check(message(VALID_PERSON)) == ()
 
 
 @pytest.mark.parametrize(
@@ -177,13 +182,13 @@ def test_a_sound_record_has_no_findings() -> None:
         ({"last_name": "a\0b"}, "R106", ""),
     ],
 )
-def test_what_is_wrong_with_a_record_of_esr_is_found_by_the_trusts_profile(
-    changes: dict[str, str], code: str, column: str
-) -> None:
-    assert [(one.code, one.column) for one in SCHEMAS.check(message(SOUND | changes))] == [(code, column)]
+def test_esr_record_errors_are_found_with_the_trust_profile(changes: dict[str, str], code: str, column: str) -> None:
+    assert [(finding.code, finding.column) for finding in SCHEMAS.check(message(VALID_PERSON | changes))] == [
+        (code, column)
+    ]
 
 
-DONE = {
+COMPLETION = {
     "reference": "r",
     "user_idnumber": "991-1",
     "certification_idnumber": "FIRE",
@@ -201,28 +206,30 @@ DONE = {
         ({"method": "x" * 256}, ["L104"]),
     ],
 )
-def test_what_is_wrong_with_a_row_of_the_lms_is_found(changes: dict[str, str], codes: list[str]) -> None:
-    found = SCHEMAS.check(message(DONE | changes, "completion.upsert", "lms"))
-    assert [one.code for one in found] == codes
+def test_lms_row_errors_are_found(changes: dict[str, str], codes: list[str]) -> None:
+    findings = SCHEMAS.check(message(COMPLETION | changes, "completion.upsert", "lms"))
+    assert [finding.code for finding in findings] == codes
 
 
-def test_events_and_strange_things_are_checked_by_their_types() -> None:
+def test_events_and_unknown_messages_are_checked_by_type() -> None:
     silent = events.FeedSilent(vpd="991", cause=events.Cause("feed", "f", 1), status="silent", days=3)
     event = msgspec.structs.replace(message({}), type="ingest.FeedSilent", body=events.encode(silent))
     assert SCHEMAS.check(event) == ()
-    assert [one.code for one in SCHEMAS.check(msgspec.structs.replace(event, body=b"{}"))] == ["R901"]
-    assert [one.code for one in SCHEMAS.check(message(SOUND, "odd.upsert"))] == ["R903"]
-    assert [one.code for one in SCHEMAS.check(msgspec.structs.replace(message({}), body=b"[1]"))] == ["R901"]
-    assert SCHEMAS.check(msgspec.structs.replace(message(SOUND | {"odd": "x"}), vpd="992")) == ()  # no profile known
+    assert [finding.code for finding in SCHEMAS.check(msgspec.structs.replace(event, body=b"{}"))] == ["R901"]
+    assert [finding.code for finding in SCHEMAS.check(message(VALID_PERSON, "odd.upsert"))] == ["R903"]
+    assert [finding.code for finding in SCHEMAS.check(msgspec.structs.replace(message({}), body=b"[1]"))] == ["R901"]
+    assert (
+        SCHEMAS.check(msgspec.structs.replace(message(VALID_PERSON | {"odd": "x"}), vpd="992")) == ()
+    )  # no profile known
 
 
-def test_only_what_an_edit_made_wrong_is_held_against_it() -> None:
+def test_only_findings_introduced_by_an_edit_count_as_new() -> None:
     old, new = RecordFinding("R101", "last_name", "x"), RecordFinding("R103", "hire_date", "x")
     assert list_new_findings((old,), (old, new)) == (new,)
     assert list_new_findings((old, new), ()) == ()
 
 
-def test_codes_are_told_in_plain_words_and_unknown_ones_not_at_all() -> None:
+def test_known_codes_have_explanations_and_unknown_ones_do_not() -> None:
     assert get_meaning("R103")
     assert get_advice("BROKER_DELIVERY_LIMIT")
     assert (get_meaning("X"), get_advice("X")) == ("", "")

@@ -20,29 +20,35 @@ SILENT = Issue("991", IssueKind.FEED_SILENT, 1)
 LETTERS = Issue("991", IssueKind.DEAD_LETTERS, 212)
 
 
-def place(**said: object) -> NotificationChannel:
-    return NotificationChannel.model_validate({"mail": ["nights@trust.example"], "summary": ""} | said)
+def make_channel(**overrides: object) -> NotificationChannel:
+    return NotificationChannel.model_validate({"mail": ["nights@trust.example"], "summary": ""} | overrides)
 
 
 def kinds(
-    found: list[TrackedIssue], told: set[IssueCause] = frozenset(), *, at: datetime = NOON, **said: object
+    issues: list[TrackedIssue], alerted: set[IssueCause] = frozenset(), *, at: datetime = NOON, **overrides: object
 ) -> list[str]:  # type: ignore[assignment]
-    return [notice.kind for notice in plan_notifications(place(**said), found, told, [], None, at).notifications]
+    return [
+        notification.kind
+        for notification in plan_notifications(make_channel(**overrides), issues, alerted, [], None, at).notifications
+    ]
 
 
-def test_what_cannot_wait_is_told_once_and_its_end_too():
-    found, told = [TrackedIssue(SILENT, NOON - timedelta(hours=2))], {("991", IssueKind.FEED_SILENT, "")}
-    first = plan_notifications(place(), found, set(), [], None, NOON)
-    assert ([one.kind for one in first.notifications], first.alerted) == (
+def test_urgent_issue_and_its_resolution_are_each_notified_once():
+    issues, alerted = [TrackedIssue(SILENT, NOON - timedelta(hours=2))], {("991", IssueKind.FEED_SILENT, "")}
+    first = plan_notifications(make_channel(), issues, set(), [], None, NOON)
+    assert ([notification.kind for notification in first.notifications], first.alerted) == (
         ["alert"],
         [("991", IssueKind.FEED_SILENT, "")],
     )
-    assert kinds(found, told) == []
-    last = plan_notifications(place(), [], told, [], None, NOON)
-    assert ([one.kind for one in last.notifications], last.resolved) == (["over"], [("991", IssueKind.FEED_SILENT, "")])
+    assert kinds(issues, alerted) == []
+    last = plan_notifications(make_channel(), [], alerted, [], None, NOON)
+    assert ([notification.kind for notification in last.notifications], last.resolved) == (
+        ["over"],
+        [("991", IssueKind.FEED_SILENT, "")],
+    )
 
 
-def test_what_passes_soon_and_what_can_wait_raise_no_alert():
+def test_short_lived_and_non_urgent_issues_raise_no_alert():
     assert kinds([TrackedIssue(SILENT, NOON - ALERT_DELAY + timedelta(seconds=1))]) == []
     assert (
         kinds([TrackedIssue(Issue("991", IssueKind.LMS_WAITS, 1, "LMS_UNAVAILABLE"), NOON - timedelta(minutes=30))])
@@ -52,40 +58,42 @@ def test_what_passes_soon_and_what_can_wait_raise_no_alert():
     assert kinds([TrackedIssue(LETTERS, NOON - timedelta(days=2))], alerts=["dead-letters"]) == ["alert"]
 
 
-def test_nothing_is_called_over_while_a_service_does_not_answer():
+def test_nothing_is_resolved_while_a_service_is_unreachable():
     assert (
-        plan_notifications(place(), [], {("991", IssueKind.FEED_SILENT, "")}, ["ingest"], None, NOON).notifications
+        plan_notifications(
+            make_channel(), [], {("991", IssueKind.FEED_SILENT, "")}, ["ingest"], None, NOON
+        ).notifications
         == []
     )
 
 
 @pytest.mark.parametrize(("hour", "wanted"), [(3, []), (6, []), (7, ["alert"]), (19, ["alert"]), (20, [])])
 def test_in_quiet_hours_alerts_wait(hour: int, wanted: list[str]):
-    found = [TrackedIssue(SILENT, NOON - timedelta(days=1))]
-    assert kinds(found, at=NOON.replace(hour=hour), quiet={"from": "20:00", "until": "07:00"}) == wanted
+    issues = [TrackedIssue(SILENT, NOON - timedelta(days=1))]
+    assert kinds(issues, at=NOON.replace(hour=hour), quiet={"from": "20:00", "until": "07:00"}) == wanted
 
 
-def test_every_morning_has_one_summary_whatever_stands():
+def test_one_summary_is_sent_every_morning_even_without_issues():
     morning = NOON.replace(hour=7, minute=30)
     yesterday, today = date(2026, 3, 3), date(2026, 3, 4)
 
     def summaries(at: datetime, last: date | None) -> int:
-        return len(plan_notifications(place(summary="07:30"), [], set(), [], last, at).notifications)
+        return len(plan_notifications(make_channel(summary="07:30"), [], set(), [], last, at).notifications)
 
     assert summaries(morning, yesterday) == summaries(morning, None) == summaries(NOON, yesterday) == 1
     assert summaries(morning - timedelta(minutes=1), yesterday) == summaries(NOON, today) == 0
 
 
 @given(st.lists(st.sets(st.sampled_from(URGENT_KINDS)), max_size=20))
-def test_whatever_comes_and_goes_each_beginning_and_each_end_is_told_once(days: list[set[IssueKind]]):
-    told: set[IssueCause] = set()
-    for what in days:
-        found = [TrackedIssue(Issue("991", one, 1), NOON - timedelta(days=1)) for one in sorted(what)]
-        now = plan_notifications(place(), found, told, [], None, NOON)
-        assert set(now.alerted) == {("991", one, "") for one in what} - told
-        assert set(now.resolved) == told - {("991", one, "") for one in what}
-        told = told - set(now.resolved) | set(now.alerted)
-    assert told == {("991", one, "") for one in (days[-1] if days else ())}
+def test_each_start_and_end_of_an_issue_is_notified_exactly_once(days: list[set[IssueKind]]):
+    alerted: set[IssueCause] = set()
+    for active in days:
+        issues = [TrackedIssue(Issue("991", kind, 1), NOON - timedelta(days=1)) for kind in sorted(active)]
+        plan = plan_notifications(make_channel(), issues, alerted, [], None, NOON)
+        assert set(plan.alerted) == {("991", kind, "") for kind in active} - alerted
+        assert set(plan.resolved) == alerted - {("991", kind, "") for kind in active}
+        alerted = alerted - set(plan.resolved) | set(plan.alerted)
+    assert alerted == {("991", kind, "") for kind in (days[-1] if days else ())}
 
 
 @pytest.mark.parametrize(("hours", "sent_at"), [([6, 30, 54], [6, 30, 54]), ([6, 7, 8, 9, 24, 31, 32], [6, 8, 32])])
@@ -93,25 +101,27 @@ def test_one_shot_runs_send_a_summary_a_day_whenever_they_are_scheduled(hours: l
     last, sent = None, []
     for hour in hours:
         now = NOON + timedelta(hours=hour - 12)
-        for notice in plan_notifications(place(summary="07:30"), [], set(), [], last, now, one_shot=True).notifications:
-            last = notice.day
+        for notification in plan_notifications(
+            make_channel(summary="07:30"), [], set(), [], last, now, one_shot=True
+        ).notifications:
+            last = notification.day
             sent.append(hour)
     assert sent == sent_at
 
 
-def test_a_notice_says_how_many_what_to_do_and_where():
+def test_notification_has_a_count_advice_and_a_link():
     config = BridgeConfig.model_validate({"trusts": [{"vpd": "991"}], "console": {"address": "https://bridge.example"}})
     text = MessageWriter(config, "991").write(Notification("alert", [LETTERS]), NOON.date(), {})
     assert text.title == "ESR Bridge, Trust 991: needs attention"
-    said = "A record could not be applied (212 in total). Fix the cause, then replay the record."
-    assert text.lines == (f"{said} https://bridge.example/trusts/991/dead-letters",)
+    expected = "A record could not be applied (212 in total). Fix the cause, then replay the record."
+    assert text.lines == (f"{expected} https://bridge.example/trusts/991/dead-letters",)
 
 
 def test_the_hosting_teams_quiet_hours_survive_being_stored():
-    console = ConsoleSettings(notify=(place(quiet={"from": "20:00", "until": "07:00"}),))
+    console = ConsoleSettings(notify=(make_channel(quiet={"from": "20:00", "until": "07:00"}),))
     assert ConsoleSettings.model_validate(console.model_dump(mode="json", exclude_unset=True)) == console
 
 
-def test_links_lead_to_pages_that_there_are():
+def test_links_lead_to_existing_pages():
     offered = {path for method, path in ROUTES if method == "GET"}
     assert {f"/trusts/{{vpd}}/{page}" for page in (*PAGES.values(), "tonight")} <= offered

@@ -20,17 +20,19 @@ from tests.support.responses import build_model
 TODAY = date(2026, 3, 4)
 
 
-def file(name: str = "CS_999_CST_CSC_20260304_00000003.DAT", status: str = "complete", **more: Any) -> dict[str, Any]:
+def file(
+    name: str = "CS_999_CST_CSC_20260304_00000003.DAT", status: str = "complete", **overrides: Any
+) -> dict[str, Any]:
     complete = {"applied": 10} if status in ("complete", "splitting", "split") else {}
-    told = {"name": name, "status": status, "received_at": f"{TODAY}T06:00:00+00:00", "code": "", "records": 10}
-    return told | {"accounted": complete} | {"adds_up": status == "complete"} | more
+    base = {"name": name, "status": status, "received_at": f"{TODAY}T06:00:00+00:00", "code": "", "records": 10}
+    return base | {"accounted": complete} | {"adds_up": status == "complete"} | overrides
 
 
 NOW = datetime(2026, 3, 4, 12, tzinfo=LONDON)
 
 
-def said(**more: Any) -> NightData:
-    fine: dict[str, Any] = {
+def night_data(**overrides: Any) -> NightData:
+    defaults: dict[str, Any] = {
         "files": [file()],
         "nights": [],
         "refused": [],
@@ -39,23 +41,23 @@ def said(**more: Any) -> NightData:
         "site": {"waits": False, "code": "", "findings": []},
     }
     types = get_type_hints(NightData)
-    responses = {name: build_model(types[name], more.get(name, default)) for name, default in fine.items()}
-    return NightData(NOW, **more | responses)
+    responses = {name: build_model(types[name], overrides.get(name, default)) for name, default in defaults.items()}
+    return NightData(NOW, **overrides | responses)
 
 
-def parts(**more: Any) -> dict[str, SummarySection]:
-    return {part.key: part for part in summarise_night(said(**more))}
+def sections(**overrides: Any) -> dict[str, SummarySection]:
+    return {section.key: section for section in summarise_night(night_data(**overrides))}
 
 
-def test_a_night_in_which_all_went_well_asks_nobody_to_act() -> None:
-    assert {part.state for part in parts().values()} == {"good"}
-    assert worst_state(summarise_night(said())) == "good"
+def test_successful_night_needs_no_action() -> None:
+    assert {section.state for section in sections().values()} == {"good"}
+    assert worst_state(summarise_night(night_data())) == "good"
 
 
 @pytest.mark.parametrize("what", IssueKind)
-def test_whatever_needs_somebody_makes_one_part_red_and_says_what_it_is(what: IssueKind) -> None:
-    matter = Issue("999", what, 2, since=NOW - timedelta(days=1))
-    red = [part for part in parts(matters=[matter]).values() if part.state == "act"]
+def test_each_issue_kind_turns_one_section_red_and_is_explained(what: IssueKind) -> None:
+    issue = Issue("999", what, 2, since=NOW - timedelta(days=1))
+    red = [section for section in sections(issues=[issue]).values() if section.state == "act"]
     assert len(red) == 1
     assert what is IssueKind.STEP_LATE or formatting.capitalise_first(what.meaning) in red[0].sentence
 
@@ -71,10 +73,10 @@ def test_whatever_needs_somebody_makes_one_part_red_and_says_what_it_is(what: Is
         ("accounts", {"guards": None}),
     ],
 )
-def test_what_nobody_can_tell_is_red(key: str, more: dict[str, Any]) -> None:
-    found = parts(**more)
-    assert found[key].state == "act"
-    assert worst_state(list(found.values())) == "act"
+def test_section_without_data_is_red(key: str, more: dict[str, Any]) -> None:
+    by_key = sections(**more)
+    assert by_key[key].state == "act"
+    assert worst_state(list(by_key.values())) == "act"
 
 
 @pytest.mark.parametrize(
@@ -86,7 +88,7 @@ def test_what_nobody_can_tell_is_red(key: str, more: dict[str, Any]) -> None:
             "files",
             {
                 "files": [file(status="held", code="F006")],
-                "matters": [Issue("999", IssueKind.FILE_HELD, 1, "F006", NOW - timedelta(minutes=59))],
+                "issues": [Issue("999", IssueKind.FILE_HELD, 1, "F006", NOW - timedelta(minutes=59))],
             },
         ),
         ("sent", {"nights": [{"day": "2026-03-03", "sent": 2, "confirmed": 1, "refused": 0, "open": 1, "overdue": 0}]}),
@@ -94,53 +96,53 @@ def test_what_nobody_can_tell_is_red(key: str, more: dict[str, Any]) -> None:
             "accounts",
             {
                 "site": {"waits": True, "code": "LMS_UNAVAILABLE", "findings": []},
-                "matters": [Issue("999", IssueKind.LMS_WAITS, 1, "LMS_UNAVAILABLE")],
+                "issues": [Issue("999", IssueKind.LMS_WAITS, 1, "LMS_UNAVAILABLE")],
             },
         ),
         ("letters", {"letters": {"R103": 1}}),
     ],
 )
-def test_what_goes_on_by_itself_is_not_red(key: str, more: dict[str, Any]) -> None:
-    assert parts(**more)[key].state == "wait"
+def test_work_in_progress_is_not_red(key: str, more: dict[str, Any]) -> None:
+    assert sections(**more)[key].state == "wait"
 
 
-def test_what_should_have_been_over_by_itself_is_red_after_an_hour() -> None:
+def test_self_resolving_issue_turns_red_after_an_hour() -> None:
     held = Issue("999", IssueKind.FILE_HELD, 1, "F006", NOW - timedelta(hours=1))
-    assert parts(matters=[held])["files"].state == "act"
+    assert sections(issues=[held])["files"].state == "act"
 
 
 def test_a_file_that_waits_for_a_decision_is_red_at_once() -> None:
-    assert parts(matters=[Issue("999", IssueKind.FILE_HELD, 1, "F017", NOW)])["files"].state == "act"
+    assert sections(issues=[Issue("999", IssueKind.FILE_HELD, 1, "F017", NOW)])["files"].state == "act"
 
 
-def test_refusals_that_were_sent_again_since_are_not_told() -> None:
+def test_rejections_that_were_resent_are_not_shown() -> None:
     nights = [{"day": "2026-03-03", "sent": 2, "confirmed": 1, "refused": 1, "open": 0, "overdue": 0}]
     refused = {"code": "E100", "meaning": "a reason", "number": 1}
-    assert parts(nights=nights, refused=[refused | {"standing": 0}])["sent"].state == "good"
-    stands = parts(nights=nights, refused=[refused | {"standing": 1}])["sent"]
-    assert stands.state == "wait"
-    assert stands.notes[0].startswith("1 rejected: E100, a reason. What to do: Ask ESR")
-    [note] = parts(nights=nights, refused=[{"code": "B204", "number": 1, "standing": 1}])["sent"].notes
+    assert sections(nights=nights, refused=[refused | {"standing": 0}])["sent"].state == "good"
+    outstanding = sections(nights=nights, refused=[refused | {"standing": 1}])["sent"]
+    assert outstanding.state == "wait"
+    assert outstanding.notes[0].startswith("1 rejected: E100, a reason. What to do: Ask ESR")
+    [note] = sections(nights=nights, refused=[{"code": "B204", "number": 1, "standing": 1}])["sent"].notes
     assert note.startswith("1 rejected: B204, Competence ID not known in this VPD. What to do: Check the mapping")
 
 
-def test_what_was_sent_again_is_overdue_once_or_not_at_all() -> None:
+def test_resent_completions_count_as_overdue_at_most_once() -> None:
     nights = [
         {"day": f"2026-03-0{day}", "sent": 7, "confirmed": 0, "refused": 0, "open": 7, "overdue": 7} for day in (3, 1)
     ]
-    late = parts(nights=nights, matters=[Issue("999", IssueKind.ANSWERS_OVERDUE, 7)])["sent"]
+    late = sections(nights=nights, issues=[Issue("999", IssueKind.ANSWERS_OVERDUE, 7)])["sent"]
     assert dict(late.facts)["Overdue"] == 7
-    assert dict(parts(nights=nights)["sent"].facts)["Overdue"] == 0
+    assert dict(sections(nights=nights)["sent"].facts)["Overdue"] == 0
 
 
-def test_a_running_file_shows_how_far_it_is() -> None:
-    (progress,) = parts(files=[file(status="splitting", accounted={"applied": 3, "pending": 7})])["files"].running
+def test_running_file_shows_its_progress() -> None:
+    (progress,) = sections(files=[file(status="splitting", accounted={"applied": 3, "pending": 7})])["files"].running
     assert (progress.done, progress.of) == (3, 10)
 
 
 def test_only_the_files_of_the_newest_day_and_open_ones_are_tonights() -> None:
     files = [file("CS_999_CST_CSC_20260303_00000002.DAT"), file()]
-    assert dict(parts(files=files)["accounted"].facts)["Lines"] == 10
+    assert dict(sections(files=files)["accounted"].facts)["Lines"] == 10
 
 
 def test_the_day_of_a_file_is_read_from_its_name() -> None:
@@ -150,11 +152,11 @@ def test_the_day_of_a_file_is_read_from_its_name() -> None:
     assert date_in_file_name("batch-1234.csv") is None
 
 
-def test_a_part_leads_to_the_page_on_which_it_is_seen_to() -> None:
+def test_section_links_to_the_page_that_resolves_it() -> None:
     held = [{"day": "2026-03-04", "suspensions": 9, "waiting": 9}]
-    asked = [{"person_id": "1"}]
-    matters = [Issue("999", IssueKind.SUSPENSIONS, 9), Issue("999", IssueKind.MATCHES, 1)]
-    assert parts()["sent"].page == "completions"
-    assert parts(guards=held, matches=asked, matters=matters)["accounts"].page == "guards"
-    assert parts(matches=asked, matters=matters[1:])["accounts"].page == "matches"
-    assert parts()["accounts"].page == ""
+    pending_matches = [{"person_id": "1"}]
+    issues = [Issue("999", IssueKind.SUSPENSIONS, 9), Issue("999", IssueKind.MATCHES, 1)]
+    assert sections()["sent"].page == "completions"
+    assert sections(guards=held, matches=pending_matches, issues=issues)["accounts"].page == "guards"
+    assert sections(matches=pending_matches, issues=issues[1:])["accounts"].page == "matches"
+    assert sections()["accounts"].page == ""

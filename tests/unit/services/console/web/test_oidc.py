@@ -16,13 +16,13 @@ from services.console.web.access.sessions import PendingSignIn
 from shared.config.console import ConsoleSettings, Grant, SignIn
 
 ISSUER = "https://id.example/realm"
-BEGUN = PendingSignIn("the state", "the nonce", "a verifier that is long enough to be one of PKCE's", "/")
+PENDING = PendingSignIn("the state", "the nonce", "a verifier that is long enough to be one of PKCE's", "/")
 KEY = RSAKey.generate_key(2048, {"kid": "one"})
-OTHER = RSAKey.generate_key(2048, {"kid": "two"})
-ANSWER = {"code": "a code", "state": "the state", "iss": ISSUER}
+OTHER_KEY = RSAKey.generate_key(2048, {"kid": "two"})
+CALLBACK = {"code": "a code", "state": "the state", "iss": ISSUER}
 
 
-class Idp:
+class FakeIdp:
     """A minimal identity provider. ``claims`` is the content of its ID tokens."""
 
     def __init__(self) -> None:
@@ -32,7 +32,7 @@ class Idp:
             "iat": now, "exp": now + 300, "groups": ["operators"],
         }  # fmt: skip
         self.keys = [KEY]
-        self.odd_keys: list[Any] = []
+        self.extra_keys: list[Any] = []
         self.sign_with: Any = KEY
         self.header: dict[str, Any] = {"alg": "RS256", "kid": "one"}
         self.userinfo: dict[str, Any] = {"sub": "person-1", "groups": ["operators"]}
@@ -46,52 +46,52 @@ class Idp:
             "authorization_response_iss_parameter_supported": True,
         }
         self.token = ""
-        self.asked: list[httpx2.Request] = []
+        self.requests: list[httpx2.Request] = []
         self.status = 200
 
     def __call__(self, request: httpx2.Request) -> httpx2.Response:
-        self.asked.append(request)
+        self.requests.append(request)
         if self.status != 200:
             return httpx2.Response(self.status)
-        said = {
+        responses = {
             "/realm/.well-known/openid-configuration": self.discovery,
-            "/realm/keys": {"keys": self.odd_keys + [key.as_dict(private=False) for key in self.keys]},
+            "/realm/keys": {"keys": self.extra_keys + [key.as_dict(private=False) for key in self.keys]},
             "/realm/userinfo": self.userinfo,
-            "/realm/token": {"id_token": self.token or self.signed(), "access_token": "an access token"},
+            "/realm/token": {"id_token": self.token or self.sign_token(), "access_token": "an access token"},
         }
-        return httpx2.Response(200, json=said[request.url.path])
+        return httpx2.Response(200, json=responses[request.url.path])
 
-    def signed(self) -> str:
+    def sign_token(self) -> str:
         return jwt.encode(self.header, self.claims, self.sign_with, algorithms=[self.header["alg"]])
 
 
-def provider(idp: Idp, **more: Any) -> IdentityProvider:
+def provider(idp: FakeIdp, **overrides: Any) -> IdentityProvider:
     settings = ConsoleSettings(
         address="https://console.example",
-        sign_in=SignIn(issuer=ISSUER, client_id="console", **more),
+        sign_in=SignIn(issuer=ISSUER, client_id="console", **overrides),
         grants=(Grant(group="operators", trust="991", roles=("operator",)),),
     )
     return IdentityProvider(settings, lambda: "the secret", ["991", "992"], httpx2.MockTransport(idp))
 
 
-async def test_somebody_who_comes_back_as_they_should_is_let_in_with_the_roles_of_their_groups() -> None:
-    idp = Idp()
-    caller = await provider(idp).finish(BEGUN, ANSWER)
+async def test_valid_callback_signs_in_with_the_roles_of_the_groups() -> None:
+    idp = FakeIdp()
+    caller = await provider(idp).finish(PENDING, CALLBACK)
     assert (caller.who, caller.name, dict(caller.roles)) == ("person-1", "A Person", {"991": frozenset({"operator"})})
-    (redeemed,) = [one for one in idp.asked if one.url.path == "/realm/token"]
-    said = parse_qs(redeemed.content.decode())
-    assert said["code_verifier"] == [BEGUN.verifier]
-    assert said["redirect_uri"] == ["https://console.example/sign-in/callback"]
+    (redeemed,) = [request for request in idp.requests if request.url.path == "/realm/token"]
+    params = parse_qs(redeemed.content.decode())
+    assert params["code_verifier"] == [PENDING.verifier]
+    assert params["redirect_uri"] == ["https://console.example/sign-in/callback"]
     assert redeemed.headers["authorization"] == "Basic " + base64.b64encode(b"console:the secret").decode()
     assert b"the+secret" not in redeemed.content
 
 
-async def test_somebody_is_sent_out_with_a_challenge_a_state_and_a_nonce() -> None:
-    said = parse_qs(urlsplit(await provider(Idp()).start(BEGUN)).query)
-    assert (said["state"], said["nonce"]) == (["the state"], ["the nonce"])
-    assert said["code_challenge_method"] == ["S256"]
-    assert BEGUN.verifier not in str(said)
-    assert said["response_type"] == ["code"]
+async def test_redirect_has_a_challenge_a_state_and_a_nonce() -> None:
+    params = parse_qs(urlsplit(await provider(FakeIdp()).start(PENDING)).query)
+    assert (params["state"], params["nonce"]) == (["the state"], ["the nonce"])
+    assert params["code_challenge_method"] == ["S256"]
+    assert PENDING.verifier not in str(params)
+    assert params["response_type"] == ["code"]
 
 
 @pytest.mark.parametrize(
@@ -112,25 +112,25 @@ async def test_somebody_is_sent_out_with_a_challenge_a_state_and_a_nonce() -> No
         {"sub": ""},
     ],
 )
-async def test_a_token_with_a_wrong_claim_lets_nobody_in(claims: dict[str, Any]) -> None:
-    idp = Idp()
+async def test_token_with_a_wrong_claim_is_rejected(claims: dict[str, Any]) -> None:
+    idp = FakeIdp()
     idp.claims = {name: value for name, value in (idp.claims | claims).items() if value is not None}
     with pytest.raises(SignInError):
-        await provider(idp).finish(BEGUN, ANSWER)
+        await provider(idp).finish(PENDING, CALLBACK)
 
 
-async def test_clocks_may_differ_a_little_and_no_more() -> None:
-    idp = Idp()
+async def test_clock_skew_is_tolerated_up_to_the_limit() -> None:
+    idp = FakeIdp()
     idp.claims["exp"] = int(time.time()) - 30
-    assert (await provider(idp).finish(BEGUN, ANSWER)).who == "person-1"
+    assert (await provider(idp).finish(PENDING, CALLBACK)).who == "person-1"
     with pytest.raises(SignInError):
-        await provider(idp, clock_skew_seconds=0).finish(BEGUN, ANSWER)
+        await provider(idp, clock_skew_seconds=0).finish(PENDING, CALLBACK)
 
 
-async def test_a_token_may_be_for_several_when_it_was_made_for_us() -> None:
-    idp = Idp()
+async def test_several_audiences_are_accepted_when_azp_is_our_client() -> None:
+    idp = FakeIdp()
     idp.claims |= {"aud": ["console", "another"], "azp": "console"}
-    assert (await provider(idp).finish(BEGUN, ANSWER)).who == "person-1"
+    assert (await provider(idp).finish(PENDING, CALLBACK)).who == "person-1"
 
 
 def unsigned(claims: dict[str, Any]) -> str:
@@ -138,43 +138,43 @@ def unsigned(claims: dict[str, Any]) -> str:
     return ".".join([*(base64.urlsafe_b64encode(part).rstrip(b"=").decode() for part in parts), ""])
 
 
-async def test_a_token_without_a_signature_lets_nobody_in() -> None:
-    idp = Idp()
+async def test_unsigned_token_is_rejected() -> None:
+    idp = FakeIdp()
     idp.token = unsigned(idp.claims)
     with pytest.raises(SignInError):
-        await provider(idp).finish(BEGUN, ANSWER)
+        await provider(idp).finish(PENDING, CALLBACK)
 
 
 @pytest.mark.parametrize("secret", [b"the secret", KEY.as_pem(private=False)])
-async def test_a_token_signed_with_what_others_know_lets_nobody_in(secret: bytes) -> None:
-    idp = Idp()
+async def test_token_signed_with_a_symmetric_key_is_rejected(secret: bytes) -> None:
+    idp = FakeIdp()
     idp.header = {"alg": "HS256", "kid": "one"}
     idp.sign_with = OctKey.import_key(secret.hex())
     with pytest.raises(SignInError):
-        await provider(idp).finish(BEGUN, ANSWER)
+        await provider(idp).finish(PENDING, CALLBACK)
 
 
-async def test_a_token_signed_with_another_key_lets_nobody_in() -> None:
-    idp = Idp()
-    idp.sign_with = OTHER
+async def test_token_signed_with_another_key_is_rejected() -> None:
+    idp = FakeIdp()
+    idp.sign_with = OTHER_KEY
     with pytest.raises(SignInError):
-        await provider(idp).finish(BEGUN, ANSWER)
+        await provider(idp).finish(PENDING, CALLBACK)
 
 
 @pytest.mark.parametrize("token", ["", "x", "x.y.z", "....", "é"])
-async def test_what_is_no_token_lets_nobody_in(token: str) -> None:
-    idp = Idp()
+async def test_malformed_token_is_rejected(token: str) -> None:
+    idp = FakeIdp()
     idp.token = token or " "
     with pytest.raises(SignInError):
-        await provider(idp).finish(BEGUN, ANSWER)
+        await provider(idp).finish(PENDING, CALLBACK)
 
 
 async def test_a_key_that_is_new_is_fetched_when_it_is_first_seen() -> None:
-    idp = Idp()
-    one = provider(idp)
-    await one.finish(BEGUN, ANSWER)
-    idp.keys, idp.sign_with, idp.header = [OTHER], OTHER, {"alg": "RS256", "kid": "two"}
-    assert (await one.finish(BEGUN, ANSWER)).who == "person-1"
+    idp = FakeIdp()
+    client = provider(idp)
+    await client.finish(PENDING, CALLBACK)
+    idp.keys, idp.sign_with, idp.header = [OTHER_KEY], OTHER_KEY, {"alg": "RS256", "kid": "two"}
+    assert (await client.finish(PENDING, CALLBACK)).who == "person-1"
 
 
 @pytest.mark.parametrize(
@@ -191,105 +191,105 @@ async def test_a_key_that_is_new_is_fetched_when_it_is_first_seen() -> None:
         "no key",
     ],
 )
-async def test_keys_that_are_not_understood_do_not_keep_people_out(odd: Any) -> None:
-    idp = Idp()
-    idp.odd_keys = [odd]
-    assert (await provider(idp).finish(BEGUN, ANSWER)).who == "person-1"
+async def test_unsupported_keys_are_ignored(odd: Any) -> None:
+    idp = FakeIdp()
+    idp.extra_keys = [odd]
+    assert (await provider(idp).finish(PENDING, CALLBACK)).who == "person-1"
 
 
 @pytest.mark.parametrize("keys", [[], [{"kty": "of tomorrow"}]])
-async def test_without_any_key_that_is_understood_the_provider_is_at_fault(keys: list[Any]) -> None:
-    idp = Idp()
-    idp.keys, idp.odd_keys = [], keys
+async def test_provider_without_a_supported_key_is_unavailable(keys: list[Any]) -> None:
+    idp = FakeIdp()
+    idp.keys, idp.extra_keys = [], keys
     with pytest.raises(ProviderUnavailableError):
-        await provider(idp).finish(BEGUN, ANSWER)
+        await provider(idp).finish(PENDING, CALLBACK)
 
 
 @pytest.mark.parametrize(
     "answer",
     [
-        ANSWER | {"state": "another"},
+        CALLBACK | {"state": "another"},
         {"code": "a code", "iss": ISSUER},
-        ANSWER | {"iss": "https://evil.example"},
+        CALLBACK | {"iss": "https://evil.example"},
         {"code": "a code", "state": "the state"},
-        ANSWER | {"error": "access_denied"},
+        CALLBACK | {"error": "access_denied"},
         {"state": "the state", "iss": ISSUER},
     ],
 )
-async def test_an_answer_that_is_not_to_this_sign_in_lets_nobody_in(answer: dict[str, str]) -> None:
+async def test_callback_that_does_not_match_the_sign_in_is_rejected(answer: dict[str, str]) -> None:
     with pytest.raises(SignInError):
-        await provider(Idp()).finish(BEGUN, answer)
+        await provider(FakeIdp()).finish(PENDING, answer)
 
 
-async def test_groups_that_are_not_in_the_token_are_asked_for() -> None:
-    idp = Idp()
+async def test_groups_missing_from_the_token_are_read_from_userinfo() -> None:
+    idp = FakeIdp()
     del idp.claims["groups"]
-    assert dict((await provider(idp).finish(BEGUN, ANSWER)).roles) == {"991": {"operator"}}
+    assert dict((await provider(idp).finish(PENDING, CALLBACK)).roles) == {"991": {"operator"}}
     idp.userinfo["sub"] = "somebody else"
     with pytest.raises(SignInError):
-        await provider(idp).finish(BEGUN, ANSWER)
+        await provider(idp).finish(PENDING, CALLBACK)
 
 
-ELSEWHERE = {"_claim_names": {"groups": "src1"}, "_claim_sources": {"src1": {"endpoint": "https://graph.example"}}}
+GROUPS_OVERAGE = {"_claim_names": {"groups": "src1"}, "_claim_sources": {"src1": {"endpoint": "https://graph.example"}}}
 
 
-@pytest.mark.parametrize("said", [ELSEWHERE, {"hasgroups": True}, {"hasgroups": "true"}])
-async def test_groups_that_are_too_many_for_the_token_are_told_as_such(said: dict[str, Any]) -> None:
-    idp = Idp()
+@pytest.mark.parametrize("said", [GROUPS_OVERAGE, {"hasgroups": True}, {"hasgroups": "true"}])
+async def test_groups_overage_raises_a_specific_error(said: dict[str, Any]) -> None:
+    idp = FakeIdp()
     del idp.claims["groups"]
     idp.claims |= said
     idp.userinfo = {"sub": "person-1"}
     with pytest.raises(GroupsOmittedError, match="app roles"):
-        await provider(idp).finish(BEGUN, ANSWER)
+        await provider(idp).finish(PENDING, CALLBACK)
 
 
 async def test_app_roles_give_roles_however_many_groups_somebody_is_in() -> None:
-    idp = Idp()
+    idp = FakeIdp()
     del idp.claims["groups"]
-    idp.claims |= ELSEWHERE | {"hasgroups": True, "roles": ["operators"]}
-    caller = await provider(idp, groups_claim="roles").finish(BEGUN, ANSWER)
+    idp.claims |= GROUPS_OVERAGE | {"hasgroups": True, "roles": ["operators"]}
+    caller = await provider(idp, groups_claim="roles").finish(PENDING, CALLBACK)
     assert dict(caller.roles) == {"991": frozenset({"operator"})}
 
 
 async def test_without_an_app_role_there_is_no_role() -> None:
-    idp = Idp()
-    idp.claims |= ELSEWHERE
-    assert (await provider(idp, groups_claim="roles").finish(BEGUN, ANSWER)).trusts == []
+    idp = FakeIdp()
+    idp.claims |= GROUPS_OVERAGE
+    assert (await provider(idp, groups_claim="roles").finish(PENDING, CALLBACK)).trusts == []
 
 
 @pytest.mark.parametrize("groups", [[], ["others"], "others", [["operators"]], [7]])
 async def test_without_a_group_of_ours_there_is_no_role(groups: Any) -> None:
-    idp = Idp()
+    idp = FakeIdp()
     idp.claims["groups"] = groups
-    assert (await provider(idp).finish(BEGUN, ANSWER)).trusts == []
+    assert (await provider(idp).finish(PENDING, CALLBACK)).trusts == []
 
 
-async def test_a_provider_that_calls_itself_otherwise_is_not_used() -> None:
-    idp = Idp()
+async def test_provider_with_a_different_issuer_is_not_used() -> None:
+    idp = FakeIdp()
     idp.discovery["issuer"] = "https://evil.example"
     with pytest.raises(ProviderUnavailableError):
-        await provider(idp).start(BEGUN)
+        await provider(idp).start(PENDING)
 
 
 @pytest.mark.parametrize("name", ["authorization_endpoint", "token_endpoint", "jwks_uri"])
 @pytest.mark.parametrize("address", ["http://id.example/x", "javascript:alert(1)", None])
-async def test_an_endpoint_that_would_not_keep_a_secret_is_not_used(name: str, address: str | None) -> None:
-    idp = Idp()
+async def test_insecure_endpoint_is_not_used(name: str, address: str | None) -> None:
+    idp = FakeIdp()
     idp.discovery[name] = address
     with pytest.raises(ProviderUnavailableError):
-        await provider(idp).start(BEGUN)
+        await provider(idp).start(PENDING)
 
 
 @pytest.mark.parametrize("status", [404, 500, 503])
-async def test_a_provider_that_is_away_is_said_to_be(status: int) -> None:
-    idp = Idp()
+async def test_http_error_is_reported_as_provider_unavailable(status: int) -> None:
+    idp = FakeIdp()
     idp.status = status
     with pytest.raises(ProviderUnavailableError):
-        await provider(idp).start(BEGUN)
+        await provider(idp).start(PENDING)
 
 
-async def test_signing_out_ends_at_the_provider_where_that_is_wanted() -> None:
-    idp = Idp()
+async def test_sign_out_redirects_to_the_provider_when_configured() -> None:
+    idp = FakeIdp()
     target = await provider(idp).sign_out()
     assert target.startswith(f"{ISSUER}/end?client_id=console&post_logout_redirect_uri=")
     assert await provider(idp, sign_out_everywhere=False).sign_out() == ""

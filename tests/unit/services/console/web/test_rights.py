@@ -23,11 +23,11 @@ from shared.config import BridgeConfig, TrustConfig
 from shared.config.console import ConsoleSettings, RoleName, SignIn
 
 
-def test_every_role_of_the_settings_stands_in_the_table_and_no_other() -> None:
+def test_role_table_matches_the_roles_in_the_settings() -> None:
     assert set(ROLES) == set(get_args(RoleName))
 
 
-def test_a_viewer_sees_and_does_nothing_else() -> None:
+def test_viewer_can_only_view() -> None:
     assert ROLES["viewer"] == {Right.SEE}
 
 
@@ -37,25 +37,25 @@ def test_only_an_approver_approves(role: RoleName) -> None:
     assert Right.APPROVE not in ROLES[role]
 
 
-def test_whoever_approves_or_audits_changes_nothing() -> None:
+def test_approvers_and_auditors_cannot_change_anything() -> None:
     for role in ("approver", "auditor"):
-        assert not ROLES[role] & {Right.MEND, Right.DISCARD, Right.REVEAL, Right.MATCH, Right.RELEASE, Right.DRAFT}
+        assert not ROLES[role] & {Right.RESOLVE, Right.DISCARD, Right.REVEAL, Right.MATCH, Right.RELEASE, Right.DRAFT}
 
 
 def test_the_token_that_services_share_never_approves() -> None:
     assert Right.APPROVE not in {right for role in BRIDGE_TOKEN_ROLES for right in ROLES[role]}
 
 
-def test_what_changes_something_asks_for_more_than_seeing() -> None:
+def test_write_routes_need_more_than_view_rights() -> None:
     # searches and paging use POST to keep staff numbers out of URLs
     searches = ("dead-letters", "completions", "completions/cases", "matches")
-    looks_only = {("POST", f"/trusts/{{vpd}}/{path}") for path in searches}
+    read_only = {("POST", f"/trusts/{{vpd}}/{path}") for path in searches}
     for (method, path), right in {**API, **PAGES}.items():
-        if method != "GET" and (method, path) not in looks_only:
+        if method != "GET" and (method, path) not in read_only:
             assert right not in (Right.SEE, Right.SETTINGS), path
 
 
-def test_only_the_way_in_and_what_is_about_no_trust_is_open_to_anybody() -> None:
+def test_only_sign_in_and_trust_independent_pages_are_public() -> None:
     public = {path for (_, path), right in PAGES.items() if right is OpenAccess.PUBLIC}
     assert public == {
         "/static/{path:path}",
@@ -68,16 +68,16 @@ def test_only_the_way_in_and_what_is_about_no_trust_is_open_to_anybody() -> None
     assert not any("{vpd}" in path for (_, path), right in PAGES.items() if isinstance(right, OpenAccess))
 
 
-def test_a_role_at_one_trust_is_none_at_another() -> None:
+def test_role_at_one_trust_gives_no_rights_at_another() -> None:
     caller = Caller("a", "A", {"991": frozenset({"operator"})})
-    assert caller.may("991", Right.MEND)
+    assert caller.may("991", Right.RESOLVE)
     assert not caller.rights("992")
     assert caller.trusts == ["991"]
 
 
-def test_a_star_stands_for_the_trusts_that_are_served_and_for_no_other() -> None:
-    found = resolve_grants([("*", ["viewer"]), ("991", ["operator"]), ("777", ["operator"])], ["991", "992"])
-    assert found == {"991": {"viewer", "operator"}, "992": {"viewer"}}
+def test_wildcard_grant_covers_only_served_trusts() -> None:
+    roles_by_trust = resolve_grants([("*", ["viewer"]), ("991", ["operator"]), ("777", ["operator"])], ["991", "992"])
+    assert roles_by_trust == {"991": {"viewer", "operator"}, "992": {"viewer"}}
 
 
 def test_a_demonstration_has_an_account_for_each_role() -> None:
@@ -92,30 +92,30 @@ def test_a_demonstration_has_an_account_for_each_role() -> None:
 
 def test_local_accounts_are_made_by_the_demonstration_and_nowhere_else() -> None:
     root = Path(rights.__file__).parents[4]
-    made = [
+    callers = [
         path.relative_to(root).as_posix()
         for package in ("services", "shared", "esrbridge")
         for path in (root / package).rglob("*.py")
         for node in ast.walk(ast.parse(path.read_text(encoding="utf-8")))
         if isinstance(node, ast.Call) and isinstance(node.func, ast.Name) and node.func.id == "DemoAccounts"
     ]
-    assert made == ["esrbridge/console.py"]
+    assert callers == ["esrbridge/console.py"]
 
 
-def sign_in(**more: str) -> SignIn:
-    return SignIn(**{"issuer": "https://id.example", "client_id": "console"} | more)  # type: ignore[arg-type]
+def sign_in(**overrides: str) -> SignIn:
+    return SignIn(**{"issuer": "https://id.example", "client_id": "console"} | overrides)  # type: ignore[arg-type]
 
 
 @pytest.mark.parametrize(
     "issuer",
     ["http://id.example", "https://user:x@id.example", "ftp://id.example", "id.example", "https://id.example?a"],
 )
-def test_an_issuer_that_would_not_keep_a_sign_in_secret_is_refused(issuer: str) -> None:
+def test_insecure_or_malformed_issuer_is_refused(issuer: str) -> None:
     with pytest.raises(ValidationError):
         sign_in(issuer=issuer)
 
 
-def test_an_issuer_on_this_machine_may_be_plain() -> None:
+def test_loopback_issuer_may_use_http() -> None:
     assert sign_in(issuer="http://127.0.0.1:4000/").issuer == "http://127.0.0.1:4000/"
 
 

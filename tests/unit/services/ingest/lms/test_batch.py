@@ -34,20 +34,20 @@ def body(*items: object, **more: object) -> bytes:
     return json.dumps({"completions": list(items), **more}).encode()
 
 
-def taken(*items: object) -> Batch:
+def accepted_batch(*items: object) -> Batch:
     batch = read_batch("999", body(*items))
     assert isinstance(batch, Batch), batch
     return batch
 
 
-def faults(*items: object) -> list[tuple[int | None, str, str]]:
-    return told(body(*items))
+def item_errors(*items: object) -> list[tuple[int | None, str, str]]:
+    return body_errors(body(*items))
 
 
-def told(said: bytes) -> list[tuple[int | None, str, str]]:
-    found = read_batch("999", said)
-    assert isinstance(found, list), "the batch was taken"
-    return [(fault.index, fault.field, fault.code) for fault in found]
+def body_errors(payload: bytes) -> list[tuple[int | None, str, str]]:
+    result = read_batch("999", payload)
+    assert isinstance(result, list), "the batch was taken"
+    return [(error.index, error.field, error.code) for error in result]
 
 
 def read_back(batch: Batch, folder: Path, profile: str = "esrbridge-completions") -> list[SourceLine]:
@@ -60,8 +60,8 @@ def read_back(batch: Batch, folder: Path, profile: str = "esrbridge-completions"
 
 
 @pytest.mark.parametrize("profile", list_lms_profiles())
-def test_a_batch_becomes_a_file_that_is_read_back_whatever_the_trusts_own_profile(profile: str, tmp_path: Path) -> None:
-    batch = taken(ITEM, ITEM | {"reference": "r2", "expires_on": ""})
+def test_batch_file_is_readable_under_every_trust_profile(profile: str, tmp_path: Path) -> None:
+    batch = accepted_batch(ITEM, ITEM | {"reference": "r2", "expires_on": ""})
     assert COMPLETIONS_NAME.fullmatch(batch.name)
     assert batch.sha256.startswith(batch.receipt)
     first, second = read_back(batch, tmp_path, profile)
@@ -73,43 +73,45 @@ def test_a_batch_becomes_a_file_that_is_read_back_whatever_the_trusts_own_profil
 
 def test_a_person_may_be_named_by_the_person_id_alone(tmp_path: Path) -> None:
     item = {name: value for name, value in ITEM.items() if name != "user_idnumber"} | {"person_id": "9000001"}
-    assert taken(item) == taken(ITEM)
+    assert accepted_batch(item) == accepted_batch(ITEM)
 
 
-def test_what_a_sender_leaves_out_may_as_well_be_null_or_blank() -> None:
+def test_omitted_null_and_blank_fields_are_equivalent() -> None:
     short = {name: ITEM[name] for name in FIELDS[:4]}
-    nothing = {"expires_on": None, "course_idnumber": "", "method": " ", "person_id": None}
-    assert taken(short) == taken(short | nothing)
+    blanks = {"expires_on": None, "course_idnumber": "", "method": " ", "person_id": None}
+    assert accepted_batch(short) == accepted_batch(short | blanks)
 
 
-def test_the_same_completions_give_the_same_receipt_however_they_are_spelt() -> None:
-    spelt = json.dumps({"event": "x", "completions": [{key: f" {ITEM[key]} " for key in reversed(ITEM)}]}, indent=4)
-    assert read_batch("999", spelt.encode()) == taken(ITEM)
-    assert taken(ITEM).receipt != taken(ITEM | {"expires_on": "2028-03-04"}).receipt
+def test_receipt_does_not_depend_on_json_formatting() -> None:
+    reformatted = json.dumps(
+        {"event": "x", "completions": [{key: f" {ITEM[key]} " for key in reversed(ITEM)}]}, indent=4
+    )
+    assert read_batch("999", reformatted.encode()) == accepted_batch(ITEM)
+    assert accepted_batch(ITEM).receipt != accepted_batch(ITEM | {"expires_on": "2028-03-04"}).receipt
 
 
-def test_a_request_from_a_file_that_windows_has_saved_is_the_same() -> None:
+def test_bom_and_utf16_bodies_give_the_same_receipt() -> None:
     for encoding in ("utf-8-sig", "utf-16"):
         batch = read_batch("999", body(ITEM).decode().encode(encoding))
         assert isinstance(batch, Batch)
-        assert batch.receipt == taken(ITEM).receipt
+        assert batch.receipt == accepted_batch(ITEM).receipt
 
 
-def test_a_completion_that_stands_twice_counts_once() -> None:
+def test_duplicate_completion_counts_once() -> None:
     other = ITEM | {"reference": "r2"}
-    assert taken(ITEM, other, ITEM, other | {"method": "e-Learning "}) == taken(ITEM, other)
-    assert taken(ITEM, other, ITEM).records == 2
+    assert accepted_batch(ITEM, other, ITEM, other | {"method": "e-Learning "}) == accepted_batch(ITEM, other)
+    assert accepted_batch(ITEM, other, ITEM).records == 2
 
 
-def test_a_reference_with_two_contents_is_l106_and_says_where_the_first_stands() -> None:
-    again = ITEM | {"completed_at": "2026-03-04T09:00:00+00:00"}
-    [fault] = read_batch("999", body(ITEM | {"reference": "r0"}, ITEM, again))  # type: ignore[misc]
-    assert (fault.index, fault.field, fault.code) == (2, "reference", "L106")
-    assert fault.text.endswith("see also item 1")
+def test_conflicting_reference_is_l106_and_names_the_first_item() -> None:
+    conflicting = ITEM | {"completed_at": "2026-03-04T09:00:00+00:00"}
+    [error] = read_batch("999", body(ITEM | {"reference": "r0"}, ITEM, conflicting))  # type: ignore[misc]
+    assert (error.index, error.field, error.code) == (2, "reference", "L106")
+    assert error.text.endswith("see also item 1")
 
 
-def test_every_fault_of_every_completion_is_told() -> None:
-    assert faults(
+def test_every_error_of_every_completion_is_reported() -> None:
+    assert item_errors(
         ITEM | {"reference": "", "completed_at": "soon"},
         ITEM,
         {"reference": "r3", "colour": "red", "method": 5, "user_idnumber": "998-1"},
@@ -130,18 +132,18 @@ def test_every_fault_of_every_completion_is_told() -> None:
 
 
 def test_a_person_named_twice_or_by_a_number_is_l105_and_nothing_else() -> None:
-    assert faults(ITEM | {"person_id": "9000001"}) == [(0, "person_id", "L105")]
+    assert item_errors(ITEM | {"person_id": "9000001"}) == [(0, "person_id", "L105")]
     short = {name: value for name, value in ITEM.items() if name != "user_idnumber"}
-    assert faults(short | {"person_id": 9000001}) == [(0, "person_id", "L105")]
-    assert faults(short) == [(0, "user_idnumber", "L101")]
+    assert item_errors(short | {"person_id": 9000001}) == [(0, "person_id", "L105")]
+    assert item_errors(short) == [(0, "user_idnumber", "L101")]
 
 
-def test_no_fault_repeats_a_value() -> None:
+def test_errors_do_not_echo_values() -> None:
     canary = dict.fromkeys(FIELDS, "Canary\0" * 50)
-    found = read_batch("999", body(canary | {"person_id": "Canary"}, canary | {"method": "Canary"}))
-    assert isinstance(found, list)
-    assert {*LmsCode, RecordCode.R106} >= {fault.code for fault in found}
-    assert "Canary" not in repr(found)
+    result = read_batch("999", body(canary | {"person_id": "Canary"}, canary | {"method": "Canary"}))
+    assert isinstance(result, list)
+    assert {*LmsCode, RecordCode.R106} >= {error.code for error in result}
+    assert "Canary" not in repr(result)
 
 
 @pytest.mark.parametrize(
@@ -163,13 +165,13 @@ def test_no_fault_repeats_a_value() -> None:
         b"\x00",
     ],
 )
-def test_what_is_no_list_of_completions_is_l005(said: bytes) -> None:
-    assert told(said) == [(None, "completions", "L005")]
+def test_body_without_a_list_of_completions_is_l005(said: bytes) -> None:
+    assert body_errors(said) == [(None, "completions", "L005")]
 
 
-def test_one_too_many_is_too_many_and_the_most_is_not() -> None:
+def test_batch_size_limit_is_inclusive() -> None:
     items = [ITEM | {"reference": str(number)} for number in range(MAX_BATCH_RECORDS)]
-    assert taken(*items).records == MAX_BATCH_RECORDS
+    assert accepted_batch(*items).records == MAX_BATCH_RECORDS
     with pytest.raises(BatchTooLargeError):
         read_batch("999", body(*items, ITEM))
 
@@ -193,9 +195,7 @@ VALUES = (st.text(max_size=12) | st.text(st.sampled_from('a,";\r\n\t \x1c\x85\uf
         max_size=5,
     )
 )
-def test_what_is_taken_is_read_back_equal(
-    items: list[dict[str, str]], tmp_path_factory: pytest.TempPathFactory
-) -> None:
+def test_accepted_batch_round_trips(items: list[dict[str, str]], tmp_path_factory: pytest.TempPathFactory) -> None:
     items = [item | {"reference": f"r{number}"} for number, item in enumerate(items)]
     batch = read_batch("999", msgspec.json.encode({"completions": items}))
     if isinstance(batch, Batch):
@@ -205,7 +205,7 @@ def test_what_is_taken_is_read_back_equal(
             {name: text for name in FIELDS if (text := item.get(name, "").strip())} for item in items
         ]
     else:
-        assert {fault.code for fault in batch} <= {"L101", "L102", "L110", "R106"}
+        assert {error.code for error in batch} <= {"L101", "L102", "L110", "R106"}
 
 
 JSON = st.recursive(
@@ -217,20 +217,20 @@ JSON = st.recursive(
 
 @given(said=JSON.map(lambda items: {"completions": items}) | JSON)
 def test_any_json_ends_in_a_batch_or_in_named_codes(said: Any) -> None:
-    found = read_batch("999", msgspec.json.encode(said))
-    if not isinstance(found, Batch):
-        assert found
-        assert all(fault.code in {*LmsCode, RecordCode.R106} for fault in found)
+    result = read_batch("999", msgspec.json.encode(said))
+    if not isinstance(result, Batch):
+        assert result
+        assert all(error.code in {*LmsCode, RecordCode.R106} for error in result)
 
 
 @given(said=st.binary(max_size=60))
 def test_any_bytes_end_in_named_codes(said: bytes) -> None:
-    assert told(said) == [(None, "completions", "L005")]
+    assert body_errors(said) == [(None, "completions", "L005")]
 
 
-def test_a_batch_says_what_was_taken_back_and_one_without_keeps_its_bytes(tmp_path: Path) -> None:
-    plain, taken_back = taken(ITEM), taken(ITEM | {"withdrawn": "yes"})
+def test_withdrawn_column_is_written_only_when_used(tmp_path: Path) -> None:
+    plain, withdrawn = accepted_batch(ITEM), accepted_batch(ITEM | {"withdrawn": "yes"})
     assert b"withdrawn" not in plain.content
-    assert taken(ITEM | {"withdrawn": "no"}).receipt == plain.receipt != taken_back.receipt
-    (read,) = read_back(taken_back, tmp_path)
+    assert accepted_batch(ITEM | {"withdrawn": "no"}).receipt == plain.receipt != withdrawn.receipt
+    (read,) = read_back(withdrawn, tmp_path)
     assert read.fields["withdrawn"] == "yes"

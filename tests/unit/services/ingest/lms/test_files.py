@@ -19,32 +19,32 @@ ROW = "r1,999-9000001,FIRE,2026-03-03T10:00:00,2027-03-03,C1,E-LEARNING"
 SOURCE = LmsFileSource(load_lms_profile(NATIVE_PROFILE_NAME), "999")
 
 
-def put(folder: Path, *rows: str, encoding: str = "utf-8", end: str = "\r\n") -> Path:
+def write_file(folder: Path, *rows: str, encoding: str = "utf-8", end: str = "\r\n") -> Path:
     path = folder / "done.csv"
     path.write_bytes("".join(row + end for row in rows).encode(encoding))
     return path
 
 
 def check(folder: Path, *rows: str, encoding: str = "utf-8", end: str = "\r\n") -> FileCheckResult:
-    return SOURCE.check(put(folder, *rows, encoding=encoding, end=end), "done.csv", "999")
+    return SOURCE.check(write_file(folder, *rows, encoding=encoding, end=end), "done.csv", "999")
 
 
 def codes(checked: FileCheckResult) -> list[tuple[str, int | None]]:
-    return [(fault.code, fault.line) for fault in checked.faults]
+    return [(error.code, error.line) for error in checked.faults]
 
 
 def read(folder: Path, *rows: str, start: FileOffset | None = None) -> list[SourceLine]:
-    return list(SOURCE.read_records(put(folder, *rows), "done.csv", start or FileOffset()))
+    return list(SOURCE.read_records(write_file(folder, *rows), "done.csv", start or FileOffset()))
 
 
-def faults(line: SourceLine) -> list[tuple[str, str | None]]:
-    return [(fault.code, fault.column) for fault in line.faults]
+def line_errors(line: SourceLine) -> list[tuple[str, str | None]]:
+    return [(error.code, error.column) for error in line.faults]
 
 
-def test_a_sound_file_is_counted(tmp_path: Path) -> None:
-    found = check(tmp_path, HEADER, ROW, ROW)
-    assert (found.faults, found.records, found.kind) == ((), 2, "completions")
-    assert (found.stream, found.mode, SOURCE.exchange) == ("lms", "changes", LMS)
+def test_records_of_a_valid_file_are_counted(tmp_path: Path) -> None:
+    result = check(tmp_path, HEADER, ROW, ROW)
+    assert (result.faults, result.records, result.kind) == ((), 2, "completions")
+    assert (result.stream, result.mode, SOURCE.exchange) == ("lms", "changes", LMS)
 
 
 @pytest.mark.parametrize("end", ["\n", "\r\n"])
@@ -53,13 +53,13 @@ def test_line_ends_and_a_byte_order_mark_make_no_difference(tmp_path: Path, enco
     assert codes(check(tmp_path, HEADER, ROW, encoding=encoding, end=end)) == []
 
 
-def test_a_header_alone_is_an_empty_but_sound_file(tmp_path: Path) -> None:
-    found = check(tmp_path, HEADER)
-    assert (found.faults, found.records) == ((), 0)
+def test_header_only_file_is_valid_and_empty(tmp_path: Path) -> None:
+    result = check(tmp_path, HEADER)
+    assert (result.faults, result.records) == ((), 0)
 
 
 @pytest.mark.parametrize("rows", [[], [""], ["", ""]])
-def test_a_file_that_says_nothing_is_l006(tmp_path: Path, rows: list[str]) -> None:
+def test_empty_file_is_l006(tmp_path: Path, rows: list[str]) -> None:
     assert codes(check(tmp_path, *rows)) == [("L006", 1)]
 
 
@@ -76,7 +76,7 @@ def test_a_row_that_is_cut_short_is_l003_with_its_line(tmp_path: Path) -> None:
     assert codes(check(tmp_path, HEADER, f"{ROW},more", ROW)) == [("L003", 2)]
 
 
-def test_bytes_of_no_encoding_are_l001(tmp_path: Path) -> None:
+def test_undecodable_bytes_are_l001(tmp_path: Path) -> None:
     assert codes(check(tmp_path, HEADER, ROW.replace("C1", "Zo\x81"), encoding="iso-8859-1")) == [("L001", 2)]
 
 
@@ -84,7 +84,7 @@ def test_a_quoted_value_that_is_never_closed_is_l004(tmp_path: Path) -> None:
     assert codes(check(tmp_path, HEADER, ROW, 'r2,999-9000001,FIRE,2026-03-03T10:00:00,,"C1')) == [("L004", 3)]
 
 
-def test_a_value_longer_than_any_is_l004(tmp_path: Path) -> None:
+def test_oversized_value_is_l004(tmp_path: Path) -> None:
     assert codes(check(tmp_path, HEADER, ROW.replace("C1", "x" * 70_000))) == [("L004", 2)]
 
 
@@ -112,16 +112,18 @@ def test_blank_values_are_left_out_and_others_trimmed(tmp_path: Path) -> None:
 @pytest.mark.parametrize("column", ["reference", "user_idnumber", "certification_idnumber", "completed_at"])
 def test_an_empty_mandatory_column_is_l101_by_its_name(tmp_path: Path, column: str) -> None:
     values = ["" if name == column else value for name, value in zip(FIELDS, ROW.split(","), strict=True)]
-    assert faults(read(tmp_path, HEADER, ",".join(values))[0]) == [("L101", column)]
+    assert line_errors(read(tmp_path, HEADER, ",".join(values))[0]) == [("L101", column)]
 
 
 @pytest.mark.parametrize("value", ["31/02/2026", "2026-02-30T10:00:00", "2026-03-03T25:00:00", "yesterday"])
-def test_a_moment_that_is_none_is_l103(tmp_path: Path, value: str) -> None:
-    assert faults(read(tmp_path, HEADER, ROW.replace("2026-03-03T10:00:00", value))[0]) == [("L103", "completed_at")]
+def test_invalid_timestamp_is_l103(tmp_path: Path, value: str) -> None:
+    assert line_errors(read(tmp_path, HEADER, ROW.replace("2026-03-03T10:00:00", value))[0]) == [
+        ("L103", "completed_at")
+    ]
 
 
-def test_an_expiry_that_is_no_day_is_l103(tmp_path: Path) -> None:
-    assert faults(read(tmp_path, HEADER, ROW.replace("2027-03-03", "soon"))[0]) == [("L103", "expires_on")]
+def test_invalid_expiry_date_is_l103(tmp_path: Path) -> None:
+    assert line_errors(read(tmp_path, HEADER, ROW.replace("2027-03-03", "soon"))[0]) == [("L103", "expires_on")]
 
 
 def test_one_faulty_row_leaves_the_others_alone_and_repeats_no_value(tmp_path: Path) -> None:
@@ -130,23 +132,23 @@ def test_one_faulty_row_leaves_the_others_alone_and_repeats_no_value(tmp_path: P
     assert "Canary" not in str(lines[1].faults)
 
 
-def test_reading_goes_on_from_where_it_stopped(tmp_path: Path) -> None:
-    odd = ROW.replace("C1", '"C\r\n1"')
-    rows = [HEADER, ROW, odd, "", *(ROW.replace("r1", f"r{number}") for number in range(5)), odd]
+def test_reading_resumes_from_an_offset(tmp_path: Path) -> None:
+    multiline = ROW.replace("C1", '"C\r\n1"')
+    rows = [HEADER, ROW, multiline, "", *(ROW.replace("r1", f"r{number}") for number in range(5)), multiline]
     lines = read(tmp_path, *rows)
     assert [read(tmp_path, *rows, start=line.after) for line in lines] == [lines[n:] for n in range(1, 9)]
 
 
-def test_a_place_without_an_offset_is_the_beginning(tmp_path: Path) -> None:
+def test_zero_byte_offset_starts_at_the_beginning(tmp_path: Path) -> None:
     rows = [HEADER, *(ROW.replace("r1", f"r{number}") for number in range(3))]
     assert read(tmp_path, *rows, start=FileOffset(0, 2, 1)) == read(tmp_path, *rows)
 
 
-def test_what_was_read_is_not_read_again(tmp_path: Path) -> None:
-    place = read(tmp_path, HEADER, ROW, ROW)[0].after
-    path = put(tmp_path, HEADER, ROW, ROW.replace("r1", "r2"))
+def test_resuming_does_not_reread_earlier_rows(tmp_path: Path) -> None:
+    offset = read(tmp_path, HEADER, ROW, ROW)[0].after
+    path = write_file(tmp_path, HEADER, ROW, ROW.replace("r1", "r2"))
     path.write_bytes(path.read_bytes().replace(b"r1,999", b'r1,"99'))  # re-reading the first row would fail here
-    assert [line.fields["reference"] for line in SOURCE.read_records(path, "done.csv", place)] == ["r2"]
+    assert [line.fields["reference"] for line in SOURCE.read_records(path, "done.csv", offset)] == ["r2"]
 
 
 def test_a_quoted_value_may_span_lines(tmp_path: Path) -> None:
@@ -163,21 +165,21 @@ def test_blank_lines_count_as_lines_although_they_are_no_records(tmp_path: Path)
 
 @pytest.mark.parametrize("value", ["998-9000001", "9000001", "999-", "-9000001"])
 def test_a_person_who_is_not_of_this_trust_is_l102(tmp_path: Path, value: str) -> None:
-    assert faults(read(tmp_path, HEADER, ROW.replace("999-9000001", value))[0]) == [("L102", "user_idnumber")]
+    assert line_errors(read(tmp_path, HEADER, ROW.replace("999-9000001", value))[0]) == [("L102", "user_idnumber")]
 
 
-def test_a_character_that_cannot_be_stored_and_a_value_too_long_are_faults_of_their_row(tmp_path: Path) -> None:
+def test_nul_and_overlong_values_are_row_errors(tmp_path: Path) -> None:
     rows = (HEADER, ROW.replace("C1", "C\x001"), ROW.replace("FIRE", "F" * 256), ROW)
-    assert [faults(line) for line in read(tmp_path, *rows)] == [
+    assert [line_errors(line) for line in read(tmp_path, *rows)] == [
         [("R106", "course_idnumber")],
         [("L104", "certification_idnumber")],
         [],
     ]
 
 
-def test_a_report_tells_of_certifications_and_says_what_each_row_is_about(tmp_path: Path) -> None:
+def test_report_yields_certifications_with_row_keys(tmp_path: Path) -> None:
     source = LmsFileSource(load_lms_profile("totara-certification-report"), "999")
-    path = put(
+    path = write_file(
         tmp_path,
         "Full Name,User ID Number,Certification ID Number,Status,Completion Date,Expiry Date",
         "Fern Sampleton,999-9000001,FIRE,Certified,3 Mar 2026 at 14:05,3 Mar 2028",
@@ -187,7 +189,7 @@ def test_a_report_tells_of_certifications_and_says_what_each_row_is_about(tmp_pa
     checked = source.check(path, "done.csv", "999")
     assert (checked.faults, checked.records, checked.kind) == ((), 3, "certifications")
     assert source.report_for("done.csv") == SnapshotReport("totara-certification-report", current=True)
-    done, not_done, odd = source.read_records(path, "done.csv", FileOffset())
+    done, not_done, invalid = source.read_records(path, "done.csv", FileOffset())
     assert done.fields == {
         "user_idnumber": "999-9000001",
         "certification_idnumber": "FIRE",
@@ -198,13 +200,13 @@ def test_a_report_tells_of_certifications_and_says_what_each_row_is_about(tmp_pa
     }
     assert (done.type, done.key) == ("certification.upsert", ReportRowKey("999-9000001", "FIRE"))
     assert (not_done.fields["status"], not_done.faults, not_done.ignored) == ("expired", (), None)
-    assert (faults(odd), odd.key) == ([("L101", "certification_idnumber")], None)
+    assert (line_errors(invalid), invalid.key) == ([("L101", "certification_idnumber")], None)
 
 
-def test_a_report_without_a_status_passes_over_who_has_not_completed(tmp_path: Path) -> None:
+def test_report_without_a_status_skips_incomplete_rows(tmp_path: Path) -> None:
     source = LmsFileSource(load_lms_profile("totara-certification-report"), "999")
     heading = "User ID Number,Certification ID Number,Completion Date,Expiry Date"
-    path = put(tmp_path, heading, "999-9000001,FIRE,3 Mar 2026,", "999-9000002,FIRE,,")
+    path = write_file(tmp_path, heading, "999-9000001,FIRE,3 Mar 2026,", "999-9000002,FIRE,,")
     done, not_done = source.read_records(path, "done.csv", FileOffset())
     assert (done.fields["status"], done.ignored) == ("certified", None)
     assert (not_done.ignored, not_done.key) == (Fate.IGNORED_NOT_USED, ReportRowKey("999-9000002", "FIRE"))
@@ -227,7 +229,7 @@ def test_a_file_is_read_by_the_first_profile_whose_pattern_its_name_fits(tmp_pat
     assert [bool(named.report_for(name)) for name in ("done.csv", "done (12).csv", "done 2.csv")] == [True, True, False]
     assert source.report_for(f"api-{'0a' * 16}.csv") is None
     heading = "User ID Number,Certification ID Number,Completion Date,Expiry Date"
-    path = put(tmp_path, heading, "999-9000001,FIRE,3 Mar 2026,3 Mar 2028")
+    path = write_file(tmp_path, heading, "999-9000001,FIRE,3 Mar 2026,3 Mar 2028")
     (line,) = source.read_records(path, "History.csv", FileOffset())
     assert line.fields["status"] == "history"
     assert line.key == ReportRowKey("999-9000001", "FIRE", "2026-03-03T00:00:00/2028-03-03")
@@ -240,28 +242,28 @@ def test_a_profile_of_other_files_is_refused() -> None:
         completions_profile("esrbridge-non-staff")
 
 
-def test_what_came_by_http_is_read_in_our_own_form_whatever_the_profile(tmp_path: Path) -> None:
+def test_http_batch_uses_the_native_format_under_any_profile(tmp_path: Path) -> None:
     source = LmsFileSource(load_lms_profile("totara-certification-report"), "999")
-    path = put(tmp_path, HEADER, ROW)
-    assert [fault.code for fault in source.check(path, "done.csv", "999").faults] == ["L002"]
+    path = write_file(tmp_path, HEADER, ROW)
+    assert [error.code for error in source.check(path, "done.csv", "999").faults] == ["L002"]
     name = f"api-{'0a' * 16}.csv"
     assert source.check(path, name, "999").faults == ()
     assert [line.fields["reference"] for line in source.read_records(path, name, FileOffset())] == ["r1"]
 
 
-def test_a_completion_file_speaks_of_nobody_the_feed_would_miss(tmp_path: Path) -> None:
-    assert list(SOURCE.read_people(put(tmp_path, HEADER, ROW), "done.csv")) == []
+def test_completion_file_lists_no_people(tmp_path: Path) -> None:
+    assert list(SOURCE.read_people(write_file(tmp_path, HEADER, ROW), "done.csv")) == []
 
 
-def test_any_name_will_do() -> None:
+def test_any_file_name_is_accepted() -> None:
     assert SOURCE.canonical_name("Completions March.csv") == "Completions March.csv"
 
 
 @given(content=st.binary(max_size=300))
-def test_no_content_whatever_makes_the_check_fail(content: bytes, tmp_path_factory: pytest.TempPathFactory) -> None:
+def test_check_never_raises_on_arbitrary_content(content: bytes, tmp_path_factory: pytest.TempPathFactory) -> None:
     path = tmp_path_factory.mktemp("any") / "any.csv"
     for bytes_ in (content, HEADER.encode() + b"\n" + content):
         path.write_bytes(bytes_)
-        found = SOURCE.check(path, "any.csv", "999")
-        if not found.faults:
-            assert len(list(SOURCE.read_records(path, "any.csv", FileOffset()))) == found.records
+        result = SOURCE.check(path, "any.csv", "999")
+        if not result.faults:
+            assert len(list(SOURCE.read_records(path, "any.csv", FileOffset()))) == result.records

@@ -23,20 +23,20 @@ from shared.config.accounts import AccountPolicy
 from shared.errors import LmsUnavailableError
 from shared.lms.throttle import RateLimitedTransport
 from shared.lms.writer_port import Account
-from tests.unit.shared.lms.memory_storage import Records
+from tests.unit.shared.lms.memory_storage import FakeBridgeRecords
 
 
-def test_a_site_that_was_away_is_left_alone_for_a_while() -> None:
+def test_calls_pause_after_a_failure() -> None:
     assert Circuit().allows_calls(0)
-    away = Circuit().after_failure(100, "LMS_UNAVAILABLE")
+    failed = Circuit().after_failure(100, "LMS_UNAVAILABLE")
     assert (
-        away.allows_calls(100 + INITIAL_BACKOFF_SECONDS - 0.01),
-        away.allows_calls(100 + INITIAL_BACKOFF_SECONDS),
+        failed.allows_calls(100 + INITIAL_BACKOFF_SECONDS - 0.01),
+        failed.allows_calls(100 + INITIAL_BACKOFF_SECONDS),
     ) == (False, True)
 
 
 @given(st.integers(1, 60))
-def test_it_is_left_alone_longer_each_time_but_never_for_ever(failures: int) -> None:
+def test_backoff_doubles_up_to_the_maximum(failures: int) -> None:
     circuit, now = Circuit(), 0.0
     for _ in range(failures):
         circuit = circuit.after_failure(now, "LMS_UNAVAILABLE")
@@ -44,43 +44,43 @@ def test_it_is_left_alone_longer_each_time_but_never_for_ever(failures: int) -> 
     assert circuit.after_success().after_failure(0, "x").until == INITIAL_BACKOFF_SECONDS
 
 
-def test_being_asked_to_slow_down_is_no_failure() -> None:
-    slowed = Circuit().after_throttling(100, "LMS_BUSY")
-    assert (slowed.until, slowed.failures) == (100 + BUSY_BACKOFF_SECONDS, 0)
+def test_throttling_does_not_count_as_a_failure() -> None:
+    throttled = Circuit().after_throttling(100, "LMS_BUSY")
+    assert (throttled.until, throttled.failures) == (100 + BUSY_BACKOFF_SECONDS, 0)
 
 
-def test_a_site_that_does_not_let_us_work_is_left_to_a_person() -> None:
+def test_misconfigured_site_gets_its_own_backoff() -> None:
     assert Circuit().after_misconfiguration(100, "LMS_MISCONFIGURED").until == 100 + MISCONFIGURED_BACKOFF_SECONDS
 
 
 # The suspension guard
 
 
-def test_two_in_a_hundred_may_go_by_themselves() -> None:
+def test_up_to_two_percent_are_suspended_without_approval() -> None:
     assert not should_hold(SuspensionCounts(20, 0, 1_000), AccountPolicy())
     assert should_hold(SuspensionCounts(21, 0, 1_000), AccountPolicy())
     assert should_hold(SuspensionCounts(11, 10, 1_000), AccountPolicy())
 
 
-def test_a_small_trust_may_lose_a_few_without_asking() -> None:
+def test_small_trust_may_suspend_a_few_without_approval() -> None:
     assert not should_hold(SuspensionCounts(5, 0, 10), AccountPolicy())
     assert should_hold(SuspensionCounts(6, 0, 10), AccountPolicy())
 
 
-def test_nothing_waiting_is_nothing_to_hold() -> None:
+def test_no_hold_without_pending_suspensions() -> None:
     assert not should_hold(SuspensionCounts(0, 500, 10), AccountPolicy())
 
 
 # The rate limit
 
 
-class Site(httpx2.AsyncBaseTransport):
+class FakeSite(httpx2.AsyncBaseTransport):
     def __init__(self) -> None:
-        self.at: list[float] = []
+        self.call_times: list[float] = []
         self.now = 0.0
 
     async def handle_async_request(self, request: httpx2.Request) -> httpx2.Response:
-        self.at.append(self.now)
+        self.call_times.append(self.now)
         return httpx2.Response(204, request=request)
 
     async def sleep(self, seconds: float) -> None:
@@ -88,7 +88,7 @@ class Site(httpx2.AsyncBaseTransport):
 
 
 async def test_no_minute_has_more_calls_than_the_site_allows() -> None:
-    site = Site()
+    site = FakeSite()
     limit = 60
     transport = RateLimitedTransport(site, limit, clock=lambda: site.now, sleep=site.sleep)
     async with httpx2.AsyncClient(transport=transport, base_url="http://lms.example") as client:
@@ -96,12 +96,14 @@ async def test_no_minute_has_more_calls_than_the_site_allows() -> None:
             if number == 150:
                 site.now += 1_000
             await client.get("/")
-    assert all(later - first >= 60 - 1e-6 for first, later in zip(site.at, site.at[limit:], strict=False))
-    assert site.at[:6] == [0.0] * 6
+    assert all(
+        later - first >= 60 - 1e-6 for first, later in zip(site.call_times, site.call_times[limit:], strict=False)
+    )
+    assert site.call_times[:6] == [0.0] * 6
 
 
-async def test_whoever_goes_on_at_a_site_counts_the_calls_that_others_made() -> None:
-    site = Site()
+async def test_new_transport_inherits_the_rate_limit_backlog() -> None:
+    site = FakeSite()
     site.now = 0.0
     first, second = (RateLimitedTransport(site, 60, clock=lambda: site.now, sleep=site.sleep) for _ in range(2))
     async with httpx2.AsyncClient(transport=first, base_url="http://lms.example") as client:
@@ -111,25 +113,27 @@ async def test_whoever_goes_on_at_a_site_counts_the_calls_that_others_made() -> 
     async with httpx2.AsyncClient(transport=second, base_url="http://lms.example") as client:
         for _ in range(100):
             await client.get("/")
-    assert all(later - first >= 60 - 1e-6 for first, later in zip(site.at, site.at[60:], strict=False))
+    assert all(later - first >= 60 - 1e-6 for first, later in zip(site.call_times, site.call_times[60:], strict=False))
 
 
 async def test_all_drivers_of_a_site_share_its_limit(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    def away(request: httpx2.Request) -> httpx2.Response:
+    def unavailable(request: httpx2.Request) -> httpx2.Response:
         return httpx2.Response(503, request=request)
 
-    monkeypatch.setattr(httpx2, "AsyncHTTPTransport", lambda **_: httpx2.MockTransport(away))
+    monkeypatch.setattr(httpx2, "AsyncHTTPTransport", lambda **_: httpx2.MockTransport(unavailable))
     (tmp_path / "secret").write_text("x")
     client = {"client_id": "esr-bridge", "client_secret_file": tmp_path / "secret"}
     lms = {"driver": "totara-plugin", "url": "https://lms.example", "graphql": client, "calls_per_minute": 600}
     trust = TrustConfig.model_validate({"vpd": "999", "lms": lms})
     account = Account("999-1", "fern", "Fern", "Sampleton", "fern@trust.example", "PERM")
-    site = await create_drivers(trust, tmp_path, FixedClock(datetime(2026, 3, 3, tzinfo=UTC)), Records(account))
+    site = await create_drivers(
+        trust, tmp_path, FixedClock(datetime(2026, 3, 3, tzinfo=UTC)), FakeBridgeRecords(account)
+    )
     assert site.transport is not None
-    ahead = [site.transport.backlog_seconds]
+    backlogs = [site.transport.backlog_seconds]
     for channel in site.channels:
         with pytest.raises(LmsUnavailableError):
             await channel.check()
-        ahead.append(site.transport.backlog_seconds)
-    assert len(ahead) == 3
-    assert ahead == sorted(set(ahead))
+        backlogs.append(site.transport.backlog_seconds)
+    assert len(backlogs) == 3
+    assert backlogs == sorted(set(backlogs))

@@ -31,7 +31,7 @@ def test_a_completion_record_has_the_columns_of_the_profile_and_no_blanks() -> N
     assert (record["date_from"], record["date_to"]) == ("2026-06-02", "2027-06-02")
 
 
-def test_a_record_says_why_it_comes_and_what_it_replaces() -> None:
+def test_record_has_a_change_reason_and_the_replaced_reference() -> None:
     assert completion_record("999", "r", ZOE, FIRE)["change_reason"] == "NEW"
     assert completion_record("999", "r", ZOE, FIRE, "resend")["change_reason"] == "RESEND"
     corrected = completion_record("999", "r", ZOE, FIRE, "correction", "q")
@@ -49,13 +49,13 @@ def test_an_applicant_is_named_by_the_applicant_number_and_an_employee_is_not() 
     assert "applicant_number" not in completion_record("999", "r", both, FIRE)
 
 
-def test_a_completion_without_a_moment_is_dated_at_the_start_of_its_day() -> None:
+def test_completion_without_a_time_is_dated_at_midnight() -> None:
     record = completion_record("999", "r", ZOE, CompletionContent("5001", "n", "2026-06-02"))
     assert record["last_update"] == "2026-06-02T00:00:00"
     assert not {"date_to", "certification_method", "source_course"} & set(record)
 
 
-def test_content_is_read_from_the_event_and_the_event_may_say_more() -> None:
+def test_content_is_parsed_from_the_event_ignoring_extra_fields() -> None:
     assert parse_content({"vpd": "999", "competence_id": "5001", "revision": 7}) == CompletionContent("5001")
 
 
@@ -74,7 +74,7 @@ def test_a_window_ends_a_second_later_where_local_time_comes_twice() -> None:
 
 
 @given(st.lists(st.integers(-(10**6), 10**6), max_size=30))
-def test_windows_end_later_and_later_whatever_the_clock_does(steps: list[int]) -> None:
+def test_window_ends_increase_even_if_the_clock_goes_back(steps: list[int]) -> None:
     now, last = datetime(2026, 10, 25, tzinfo=LONDON), None
     for step in steps:
         now += timedelta(seconds=step)

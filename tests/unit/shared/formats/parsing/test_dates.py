@@ -31,7 +31,7 @@ def test_a_day_in_every_usual_form_is_that_day(said: str) -> None:
         "2 Mar 2026, 2.22 p.m.", "2026-03-02T14:22:00.000", "2 March 2026, 2:22\u202fpm", "46083.598611111",
     ],
 )  # fmt: skip
-def test_a_time_beside_the_day_is_told_too(said: str) -> None:
+def test_time_next_to_the_date_is_parsed(said: str) -> None:
     assert parse_datetime(said) == AFTERNOON
 
 
@@ -40,7 +40,7 @@ def test_a_time_beside_the_day_is_told_too(said: str) -> None:
     ["31/02/2026", "13/13/2026", "02/13/2026", "2 März 2026", "2 Ma 2026", "2026", "1234", "soon", "02/03-2026",
      "2 March 2026, 14:22 PM", "2 March 2026 25:00", "٠٢/٠٣/٢٠٢٦", "V-2/3/2026", ""],
 )  # fmt: skip
-def test_what_is_no_day_is_none(said: str) -> None:
+def test_invalid_date_parses_to_none(said: str) -> None:
     assert parse_datetime(said) is None
 
 
@@ -55,11 +55,11 @@ def test_a_year_of_two_digits_follows_a_rule(said: str, year: int, born: int) ->
 @given(day=st.dates(min_value=date(1930, 1, 1), max_value=date(2069, 12, 31)))
 def test_a_day_written_in_any_form_is_read_as_itself(day: date) -> None:
     for form in ("%d/%m/%Y", "%A, %d %B %Y, %I:%M %p", "%d %b %Y", "%Y-%m-%d", "%B %d, %Y"):
-        told = parse_datetime(day.strftime(form))
-        assert told is not None
-        assert told.date() == day
+        parsed = parse_datetime(day.strftime(form))
+        assert parsed is not None
+        assert parsed.date() == day
 
 
-def test_numbers_tell_whether_the_month_stands_first_where_they_can() -> None:
-    said = ["31/01/2026", "01/31/2026", "1/2/2026", "2026-01-31", "13/13/2026", "soon"]
-    assert [detect_date_order(one) for one in said] == ["day", "month", None, None, None, None]
+def test_date_order_is_detected_when_unambiguous() -> None:
+    texts = ["31/01/2026", "01/31/2026", "1/2/2026", "2026-01-31", "13/13/2026", "soon"]
+    assert [detect_date_order(text) for text in texts] == ["day", "month", None, None, None, None]

@@ -23,7 +23,7 @@ def rows(content: bytes, offset: int = 0, line: int = 0) -> list[Row]:
     return list(read_rows(file, PROFILE, offset, line))
 
 
-def places(content: bytes) -> list[tuple[int, int, int]]:
+def positions(content: bytes) -> list[tuple[int, int, int]]:
     return [(row.line, row.last_line, row.offset) for row in rows(content)]
 
 
@@ -33,10 +33,10 @@ def refused(content: bytes) -> tuple[str, int]:
     return raised.value.file_code, raised.value.line
 
 
-def test_a_row_is_told_with_the_line_it_begins_on_and_the_byte_it_ends_at() -> None:
+def test_row_has_its_start_line_and_end_offset() -> None:
     content = b'a,b\r\n"1\r\n1",2\r\n\r\n3,"x\n\ny"\n4,5'
     assert [row.cells for row in rows(content)] == [["a", "b"], ["1\r\n1", "2"], ["3", "x\n\ny"], ["4", "5"]]
-    assert places(content) == [(1, 1, 5), (2, 3, 15), (5, 7, 26), (8, 8, 29)]
+    assert positions(content) == [(1, 1, 5), (2, 3, 15), (5, 7, 26), (8, 8, 29)]
 
 
 @pytest.mark.parametrize("end", [b"\n", b"\r\n", b"\r"])
@@ -44,17 +44,17 @@ def test_every_kind_of_line_end_counts_once_wherever_a_read_ends(end: bytes) -> 
     for short in range(3):
         first = b"x" * (CHUNK - len(end) - short)  # the line ending straddles a read boundary
         content = end.join([first, b"a,b", b'"c' + end + b'd",e', b""])
-        found = rows(content)
-        assert [row.cells[-1] for row in found] == [first.decode(), "b", "e"]
-        assert [row.line for row in found] == [1, 2, 3]
-        assert found[-1].offset == len(content)
+        parsed = rows(content)
+        assert [row.cells[-1] for row in parsed] == [first.decode(), "b", "e"]
+        assert [row.line for row in parsed] == [1, 2, 3]
+        assert parsed[-1].offset == len(content)
 
 
-def test_reading_goes_on_from_behind_any_row() -> None:
+def test_reading_resumes_after_any_row() -> None:
     content = b'a,b\n"1\n1",2\n\n3,"x\n\ny"\n4,5\n'
-    found = rows(content)
-    for number, row in enumerate(found, start=1):
-        assert rows(content, row.offset, row.last_line) == found[number:]
+    parsed = rows(content)
+    for number, row in enumerate(parsed, start=1):
+        assert rows(content, row.offset, row.last_line) == parsed[number:]
 
 
 def test_a_byte_order_mark_is_no_part_of_the_first_value_and_is_data_elsewhere() -> None:
@@ -83,7 +83,7 @@ def test_a_value_or_row_that_is_too_long_is_l004_where_its_row_begins() -> None:
     assert refused(b"a\n" + b",".join([lines] * 8)) == ("L004", 2)
 
 
-class Endless(io.RawIOBase):
+class HugeFile(io.RawIOBase):
     """A 100 MB file that is never in memory: a prefix followed by one repeated piece."""
 
     def __init__(self, start: bytes, piece: bytes) -> None:
@@ -109,7 +109,7 @@ class Endless(io.RawIOBase):
 
 @pytest.mark.parametrize("piece", [b"x" * CHUNK, b"\n" * CHUNK, b"\r" * CHUNK, b'""' * CHUNK, b"x\n" * CHUNK])
 def test_a_quoted_value_of_100_mb_is_l004_before_it_fills_the_memory(piece: bytes) -> None:
-    file = Endless(b'a,b\n1,"', piece)
+    file = HugeFile(b'a,b\n1,"', piece)
     tracemalloc.start()
     try:
         with pytest.raises(UnreadableFileError) as raised:
@@ -124,8 +124,8 @@ def test_a_quoted_value_of_100_mb_is_l004_before_it_fills_the_memory(piece: byte
 
 def test_without_quoting_a_quotation_mark_is_data() -> None:
     profile = replace(PROFILE, quote="", delimiter=";")
-    found = list(read_rows(io.BytesIO(b'a;"b\n"c";d\n'), profile))
-    assert [row.cells for row in found] == [["a", '"b'], ['"c"', "d"]]
+    parsed = list(read_rows(io.BytesIO(b'a;"b\n"c";d\n'), profile))
+    assert [row.cells for row in parsed] == [["a", '"b'], ['"c"', "d"]]
 
 
 @pytest.mark.parametrize(("encoding", "byte"), [("iso-8859-1", b"\x85"), ("windows-1252", b"\x85"), ("utf-8", b"\x0b")])
@@ -141,17 +141,17 @@ TEXTS = st.text(st.sampled_from('ab",;\r\n é\x85\0'), max_size=60)
 @example(text="\r\n\r\n")
 @example(text='"\r')
 def test_rows_are_those_of_pythons_own_reader_for_any_text(text: str) -> None:
-    assert cells_or_code(text) == cells_or_none(text)  # csv is configured to skip a space after a comma
+    assert our_cells(text) == csv_module_cells(text)  # csv is configured to skip a space after a comma
 
 
-def cells_or_code(text: str) -> list[list[str]] | None:
+def our_cells(text: str) -> list[list[str]] | None:
     try:
         return [row.cells for row in rows(text.encode())]
     except UnreadableFileError as error:
         return None if error.file_code == "L004" else [[error.file_code]]
 
 
-def cells_or_none(text: str) -> list[list[str]] | None:
+def csv_module_cells(text: str) -> list[list[str]] | None:
     try:
         return [row for row in csv.reader(io.StringIO(text, newline=""), strict=True, skipinitialspace=True) if row]
     except csv.Error:
@@ -159,15 +159,15 @@ def cells_or_none(text: str) -> list[list[str]] | None:
 
 
 @given(text=TEXTS)
-def test_from_behind_any_row_of_any_text_the_same_rows_follow(text: str) -> None:
+def test_resuming_after_any_row_of_any_text_gives_the_same_rows(text: str) -> None:
     content = text.encode()
-    found = []
+    parsed = []
     try:
         for row in read_rows(io.BytesIO(content), PROFILE):
-            found.append(row)
+            parsed.append(row)
             lines = content[: row.offset].replace(b"\r\n", b"\n").replace(b"\r", b"\n")
             assert row.last_line == lines.count(b"\n") + (not lines.endswith(b"\n"))
     except UnreadableFileError:
         return
-    for number, row in enumerate(found, start=1):
-        assert rows(content, row.offset, row.last_line) == found[number:]
+    for number, row in enumerate(parsed, start=1):
+        assert rows(content, row.offset, row.last_line) == parsed[number:]

@@ -51,7 +51,7 @@ READERS: dict[str, Callable[[Path], str]] = {
 
 @pytest.mark.parametrize("saved", SAVED.values(), ids=SAVED)
 @pytest.mark.parametrize("read", READERS.values(), ids=READERS)
-def test_a_secret_is_what_the_file_says_whoever_reads_it(
+def test_every_reader_gets_the_same_secret_from_every_encoding(
     tmp_path: Path, read: Callable[[Path], str], saved: bytes
 ) -> None:
     path = tmp_path / "esrbridge_admin_database_url"
@@ -76,7 +76,7 @@ def test_a_password_with_a_pound_sign_may_be_in_windows_1252(tmp_path: Path) -> 
         (b"0\x82\x04\xa4canary\0", "is not a text file"),
     ],
 )
-def test_what_is_no_secret_is_told_without_a_word_of_it(tmp_path: Path, saved: bytes, said: str) -> None:
+def test_invalid_secret_file_is_reported_without_its_content(tmp_path: Path, saved: bytes, said: str) -> None:
     (tmp_path / "word").write_bytes(saved)
     with pytest.raises(ConfigurationError, match=f"word {said}") as refused:
         read_secret(tmp_path / "word")
@@ -84,7 +84,7 @@ def test_what_is_no_secret_is_told_without_a_word_of_it(tmp_path: Path, saved: b
 
 
 @given(st.text(st.characters(exclude_categories=["Cs"], exclude_characters="\0\ufeff")))
-def test_text_is_read_whatever_its_encoding_says_of_itself(said: str) -> None:
+def test_text_is_decoded_with_or_without_a_byte_order_mark(said: str) -> None:
     for encoding, mark in (("utf-8", b""), ("utf-8", b"\xef\xbb\xbf"), ("utf-16-le", b"\xff\xfe")):
         assert decode_text(mark + said.encode(encoding)) == said
 
@@ -96,24 +96,24 @@ def test_bytes_are_text_or_refused(raw: bytes) -> None:
 
 
 @pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "utf-16"])
-def test_a_key_for_ssh_is_taken_in_any_encoding(tmp_path: Path, encoding: str) -> None:
+def test_ssh_key_is_accepted_in_any_encoding(tmp_path: Path, encoding: str) -> None:
     key = asyncssh.generate_private_key("ssh-ed25519")
     private = key.export_private_key().decode()
     (tmp_path / "key").write_text(private, encoding=encoding, newline="\r\n")
     assert read_key(tmp_path / "key") == private
-    said = {"transport": "sftp", "host": "sftp.example", "user": "bridge", "collect_from": "/out"}
-    said |= {"key_file": str(tmp_path / "key"), "host_key": key.export_public_key().decode().strip()}
-    assert make_remote(Connection.model_validate(said))
+    connection = {"transport": "sftp", "host": "sftp.example", "user": "bridge", "collect_from": "/out"}
+    connection |= {"key_file": str(tmp_path / "key"), "host_key": key.export_public_key().decode().strip()}
+    assert make_remote(Connection.model_validate(connection))
 
 
-def test_a_secret_that_cannot_be_used_is_a_fault_of_its_setting(tmp_path: Path) -> None:
+def test_unusable_secret_is_an_error_of_its_setting(tmp_path: Path) -> None:
     directory = "{url: 'ldaps://directory.example', base: dc=x, bind: cn=x, password_file: word, ca_file: ca}"
     (tmp_path / "bridge.yaml").write_text(f"trusts:\n- vpd: 999\n  accounts: {{directory: {directory}}}\n")
     (tmp_path / "word").write_bytes(b"\0canary")
     (tmp_path / "ca").write_text("canary")
     (section,) = read_settings(tmp_path / "bridge.yaml").sections
-    found = [(fault.place.rpartition(".")[2], fault.text) for fault in with_secrets(section, tmp_path).faults]
-    assert found == [
+    errors = [(error.place.rpartition(".")[2], error.text) for error in with_secrets(section, tmp_path).faults]
+    assert errors == [
         ("password_file", f"{tmp_path / 'word'} is not a text file. Save it as UTF-8"),
         ("ca_file", f"{tmp_path / 'ca'}: no readable PEM certificates found"),
     ]

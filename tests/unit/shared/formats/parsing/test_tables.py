@@ -36,11 +36,11 @@ def rows_of(path: Path, headings: Headings = HEADINGS) -> list[Row]:
 def read(path: Path, headings: Headings = HEADINGS) -> list[tuple[str, ...]]:
     with path.open("rb") as file:
         table = open_table(file, headings, CsvFormat())
-        places = [table.columns[name] for name in HEADER]
-        return [tuple(row.cells[place].strip() for place in places) for row in table.rows()]
+        indexes = [table.columns[name] for name in HEADER]
+        return [tuple(row.cells[index].strip() for index in indexes) for row in table.rows()]
 
 
-def put(folder: Path, content: str | bytes) -> Path:
+def write_file(folder: Path, content: str | bytes) -> Path:
     path = folder / "table.dat"
     path.write_bytes(content.encode() if isinstance(content, str) else content)
     return path
@@ -58,8 +58,8 @@ def workbook(path: Path, *sheets: Sequence[Sequence[Any]], hidden: int = 0) -> P
             sheet = book.add_worksheet()
             if number == hidden:
                 sheet.hide()
-            for place, row in enumerate(rows):
-                sheet.write_row(place, 0, row)
+            for index, row in enumerate(rows):
+                sheet.write_row(index, 0, row)
     return path
 
 
@@ -91,10 +91,10 @@ def workbook(path: Path, *sheets: Sequence[Sequence[Any]], hidden: int = 0) -> P
     ids=str,
 )
 def test_every_usual_form_reads_the_same(tmp_path: Path, content: str | bytes) -> None:
-    assert read(put(tmp_path, content)) == DATA
+    assert read(write_file(tmp_path, content)) == DATA
 
 
-def test_a_workbook_reads_as_what_it_is(tmp_path: Path) -> None:
+def test_workbook_is_detected_by_content_not_extension(tmp_path: Path) -> None:
     path = workbook(tmp_path / "any.dat", [("Staff",), (), HEADER, *DATA, ("", " "), ("Total", 2)])
     assert read(path) == DATA
     assert [(row.line, row.offset) for row in rows_of(path)] == [(4, 4), (5, 5)]
@@ -106,22 +106,22 @@ def test_a_table_that_was_uploaded_is_read_from_memory(tmp_path: Path) -> None:
         assert [tuple(row.cells) for row in table.rows()] == DATA
 
 
-def test_numbers_days_and_times_of_a_workbook_are_said_as_in_a_file(tmp_path: Path) -> None:
+def test_workbook_numbers_dates_and_times_are_converted_to_text(tmp_path: Path) -> None:
     values = [(47, 9000002.0, 1.5), (date(2026, 3, 2), datetime(2026, 3, 2, 14, 22, 10), True)]  # noqa: DTZ001
     with xlsxwriter.Workbook(tmp_path / "any.xlsx", {"default_date_format": "dd/mm/yyyy hh:mm"}) as book:
         sheet = book.add_worksheet()
-        for place, row in enumerate((HEADER, *values)):
-            sheet.write_row(place, 0, row)
+        for index, row in enumerate((HEADER, *values)):
+            sheet.write_row(index, 0, row)
     assert read(tmp_path / "any.xlsx") == [("47", "9000002", "1.5"), ("2026-03-02", "2026-03-02T14:22:10", "yes")]
 
 
-def test_a_table_is_found_on_whichever_sheet_people_see(tmp_path: Path) -> None:
+def test_table_is_found_on_any_visible_sheet(tmp_path: Path) -> None:
     notes, table = [("Read me",)], [HEADER, *DATA]
     assert read(workbook(tmp_path / "a", notes, table)) == DATA
     assert read(workbook(tmp_path / "b", table, [*table, *DATA], hidden=2)) == DATA
     assert read(workbook(tmp_path / "c", [HEADER], table)) == DATA
-    code, _, sentence = refused(workbook(tmp_path / "d", table, table))
-    assert (code, "more than 1 sheet" in sentence) == ("L007", True)
+    code, _, message = refused(workbook(tmp_path / "d", table, table))
+    assert (code, "more than 1 sheet" in message) == ("L007", True)
 
 
 def test_a_second_sheet_that_lacks_one_heading_is_refused_and_not_dropped(tmp_path: Path) -> None:
@@ -132,10 +132,10 @@ def test_a_second_sheet_that_lacks_one_heading_is_refused_and_not_dropped(tmp_pa
     assert read(workbook(tmp_path / "c", [HEADER, *DATA], [("staff_id", "shoe size"), ("12", "6")])) == DATA
 
 
-def test_reading_goes_on_from_behind_any_row_in_every_form(tmp_path: Path) -> None:
+def test_reading_resumes_after_any_row_in_every_format(tmp_path: Path) -> None:
     for path in (
-        put(tmp_path, PLAIN.encode("utf-16")),
-        put(tmp_path, "Title\r\n" + PLAIN),
+        write_file(tmp_path, PLAIN.encode("utf-16")),
+        write_file(tmp_path, "Title\r\n" + PLAIN),
         workbook(tmp_path / "any.xlsx", [HEADER, *DATA]),
     ):
         first, second = rows_of(path)
@@ -143,31 +143,33 @@ def test_reading_goes_on_from_behind_any_row_in_every_form(tmp_path: Path) -> No
             assert list(open_table(file, HEADINGS, CsvFormat()).rows(first.offset, first.last_line)) == [second]
 
 
-def test_what_is_not_such_a_table_is_told_by_what_it_lacks(tmp_path: Path) -> None:
-    assert refused(put(tmp_path, ""))[0] == "L006"
-    assert refused(put(tmp_path, "\r\n\r\n"))[0] == "L006"
-    code, line, sentence = refused(put(tmp_path, "Staff\r\nStaff ID;Ends\r\n1;\r\n"))
-    assert (code, line, "'Last Name'" in sentence, "'ends'" in sentence) == ("L002", 2, True, False)
-    _, _, sentence = refused(put(tmp_path, "Canary,1\r\n"))
-    assert ("'staff_id'" in sentence, "Canary" in sentence) == (True, False)
-    assert "appears twice" in refused(put(tmp_path, PLAIN.replace("ends", "staff_id")))[2]
+def test_wrong_table_error_names_the_missing_headings(tmp_path: Path) -> None:
+    assert refused(write_file(tmp_path, ""))[0] == "L006"
+    assert refused(write_file(tmp_path, "\r\n\r\n"))[0] == "L006"
+    code, line, message = refused(write_file(tmp_path, "Staff\r\nStaff ID;Ends\r\n1;\r\n"))
+    assert (code, line, "'Last Name'" in message, "'ends'" in message) == ("L002", 2, True, False)
+    _, _, message = refused(write_file(tmp_path, "Canary,1\r\n"))
+    assert ("'staff_id'" in message, "Canary" in message) == (True, False)
+    assert "appears twice" in refused(write_file(tmp_path, PLAIN.replace("ends", "staff_id")))[2]
 
 
-def test_a_column_whose_name_is_like_a_missing_ones_is_asked_about(tmp_path: Path) -> None:
-    path = put(tmp_path, PLAIN.replace("ends", "ends,Post held").replace("Brontë,", "Brontë,,").replace('y"', 'y",'))
-    code, line, sentence = refused(path)
-    assert (code, line, "column 4 (D)" in sentence, "'post'" in sentence) == ("L002", 1, True, True)
+def test_column_named_like_a_missing_one_is_reported(tmp_path: Path) -> None:
+    path = write_file(
+        tmp_path, PLAIN.replace("ends", "ends,Post held").replace("Brontë,", "Brontë,,").replace('y"', 'y",')
+    )
+    code, line, message = refused(path)
+    assert (code, line, "column 4 (D)" in message, "'post'" in message) == ("L002", 1, True, True)
     assert read(path, Headings(HEADINGS.wanted, "ignore")) == DATA
     assert "column 4 (D) is not recognised" in refused(path, Headings(HEADINGS.wanted[:3], "refuse"))[2]
 
 
-def test_a_row_that_lacks_one_of_our_columns_is_not_filled_up(tmp_path: Path) -> None:
-    rows = rows_of(put(tmp_path, "staff_id,Last Name,ends,Notes\r\n1,A,\r\n2,B\r\n3,C,,,x\r\n"))
+def test_row_missing_a_required_column_is_not_padded(tmp_path: Path) -> None:
+    rows = rows_of(write_file(tmp_path, "staff_id,Last Name,ends,Notes\r\n1,A,\r\n2,B\r\n3,C,,,x\r\n"))
     assert [len(row.cells) for row in rows] == [4, 2, 5]
 
 
 def test_a_line_that_is_no_utf_8_among_others_that_are_is_damaged(tmp_path: Path) -> None:
-    code, line, _ = refused(put(tmp_path, PLAIN.encode() + b"3,Zo\xeb,\r\n"))
+    code, line, _ = refused(write_file(tmp_path, PLAIN.encode() + b"3,Zo\xeb,\r\n"))
     assert (code, line) == ("L001", 4)
 
 
@@ -187,8 +189,8 @@ def test_a_workbook_that_cannot_be_read_names_the_cause(
         with zipfile.ZipFile(packed, "w") as file:
             file.writestr("mimetype", "application/vnd.oasis.opendocument.spreadsheet")
         content = packed.getvalue()
-    found = refused(put(tmp_path, content))
-    assert (found[0], said in found[2]) == (code, True)
+    result = refused(write_file(tmp_path, content))
+    assert (result[0], said in result[2]) == (code, True)
 
 
 def test_a_workbook_beyond_the_limits_is_refused_before_it_is_built(
@@ -207,12 +209,12 @@ def test_a_workbook_beyond_the_limits_is_refused_before_it_is_built(
     assert refused(workbook(tmp_path / "any.xlsx", [HEADER]))[0] == "L008"
 
 
-def test_a_file_beyond_any_is_refused_without_being_read(tmp_path: Path) -> None:
+def test_oversized_file_is_refused_without_being_read(tmp_path: Path) -> None:
     with (tmp_path / "large").open("wb") as file:
         file.truncate(MOST_BYTES + 1)
     assert refused(tmp_path / "large")[0] == "L008"
-    found = check_structure(tmp_path / "large", load_profile("esr-cstf"), name="CS_999_CST_CSF_20260302_00000001.DAT")
-    assert [fault.code for fault in found.faults] == ["F020"]
+    result = check_structure(tmp_path / "large", load_profile("esr-cstf"), name="CS_999_CST_CSF_20260302_00000001.DAT")
+    assert [error.code for error in result.faults] == ["F020"]
 
 
 def test_columns_have_the_letters_that_spreadsheets_give_them() -> None:
@@ -233,7 +235,7 @@ def test_any_table_written_in_any_of_these_forms_reads_the_same(
     order = data.draw(st.permutations(range(4)))
     spell = data.draw(st.sampled_from(SPELLINGS))
     rows = [(*map(spell, HEADER), "Notes"), *((*row, "") for row in table)]
-    rows = [tuple(row[place] for place in order) for row in rows]
+    rows = [tuple(row[index] for index in order) for row in rows]
     above = data.draw(
         st.lists(st.sampled_from([("Staff of 2026",), ("", "", "", ""), ("As of", "3 March 2026")]), max_size=3)
     )

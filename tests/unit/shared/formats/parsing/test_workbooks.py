@@ -32,8 +32,8 @@ def read_ends(path):
     return [row.fields.get("end") for row in read_completions(path, non_staff_profile())]
 
 
-def list_faults(path):
-    return [(fault.code, fault.line, fault.column) for fault in validate_lms_file(path, non_staff_profile()).faults]
+def list_errors(path):
+    return [(error.code, error.line, error.column) for error in validate_lms_file(path, non_staff_profile()).faults]
 
 
 def build_row(*texts, prefix=""):
@@ -74,11 +74,11 @@ def test_only_a_date_format_makes_a_number_a_date(tmp_path, number_format, text)
 
 
 @pytest.mark.parametrize("value", ["#N/A", "#REF!", "#DIV/0!", "=VLOOKUP(A2,H:I,2)"])
-def test_an_error_value_or_a_formula_without_a_result_is_a_fault_of_its_row(tmp_path, value):
-    assert list_faults(save(tmp_path, HEADINGS, (*FERN, value), ROWAN))[0] == ("L109", 2, "end")
+def test_error_value_or_formula_without_a_result_is_a_row_error(tmp_path, value):
+    assert list_errors(save(tmp_path, HEADINGS, (*FERN, value), ROWAN))[0] == ("L109", 2, "end")
 
 
-def test_a_cell_merged_over_rows_holds_for_each_of_them(tmp_path):
+def test_cell_merged_over_rows_applies_to_each_of_them(tmp_path):
     path = save(tmp_path, HEADINGS, (*FERN, date(2026, 4, 1)), ROWAN, (), ("V-3", *ROWAN[1:]), merged=["F2:F4"])
     assert read_ends(path) == ["2026-04-01", "2026-04-01", None]
     first, *others = read_completions(path, non_staff_profile())
@@ -86,14 +86,14 @@ def test_a_cell_merged_over_rows_holds_for_each_of_them(tmp_path):
     assert list(resumed) == others
 
 
-def test_a_cell_merged_over_two_columns_is_a_fault_of_its_row(tmp_path):
-    assert list_faults(save(tmp_path, HEADINGS, FERN, ROWAN, merged=["E2:F2"]))[0] == ("L109", 2, "end")
+def test_cell_merged_over_two_columns_is_a_row_error(tmp_path):
+    assert list_errors(save(tmp_path, HEADINGS, FERN, ROWAN, merged=["E2:F2"]))[0] == ("L109", 2, "end")
 
 
 def test_merged_titles_headings_and_totals_are_not_data(tmp_path):
     rows = [("Volunteers",), HEADINGS, (), FERN, ("Total: 1",)]
     path = save(tmp_path, *rows, merged=["A1:F1", *(f"{column}2:{column}3" for column in "ABCDEF"), "A5:F5"])
-    assert (read_ends(path), list_faults(path)) == ([None], [])
+    assert (read_ends(path), list_errors(path)) == ([None], [])
 
 
 @pytest.mark.parametrize(
@@ -108,7 +108,7 @@ def test_merged_titles_headings_and_totals_are_not_data(tmp_path):
 def test_the_limits_hold_however_the_sheet_is_written(tmp_path, far_cell):
     pieces = [f'<x:worksheet xmlns:x="{MAIN}"><x:sheetData>', build_row(*HEADINGS, prefix="x:"), far_cell]
     path = write_workbook(tmp_path / "list.xlsx", [*pieces, "</x:sheetData></x:worksheet>"], sheet_part="data.xml")
-    assert [code for code, _, _ in list_faults(path)] == ["L008"]
+    assert [code for code, _, _ in list_errors(path)] == ["L008"]
 
 
 def test_rich_text_is_joined_and_phonetic_hints_are_left_out(tmp_path):
@@ -133,7 +133,7 @@ def test_rich_text_is_joined_and_phonetic_hints_are_left_out(tmp_path):
     ids=["cut short", "unknown string", "no cell name", "entities", "deeply nested"],
 )
 def test_a_damaged_sheet_is_refused(tmp_path, sheet):
-    assert [code for code, _, _ in list_faults(write_workbook(tmp_path / "list.xlsx", [sheet]))] == ["L007"]
+    assert [code for code, _, _ in list_errors(write_workbook(tmp_path / "list.xlsx", [sheet]))] == ["L007"]
 
 
 def test_one_long_text_in_many_cells_counts_each_time(tmp_path):
@@ -141,7 +141,7 @@ def test_one_long_text_in_many_cells_counts_each_time(tmp_path):
     path = write_workbook(
         tmp_path / "list.xlsx", ["<worksheet><sheetData>", *rows, "</sheetData></worksheet>"], ["x" * 32_000]
     )
-    assert [code for code, _, _ in list_faults(path)] == ["L008"]
+    assert [code for code, _, _ in list_errors(path)] == ["L008"]
 
 
 MEASURE = """

@@ -29,7 +29,7 @@ FIELDS = [
 ]
 
 
-class Seconds:
+class ManualClock:
     """A clock that advances only when a test sets it."""
 
     def __init__(self) -> None:
@@ -39,7 +39,7 @@ class Seconds:
         return self.now
 
 
-def furnished(folder: Path, **options: Any) -> SandboxMoodle:
+def create_site(folder: Path, **options: Any) -> SandboxMoodle:
     """Return a site with a known account and profile fields of each kind."""
     moodle = SandboxMoodle(folder / "moodle.sqlite", **options)
     moodle.add_account(username="known", firstname="Known", lastname="Account", email="k@trust.example", idnumber=KNOWN)
@@ -53,36 +53,40 @@ def furnished(folder: Path, **options: Any) -> SandboxMoodle:
 
 def settings(url: str = "https://moodle.example", **moodle: Any) -> LmsSettings:
     """Return the connection settings for the site."""
-    given = MoodleSettings(**{"known_user": KNOWN, **moodle})
-    return LmsSettings(driver="moodle-rest", url=url, token_file=Path("token"), timeout_seconds=1.0, moodle=given)
+    moodle_settings = MoodleSettings(**{"known_user": KNOWN, **moodle})
+    return LmsSettings(
+        driver="moodle-rest", url=url, token_file=Path("token"), timeout_seconds=1.0, moodle=moodle_settings
+    )
 
 
 @dataclass(frozen=True, slots=True)
-class Moodle:
+class MoodleHarness:
     """A driver with its clock, and the site behind it."""
 
     driver: MoodleRest
     site: SandboxMoodle
-    clock: Seconds
+    clock: ManualClock
 
     def account(self, idnumber: str) -> dict[str, Any]:
         """Return the stored account with this idnumber, which must be unique."""
-        (found,) = [one for one in self.site.accounts() if one["idnumber"] == idnumber]
-        return found
+        (row,) = [candidate for candidate in self.site.accounts() if candidate["idnumber"] == idnumber]
+        return row
 
-    def writes(self) -> int:
+    def count_writes(self) -> int:
         """Return the number of write calls that the site has received."""
         return sum(name in ("core_user_create_users", "core_user_update_users") for name, _ in self.site.calls)
 
 
 @asynccontextmanager
-async def moodle(site: SandboxMoodle, given: LmsSettings | None = None, *, token: str = TOKEN) -> AsyncIterator[Moodle]:
+async def open_moodle(
+    site: SandboxMoodle, lms_settings: LmsSettings | None = None, *, token: str = TOKEN
+) -> AsyncIterator[MoodleHarness]:
     """Yield a driver connected to the site in-process."""
-    clock = Seconds()
+    clock = ManualClock()
     transport = httpx2.ASGITransport(create_app(site))
-    driver = MoodleRest(given or settings(), FIELDS, lambda: token, transport=transport, clock=clock)
+    driver = MoodleRest(lms_settings or settings(), FIELDS, lambda: token, transport=transport, clock=clock)
     try:
-        yield Moodle(driver, site, clock)
+        yield MoodleHarness(driver, site, clock)
     finally:
         await driver.close()
 
@@ -90,35 +94,35 @@ async def moodle(site: SandboxMoodle, given: LmsSettings | None = None, *, token
 @asynccontextmanager
 async def open_account_rig(driver: str, folder: Path) -> AsyncIterator[Rig]:
     """Yield the rig for the conformance suite. Profile fields: accounttype, dob, volunteer, esrnumber, ninumber."""
-    async with moodle(furnished(folder)) as made:
+    async with open_moodle(create_site(folder)) as harness:
 
         async def settle() -> None:
-            made.clock.now += made.driver.commit_delay_seconds + 1
+            harness.clock.now += harness.driver.commit_delay_seconds + 1
 
         def outage(on: bool) -> None:
-            made.site.faults.state = "maintenance-page" if on else ""
+            harness.site.faults.state = "maintenance-page" if on else ""
 
-        def lose() -> None:
-            made.site.faults.lose_replies = 1
+        def lose_next_reply() -> None:
+            harness.site.faults.lose_replies = 1
 
         yield Rig(
-            accounts=made.driver,
+            accounts=harness.driver,
             jobs=None,
             settle=settle,
-            seen=lambda idnumber: seen(made.site, idnumber),
+            seen=lambda idnumber: read_account(harness.site, idnumber),
             seen_jobs=lambda _: [],
-            number_of_accounts=lambda: len(made.site.accounts()) - 4,
+            number_of_accounts=lambda: len(harness.site.accounts()) - 4,
             outage=outage,
-            lose_next_reply=lose,
+            lose_next_reply=lose_next_reply,
         )
 
 
-def seen(site: SandboxMoodle, idnumber: str) -> Candidate | None:
+def read_account(site: SandboxMoodle, idnumber: str) -> Candidate | None:
     """Return the account stored on the site, or None. Fails if several have this idnumber."""
-    found = [one for one in site.accounts() if one["idnumber"] == idnumber]
-    if not found:
+    rows = [candidate for candidate in site.accounts() if candidate["idnumber"] == idnumber]
+    if not rows:
         return None
-    (row,) = found
+    (row,) = rows
     fields = {name: _day(value) if name == "dob" else value for name, value in row["fields"].items()}
     return Candidate(
         lms_id=str(row["id"]),
@@ -139,7 +143,7 @@ def _day(epoch: str) -> str:
 
 def create_learning_site(name: str, folder: Path, clock: FixedClock) -> LearningSite:
     """Return a site for the driver and for both feeds."""
-    site = furnished(folder, clock=lambda: clock.now().timestamp())
+    site = create_site(folder, clock=lambda: clock.now().timestamp())
     framework = site.competencies.add_framework("CSTF")
     competency, course = site.competencies.add(framework, "FIRE"), site.courses.add("FIRE")
     users = [
@@ -159,6 +163,6 @@ def create_learning_site(name: str, folder: Path, clock: FixedClock) -> Learning
             site.courses.enrol(course, user)
             site.courses.complete_activity(course, user)
 
-    own = {"known_user": KNOWN, "framework": framework, "completions": {"report": site.reports.add()}}
-    lms = {"driver": "moodle-rest", "url": "https://moodle.example", "token_file": "token", "moodle": own}
+    moodle_settings = {"known_user": KNOWN, "framework": framework, "completions": {"report": site.reports.add()}}
+    lms = {"driver": "moodle-rest", "url": "https://moodle.example", "token_file": "token", "moodle": moodle_settings}
     return LearningSite(lms, httpx2.ASGITransport(create_app(site)), list_completion_days, set_outage, complete)

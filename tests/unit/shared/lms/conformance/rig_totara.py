@@ -23,7 +23,7 @@ from shared.lms.products.totara.plugin_client import PluginClient, create_plugin
 from shared.lms.products.totara.settings import GraphqlSettings, HrImportSettings
 from shared.lms.writer_port import Candidate, JobAssignment
 from tests.unit.shared.lms.conformance.rigs import LEARNER, OTHER_TRUSTS_LEARNER, LearningSite, Rig
-from tests.unit.shared.lms.memory_storage import Shelf
+from tests.unit.shared.lms.memory_storage import MemoryDriverStorage
 
 GRAPHQL = LmsSettings(
     driver="totara-graphql",
@@ -52,10 +52,10 @@ def new_site(folder: Path, clock: FixedClock | None = None) -> SandboxTotara:
     return site
 
 
-def new_graphql(site: SandboxTotara, settings: LmsSettings = GRAPHQL, **more: Any) -> TotaraGraphql:
+def new_graphql(site: SandboxTotara, settings: LmsSettings = GRAPHQL, **options: Any) -> TotaraGraphql:
     """Return the GraphQL driver, connected to the site in-process."""
     transport = httpx2.ASGITransport(create_app(site))
-    return TotaraGraphql(settings, lambda: site.settings.client_secret, transport=transport, **more)
+    return TotaraGraphql(settings, lambda: site.settings.client_secret, transport=transport, **options)
 
 
 def new_plugin(site: SandboxTotara, settings: LmsSettings = GRAPHQL) -> PluginClient:
@@ -63,7 +63,7 @@ def new_plugin(site: SandboxTotara, settings: LmsSettings = GRAPHQL) -> PluginCl
     return create_plugin_client(settings, lambda: site.settings.client_secret, httpx2.ASGITransport(create_app(site)))
 
 
-def seen(site: SandboxTotara, idnumber: str) -> Candidate | None:
+def read_account(site: SandboxTotara, idnumber: str) -> Candidate | None:
     """Return the account stored on the site, with timestamps converted to dates."""
     user = site.user(idnumber)
     if user is None:
@@ -81,7 +81,7 @@ def seen(site: SandboxTotara, idnumber: str) -> Candidate | None:
     )
 
 
-def seen_jobs(site: SandboxTotara, idnumber: str) -> list[JobAssignment]:
+def read_jobs(site: SandboxTotara, idnumber: str) -> list[JobAssignment]:
     """Return an account's job assignments as stored on the site."""
     return [
         JobAssignment(
@@ -107,8 +107,8 @@ def graphql_rig(folder: Path) -> Rig:
     async def settle() -> None:
         """Do nothing: the site has already processed a request whose reply was lost."""
 
-    def outage(away: bool) -> None:
-        site.settings.out = away
+    def outage(is_on: bool) -> None:
+        site.settings.out = is_on
 
     def lose_next_reply() -> None:
         site.settings.lose_replies = 1
@@ -117,33 +117,33 @@ def graphql_rig(folder: Path) -> Rig:
         accounts=driver,
         jobs=driver,
         settle=settle,
-        seen=lambda idnumber: seen(site, idnumber),
-        seen_jobs=lambda idnumber: seen_jobs(site, idnumber),
+        seen=lambda idnumber: read_account(site, idnumber),
+        seen_jobs=lambda idnumber: read_jobs(site, idnumber),
         number_of_accounts=lambda: len(site.users()),
         outage=outage,
         lose_next_reply=lose_next_reply,
     )
 
 
-class AwaySlot(LocalDropFolder):
+class FlakyDropFolder(LocalDropFolder):
     """A drop folder on a share that can be made unavailable."""
 
-    away = False
+    unavailable = False
 
     async def is_pending(self, name: str) -> bool:
-        self._there()
+        self._check_available()
         return await super().is_pending(name)
 
     async def deliver(self, name: str, content: bytes) -> None:
-        self._there()
+        self._check_available()
         await super().deliver(name, content)
 
     async def read_report(self, pattern: str) -> bytes | None:
-        self._there()
+        self._check_available()
         return await super().read_report(pattern)
 
-    def _there(self) -> None:
-        if self.away:
+    def _check_available(self) -> None:
+        if self.unavailable:
             raise LmsUnavailableError("the share is away")
 
 
@@ -158,12 +158,12 @@ class ImportSite:
         self.reports = folder / "from-lms"
         self.ready.mkdir(parents=True)
         self.reports.mkdir()
-        self.slot = AwaySlot(self.ready, self.reports)
-        self.shelf = Shelf()
+        self.drop_folder = FlakyDropFolder(self.ready, self.reports)
+        self.storage = MemoryDriverStorage()
 
     async def start(self, former: Path = Path("none")) -> HrImport:
         """Return a new driver, as after a restart, with the state that the previous one saved."""
-        return HrImport(IMPORT, self.slot, self.clock, state=await ImportState.load(self.shelf, former))
+        return HrImport(IMPORT, self.drop_folder, self.clock, state=await ImportState.load(self.storage, former))
 
     def run(self) -> None:
         """Run the site's scheduled import and export tasks."""
@@ -174,22 +174,22 @@ class ImportSite:
 
 def hr_import_rig(folder: Path) -> Rig:
     """Return the rig for driver ``totara-hr-import``."""
-    place = ImportSite(folder)
-    driver = HrImport(IMPORT, place.slot, place.clock)
+    import_site = ImportSite(folder)
+    driver = HrImport(IMPORT, import_site.drop_folder, import_site.clock)
 
     async def settle() -> None:
-        place.run()
+        import_site.run()
 
-    def outage(away: bool) -> None:
-        place.slot.away = away
+    def outage(is_on: bool) -> None:
+        import_site.drop_folder.unavailable = is_on
 
     return Rig(
         accounts=driver,
         jobs=driver,
         settle=settle,
-        seen=lambda idnumber: seen(place.site, idnumber),
-        seen_jobs=lambda idnumber: seen_jobs(place.site, idnumber),
-        number_of_accounts=lambda: len(place.site.users()),
+        seen=lambda idnumber: read_account(import_site.site, idnumber),
+        seen_jobs=lambda idnumber: read_jobs(import_site.site, idnumber),
+        number_of_accounts=lambda: len(import_site.site.users()),
         outage=outage,
         lose_next_reply=None,
         answers_at_once=False,

@@ -52,18 +52,18 @@ async def rig(driver: str, tmp_path: Path) -> AsyncIterator[Rig]:
         yield rig
 
 
-async def outcome(rig: Rig, answers: list[OperationResult]) -> list[str]:
+async def final_statuses(rig: Rig, results: list[OperationResult]) -> list[str]:
     """Return the final status of each operation, including deferred results."""
     await rig.settle()
     if rig.answers_at_once:
-        assert {answer.status for answer in answers} <= {"applied", "rejected"}
-        return [answer.status for answer in answers]
+        assert {result.status for result in results} <= {"applied", "rejected"}
+        return [result.status for result in results]
     if not isinstance(rig.accounts, SupportsDeferredResults):
-        return ["applied" if answer.is_successful else "rejected" for answer in answers]
-    told = {one.result.status for one in await rig.accounts.fetch_deferred_results()}
+        return ["applied" if result.is_successful else "rejected" for result in results]
+    statuses = {deferred.result.status for deferred in await rig.accounts.fetch_deferred_results()}
     await rig.accounts.acknowledge_results()
-    assert told <= {"applied", "rejected"}
-    return ["applied" if answer.is_successful and "rejected" not in told else "rejected" for answer in answers]
+    assert statuses <= {"applied", "rejected"}
+    return ["applied" if result.is_successful and "rejected" not in statuses else "rejected" for result in results]
 
 
 @every_driver
@@ -72,68 +72,68 @@ async def test_a_site_that_is_set_up_as_described_has_no_findings(rig: Rig) -> N
 
 
 @every_driver
-async def test_an_account_is_made_as_it_was_asked_for(rig: Rig) -> None:
-    assert await outcome(rig, await rig.accounts.ensure_account([FERN])) == ["applied"]
-    seen = rig.seen(FERN.idnumber)
-    assert seen is not None
-    assert (seen.username, seen.first_name, seen.last_name, seen.email) == (
+async def test_account_is_created_with_the_requested_values(rig: Rig) -> None:
+    assert await final_statuses(rig, await rig.accounts.ensure_account([FERN])) == ["applied"]
+    stored = rig.seen(FERN.idnumber)
+    assert stored is not None
+    assert (stored.username, stored.first_name, stored.last_name, stored.email) == (
         FERN.username,
         FERN.first_name,
         FERN.last_name,
         FERN.email,
     )
-    assert (seen.fields["accounttype"], seen.fields["ninumber"], seen.suspended) == ("TEMP", "QQ123456A", False)
+    assert (stored.fields["accounttype"], stored.fields["ninumber"], stored.suspended) == ("TEMP", "QQ123456A", False)
 
 
 @every_driver
-async def test_names_are_kept_letter_by_letter(rig: Rig) -> None:
-    await outcome(rig, await rig.accounts.ensure_account([ZOE]))
-    seen = rig.seen(ZOE.idnumber)
-    assert seen is not None
-    assert seen.first_name == "Zo\u00eb"
+async def test_non_ascii_names_are_preserved(rig: Rig) -> None:
+    await final_statuses(rig, await rig.accounts.ensure_account([ZOE]))
+    stored = rig.seen(ZOE.idnumber)
+    assert stored is not None
+    assert stored.first_name == "Zo\u00eb"
 
 
 @every_driver
-async def test_asked_again_nothing_is_made_twice(rig: Rig) -> None:
+async def test_ensure_account_is_idempotent(rig: Rig) -> None:
     before = rig.number_of_accounts()
-    await outcome(rig, await rig.accounts.ensure_account([FERN]))
-    await outcome(rig, await rig.accounts.ensure_account([FERN]))
+    await final_statuses(rig, await rig.accounts.ensure_account([FERN]))
+    await final_statuses(rig, await rig.accounts.ensure_account([FERN]))
     assert rig.number_of_accounts() == before + 1
 
 
 @every_driver
 async def test_hiring_changes_the_same_account(rig: Rig) -> None:
     before = rig.number_of_accounts()
-    await outcome(rig, await rig.accounts.ensure_account([FERN]))
-    assert await outcome(rig, await rig.accounts.update_account([HIRED])) == ["applied"]
-    seen = rig.seen(FERN.idnumber)
-    assert seen is not None
-    assert (seen.username, seen.fields["accounttype"]) == ("29000001", "PERM")
+    await final_statuses(rig, await rig.accounts.ensure_account([FERN]))
+    assert await final_statuses(rig, await rig.accounts.update_account([HIRED])) == ["applied"]
+    stored = rig.seen(FERN.idnumber)
+    assert stored is not None
+    assert (stored.username, stored.fields["accounttype"]) == ("29000001", "PERM")
     assert rig.number_of_accounts() == before + 1
 
 
 @every_driver
 async def test_suspending_and_reactivating_can_be_repeated_and_keep_everything(rig: Rig) -> None:
-    await outcome(rig, await rig.accounts.ensure_account([FERN]))
+    await final_statuses(rig, await rig.accounts.ensure_account([FERN]))
     for _ in range(2):
-        assert await outcome(rig, await rig.accounts.suspend([FERN.idnumber])) == ["applied"]
-        closed = rig.seen(FERN.idnumber)
-        assert closed is not None
-        assert (closed.suspended, closed.last_name) == (True, FERN.last_name)
+        assert await final_statuses(rig, await rig.accounts.suspend([FERN.idnumber])) == ["applied"]
+        suspended = rig.seen(FERN.idnumber)
+        assert suspended is not None
+        assert (suspended.suspended, suspended.last_name) == (True, FERN.last_name)
     for _ in range(2):
-        assert await outcome(rig, await rig.accounts.reactivate([FERN.idnumber])) == ["applied"]
-        opened = rig.seen(FERN.idnumber)
-        assert opened is not None
-        assert (opened.suspended, opened.email) == (False, FERN.email)
+        assert await final_statuses(rig, await rig.accounts.reactivate([FERN.idnumber])) == ["applied"]
+        reactivated = rig.seen(FERN.idnumber)
+        assert reactivated is not None
+        assert (reactivated.suspended, reactivated.email) == (False, FERN.email)
 
 
 @validating_drivers
-async def test_one_that_is_refused_does_not_stop_the_others(rig: Rig) -> None:
+async def test_rejected_account_does_not_stop_the_others(rig: Rig) -> None:
     impossible = replace(ZOE, email="no address at all")
-    answers = await rig.accounts.ensure_account([impossible, FERN])
+    results = await rig.accounts.ensure_account([impossible, FERN])
     await rig.settle()
-    assert answers[0].status == "rejected"
-    assert answers[0].code
+    assert results[0].status == "rejected"
+    assert results[0].code
     assert rig.seen(FERN.idnumber) is not None
     assert rig.seen(ZOE.idnumber) is None
 
@@ -152,16 +152,16 @@ async def test_one_that_is_refused_does_not_stop_the_others(rig: Rig) -> None:
     ids=["no user name", "long user name", "blank name", "long name", "no address", "long key", "NUL"],
 )
 @validating_drivers
-async def test_what_a_site_would_spoil_is_refused_before_it_is_sent(rig: Rig, wrong: Account) -> None:
+async def test_values_that_a_site_would_corrupt_are_rejected_before_sending(rig: Rig, wrong: Account) -> None:
     before = rig.number_of_accounts()
-    (answer,) = await rig.accounts.ensure_account([wrong])
+    (result,) = await rig.accounts.ensure_account([wrong])
     await rig.settle()
-    assert (answer.status, answer.code != "") == ("rejected", True)
+    assert (result.status, result.code != "") == ("rejected", True)
     assert rig.number_of_accounts() == before
 
 
 @every_driver
-async def test_an_empty_batch_has_no_answers(rig: Rig) -> None:
+async def test_empty_batch_has_no_results(rig: Rig) -> None:
     assert await rig.accounts.ensure_account([]) == []
     assert await rig.accounts.update_account([]) == []
     assert await rig.accounts.suspend([]) == []
@@ -170,7 +170,7 @@ async def test_an_empty_batch_has_no_answers(rig: Rig) -> None:
 
 
 @every_driver
-async def test_while_the_site_is_away_nothing_is_lost_and_nothing_is_refused(rig: Rig) -> None:
+async def test_outage_raises_and_the_batch_can_be_sent_again(rig: Rig) -> None:
     if rig.outage is None:
         assert not rig.answers_at_once
         return
@@ -178,58 +178,62 @@ async def test_while_the_site_is_away_nothing_is_lost_and_nothing_is_refused(rig
     with pytest.raises(LmsUnavailableError):
         await rig.accounts.ensure_account([FERN])
     rig.outage(False)
-    assert await outcome(rig, await rig.accounts.ensure_account([FERN])) == ["applied"]
+    assert await final_statuses(rig, await rig.accounts.ensure_account([FERN])) == ["applied"]
 
 
 @production_api_drivers
-async def test_a_reply_that_is_lost_leaves_the_outcome_unknown_and_makes_nobody_twice(rig: Rig) -> None:
+async def test_lost_reply_gives_an_unknown_outcome_and_no_duplicate(rig: Rig) -> None:
     before = rig.number_of_accounts()
     rig.lose_next_reply()
     (lost,) = await rig.accounts.ensure_account([FERN])
     assert lost.status == "unknown"
     await rig.settle()
-    (found,) = await rig.accounts.ensure_account([FERN])
-    assert found.status == "applied"
+    (retried,) = await rig.accounts.ensure_account([FERN])
+    assert retried.status == "applied"
     assert rig.number_of_accounts() == before + 1
 
 
 @every_driver
-async def test_an_account_of_other_making_is_found_and_can_be_taken_over(rig: Rig) -> None:
+async def test_existing_account_is_found_and_can_be_adopted(rig: Rig) -> None:
     if not rig.answers_at_once:
         assert await rig.accounts.find_candidates([AccountSearchCriteria("999-9000001", last_name="Mockford")]) == [[]]
         return
     await rig.accounts.ensure_account([replace(ZOE, idnumber="by-hand")])
-    sought = AccountSearchCriteria("999-9000002", username=ZOE.username, email=ZOE.email.upper(), last_name="Mockford")
-    ((found,),) = await rig.accounts.find_candidates([sought])
-    assert (found.idnumber, found.first_name) == ("by-hand", "Zo\u00eb")
-    assert (await rig.accounts.adopt(found.lms_id, "999-9000002")).is_successful
-    assert (await rig.accounts.adopt(found.lms_id, "999-9000002")).is_successful
-    seen = rig.seen("999-9000002")
-    assert seen is not None
-    assert seen.lms_id == found.lms_id
+    criteria = AccountSearchCriteria(
+        "999-9000002", username=ZOE.username, email=ZOE.email.upper(), last_name="Mockford"
+    )
+    ((candidate,),) = await rig.accounts.find_candidates([criteria])
+    assert (candidate.idnumber, candidate.first_name) == ("by-hand", "Zo\u00eb")
+    assert (await rig.accounts.adopt(candidate.lms_id, "999-9000002")).is_successful
+    assert (await rig.accounts.adopt(candidate.lms_id, "999-9000002")).is_successful
+    stored = rig.seen("999-9000002")
+    assert stored is not None
+    assert stored.lms_id == candidate.lms_id
 
 
 @http_drivers
-async def test_an_account_that_was_taken_over_can_be_given_back(rig: Rig) -> None:
+async def test_adoption_can_be_reversed(rig: Rig) -> None:
     await rig.accounts.ensure_account([replace(ZOE, idnumber="by-hand")])
-    made = rig.seen("by-hand")
-    assert made is not None
-    assert (await rig.accounts.adopt(made.lms_id, ZOE.idnumber)).is_successful
-    assert (await rig.accounts.adopt(made.lms_id, "by-hand", instead_of=ZOE.idnumber)).is_successful
-    assert (rig.seen("by-hand"), rig.seen(ZOE.idnumber)) == (made, None)
+    original = rig.seen("by-hand")
+    assert original is not None
+    assert (await rig.accounts.adopt(original.lms_id, ZOE.idnumber)).is_successful
+    assert (await rig.accounts.adopt(original.lms_id, "by-hand", instead_of=ZOE.idnumber)).is_successful
+    assert (rig.seen("by-hand"), rig.seen(ZOE.idnumber)) == (original, None)
 
 
 @validating_drivers
-async def test_a_user_name_that_somebody_else_has_is_refused_by_that_name(rig: Rig) -> None:
-    await outcome(rig, await rig.accounts.ensure_account([ZOE]))
+async def test_username_in_use_is_rejected_as_username_taken(rig: Rig) -> None:
+    await final_statuses(rig, await rig.accounts.ensure_account([ZOE]))
     clash = replace(FERN, username=ZOE.username)
-    (answer,) = await rig.accounts.ensure_account([clash])
+    (result,) = await rig.accounts.ensure_account([clash])
     await rig.settle()
     if rig.answers_at_once:
-        assert answer == OperationResult("rejected", "username-taken")
+        assert result == OperationResult("rejected", "username-taken")
     else:
-        refused = [one for one in await rig.accounts.fetch_deferred_results() if one.result.status == "rejected"]
-        assert [(one.key, one.result.code) for one in refused] == [(FERN.idnumber, "username-taken")]
+        refused = [
+            deferred for deferred in await rig.accounts.fetch_deferred_results() if deferred.result.status == "rejected"
+        ]
+        assert [(deferred.key, deferred.result.code) for deferred in refused] == [(FERN.idnumber, "username-taken")]
     assert rig.seen(FERN.idnumber) is None
 
 
@@ -239,8 +243,8 @@ PORTER = JobAssignment("999-41", FERN.idnumber, "Porter", start="2026-01-05", or
 
 
 @job_drivers
-async def test_a_job_is_made_changed_and_taken_away(rig: Rig) -> None:
-    await outcome(rig, await rig.accounts.ensure_account([FERN]))
+async def test_job_is_created_updated_and_removed(rig: Rig) -> None:
+    await final_statuses(rig, await rig.accounts.ensure_account([FERN]))
     assert (await rig.jobs.put_job_assignment([PORTER]))[0].is_successful
     await rig.settle()
     assert rig.seen_jobs(FERN.idnumber) == [PORTER]
@@ -255,7 +259,7 @@ async def test_a_job_is_made_changed_and_taken_away(rig: Rig) -> None:
 
 @job_drivers
 async def test_a_job_has_the_manager_it_names(rig: Rig) -> None:
-    await outcome(rig, await rig.accounts.ensure_account([FERN, ZOE]))
+    await final_statuses(rig, await rig.accounts.ensure_account([FERN, ZOE]))
     head = JobAssignment("999-42", ZOE.idnumber, "Head Porter", start="2026-01-05")
     managed = replace(PORTER, manager=ZOE.idnumber, manager_job="999-42")
     assert (await rig.jobs.put_job_assignment([head]))[0].is_successful

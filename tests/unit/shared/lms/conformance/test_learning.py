@@ -15,7 +15,7 @@ from shared.lms.product import Capability
 from shared.lms.registry import get_driver
 from shared.lms.writer_port import Certification, Learning
 from tests.unit.shared.lms.conformance.rigs import LEARNER, NOW, VPD, LearningSite, list_driver_names, load_harness
-from tests.unit.shared.lms.memory_storage import Records
+from tests.unit.shared.lms.memory_storage import FakeBridgeRecords
 
 FIRE = Certification(LEARNER.idnumber, "FIRE", "2026-10-01", "2027-10-01")
 
@@ -40,7 +40,7 @@ async def writer(driver: str, site: LearningSite, tmp_path: Path) -> AsyncIterat
         link=LinkSettings(),
         folder=tmp_path,
         clock=FixedClock(NOW),
-        records=Records(LEARNER),
+        records=FakeBridgeRecords(LEARNER),
         open_secret=partial(create_secret_reader, VPD),
         transport=site.transport,
     )
@@ -51,7 +51,7 @@ async def writer(driver: str, site: LearningSite, tmp_path: Path) -> AsyncIterat
 
 
 @every_driver
-async def test_a_completion_sent_twice_is_held_once_with_its_day(site: LearningSite, writer: Learning) -> None:
+async def test_completion_sent_twice_is_stored_once_with_its_date(site: LearningSite, writer: Learning) -> None:
     for _ in range(2):
         assert [result.is_successful for result in await writer.record_completion([FIRE])] == [True]
     assert site.list_completion_days() == [FIRE.completed_on]

@@ -11,33 +11,33 @@ from shared.lms.files.certifications import CertificationRowParser
 
 REPORT = load_lms_profile("totara-certification-report")
 HISTORY = load_lms_profile("totara-certification-history")
-SAID = {"user_idnumber": "999-9000001", "certification_idnumber": "FIRE"}
-DONE = "3 Mar 2026 at 14:05"
+BASE_ROW = {"user_idnumber": "999-9000001", "certification_idnumber": "FIRE"}
+COMPLETED_AT = "3 Mar 2026 at 14:05"
 
 
-def take(profile: LmsProfile = REPORT, **values: str) -> tuple[dict[str, str], list[tuple[str, str]]]:
-    fields, wrong = CertificationRowParser(profile, "999").parse(SAID | values)
-    return fields, [(one.code, one.field) for one in wrong]
+def parse_row(profile: LmsProfile = REPORT, **values: str) -> tuple[dict[str, str], list[tuple[str, str]]]:
+    fields, errors = CertificationRowParser(profile, "999").parse(BASE_ROW | values)
+    return fields, [(error.code, error.field) for error in errors]
 
 
 def status(**values: str) -> str:
-    fields, wrong = take(REPORT, **values)
-    assert wrong == []
+    fields, errors = parse_row(REPORT, **values)
+    assert errors == []
     return fields["status"]
 
 
-def put(folder: Path, text: str, name: str = "report.csv") -> Path:
+def write_file(folder: Path, text: str, name: str = "report.csv") -> Path:
     path = folder / name
     path.write_text(text, encoding="utf-8")
     return path
 
 
-def test_a_certified_person_has_all_that_the_report_tells() -> None:
-    fields, wrong = take(
-        status="Certified", completed_at=DONE, expires_on="3 Mar 2028", window_opens_on="03/12/2027", renewal=""
+def test_certified_row_has_all_fields_of_the_report() -> None:
+    fields, errors = parse_row(
+        status="Certified", completed_at=COMPLETED_AT, expires_on="3 Mar 2028", window_opens_on="03/12/2027", renewal=""
     )
-    assert wrong == []
-    assert fields == SAID | {
+    assert errors == []
+    assert fields == BASE_ROW | {
         "status": "certified",
         "completed_at": "2026-03-03T14:05:00",
         "expires_on": "2028-03-03",
@@ -46,10 +46,10 @@ def test_a_certified_person_has_all_that_the_report_tells() -> None:
     }
 
 
-def test_who_has_completed_nothing_is_told_too_without_a_date() -> None:
-    for said in ("Assigned", "In progress", "not certified"):
-        assert take(status=said) == (SAID | {"status": "assigned", "method": "e-Learning"}, [])
-    assert take(status="Expired")[0]["status"] == "expired"
+def test_row_without_a_completion_has_a_status_but_no_date() -> None:
+    for label in ("Assigned", "In progress", "not certified"):
+        assert parse_row(status=label) == (BASE_ROW | {"status": "assigned", "method": "e-Learning"}, [])
+    assert parse_row(status="Expired")[0]["status"] == "expired"
 
 
 @pytest.mark.parametrize(
@@ -73,7 +73,7 @@ def test_who_has_completed_nothing_is_told_too_without_a_date() -> None:
     ],
 )
 def test_a_state_follows_from_status_renewal_and_date(said: str, renewal: str, dated: bool, told: str) -> None:
-    assert status(status=said, renewal=renewal, completed_at=DONE if dated else "") == told
+    assert status(status=said, renewal=renewal, completed_at=COMPLETED_AT if dated else "") == told
 
 
 @pytest.mark.parametrize(
@@ -81,58 +81,60 @@ def test_a_state_follows_from_status_renewal_and_date(said: str, renewal: str, d
     [("3 Sept 2026", "2026-09-03"), ("3 June 2026 at 14:05", "2026-06-03"), ("3 Sep 2026", "2026-09-03")],
 )
 def test_months_may_be_abbreviated_as_in_british_english(said: str, told: str) -> None:
-    assert take(status="Certified", completed_at=said)[0]["completed_at"][:10] == told
+    assert parse_row(status="Certified", completed_at=said)[0]["completed_at"][:10] == told
 
 
-def test_a_report_without_a_status_tells_of_completions_only(tmp_path: Path) -> None:
+def test_report_without_a_status_yields_only_completions(tmp_path: Path) -> None:
     heading = "User ID Number,Certification ID Number,Completion Date,Expiry Date\n"
     text = heading + "999-9000001,FIRE,3 Mar 2026,\n999-9000002,FIRE,,\n"
-    done, open_ = read_completions(put(tmp_path, text), REPORT, "999")
+    done, open_ = read_completions(write_file(tmp_path, text), REPORT, "999")
     assert (done.fields["status"], done.ignored, done.faults) == ("certified", False, ())
     assert (open_.fields["user_idnumber"], open_.ignored, open_.faults) == ("999-9000002", True, ())
 
 
 def test_a_status_that_the_profile_does_not_name_is_l107() -> None:
-    assert take(status="Certifié", completed_at=DONE)[1] == [("L107", "status")]
+    assert parse_row(status="Certifié", completed_at=COMPLETED_AT)[1] == [("L107", "status")]
 
 
 @pytest.mark.parametrize("said", ["Certified", "Window open"])
-def test_who_is_certified_has_a_date(said: str) -> None:
-    assert take(status=said)[1] == [("L101", "completed_at")]
-    assert take(status=said, completed_at="soon")[1] == [("L103", "completed_at")]
+def test_certified_row_requires_a_date(said: str) -> None:
+    assert parse_row(status=said)[1] == [("L101", "completed_at")]
+    assert parse_row(status=said, completed_at="soon")[1] == [("L103", "completed_at")]
 
 
-def test_a_person_of_another_trust_and_a_missing_certification_are_told_together() -> None:
-    assert take(user_idnumber="998-1", certification_idnumber="", status="Expired")[1] == [
+def test_wrong_trust_and_missing_certification_are_reported_together() -> None:
+    assert parse_row(user_idnumber="998-1", certification_idnumber="", status="Expired")[1] == [
         ("L102", "user_idnumber"),
         ("L101", "certification_idnumber"),
     ]
 
 
 def test_every_row_of_the_history_is_history_and_has_a_date() -> None:
-    assert take(HISTORY, completed_at=DONE)[0]["status"] == "history"
-    assert take(HISTORY)[1] == [("L101", "completed_at")]
+    assert parse_row(HISTORY, completed_at=COMPLETED_AT)[0]["status"] == "history"
+    assert parse_row(HISTORY)[1] == [("L101", "completed_at")]
 
 
-def test_only_a_report_of_what_stands_now_says_who_is_gone() -> None:
+def test_only_the_current_status_report_is_a_snapshot() -> None:
     assert REPORT.is_snapshot
     assert not HISTORY.is_snapshot
     assert not load_lms_profile("esrbridge-completions").is_snapshot
 
 
 def test_times_are_those_of_the_profile_s_zone(tmp_path: Path) -> None:
-    assert take(status="Certified", completed_at="3 Jun 2026 at 00:00")[0]["completed_at"] == "2026-06-03T00:00:00"
+    assert parse_row(status="Certified", completed_at="3 Jun 2026 at 00:00")[0]["completed_at"] == "2026-06-03T00:00:00"
     assert REPORT.zone.key == "Europe/London"
 
 
 def test_validation_counts_certifications(tmp_path: Path) -> None:
     heading = "User ID Number,Certification ID Number,Status,Completion Date,Expiry Date\n"
-    found = validate_lms_file(put(tmp_path, f"{heading}999-1,FIRE,Expired,,\n999-1,BLS,Lost,,\n"), REPORT, vpd="999")
-    assert (dict(found.records_by_type), found.faulty_records) == ({"certification": 2}, 1)
-    assert dict(found.fault_counts) == {"L107": 1}
+    result = validate_lms_file(
+        write_file(tmp_path, f"{heading}999-1,FIRE,Expired,,\n999-1,BLS,Lost,,\n"), REPORT, vpd="999"
+    )
+    assert (dict(result.records_by_type), result.faulty_records) == ({"certification": 2}, 1)
+    assert dict(result.fault_counts) == {"L107": 1}
 
 
-SOUND = """
+VALID_PROFILE = """
 lms_profile: ours
 profile_version: "1"
 subject: certifications
@@ -148,10 +150,10 @@ statuses:
 """
 
 
-def test_a_trust_s_own_words_are_a_matter_of_its_profile(tmp_path: Path) -> None:
-    ours = load_lms_profile(put(tmp_path, SOUND, "ours.yaml"))
-    assert take(ours, status="FAIT", completed_at="2026-03-03")[0]["status"] == "certified"
-    assert take(replace(ours, person="person_id"), user_idnumber="7", status="fait", completed_at="2026-03-03")[0][
+def test_profile_can_define_custom_status_words(tmp_path: Path) -> None:
+    ours = load_lms_profile(write_file(tmp_path, VALID_PROFILE, "ours.yaml"))
+    assert parse_row(ours, status="FAIT", completed_at="2026-03-03")[0]["status"] == "certified"
+    assert parse_row(replace(ours, person="person_id"), user_idnumber="7", status="fait", completed_at="2026-03-03")[0][
         "user_idnumber"
     ] == "999-7"  # fmt: skip
 
@@ -165,14 +167,14 @@ def test_a_trust_s_own_words_are_a_matter_of_its_profile(tmp_path: Path) -> None
         ("subject: certifications", "subject: completions", "unknown setting"),
     ],
 )
-def test_a_mistake_in_such_a_profile_is_told(tmp_path: Path, old: str, new: str, said: str) -> None:
+def test_mistake_in_a_report_profile_is_reported(tmp_path: Path, old: str, new: str, said: str) -> None:
     with pytest.raises(ConfigurationError, match=said):
-        load_lms_profile(put(tmp_path, SOUND.replace(old, new), "ours.yaml"))
+        load_lms_profile(write_file(tmp_path, VALID_PROFILE.replace(old, new), "ours.yaml"))
 
 
-def test_statuses_are_said_of_certifications_only(tmp_path: Path) -> None:
-    text = SOUND.replace("subject: certifications", "subject: non_staff")
+def test_statuses_are_allowed_only_for_certifications(tmp_path: Path) -> None:
+    text = VALID_PROFILE.replace("subject: certifications", "subject: non_staff")
     columns = text.index("columns:")
     text = f"{text[:columns]}columns:\n  reference: {{header: R, needed: value}}\nstatuses: {{certified: [Fait]}}\n"
     with pytest.raises(ConfigurationError, match="can only be used for certifications"):
-        load_lms_profile(put(tmp_path, text, "ours.yaml"))
+        load_lms_profile(write_file(tmp_path, text, "ours.yaml"))

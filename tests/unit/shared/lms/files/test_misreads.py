@@ -30,8 +30,8 @@ def check(tmp_path):
     return check_table
 
 
-def list_places(faults):
-    return [(fault.code, fault.line, fault.column) for fault in faults]
+def list_locations(errors):
+    return [(error.code, error.line, error.column) for error in errors]
 
 
 # Columns
@@ -39,35 +39,35 @@ def list_places(faults):
 
 @pytest.mark.parametrize("heading", ["Last day", "End date", "LEAVING DATE"])
 def test_the_last_day_is_read_under_its_usual_headings(check, heading):
-    status, faults, rows = check(f"{PEOPLE},{heading}\n{FERN},01/02/2026\n")
-    assert (status, faults, rows[0]["end"]) == ("valid", (), "2026-02-01")
+    status, errors, rows = check(f"{PEOPLE},{heading}\n{FERN},01/02/2026\n")
+    assert (status, errors, rows[0]["end"]) == ("valid", (), "2026-02-01")
 
 
 def test_our_own_heading_wins_over_another_name_for_it(check):
-    _, faults, rows = check(f"{PEOPLE},Last day,end\n{FERN},01/02/2026,01/03/2026\n")
-    assert (rows[0]["end"], [fault.code for fault in faults]) == ("2026-03-01", ["L301"])
+    _, errors, rows = check(f"{PEOPLE},Last day,end\n{FERN},01/02/2026,01/03/2026\n")
+    assert (rows[0]["end"], [error.code for error in errors]) == ("2026-03-01", ["L301"])
 
 
 def test_a_heading_like_a_missing_one_is_reported_as_that_one(check):
-    status, faults, _ = check(f"{PEOPLE},Placement end date\n{FERN},01/02/2026\n")
-    assert (status, "may be a misspelling of 'end'" in faults[0].text) == ("refused", True)
+    status, errors, _ = check(f"{PEOPLE},Placement end date\n{FERN},01/02/2026\n")
+    assert (status, "may be a misspelling of 'end'" in errors[0].text) == ("refused", True)
 
 
 def test_ignored_columns_are_named(check):
-    status, faults, _ = check(f"{PEOPLE},Review date,,\n{FERN},01/02/2026,,01/03/2026\n")
-    assert (status, list_places(faults)) == ("valid", [("L301", 1, None)])
-    assert faults[0].text == "these columns are ignored: F ('Review date'), H (no heading)"
+    status, errors, _ = check(f"{PEOPLE},Review date,,\n{FERN},01/02/2026,,01/03/2026\n")
+    assert (status, list_locations(errors)) == ("valid", [("L301", 1, None)])
+    assert errors[0].text == "these columns are ignored: F ('Review date'), H (no heading)"
 
 
 def test_ignored_columns_of_a_report_are_named(check):
     report = load_lms_profile("totara-certification-report")
-    _, faults, _ = check(f"{REPORT},Window\n999-1,FIRE,1 Mar 2026,1 Mar 2028,1 Jan 2028\n", report)
-    assert [fault.text for fault in faults] == ["these columns are ignored: E ('Window')"]
+    _, errors, _ = check(f"{REPORT},Window\n999-1,FIRE,1 Mar 2026,1 Mar 2028,1 Jan 2028\n", report)
+    assert [error.text for error in errors] == ["these columns are ignored: E ('Window')"]
 
 
 def test_a_completions_file_needs_no_optional_column(check):
-    status, faults, rows = check(f"{COMPLETIONS}\nC1,999-1,FIRE,01/03/2026\n", native_profile())
-    assert (status, faults, rows[0]["completed_at"]) == ("valid", (), "2026-03-01T00:00:00")
+    status, errors, rows = check(f"{COMPLETIONS}\nC1,999-1,FIRE,01/03/2026\n", native_profile())
+    assert (status, errors, rows[0]["completed_at"]) == ("valid", (), "2026-03-01T00:00:00")
     _, _, rows = check(f"{COMPLETIONS},Expiry date\nC1,999-1,FIRE,01/03/2026,01/03/2028\n", native_profile())
     assert rows[0]["expires_on"] == "2028-03-01"
 
@@ -78,8 +78,8 @@ def test_a_completions_file_needs_no_optional_column(check):
 @pytest.mark.parametrize("dates", [("03-02-2026", "03-25-2026"), ("3.2.26", "3.25.26"), ("3/2/26", "\u00a03/25/26")])
 def test_a_table_with_the_month_first_is_refused_whatever_separates_the_numbers(check, dates):
     people = "".join(f"V-{number},bank,Fern,Sampleton,{day}\n" for number, day in enumerate(dates))
-    status, faults, _ = check(f"{PEOPLE}\n{people}")
-    assert (status, list_places(faults)) == ("refused", [("L009", 3, "start")])
+    status, errors, _ = check(f"{PEOPLE}\n{people}")
+    assert (status, list_locations(errors)) == ("refused", [("L009", 3, "start")])
     report = "".join(f"999-{number},FIRE,{day},\n" for number, day in enumerate(dates))
     assert check(f"{REPORT}\n{report}", load_lms_profile("totara-certification-report"))[1][0].code == "L009"
 
@@ -90,11 +90,11 @@ def test_a_request_with_the_month_first_is_refused_for_that():
     days = {"A": "03-02-2026", "B": "03-25-2026"}
     people = [person | {"reference": reference, "start": day} for reference, day in days.items()]
     completions = [completion | {"reference": reference, "completed_at": day} for reference, day in days.items()]
-    for faults in (
+    for errors in (
         read_people(json.dumps({"people": people}).encode()),
         read_batch("999", json.dumps({"completions": completions}).encode()),
     ):
-        assert (1, "L009") in [(fault.index, fault.code) for fault in faults]
+        assert (1, "L009") in [(error.index, error.code) for error in errors]
 
 
 @pytest.mark.parametrize(
@@ -105,13 +105,13 @@ def test_a_request_with_the_month_first_is_refused_for_that():
         ("01/03/2026", "01/01/1970", "expires_on"),
     ],
 )
-def test_an_impossible_date_is_a_fault_of_its_row(check, completed, expires, column):
-    _, faults, _ = check(f"{COMPLETIONS},expires_on\nC1,999-1,FIRE,{completed},{expires}\n", native_profile())
-    assert list_places(faults) == [("L110", 2, column)]
-    _, faults, _ = check(
+def test_impossible_date_is_a_row_error(check, completed, expires, column):
+    _, errors, _ = check(f"{COMPLETIONS},expires_on\nC1,999-1,FIRE,{completed},{expires}\n", native_profile())
+    assert list_locations(errors) == [("L110", 2, column)]
+    _, errors, _ = check(
         f"{REPORT}\n999-1,FIRE,{completed},{expires}\n", load_lms_profile("totara-certification-report")
     )
-    assert list_places(faults) == [("L110", 2, column)]
+    assert list_locations(errors) == [("L110", 2, column)]
 
 
 def test_a_completion_with_an_impossible_date_can_be_withdrawn(check):
@@ -126,42 +126,42 @@ NAMES = [("Siân", "Zoë"), ("Sinéad", "Müller"), ("Émile", "Lefèvre"), ("Se
 @pytest.mark.parametrize("names", NAMES)
 @pytest.mark.parametrize(("encoding", "line_end"), [("mac_roman", "\r"), ("cp850", "\r\n"), ("cp1252", "\r\n")])
 def test_each_of_excels_csv_formats_is_read(check, names, encoding, line_end):
-    status, faults, rows = check(f"{PEOPLE}{line_end}V-1,bank,{','.join(names)},02/01/2026{line_end}".encode(encoding))
+    status, errors, rows = check(f"{PEOPLE}{line_end}V-1,bank,{','.join(names)},02/01/2026{line_end}".encode(encoding))
     assert (status, rows[0]["first_name"], rows[0]["last_name"]) == ("valid", *names)
-    assert [fault.code for fault in faults] == ([] if encoding == "cp1252" else ["L302"])
+    assert [error.code for error in errors] == ([] if encoding == "cp1252" else ["L302"])
 
 
 @pytest.mark.parametrize(
     "text", ["Face\u2013to\u2013face", "Nurse\u2019s aide", "\u2018Bank\u2019 \u00a35", "Level 1 \u2013 2"]
 )
 def test_punctuation_of_windows_is_not_taken_for_another_code_page(check, text):
-    _, faults, rows = check(f"{PEOPLE},position_name\r\n{FERN},{text}\r\n".encode("cp1252"))
-    assert (faults, rows[0]["position_name"]) == ((), text.replace("\u2019", "'").replace("\u2018", "'"))
+    _, errors, rows = check(f"{PEOPLE},position_name\r\n{FERN},{text}\r\n".encode("cp1252"))
+    assert (errors, rows[0]["position_name"]) == ((), text.replace("\u2019", "'").replace("\u2018", "'"))
 
 
 @pytest.mark.parametrize("name", ["Micha\u00b3".encode("cp1252"), "Si\u00c3\u00a2n".encode(), b"Gl?n"])
 def test_a_name_that_an_encoding_has_garbled_gets_a_warning(check, name):
-    status, faults, _ = check(f"{PEOPLE}\n{FERN}\n".encode().replace(b"Fern", name))
-    assert (status, ("L303", 2, "first_name") in list_places(faults)) == ("valid", True)
+    status, errors, _ = check(f"{PEOPLE}\n{FERN}\n".encode().replace(b"Fern", name))
+    assert (status, ("L303", 2, "first_name") in list_locations(errors)) == ("valid", True)
 
 
 # Anything else
 
 
-def test_a_person_without_a_first_name_is_taken_with_a_warning(check):
-    status, faults, _ = check(f"{PEOPLE}\nV-1,bank,,Sampleton,02/01/2026\n")
-    assert (status, list_places(faults)) == ("valid", [("R114", 2, "first_name")])
+def test_person_without_a_first_name_is_accepted_with_a_warning(check):
+    status, errors, _ = check(f"{PEOPLE}\nV-1,bank,,Sampleton,02/01/2026\n")
+    assert (status, list_locations(errors)) == ("valid", [("R114", 2, "first_name")])
 
 
-def test_an_unexpected_error_in_one_row_is_a_fault_of_that_row(check, monkeypatch):
+def test_unexpected_exception_affects_only_its_row(check, monkeypatch):
     def fail_on_rowan(text):
         if text == "Rowan":
             raise OverflowError(text)
         return text
 
     monkeypatch.setattr("shared.lms.files.non_staff.normalise_typography", fail_on_rowan)
-    _, faults, rows = check(f"{PEOPLE}\nV-2,bank,Rowan,Mockford,02/01/2026\n{FERN}\n")
-    assert (list_places(faults), "Rowan" in faults[0].text, len(rows)) == ([("UNEXPECTED", 2, None)], False, 2)
+    _, errors, rows = check(f"{PEOPLE}\nV-2,bank,Rowan,Mockford,02/01/2026\n{FERN}\n")
+    assert (list_locations(errors), "Rowan" in errors[0].text, len(rows)) == ([("UNEXPECTED", 2, None)], False, 2)
 
 
 def test_ids_of_esr_that_a_program_wrote_as_decimals_are_whole_numbers(check):
@@ -173,7 +173,7 @@ def test_ids_of_esr_that_a_program_wrote_as_decimals_are_whole_numbers(check):
 def test_a_request_with_a_completion_in_the_future_is_refused():
     completion = {"reference": "A", "person_id": "1", "certification_idnumber": "FIRE", "completed_at": "05/03/2026"}
     body = json.dumps({"completions": [completion]}).encode()
-    assert [(fault.code, fault.field) for fault in read_batch("999", body, date(2026, 3, 3))] == [
+    assert [(error.code, error.field) for error in read_batch("999", body, date(2026, 3, 3))] == [
         ("L110", "completed_at")
     ]
     assert read_batch("999", body, date(2026, 3, 4)).records == 1

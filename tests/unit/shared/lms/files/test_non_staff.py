@@ -24,10 +24,16 @@ from shared.lms.files.profile import completions_profile, non_staff_profile
 from shared.messaging.topology import LMS, Topology
 
 HEADER = "reference,kind,first_name,last_name,start,end,birth_date,action"
-SOUND = {"reference": "V1", "kind": "volunteer", "first_name": "Orla", "last_name": "Specimen", "start": "2026-01-01"}
+VALID_PERSON = {
+    "reference": "V1",
+    "kind": "volunteer",
+    "first_name": "Orla",
+    "last_name": "Specimen",
+    "start": "2026-01-01",
+}
 
 
-def put(folder: Path, *rows: str, header: str = HEADER) -> Path:
+def write_file(folder: Path, *rows: str, header: str = HEADER) -> Path:
     path = folder / "list.csv"
     path.write_text("\n".join((header, *rows)) + "\n", encoding="utf-8")
     return path
@@ -38,7 +44,7 @@ def lines(path: Path) -> list[SourceLine]:
 
 
 def test_a_row_puts_someone_on_the_list_with_dates_in_our_form(tmp_path: Path) -> None:
-    (row,) = lines(put(tmp_path, "V1,Volunteer,Orla,Specimen,01/02/2026,2026-12-31,15/01/1990,"))
+    (row,) = lines(write_file(tmp_path, "V1,Volunteer,Orla,Specimen,01/02/2026,2026-12-31,15/01/1990,"))
     assert (row.type, row.line, row.faults) == ("non_staff.upsert", 2, ())
     assert row.fields == {
         "reference": "V1", "kind": "volunteer", "first_name": "Orla", "last_name": "Specimen",
@@ -47,7 +53,7 @@ def test_a_row_puts_someone_on_the_list_with_dates_in_our_form(tmp_path: Path) -
 
 
 def test_a_row_takes_someone_off_the_list_by_reference_alone(tmp_path: Path) -> None:
-    (row,) = lines(put(tmp_path, "V1,,,,,,,Remove"))
+    (row,) = lines(write_file(tmp_path, "V1,,,,,,,Remove"))
     assert (row.type, row.fields, row.faults) == ("non_staff.delete", {"reference": "V1"}, ())
 
 
@@ -68,42 +74,44 @@ def test_a_row_takes_someone_off_the_list_by_reference_alone(tmp_path: Path) -> 
         ("1.2E+07,bank,Orla,#N/A,2026-01-01,,,", [("L109", "reference"), ("L109", "last_name"), ("R107", "reference")]),
     ],
 )
-def test_a_faulty_row_is_told_with_its_columns_and_never_its_values(
-    tmp_path: Path, row: str, faults: list[tuple[str, str]]
-) -> None:
-    (found,) = lines(put(tmp_path, row))
-    assert [(one.code, one.column) for one in found.faults] == faults
-    assert [one for one in found.faults if "Specimen" in one.text or "ghost" in one.text] == []
+def test_row_errors_name_columns_and_never_values(tmp_path: Path, row: str, faults: list[tuple[str, str]]) -> None:
+    (line,) = lines(write_file(tmp_path, row))
+    assert [(error.code, error.column) for error in line.faults] == faults
+    assert [error for error in line.faults if "Specimen" in error.text or "ghost" in error.text] == []
 
 
 def test_names_are_the_same_whichever_program_typed_them(tmp_path: Path) -> None:
-    (typed,) = lines(put(tmp_path, "V\u201112,bank,Zoe\u0308,O\u2019Sample\u00a0,2026-01-01,,,"))
-    (plain,) = lines(put(tmp_path, "V-12,bank,Zo\u00eb,O'Sample,2026-01-01,,,"))
+    (typed,) = lines(write_file(tmp_path, "V\u201112,bank,Zoe\u0308,O\u2019Sample\u00a0,2026-01-01,,,"))
+    (plain,) = lines(write_file(tmp_path, "V-12,bank,Zo\u00eb,O'Sample,2026-01-01,,,"))
     assert (typed.fields, typed.faults) == (plain.fields, ())
 
 
 @pytest.mark.parametrize("said", ["none", "n/a", "-", "@"])
-def test_what_is_no_address_is_left_out_with_a_warning(tmp_path: Path, said: str) -> None:
-    path = put(
+def test_invalid_email_is_dropped_with_a_warning(tmp_path: Path, said: str) -> None:
+    path = write_file(
         tmp_path, f"V1,bank,Orla,Specimen,2026-01-01,{said}", header="reference,kind,first_name,last_name,start,email"
     )
     (row,) = lines(path)
     assert (row.faults, row.warned, "email" in row.fields) == ((), True, False)
-    found = validate_lms_file(path, non_staff_profile())
-    assert (found.status, dict(found.fault_counts)) == ("valid", {"R112": 1})
+    result = validate_lms_file(path, non_staff_profile())
+    assert (result.status, dict(result.fault_counts)) == ("valid", {"R112": 1})
 
 
-def test_the_file_is_checked_before_anything_of_it_is_taken(tmp_path: Path) -> None:
-    sound = put(tmp_path, "V1,bank,Orla,Specimen,2026-01-01,,,")
-    checked = NonStaffFileSource().check(sound, "list.csv", "999")
+def test_file_is_checked_before_any_row_is_accepted(tmp_path: Path) -> None:
+    valid = write_file(tmp_path, "V1,bank,Orla,Specimen,2026-01-01,,,")
+    checked = NonStaffFileSource().check(valid, "list.csv", "999")
     assert (checked.stream, checked.kind, checked.records, checked.faults) == (TRUST_STREAM, "non_staff", 1, ())
     for wrong in ("reference,kind", HEADER + ",position"):
-        assert NonStaffFileSource().check(put(tmp_path, header=wrong), "list.csv", "999").faults[0].code == "L002"
+        assert (
+            NonStaffFileSource().check(write_file(tmp_path, header=wrong), "list.csv", "999").faults[0].code == "L002"
+        )
 
 
 def test_validate_counts_rows_as_people_who_are_not_in_esr(tmp_path: Path) -> None:
-    found = validate_lms_file(put(tmp_path, "V1,bank,Orla,Specimen,2026-01-01,,,", "V2,,,,,,,"), non_staff_profile())
-    assert (found.status, found.records_by_type, found.faulty_records) == ("faults", {"non_staff": 2}, 1)
+    result = validate_lms_file(
+        write_file(tmp_path, "V1,bank,Orla,Specimen,2026-01-01,,,", "V2,,,,,,,"), non_staff_profile()
+    )
+    assert (result.status, result.records_by_type, result.faulty_records) == ("faults", {"non_staff": 2}, 1)
 
 
 def test_lists_may_come_in_any_order_and_wait_for_no_number() -> None:
@@ -114,13 +122,13 @@ def test_lists_may_come_in_any_order_and_wait_for_no_number() -> None:
     assert decide_admissions(TRUST_STREAM, [file(9, "complete"), late]) == [AdmissionDecision(late, "ready")]
 
 
-def test_rows_reach_people_and_nobody_else() -> None:
+def test_rows_are_routed_only_to_the_people_service() -> None:
     assert [Topology().routes(LMS, f"non_staff.{action}") for action in ("upsert", "delete")] == [
         ("people.records",)
     ] * 2
 
 
-def test_a_profile_of_people_is_none_of_completions() -> None:
+def test_non_staff_profile_is_not_a_completions_profile() -> None:
     with pytest.raises(ConfigurationError):
         completions_profile("esrbridge-non-staff")
     assert completions_profile("esrbridge-completions").subject.record == "completion"
@@ -129,16 +137,16 @@ def test_a_profile_of_people_is_none_of_completions() -> None:
 # By HTTP
 
 
-def said(*people: object) -> bytes:
+def request_body(*people: object) -> bytes:
     return json.dumps({"people": people}).encode()
 
 
 def test_a_batch_becomes_a_file_that_reads_the_same(tmp_path: Path) -> None:
     batch = read_people(
-        said(
-            SOUND | {"birth_date": "15/01/1990"},
+        request_body(
+            VALID_PERSON | {"birth_date": "15/01/1990"},
             {"reference": "V2", "action": "remove"},
-            SOUND | {"birth_date": "1990-01-15"},
+            VALID_PERSON | {"birth_date": "1990-01-15"},
         )
     )
     assert isinstance(batch, Batch)
@@ -154,34 +162,34 @@ def test_a_batch_becomes_a_file_that_reads_the_same(tmp_path: Path) -> None:
     [
         ([], "L005", "people"),
         (["x"], "L105", ""),
-        ([SOUND | {"shoe_size": "43"}], "L105", "shoe_size"),
-        ([SOUND | {"kind": 7}], "L105", "kind"),
-        ([SOUND | {"start": "soon"}], "L103", "start"),
-        ([SOUND, SOUND | {"last_name": "Rowan"}], "L106", "reference"),
+        ([VALID_PERSON | {"shoe_size": "43"}], "L105", "shoe_size"),
+        ([VALID_PERSON | {"kind": 7}], "L105", "kind"),
+        ([VALID_PERSON | {"start": "soon"}], "L103", "start"),
+        ([VALID_PERSON, VALID_PERSON | {"last_name": "Rowan"}], "L106", "reference"),
     ],
 )
 def test_a_faulty_request_is_refused_whole(people: list[object], code: str, field: str) -> None:
-    faults = read_people(said(*people))
-    assert isinstance(faults, list)
-    assert (faults[0].code, faults[0].field) == (code, field)
+    errors = read_people(request_body(*people))
+    assert isinstance(errors, list)
+    assert (errors[0].code, errors[0].field) == (code, field)
 
 
-def test_a_request_with_what_is_no_address_is_taken_without_it() -> None:
-    batch = read_people(said(SOUND | {"email": "none"}))
+def test_request_with_an_invalid_email_is_accepted_without_it() -> None:
+    batch = read_people(request_body(VALID_PERSON | {"email": "none"}))
     assert isinstance(batch, Batch)
     assert b"none" not in batch.content
 
 
 def test_a_request_with_too_many_people_is_refused() -> None:
     with pytest.raises(BatchTooLargeError):
-        read_people(said(*[SOUND] * 5001))
+        read_people(request_body(*[VALID_PERSON] * 5001))
     assert "birth_date" in COLUMNS
 
 
 # Never to ESR
 
 
-def test_a_completion_of_someone_who_is_not_in_esr_is_never_told_to_esr() -> None:
+def test_non_staff_completion_is_never_sent_to_esr() -> None:
     at = "2026-03-03T10:00:00"
     definition = Definition(competence_id="5001", competence_name="Fire", date_from=datetime(2020, 1, 1).date())  # noqa: DTZ001
     catalogue = Catalogue({"5001": definition}, [config.Mapping(competence_id="5001", certification="FIRE")])
@@ -195,9 +203,9 @@ def test_a_completion_of_someone_who_is_not_in_esr_is_never_told_to_esr() -> Non
         }
         fact = Fact("999", "completion", f"999-{person}|FIRE|{at}", "", person, Version("C.csv", 7, 2), data)
         (decision,) = decide(True, [fact], catalogue, {}).values()
-        unit = UnitOfWork(None, 0)  # type: ignore[arg-type]
-        publish_decision(unit, ("999", person), decision, None, 1, events.Cause("", "", 0))
-        outcome[person] = (decision.verdict, line_outcome(decision), [message.type for message in unit.messages])
+        uow = UnitOfWork(None, 0)  # type: ignore[arg-type]
+        publish_decision(uow, ("999", person), decision, None, 1, events.Cause("", "", 0))
+        outcome[person] = (decision.verdict, line_outcome(decision), [message.type for message in uow.messages])
     assert outcome == {
         "N-V1": ("not_staff", Fate.IGNORED_NOT_USED, []),
         "9000001": ("to_esr", None, ["competency.CertificationCompleted"]),

@@ -8,7 +8,7 @@ from shared.config import load_config
 from shared.errors import ConfigurationError
 from shared.lms.files import NATIVE_PROFILE_NAME, NON_STAFF, is_lms_profile, list_lms_profiles, load_lms_profile
 
-SOUND = """
+VALID_PROFILE = """
 lms_profile: ours
 profile_version: "1"
 file: {encoding: windows-1252, delimiter: ";", quote: none, further_columns: ignore}
@@ -24,7 +24,7 @@ ignore_rows_without: completed_at
 """
 
 
-def put(folder: Path, text: str) -> Path:
+def write_profile(folder: Path, text: str) -> Path:
     path = folder / "ours.yaml"
     path.write_text(text, encoding="utf-8")
     return path
@@ -41,7 +41,7 @@ def test_the_built_in_profiles_load() -> None:
 
 
 def test_a_trusts_own_profile_is_a_file(tmp_path: Path) -> None:
-    profile = load_lms_profile(put(tmp_path, SOUND))
+    profile = load_lms_profile(write_profile(tmp_path, VALID_PROFILE))
     assert (profile.name, profile.version, profile.encoding) == ("ours", "1", "windows-1252")
     assert (profile.delimiter, profile.quote, profile.further_columns) == (";", "", "ignore")
     assert (profile.person, profile.zone.key, profile.ignore_rows_without) == (
@@ -58,7 +58,7 @@ def test_a_trusts_own_profile_is_a_file(tmp_path: Path) -> None:
     ]
 
 
-def test_what_a_profile_leaves_out_is_as_in_our_own_form(tmp_path: Path) -> None:
+def test_omitted_settings_default_to_the_native_format(tmp_path: Path) -> None:
     short = """
 lms_profile: ours
 profile_version: "1"
@@ -70,14 +70,14 @@ columns:
   certification_idnumber: {header: c, needed: value}
   completed_at: {header: d, needed: value}
 """
-    profile, own = load_lms_profile(put(tmp_path, short)), load_lms_profile(NATIVE_PROFILE_NAME)
+    profile, native = load_lms_profile(write_profile(tmp_path, short)), load_lms_profile(NATIVE_PROFILE_NAME)
     for setting in ("encoding", "delimiter", "quote", "person", "zone", "formats"):
-        assert getattr(profile, setting) == getattr(own, setting)
+        assert getattr(profile, setting) == getattr(native, setting)
 
 
-def test_a_profile_tells_by_itself_whether_it_is_of_completions_or_of_esr_files(tmp_path: Path) -> None:
+def test_lms_and_esr_profiles_are_distinguished_by_content(tmp_path: Path) -> None:
     assert is_lms_profile(NATIVE_PROFILE_NAME)
-    assert is_lms_profile(put(tmp_path, SOUND))
+    assert is_lms_profile(write_profile(tmp_path, VALID_PROFILE))
     assert not is_lms_profile("esr-cstf")
     assert not is_lms_profile("shared/esr/profiles/esr-cstf.yaml")
 
@@ -114,29 +114,29 @@ def test_a_profile_tells_by_itself_whether_it_is_of_completions_or_of_esr_files(
         ("ignore_rows_without: completed_at", "ignore_rows_without: reference", "must name a column"),
     ],
 )
-def test_a_mistake_in_a_profile_is_told_with_its_place(tmp_path: Path, old: str, new: str, told: str) -> None:
-    assert SOUND.count(old) == 1
+def test_profile_mistake_is_reported_with_its_location(tmp_path: Path, old: str, new: str, told: str) -> None:
+    assert VALID_PROFILE.count(old) == 1
     with pytest.raises(ConfigurationError, match="Completion profile") as raised:
-        load_lms_profile(put(tmp_path, SOUND.replace(old, new)))
+        load_lms_profile(write_profile(tmp_path, VALID_PROFILE.replace(old, new)))
     assert told in raised.value.sentence
 
 
 def test_the_profile_shown_in_the_documentation_loads(tmp_path: Path) -> None:
     document = (Path(__file__).parents[5] / "docs" / "lms-files.md").read_text(encoding="utf-8")
     shown = document.split("```yaml\n")[1].split("```")[0]
-    profile = load_lms_profile(put(tmp_path, shown))
+    profile = load_lms_profile(write_profile(tmp_path, shown))
     assert (profile.name, profile.encoding, profile.further_columns) == ("our-lms", "windows-1252", "ignore")
     assert all(name in document for name in list_lms_profiles())
 
 
-def test_an_unknown_name_is_told_with_the_known_ones() -> None:
+def test_unknown_profile_name_error_lists_the_known_ones() -> None:
     known = "esrbridge-completions, esrbridge-non-staff, totara-certification-history, totara-certification-report"
     with pytest.raises(ConfigurationError, match=f"Use one of {known}"):
         load_lms_profile("moodle")
 
 
 @pytest.mark.parametrize("content", [None, b"\xff\xfe\0"])
-def test_a_file_that_cannot_be_read_is_told(tmp_path: Path, content: bytes | None) -> None:
+def test_unreadable_profile_file_is_reported(tmp_path: Path, content: bytes | None) -> None:
     path = tmp_path / "ours.yaml"
     if content is not None:
         path.write_bytes(content)
@@ -145,7 +145,7 @@ def test_a_file_that_cannot_be_read_is_told(tmp_path: Path, content: bytes | Non
 
 
 def test_a_trust_names_its_profile_beside_bridge_yaml(tmp_path: Path) -> None:
-    put(tmp_path, SOUND)
+    write_profile(tmp_path, VALID_PROFILE)
     (tmp_path / "bridge.yaml").write_text(
         "trusts: [{vpd: 999, lms: {completions_profile: ours.yaml}}, {vpd: 998}]", encoding="utf-8"
     )

@@ -37,9 +37,9 @@ ZOE = Account(
 TOM = Account("999-9000002", "tom", "Tom", 'Quote"d, Name', "tom@trust.example", "TEMP")
 
 
-def held(account: Account, number: int = 1) -> Candidate:
+def expected_candidate(account: Account, number: int = 1) -> Candidate:
     """Return the candidate that the sandbox should report for an account."""
-    own = {"account_type": account.account_type, "middlename": account.middle_names, "auth": account.auth}
+    built_in = {"account_type": account.account_type, "middlename": account.middle_names, "auth": account.auth}
     return Candidate(
         lms_id=str(number),
         idnumber=account.idnumber,
@@ -48,7 +48,7 @@ def held(account: Account, number: int = 1) -> Candidate:
         last_name=account.last_name,
         email=account.email,
         suspended=account.suspended,
-        fields=own | {field.name: field.value for field in account.fields},
+        fields=built_in | {field.name: field.value for field in account.fields},
     )
 
 
@@ -72,9 +72,9 @@ OPERATIONS: dict[str, Callable[[Driver], Any]] = {
 
 @pytest.fixture
 def lms(tmp_path: Path) -> SandboxLms:
-    made = SandboxLms(tmp_path / "lms.sqlite", "999")
-    made.add_certification("FIRE", "Fire Safety", 12)
-    return made
+    site = SandboxLms(tmp_path / "lms.sqlite", "999")
+    site.add_certification("FIRE", "Fire Safety", 12)
+    return site
 
 
 @pytest_asyncio.fixture(loop_scope="function")
@@ -102,7 +102,7 @@ def port(request: pytest.FixtureRequest, sandbox: SandboxDriver, files: FilesDri
 # The shared contract
 
 
-async def test_an_empty_batch_has_no_answers(port: Driver) -> None:
+async def test_empty_batch_has_no_results(port: Driver) -> None:
     assert await port.ensure_account([]) == []
     assert await port.update_account([]) == []
     assert await port.suspend([]) == []
@@ -111,14 +111,20 @@ async def test_an_empty_batch_has_no_answers(port: Driver) -> None:
     assert await port.add_evidence([]) == []
 
 
-async def test_each_member_of_a_batch_has_an_answer_of_its_own(port: Driver) -> None:
-    assert [one.is_successful for one in await port.ensure_account([ZOE, TOM])] == [True, True]
+async def test_each_item_of_a_batch_has_its_own_result(port: Driver) -> None:
+    assert [result.is_successful for result in await port.ensure_account([ZOE, TOM])] == [True, True]
     both = [ZOE.idnumber, TOM.idnumber]
-    assert [one.is_successful for one in await port.suspend(both)] == [True, True]
-    assert [one.is_successful for one in await port.reactivate(both)] == [True, True]
-    assert [one.is_successful for one in await port.update_account([TOM, ZOE])] == [True, True]
-    assert [one.is_successful for one in await port.record_completion([fire(), fire(TOM.idnumber)])] == [True, True]
-    assert [one.is_successful for one in await port.add_evidence([evidence(), evidence(TOM.idnumber)])] == [True, True]
+    assert [result.is_successful for result in await port.suspend(both)] == [True, True]
+    assert [result.is_successful for result in await port.reactivate(both)] == [True, True]
+    assert [result.is_successful for result in await port.update_account([TOM, ZOE])] == [True, True]
+    assert [result.is_successful for result in await port.record_completion([fire(), fire(TOM.idnumber)])] == [
+        True,
+        True,
+    ]
+    assert [result.is_successful for result in await port.add_evidence([evidence(), evidence(TOM.idnumber)])] == [
+        True,
+        True,
+    ]
 
 
 @pytest.mark.parametrize("operation", OPERATIONS)
@@ -126,13 +132,13 @@ async def test_repeating_an_operation_is_harmless(port: Driver, operation: str) 
     await port.ensure_account([ZOE])
     first = await OPERATIONS[operation](port)
     again = await OPERATIONS[operation](port)
-    assert [one.is_successful for one in first + again] == [True, True]
+    assert [result.is_successful for result in first + again] == [True, True]
 
 
-async def test_an_achievement_without_an_end_is_taken(port: Driver) -> None:
+async def test_achievement_without_an_expiry_is_accepted(port: Driver) -> None:
     await port.ensure_account([ZOE])
-    assert [one.is_successful for one in await port.record_completion([fire(expires="")])] == [True]
-    assert [one.is_successful for one in await port.add_evidence([evidence(expires="")])] == [True]
+    assert [result.is_successful for result in await port.record_completion([fire(expires="")])] == [True]
+    assert [result.is_successful for result in await port.add_evidence([evidence(expires="")])] == [True]
 
 
 async def test_nobody_is_found_under_a_key_that_was_never_used(port: Driver) -> None:
@@ -143,7 +149,7 @@ async def test_a_driver_can_be_closed_unused(port: Driver) -> None:
     await port.close()
 
 
-def test_only_a_refusal_leaves_something_to_be_done() -> None:
+def test_applied_and_accepted_are_successful_and_rejected_is_not() -> None:
     assert [OperationResult(status).is_successful for status in ("applied", "accepted", "rejected")] == [
         True,
         True,
@@ -156,29 +162,29 @@ def test_only_a_refusal_leaves_something_to_be_done() -> None:
 
 async def test_an_account_is_found_as_it_was_made(sandbox: SandboxDriver) -> None:
     await sandbox.ensure_account([ZOE, TOM])
-    assert await sandbox.find_account(ZOE.idnumber) == held(ZOE)
-    assert await sandbox.find_account(TOM.idnumber) == held(TOM, 2)
+    assert await sandbox.find_account(ZOE.idnumber) == expected_candidate(ZOE)
+    assert await sandbox.find_account(TOM.idnumber) == expected_candidate(TOM, 2)
 
 
 async def test_ensuring_an_account_that_exists_brings_it_to_these_values(sandbox: SandboxDriver) -> None:
     hired = replace(TOM, username="20000002", account_type="PERM")
     await sandbox.ensure_account([TOM])
-    assert [one.status for one in await sandbox.ensure_account([hired])] == ["applied"]
-    assert await sandbox.find_account(TOM.idnumber) == held(hired)
+    assert [result.status for result in await sandbox.ensure_account([hired])] == ["applied"]
+    assert await sandbox.find_account(TOM.idnumber) == expected_candidate(hired)
 
 
 async def test_suspending_and_reactivating_leave_the_rest_of_the_account_alone(sandbox: SandboxDriver) -> None:
     await sandbox.ensure_account([ZOE])
     await sandbox.suspend([ZOE.idnumber])
-    assert await sandbox.find_account(ZOE.idnumber) == held(replace(ZOE, suspended=True))
+    assert await sandbox.find_account(ZOE.idnumber) == expected_candidate(replace(ZOE, suspended=True))
     await sandbox.reactivate([ZOE.idnumber])
-    assert await sandbox.find_account(ZOE.idnumber) == held(ZOE)
+    assert await sandbox.find_account(ZOE.idnumber) == expected_candidate(ZOE)
 
 
 async def test_one_refused_member_never_stops_the_others(sandbox: SandboxDriver) -> None:
     taken = replace(TOM, username=ZOE.username)
-    answers = await sandbox.ensure_account([ZOE, taken, replace(TOM, email=ZOE.email), TOM])
-    assert [(one.status, one.code) for one in answers] == [
+    results = await sandbox.ensure_account([ZOE, taken, replace(TOM, email=ZOE.email), TOM])
+    assert [(result.status, result.code) for result in results] == [
         ("applied", "created"),
         ("rejected", "username-taken"),
         ("rejected", "email-taken"),
@@ -187,18 +193,16 @@ async def test_one_refused_member_never_stops_the_others(sandbox: SandboxDriver)
 
 
 @pytest.mark.parametrize("operation", ["update_account", "suspend", "reactivate", "record_completion", "add_evidence"])
-async def test_what_is_meant_for_an_account_that_is_not_there_is_refused(
-    sandbox: SandboxDriver, operation: str
-) -> None:
+async def test_operation_on_a_missing_account_is_rejected(sandbox: SandboxDriver, operation: str) -> None:
     assert await OPERATIONS[operation](sandbox) == [OperationResult("rejected", "unknown-account")]
 
 
-async def test_a_completion_is_held_by_the_lms_with_its_days(sandbox: SandboxDriver, lms: SandboxLms) -> None:
+async def test_completion_is_stored_with_its_dates(sandbox: SandboxDriver, lms: SandboxLms) -> None:
     await sandbox.ensure_account([ZOE])
     assert await sandbox.record_completion([fire()]) == [OperationResult("applied", "certified")]
-    held = [held for several in lms.certifications(ZOE.idnumber).values() for held in several]
+    stored = [stored for group in lms.certifications(ZOE.idnumber).values() for stored in group]
     assert ("FIRE", "2026-03-03", "2027-03-03") in [
-        (one.get("certification"), one.get("completed_on"), one.get("expires_on")) for one in held
+        (row.get("certification"), row.get("completed_on"), row.get("expires_on")) for row in stored
     ]
 
 
@@ -210,7 +214,7 @@ async def test_an_unknown_certification_is_refused_by_its_code(sandbox: SandboxD
 
 async def test_the_same_evidence_is_added_once(sandbox: SandboxDriver, lms: SandboxLms) -> None:
     await sandbox.ensure_account([ZOE])
-    assert [one.code for one in await sandbox.add_evidence([evidence(), evidence()])] == ["recorded", "unchanged"]
+    assert [result.code for result in await sandbox.add_evidence([evidence(), evidence()])] == ["recorded", "unchanged"]
     assert len(lms.evidence(ZOE.idnumber)) == 1
 
 
@@ -223,19 +227,19 @@ async def test_during_an_outage_the_outcome_is_unknown(sandbox: SandboxDriver, l
         await sandbox.find_account(ZOE.idnumber)
 
 
-async def test_an_empty_batch_does_not_bother_the_lms(sandbox: SandboxDriver, lms: SandboxLms) -> None:
+async def test_empty_batch_makes_no_request(sandbox: SandboxDriver, lms: SandboxLms) -> None:
     lms.set_outage(True)
     assert await sandbox.ensure_account([]) == []
 
 
-async def test_being_asked_to_slow_down_is_waited_for(sandbox: SandboxDriver, lms: SandboxLms) -> None:
+async def test_rate_limiting_is_a_transient_error(sandbox: SandboxDriver, lms: SandboxLms) -> None:
     lms.limit_per_minute(1)
     await sandbox.ensure_account([ZOE])
     with pytest.raises(LmsUnavailableError, match="429"):
         await sandbox.ensure_account([TOM])
 
 
-async def test_a_wrong_token_leaves_everything_to_be_done_and_is_not_repeated(lms: SandboxLms) -> None:
+async def test_wrong_token_changes_nothing_and_is_not_echoed(lms: SandboxLms) -> None:
     driver = SandboxDriver("http://lms.example", "wrong-canary", httpx2.ASGITransport(create_app(lms, token=TOKEN)))
     with pytest.raises(LmsMisconfiguredError, match="401") as refused:
         await driver.ensure_account([ZOE])
@@ -244,15 +248,15 @@ async def test_a_wrong_token_leaves_everything_to_be_done_and_is_not_repeated(lm
     assert lms.accounts() == []
 
 
-def answering(answer: Callable[[httpx2.Request], httpx2.Response]) -> SandboxDriver:
-    return SandboxDriver("http://lms.example", TOKEN, httpx2.MockTransport(answer))
+def driver_with_handler(handler: Callable[[httpx2.Request], httpx2.Response]) -> SandboxDriver:
+    return SandboxDriver("http://lms.example", TOKEN, httpx2.MockTransport(handler))
 
 
 def broken_connection(request: httpx2.Request) -> httpx2.Response:
     raise httpx2.ReadTimeout("slow Canary", request=request)
 
 
-STRANGERS = [
+UNEXPECTED_RESPONSES = [
     pytest.param(broken_connection, id="no answer in time"),
     pytest.param(lambda _: httpx2.Response(200, text="<html>Canary</html>"), id="a proxy's page"),
     pytest.param(lambda _: httpx2.Response(200, json=["Canary"]), id="another shape"),
@@ -264,11 +268,11 @@ STRANGERS = [
 ]
 
 
-@pytest.mark.parametrize("answer", STRANGERS)
-async def test_whatever_else_answers_the_outcome_is_unknown_and_its_words_are_not_repeated(
+@pytest.mark.parametrize("answer", UNEXPECTED_RESPONSES)
+async def test_unexpected_response_is_transient_and_not_echoed(
     answer: Callable[[httpx2.Request], httpx2.Response],
 ) -> None:
-    driver = answering(answer)
+    driver = driver_with_handler(answer)
     with pytest.raises(LmsUnavailableError) as refused:
         await driver.ensure_account([ZOE])
     assert "Canary" not in str(refused.value)
@@ -276,7 +280,7 @@ async def test_whatever_else_answers_the_outcome_is_unknown_and_its_words_are_no
 
 
 async def test_an_account_of_another_shape_is_not_taken_for_one() -> None:
-    driver = answering(lambda _: httpx2.Response(200, json={"idnumber": "999-9000001"}))
+    driver = driver_with_handler(lambda _: httpx2.Response(200, json={"idnumber": "999-9000001"}))
     with pytest.raises(LmsUnavailableError):
         await driver.find_account("999-9000001")
     await driver.close()
@@ -335,7 +339,7 @@ async def test_nothing_to_do_writes_no_file(files: FilesDriver, folder: Path) ->
     assert names(folder) == []
 
 
-async def test_files_of_a_day_are_numbered_on(files: FilesDriver, folder: Path) -> None:
+async def test_files_of_a_day_are_numbered_consecutively(files: FilesDriver, folder: Path) -> None:
     for idnumber in ("999-1", "999-2", "999-3"):
         await files.suspend([idnumber])
     assert names(folder) == [f"suspend_999_20260303_000{n}.csv" for n in (1, 2, 3)]
@@ -346,5 +350,5 @@ async def test_a_file_that_was_not_collected_yet_is_never_written_over(files: Fi
         await files.suspend([idnumber])
     (folder / "suspend_999_20260303_0001.csv").unlink()
     await files.suspend(["999-3"])
-    held = [row for name in names(folder) for row in rows(folder / name)[1:]]
-    assert held == [["999-2"], ["999-3"]]
+    written = [row for name in names(folder) for row in rows(folder / name)[1:]]
+    assert written == [["999-2"], ["999-3"]]

@@ -37,14 +37,14 @@ from shared.network.transport.names import MAX_NAME_BYTES, create_name_filter, d
         "é" * 101,
     ],
 )
-def test_a_name_that_could_leave_the_folder_hide_or_mislead_is_not_wanted(name: str) -> None:
+def test_name_that_could_escape_hide_or_mislead_is_rejected(name: str) -> None:
     assert not create_name_filter("*")(name)
 
 
 @pytest.mark.parametrize(
     "name", ["CS_999_CST_CSF_20260302_00000001.DAT", "a b.dat", "Zoë.csv", "part.csv", "a~$b.csv", "x" * MAX_NAME_BYTES]
 )
-def test_an_ordinary_name_is_wanted(name: str) -> None:
+def test_ordinary_name_is_accepted(name: str) -> None:
     assert create_name_filter("*")(name)
 
 
@@ -60,7 +60,7 @@ def test_an_ordinary_name_is_wanted(name: str) -> None:
         ("A?.DAT", "ABC.DAT", False),
     ],
 )
-def test_a_pattern_does_not_look_at_case(pattern: str, name: str, wanted: bool) -> None:
+def test_pattern_is_case_insensitive(pattern: str, name: str, wanted: bool) -> None:
     assert create_name_filter(pattern)(name) is wanted
 
 
@@ -73,7 +73,7 @@ def test_a_safe_name_is_one_visible_part_of_a_path(name: str) -> None:
 
 
 @given(st.binary(max_size=300))
-def test_bytes_that_are_a_name_come_back_the_same_and_others_are_no_name(raw: bytes) -> None:
+def test_name_bytes_round_trip_or_decode_to_empty(raw: bytes) -> None:
     name = decode_name(raw)
     assert name.encode() == raw or name == ""
     assert decode_name(os.fsdecode(raw)) == name

@@ -75,15 +75,15 @@ def test_on_the_long_day_times_around_the_repeated_hour_are_what_the_clock_shows
     }
 
 
-times = st.times().map(lambda one: f"{one.hour:02}:{one.minute:02}")
+times = st.times().map(lambda value: f"{value.hour:02}:{value.minute:02}")
 days = st.dates(date(2020, 1, 1), date(2035, 12, 31)) | st.sampled_from((*SPRING, *AUTUMN))
 
 
 @given(days, times)
 def test_a_step_is_due_on_its_day_when_the_clock_shows_its_time_and_not_before(day: date, at: str) -> None:
-    moment = compute_due_at(day, at)
-    shown = moment.astimezone(LONDON)
-    before = (moment - timedelta(minutes=1)).astimezone(LONDON)
+    due_at = compute_due_at(day, at)
+    shown = due_at.astimezone(LONDON)
+    before = (due_at - timedelta(minutes=1)).astimezone(LONDON)
     assert shown.date() == day
     assert shown.strftime("%H:%M") >= at
     assert (before.date(), before.strftime("%H:%M")) < (day, at)
@@ -97,11 +97,11 @@ def test_a_later_day_is_due_later(day: date, at: str, more: int) -> None:
 # --- what to plan -----------------------------------------------------------------------------------------------
 
 
-def test_a_new_trust_begins_with_what_is_still_to_come_today() -> None:
+def test_new_trust_starts_with_the_steps_still_due_today() -> None:
     assert plan_occurrences(EVENING, None, utc("2026-03-03T06:00")) == [Occurrence(DAY, utc("2026-03-03T18:00"))]
 
 
-def test_what_has_passed_on_a_trusts_first_day_is_due_at_once_and_not_late() -> None:
+def test_step_already_past_on_the_first_day_is_due_now_and_not_late() -> None:
     now = utc("2026-03-03T20:00")
     today, tomorrow = plan_occurrences(EVENING, None, now)
     assert (today, tomorrow.due_at) == (Occurrence(DAY, now), utc("2026-03-04T18:00"))
@@ -109,9 +109,9 @@ def test_what_has_passed_on_a_trusts_first_day_is_due_at_once_and_not_late() -> 
 
 
 def test_after_an_outage_every_missed_day_is_planned_and_the_next_one() -> None:
-    found = plan_occurrences(EVENING, DAY, utc("2026-03-06T19:00"))
-    assert [one.day.day for one in found] == [4, 5, 6, 7]
-    assert found[0].due_at == utc("2026-03-04T18:00")
+    planned = plan_occurrences(EVENING, DAY, utc("2026-03-06T19:00"))
+    assert [occurrence.day.day for occurrence in planned] == [4, 5, 6, 7]
+    assert planned[0].due_at == utc("2026-03-04T18:00")
 
 
 def test_nothing_is_planned_while_the_next_day_is_still_ahead() -> None:
@@ -125,7 +125,9 @@ def test_a_step_without_days_is_never_planned() -> None:
 
 def test_a_step_of_working_days_has_no_other_days() -> None:
     step = Step("files-due", "10:00", "each", ("mon", "tue", "wed", "thu", "fri"))
-    assert [str(one.day) for one in plan_occurrences(step, date(2026, 3, 5), utc("2026-03-09T12:00"))] == [
+    assert [
+        str(occurrence.day) for occurrence in plan_occurrences(step, date(2026, 3, 5), utc("2026-03-09T12:00"))
+    ] == [
         "2026-03-06",
         "2026-03-09",
         "2026-03-10",
@@ -151,15 +153,15 @@ def test_each_missed_day_is_run_oldest_first() -> None:
     assert choose_run(EACH, waiting(0, 2, 1), NOW) == RunChoice(DAY - timedelta(days=2))
 
 
-def test_of_each_missed_day_those_longer_ago_than_a_month_are_covered() -> None:
+def test_missed_days_beyond_the_catch_up_limit_are_covered() -> None:
     choice = choose_run(EACH, waiting(*range(MAX_CATCH_UP_DAYS + 2)), NOW)
     assert choice is not None
     assert (DAY - choice.day).days == MAX_CATCH_UP_DAYS - 1
-    assert [(DAY - one).days for one in choice.covered] == [MAX_CATCH_UP_DAYS + 1, MAX_CATCH_UP_DAYS]
+    assert [(DAY - day).days for day in choice.covered] == [MAX_CATCH_UP_DAYS + 1, MAX_CATCH_UP_DAYS]
 
 
 @pytest.mark.parametrize("step", [EVENING, EACH])
-def test_what_waits_for_another_attempt_is_not_run_before(step: Step) -> None:
+def test_step_is_not_run_before_its_retry_time(step: Step) -> None:
     assert choose_run(step, waiting(0, 1, ready=False), NOW) is None
 
 
@@ -169,7 +171,7 @@ def test_a_day_that_fails_does_not_hold_up_the_days_after_it() -> None:
     assert choose_run(EVENING, [*failing, *waiting(0)], NOW) == RunChoice(DAY, (failing[0].day,))
 
 
-def test_attempts_come_ever_later_and_at_least_every_hour() -> None:
+def test_retry_delay_doubles_up_to_an_hour() -> None:
     pauses = [compute_retry_delay(attempts).total_seconds() / 60 for attempts in range(10)]
     assert pauses == [0, 1, 2, 4, 8, 16, 32, 60, 60, 60]
     assert compute_retry_delay(10_000) == timedelta(hours=1)
@@ -185,7 +187,7 @@ def test_a_step_is_late_when_it_has_not_ended_half_an_hour_after_it_was_due() ->
 
 
 @dataclass
-class Table:
+class FakeScheduler:
     """A service's stored schedule, and replicas that use it as the runner does."""
 
     step: Step
@@ -201,10 +203,10 @@ class Table:
             self.plan(now)
 
     def plan(self, now: datetime) -> None:
-        for one in plan_occurrences(self.step, max(self.rows, default=None), now):
-            self.rows.setdefault(one.day, (one.due_at, one.due_at, "due"))
+        for occurrence in plan_occurrences(self.step, max(self.rows, default=None), now):
+            self.rows.setdefault(occurrence.day, (occurrence.due_at, occurrence.due_at, "due"))
 
-    def turn(self, now: datetime, *, fails: bool, dies: bool) -> bool:
+    def run_once(self, now: datetime, *, fails: bool, dies: bool) -> bool:
         """Simulate one replica holding the step's lease: it plans, chooses, then succeeds, fails or dies."""
         if not self._due(now):
             return False
@@ -218,9 +220,9 @@ class Table:
         self.attempts[choice.day] = self.attempts.get(choice.day, 0) + 1
         due, _, _ = self.rows[choice.day]
         if fails or dies:
-            rest = compute_retry_delay(self.attempts[choice.day] - dies)
-            self.rows[choice.day] = (due, now + rest, "due")
-            return not dies or rest > timedelta()
+            delay = compute_retry_delay(self.attempts[choice.day] - dies)
+            self.rows[choice.day] = (due, now + delay, "due")
+            return not dies or delay > timedelta()
         self.rows[choice.day] = (due, now, "settled")
         self.runs.append(choice.day)
         return True
@@ -243,52 +245,54 @@ starts = st.sampled_from((*SPRING, *AUTUMN, DAY)).map(lambda day: datetime.combi
 
 
 @given(steps, starts, clocks)
-def test_over_any_clock_restarts_and_deaths_each_day_is_run_or_covered_once_and_none_is_left_out(
+def test_each_day_is_run_or_covered_once_despite_clock_jumps_and_crashes(
     step: Step, now: datetime, clock: list[tuple[int, str]]
 ) -> None:
-    table, latest = Table(step), now
-    table.start(now)
-    first = min(table.rows)
-    for minutes, what in clock:
+    scheduler, latest = FakeScheduler(step), now
+    scheduler.start(now)
+    first = min(scheduler.rows)
+    for minutes, event in clock:
         now += timedelta(minutes=minutes)
         latest = max(latest, now)
-        if what == "starts":
-            table.start(now)
+        if event == "starts":
+            scheduler.start(now)
         else:
-            table.turn(now, fails=what == "fails", dies=what == "dies")
+            scheduler.run_once(now, fails=event == "fails", dies=event == "dies")
     latest += timedelta(hours=2)  # longer than any retry delay
-    while table.turn(latest, fails=False, dies=False):
+    while scheduler.run_once(latest, fails=False, dies=False):
         pass
 
-    settled = sorted([*table.runs, *table.covered])
-    last = max(day for day in table.rows if compute_due_at(day, step.at) <= latest) if settled else first
-    wanted = [first + timedelta(days=n) for n in range((last - first).days + 1)] if settled else []
-    assert settled == wanted
-    assert all(table.covered[day] in table.runs for day in table.covered if table.covered[day] not in table.covered)
+    settled = sorted([*scheduler.runs, *scheduler.covered])
+    last = max(day for day in scheduler.rows if compute_due_at(day, step.at) <= latest) if settled else first
+    expected = [first + timedelta(days=n) for n in range((last - first).days + 1)] if settled else []
+    assert settled == expected
+    assert all(
+        scheduler.covered[day] in scheduler.runs
+        for day in scheduler.covered
+        if scheduler.covered[day] not in scheduler.covered
+    )
     assert compute_due_at(settled[-1] + timedelta(days=1) if settled else first, step.at) > latest
-    assert min(day for day, row in table.rows.items() if row[2] == "due") > (settled[-1] if settled else date.min)
+    assert min(day for day, row in scheduler.rows.items() if row[2] == "due") > (settled[-1] if settled else date.min)
 
 
 @given(steps, starts, st.lists(st.integers(0, 1000), min_size=5, max_size=60))
-def test_with_a_clock_that_runs_on_and_nothing_failing_every_day_of_each_is_run_in_order(
-    step: Step, now: datetime, clock: list[int]
-) -> None:
-    table = Table(step)
-    table.start(now)
+def test_days_run_in_order_with_a_normal_clock_and_no_failures(step: Step, now: datetime, clock: list[int]) -> None:
+    scheduler = FakeScheduler(step)
+    scheduler.start(now)
     for minutes in clock:
         now += timedelta(minutes=minutes)
-        while table.turn(now, fails=False, dies=False):
+        while scheduler.run_once(now, fails=False, dies=False):
             pass
-    assert table.runs == sorted(table.runs)
+    assert scheduler.runs == sorted(scheduler.runs)
     if step.missed == "each":
-        assert not table.covered
+        assert not scheduler.covered
 
 
 @given(st.sets(st.sampled_from(WEEKDAYS), min_size=1), times, days, st.integers(0, 30))
 def test_a_plan_names_exactly_the_days_of_the_step(some: set[str], at: str, newest: date, outage: int) -> None:
     step = Step("step", at, "each", tuple(some))  # type: ignore[arg-type]
     now = compute_due_at(newest, at) + timedelta(days=outage, hours=2)
-    found = plan_occurrences(step, newest, now)
-    between = [newest + timedelta(days=n) for n in range(1, (found[-1].day - newest).days + 1)]
-    assert [one.day for one in found] == [day for day in between if WEEKDAYS[day.weekday()] in some]
-    assert [one.due_at <= now for one in found] == [True] * (len(found) - 1) + [False]
+    planned = plan_occurrences(step, newest, now)
+    between = [newest + timedelta(days=n) for n in range(1, (planned[-1].day - newest).days + 1)]
+    assert [occurrence.day for occurrence in planned] == [day for day in between if WEEKDAYS[day.weekday()] in some]
+    assert [occurrence.due_at <= now for occurrence in planned] == [True] * (len(planned) - 1) + [False]

@@ -26,20 +26,22 @@ from shared.platform.service.loops import (
 )
 from tests.support.waiting import TIMEOUT_SECONDS, eventually
 
-LONG = 3600.0
+LONG_SECONDS = 3600.0
 QUEUE = "people.records"
 
 
 def component(*jobs: BackgroundTask, consumers: Sequence[Consumer] = ()) -> Component:
-    work: Any = SimpleNamespace(outbox=SimpleNamespace(sweep=nothing), metrics=Metrics())
+    work: Any = SimpleNamespace(outbox=SimpleNamespace(sweep=do_nothing), metrics=Metrics())
     return Component("some", work, consumers=tuple(consumers), jobs=jobs)
 
 
-async def nothing() -> int:
+async def do_nothing() -> int:
     return 0
 
 
-def counted(results: Sequence[int] = ()) -> tuple[Callable[[], Awaitable[int]], Callable[[int], Awaitable[None]]]:
+def make_counted_task(
+    results: Sequence[int] = (),
+) -> tuple[Callable[[], Awaitable[int]], Callable[[int], Awaitable[None]]]:
     """Return a task that returns these results and then 0, and a function that waits for a number of runs."""
     left, times, changed = list(results), 0, asyncio.Condition()
 
@@ -50,89 +52,89 @@ def counted(results: Sequence[int] = ()) -> tuple[Callable[[], Awaitable[int]], 
             changed.notify_all()
         return left.pop(0) if left else 0
 
-    async def ran(number: int) -> None:
+    async def wait_for_runs(number: int) -> None:
         async with asyncio.timeout(TIMEOUT_SECONDS), changed:
             await changed.wait_for(lambda: times >= number)
 
-    return run, ran
+    return run, wait_for_runs
 
 
-async def test_loops_that_are_ended_before_their_first_step_leave_nothing_behind() -> None:
-    loops = ServiceLoops(component(BackgroundTask("one", nothing)), interval_seconds=1.0)
-    with warnings.catch_warnings(record=True) as told:
+async def test_stopping_loops_before_their_first_step_raises_no_warnings() -> None:
+    loops = ServiceLoops(component(BackgroundTask("one", do_nothing)), interval_seconds=1.0)
+    with warnings.catch_warnings(record=True) as caught:
         warnings.simplefilter("always")
         async with loops.running():
             pass
         gc.collect()
-    assert [str(one.message) for one in told] == []
+    assert [str(warning.message) for warning in caught] == []
 
 
-async def test_a_consumer_that_is_told_to_end_has_time_to_take_its_leave() -> None:
-    said: list[str] = []
+async def test_stopped_consumer_has_time_to_clean_up() -> None:
+    events: list[str] = []
 
     async def run() -> None:
         try:
-            said.append("here")
+            events.append("here")
             await asyncio.Event().wait()
         finally:
             await asyncio.sleep(5 * SHUTDOWN_POLL_SECONDS)
-            said.append("gone")
+            events.append("gone")
 
     consumer: Any = SimpleNamespace(queue=QUEUE, run=run, lanes=(Progress(QUEUE),))
-    async with ServiceLoops(component(consumers=[consumer]), interval_seconds=LONG).running():
-        await eventually(lambda: said)
-    assert said == ["here", "gone"]
+    async with ServiceLoops(component(consumers=[consumer]), interval_seconds=LONG_SECONDS).running():
+        await eventually(lambda: events)
+    assert events == ["here", "gone"]
 
 
-async def test_an_end_that_is_cut_short_leaves_nobody_at_work() -> None:
-    said: list[str] = []
+async def test_cancelled_shutdown_leaves_no_task_running() -> None:
+    events: list[str] = []
 
     async def work() -> int:
-        said.append("at work")
+        events.append("at work")
         try:
             await asyncio.Event().wait()
         finally:
-            said.append("ended")
+            events.append("ended")
         return 0
 
     async def leave() -> None:
-        said.append("left")
+        events.append("left")
 
-    async def live() -> None:
+    async def run_service() -> None:
         async with ServiceLoops(
-            replace(component(BackgroundTask("one", work)), leave=leave), interval_seconds=LONG
+            replace(component(BackgroundTask("one", work)), leave=leave), interval_seconds=LONG_SECONDS
         ).running():
-            await eventually(lambda: said)
+            await eventually(lambda: events)
 
-    life = asyncio.create_task(live())
-    await eventually(lambda: said)
-    await asyncio.wait([life], timeout=5 * SHUTDOWN_POLL_SECONDS)
-    assert said == ["at work"]
-    life.cancel()
-    await asyncio.wait([life], timeout=TIMEOUT_SECONDS)
-    assert said == ["at work", "ended", "left"]
+    service_task = asyncio.create_task(run_service())
+    await eventually(lambda: events)
+    await asyncio.wait([service_task], timeout=5 * SHUTDOWN_POLL_SECONDS)
+    assert events == ["at work"]
+    service_task.cancel()
+    await asyncio.wait([service_task], timeout=TIMEOUT_SECONDS)
+    assert events == ["at work", "ended", "left"]
 
 
-async def test_what_jobs_hold_is_let_go_of_once_they_have_ended() -> None:
-    said: list[str] = []
+async def test_resources_are_released_after_the_tasks_end() -> None:
+    events: list[str] = []
 
     async def work() -> int:
-        said.append("at work")
+        events.append("at work")
         await asyncio.sleep(0)
-        said.append("done")
+        events.append("done")
         return 0
 
     async def leave() -> None:
-        said.append("left")
+        events.append("left")
         raise LmsUnavailableError("nobody there")  # must not block shutdown
 
-    loops = ServiceLoops(replace(component(BackgroundTask("one", work)), leave=leave), interval_seconds=LONG)
+    loops = ServiceLoops(replace(component(BackgroundTask("one", work)), leave=leave), interval_seconds=LONG_SECONDS)
     async with loops.running():
-        await eventually(lambda: said)
-    assert said == ["at work", "done", "left"]
+        await eventually(lambda: events)
+    assert events == ["at work", "done", "left"]
 
 
-async def test_a_prompt_job_looks_for_work_as_soon_as_a_batch_was_handled() -> None:
+async def test_prompt_task_runs_as_soon_as_a_batch_is_handled() -> None:
     broker, handled = MemoryBroker(), asyncio.Event()
     await broker.start()
 
@@ -143,10 +145,12 @@ async def test_a_prompt_job_looks_for_work_as_soon_as_a_batch_was_handled() -> N
         raise AssertionError
 
     consumer = Consumer(broker, QUEUE, handle, give_up)
-    prompt, prompt_ran = counted()
-    slow, slow_ran = counted()
-    some = component(BackgroundTask("prompt", prompt, prompt=True), BackgroundTask("slow", slow), consumers=[consumer])
-    async with ServiceLoops(some, interval_seconds=LONG).running():
+    prompt, prompt_ran = make_counted_task()
+    slow, slow_ran = make_counted_task()
+    service = component(
+        BackgroundTask("prompt", prompt, prompt=True), BackgroundTask("slow", slow), consumers=[consumer]
+    )
+    async with ServiceLoops(service, interval_seconds=LONG_SECONDS).running():
         await prompt_ran(1)
         await slow_ran(1)
         message = Message(exchange=RECORDS, type="person.upsert", message_id="1", vpd="999", body=b"{}")
@@ -158,17 +162,17 @@ async def test_a_prompt_job_looks_for_work_as_soon_as_a_batch_was_handled() -> N
         waiting.cancel()
 
 
-async def test_a_job_that_did_something_wakes_the_prompt_ones_and_is_asked_again_itself() -> None:
-    first, first_ran = counted([0])
-    second, second_ran = counted()
+async def test_task_that_did_work_wakes_prompt_tasks_and_runs_again() -> None:
+    first, first_ran = make_counted_task([0])
+    second, second_ran = make_counted_task()
     begun = asyncio.Event()
 
     async def after_the_other() -> int:
         await begun.wait()
         return await first()
 
-    some = component(BackgroundTask("first", after_the_other), BackgroundTask("second", second, prompt=True))
-    async with ServiceLoops(some, interval_seconds=LONG).running():
+    service = component(BackgroundTask("first", after_the_other), BackgroundTask("second", second, prompt=True))
+    async with ServiceLoops(service, interval_seconds=LONG_SECONDS).running():
         await second_ran(1)
         begun.set()
         await first_ran(1)
@@ -176,10 +180,11 @@ async def test_a_job_that_did_something_wakes_the_prompt_ones_and_is_asked_again
         assert not (await asyncio.wait([waiting], timeout=0.1))[0], "nothing was done, so nobody is woken"
         waiting.cancel()
 
-    third, third_ran = counted([5])
-    fourth, fourth_ran = counted()
+    third, third_ran = make_counted_task([5])
+    fourth, fourth_ran = make_counted_task()
     async with ServiceLoops(
-        component(BackgroundTask("third", third), BackgroundTask("fourth", fourth, prompt=True)), interval_seconds=LONG
+        component(BackgroundTask("third", third), BackgroundTask("fourth", fourth, prompt=True)),
+        interval_seconds=LONG_SECONDS,
     ).running():
         await third_ran(2)
         await fourth_ran(2)
@@ -202,26 +207,28 @@ def clock(monkeypatch: pytest.MonkeyPatch) -> SimpleNamespace:
 
 
 @pytest.mark.parametrize(("duration", "pause"), [(0.01, IDLE_WAIT_FACTOR * 0.01), (5, MAX_IDLE_WAIT_SECONDS)])
-async def test_a_prompt_job_that_is_slow_to_find_nothing_is_not_asked_all_the_time(clock, duration, pause) -> None:
+async def test_idle_prompt_task_is_throttled_in_proportion_to_its_duration(clock, duration, pause) -> None:
     async def find_nothing() -> int:
         clock.seconds += duration
         loops.wake()
         return 0
 
-    loops = ServiceLoops(component(BackgroundTask("job", find_nothing, prompt=True)), interval_seconds=LONG)
+    loops = ServiceLoops(component(BackgroundTask("job", find_nothing, prompt=True)), interval_seconds=LONG_SECONDS)
     async with loops.running():
         await eventually(lambda: len(clock.pauses) >= 2)
     assert clock.pauses[:2] == pytest.approx([pause, pause])
 
 
-async def test_a_job_for_what_only_time_brings_rests_longer(clock) -> None:
-    async with ServiceLoops(component(BackgroundTask("job", nothing, seldom=True)), interval_seconds=LONG).running():
-        assert await eventually(lambda: clock.pauses) == [INFREQUENT_POLL_FACTOR * LONG]
+async def test_infrequent_task_has_a_longer_interval(clock) -> None:
+    async with ServiceLoops(
+        component(BackgroundTask("job", do_nothing, seldom=True)), interval_seconds=LONG_SECONDS
+    ).running():
+        assert await eventually(lambda: clock.pauses) == [INFREQUENT_POLL_FACTOR * LONG_SECONDS]
 
 
 @pytest.mark.parametrize("steps", range(5))
-async def test_a_loop_that_is_woken_as_it_is_told_to_end_ends(steps: int) -> None:
-    loops = ServiceLoops(component(BackgroundTask("prompt", nothing, prompt=True)), interval_seconds=LONG)
+async def test_loop_woken_during_shutdown_still_stops(steps: int) -> None:
+    loops = ServiceLoops(component(BackgroundTask("prompt", do_nothing, prompt=True)), interval_seconds=LONG_SECONDS)
     async with asyncio.timeout(TIMEOUT_SECONDS):
         async with loops.running():
             await asyncio.sleep(0.05)

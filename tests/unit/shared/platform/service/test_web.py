@@ -13,13 +13,13 @@ from shared.platform.service.web import WakeTasksMiddleware
         ({"type": "http", "method": "HEAD"}, ["answered"]),
         ({"type": "lifespan"}, ["answered"]),
     ],
-    ids=lambda said: said.get("method", said["type"]) if isinstance(said, dict) else "",
+    ids=lambda value: value.get("method", value["type"]) if isinstance(value, dict) else "",
 )
-async def test_whatever_may_have_changed_something_wakes_jobs_once_it_is_done(scope: dict, woken: list[str]) -> None:
-    said: list[str] = []
+async def test_write_request_wakes_background_tasks_after_the_response(scope: dict, woken: list[str]) -> None:
+    events: list[str] = []
 
     async def app(*_: object) -> None:
-        said.append("answered")
+        events.append("answered")
 
-    await WakeTasksMiddleware(app, lambda: said.append("woken"))(scope, None, None)
-    assert said == woken
+    await WakeTasksMiddleware(app, lambda: events.append("woken"))(scope, None, None)
+    assert events == woken

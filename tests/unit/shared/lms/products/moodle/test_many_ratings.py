@@ -17,7 +17,7 @@ from tests.unit.shared.lms.products.moodle.test_ratings import (
     FIRE,
     GRADE,
     LOST,
-    Desk,
+    RatingHarness,
     site,
     test_a_certification_becomes_a_rating_whose_note_tells_the_dates,
     test_a_competency_is_found_in_its_framework_letter_by_letter,
@@ -41,34 +41,34 @@ __all__ = [
 
 
 @pytest.fixture
-async def desk(site: SandboxMoodle) -> AsyncIterator[Desk]:
+async def desk(site: SandboxMoodle) -> AsyncIterator[RatingHarness]:
     site.offer(*FUNCTIONS, PLUGIN)
-    async for made in test_ratings.desk.__wrapped__(site):
-        yield made
+    async for harness in test_ratings.desk.__wrapped__(site):
+        yield harness
 
 
-async def test_two_calls_do_for_hundreds_of_ratings(desk: Desk) -> None:
+async def test_hundreds_of_ratings_take_two_calls(desk: RatingHarness) -> None:
     people = [
         desk.site.add_account(
-            username=f"p{one}", firstname="A", lastname="B", email=f"p{one}@x.example", idnumber=f"999-{one}"
+            username=f"p{number}", firstname="A", lastname="B", email=f"p{number}@x.example", idnumber=f"999-{number}"
         )
-        for one in range(100, 300)
+        for number in range(100, 300)
     ]
-    wanted = [Certification(f"999-{one}", "FIRE", "2026-03-02", "") for one in range(100, 300)]
+    certifications = [Certification(f"999-{number}", "FIRE", "2026-03-02", "") for number in range(100, 300)]
     desk.site.calls.clear()
-    assert await desk.record(*wanted) == [APPLIED] * 200
-    assert {desk.site.competencies.rating(one, desk.fire) for one in people} == {2}
+    assert await desk.record(*certifications) == [APPLIED] * 200
+    assert {desk.site.competencies.rating(user, desk.fire) for user in people} == {2}
     names = [name for name, _ in desk.site.calls]
     assert (names.count(PLUGIN), names.count(GRADE), len(names)) == (2, 0, 3)
 
 
-async def test_two_dates_of_one_certification_in_a_batch_count_one_after_the_other(desk: Desk) -> None:
+async def test_two_dates_of_one_certification_in_a_batch_count_one_after_the_other(desk: RatingHarness) -> None:
     newer = replace(FIRE, completed_on="2027-02-01", expires_on="2028-02-01")
     assert await desk.record(FIRE, newer, FIRE) == [APPLIED] * 3
     assert [note["completed"] for note in desk.notes] == ["2026-03-02", "2027-02-01"]
 
 
-async def test_ratings_whose_reply_was_lost_wait_and_are_not_made_twice(desk: Desk) -> None:
+async def test_ratings_whose_reply_was_lost_wait_and_are_not_made_twice(desk: RatingHarness) -> None:
     await desk.record(replace(FIRE, completed_on="2025-03-02"))
     desk.site.faults.lose_replies = 1
     assert await desk.record(FIRE) == [LOST]
@@ -78,21 +78,21 @@ async def test_ratings_whose_reply_was_lost_wait_and_are_not_made_twice(desk: De
     assert [note["completed"] for note in desk.notes] == ["2025-03-02", "2026-03-02"]
 
 
-async def test_several_batches_at_once_rate_nobody_twice(desk: Desk) -> None:
+async def test_several_batches_at_once_rate_nobody_twice(desk: RatingHarness) -> None:
     assert await asyncio.gather(*(desk.record(FIRE) for _ in range(4))) == [[APPLIED]] * 4
     assert len(desk.notes) == 1
 
 
-async def test_a_plugin_of_another_release_is_a_finding(desk: Desk, monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_a_plugin_of_another_release_is_a_finding(desk: RatingHarness, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setitem(plugin._OPERATIONS, "ratings", lambda *_: [])
     with pytest.raises(LmsMisconfiguredError) as caught:
         await desk.record(FIRE)
     assert caught.value.finding == "plugin-old"
 
 
-async def test_accounts_that_are_not_there_are_told_in_one_call(desk: Desk) -> None:
-    gone = [f"999-{one}" for one in range(5000, 5300)]
+async def test_missing_accounts_are_found_in_one_call(desk: RatingHarness) -> None:
+    missing = [f"999-{number}" for number in range(5000, 5300)]
     desk.site.calls.clear()
-    assert await desk.driver.find_missing_accounts(["999-1", *gone]) == gone
+    assert await desk.driver.find_missing_accounts(["999-1", *missing]) == missing
     assert [name for name, _ in desk.site.calls][-1:] == [PLUGIN]
     assert len(desk.site.calls) <= 2

@@ -26,7 +26,15 @@ from shared.lms.products.moodle.writer import MoodleRest
 from shared.lms.web_services.client import MoodleClient
 from shared.lms.writer_port import Account, AccountSearchCriteria, OperationResult
 from tests.support.waiting import eventually
-from tests.unit.shared.lms.conformance.rig_moodle import FIELDS, KNOWN, Moodle, Seconds, furnished, moodle, settings
+from tests.unit.shared.lms.conformance.rig_moodle import (
+    FIELDS,
+    KNOWN,
+    ManualClock,
+    MoodleHarness,
+    create_site,
+    open_moodle,
+    settings,
+)
 
 APPLIED = OperationResult("applied")
 LOST = OperationResult("unknown", "outcome-unknown")
@@ -52,13 +60,13 @@ OPERATIONS: list[Operation] = [
 
 @pytest.fixture
 def site(tmp_path: Path) -> SandboxMoodle:
-    return furnished(tmp_path)
+    return create_site(tmp_path)
 
 
 @pytest_asyncio.fixture(loop_scope="function")
-async def it(site: SandboxMoodle) -> AsyncIterator[Moodle]:
-    async with moodle(site) as made:
-        yield made
+async def it(site: SandboxMoodle) -> AsyncIterator[MoodleHarness]:
+    async with open_moodle(site) as harness:
+        yield harness
 
 
 @asynccontextmanager
@@ -69,8 +77,8 @@ async def over_a_socket(site: SandboxMoodle) -> AsyncIterator[tuple[MoodleRest, 
         url = f"http://127.0.0.1:{listener.getsockname()[1]}"
         server = uvicorn.Server(uvicorn.Config(create_app(site), log_config=None, access_log=False))
         serving = asyncio.create_task(server.serve(sockets=[listener]))
-        patient = settings(url).model_copy(update={"timeout_seconds": 2.0})
-        driver = MoodleRest(patient, FIELDS, lambda: TOKEN)
+        lms_settings = settings(url).model_copy(update={"timeout_seconds": 2.0})
+        driver = MoodleRest(lms_settings, FIELDS, lambda: TOKEN)
         try:
             yield driver, url
         finally:
@@ -79,12 +87,12 @@ async def over_a_socket(site: SandboxMoodle) -> AsyncIterator[tuple[MoodleRest, 
             await serving
 
 
-def calls(site: SandboxMoodle, function: str) -> int:
+def count_calls(site: SandboxMoodle, function: str) -> int:
     return [name for name, _ in site.calls].count(function)
 
 
-def people(site: SandboxMoodle, idnumber: str = "999-1") -> int:
-    return sum(one["idnumber"] == idnumber for one in site.accounts())
+def count_accounts(site: SandboxMoodle, idnumber: str = "999-1") -> int:
+    return sum(account["idnumber"] == idnumber for account in site.accounts())
 
 
 # Lost replies, over a real socket
@@ -94,14 +102,14 @@ async def test_a_creation_that_timed_out_is_looked_up_and_never_blindly_repeated
     site.faults.late_commit = 5
     async with over_a_socket(site) as (driver, _):
         assert await driver.ensure_account([ZOE, TOM]) == [LOST, NOT_TRIED]
-        assert people(site) == 0
+        assert count_accounts(site) == 0
         assert await driver.ensure_account([ZOE]) == [LOST]
-        await eventually(lambda: people(site) == 1)
+        await eventually(lambda: count_accounts(site) == 1)
         site.faults.late_commit = 0
         # Its middle names may not have been stored, so they are sent again as an update, not a creation.
         assert await driver.ensure_account([ZOE]) == [APPLIED]
-    assert calls(site, CREATE) == 1
-    assert people(site) == 1
+    assert count_calls(site, CREATE) == 1
+    assert count_accounts(site) == 1
 
 
 async def test_a_reply_that_breaks_off_is_a_lost_one(site: SandboxMoodle) -> None:
@@ -112,10 +120,10 @@ async def test_a_reply_that_breaks_off_is_a_lost_one(site: SandboxMoodle) -> Non
         site.faults.lose_replies = 1
         assert await driver.suspend(["999-1"]) == [LOST]
         assert await driver.suspend(["999-1"]) == [APPLIED]
-    assert (calls(site, CREATE), people(site)) == (1, 1)
+    assert (count_calls(site, CREATE), count_accounts(site)) == (1, 1)
 
 
-async def test_a_site_that_is_not_there_is_away_and_nothing_is_known(site: SandboxMoodle) -> None:
+async def test_unreachable_site_is_unavailable_for_every_operation(site: SandboxMoodle) -> None:
     async with over_a_socket(site) as (_, url):
         pass
     driver = MoodleRest(settings(url), FIELDS, lambda: TOKEN)
@@ -130,23 +138,23 @@ async def test_a_site_that_is_not_there_is_away_and_nothing_is_known(site: Sandb
 # Lost replies, of each operation
 
 
-async def test_a_proxy_that_would_not_wait_leaves_the_outcome_open(it: Moodle) -> None:
+async def test_proxy_timeout_leaves_the_outcome_unknown(it: MoodleHarness) -> None:
     it.site.faults.proxy_pages = 1
     assert await it.driver.ensure_account([ZOE]) == [LOST]
     assert await it.driver.ensure_account([ZOE]) == [APPLIED]
-    assert calls(it.site, CREATE) == 1
+    assert count_calls(it.site, CREATE) == 1
 
 
-async def test_after_a_lost_reply_the_rest_of_a_batch_is_not_tried(it: Moodle) -> None:
+async def test_after_a_lost_reply_the_rest_of_a_batch_is_not_tried(it: MoodleHarness) -> None:
     await it.driver.ensure_account([EVE])
     it.site.faults.lose_replies = 1
     batch = [ZOE, TOM, replace(EVE, last_name="New")]
     assert await it.driver.ensure_account(batch) == [LOST, NOT_TRIED, NOT_TRIED]
-    assert people(it.site, "999-2") == 0
+    assert count_accounts(it.site, "999-2") == 0
     assert await it.driver.ensure_account(batch) == [APPLIED] * 3
 
 
-async def test_a_lost_change_is_looked_up_and_not_repeated_when_it_was_done(it: Moodle) -> None:
+async def test_a_lost_change_is_looked_up_and_not_repeated_when_it_was_done(it: MoodleHarness) -> None:
     await it.driver.ensure_account([ZOE])
     it.site.faults.lose_replies = 1
     changed = replace(ZOE, last_name="New")
@@ -156,26 +164,26 @@ async def test_a_lost_change_is_looked_up_and_not_repeated_when_it_was_done(it: 
     assert it.account("999-1")["changes"] == 1
 
 
-async def test_after_a_lost_change_nobody_is_called_suspended_who_is_not(it: Moodle) -> None:
-    gone = replace(EVE, suspended=True)
-    await it.driver.ensure_account([ZOE, TOM, gone])
+async def test_suspension_is_not_reported_as_applied_after_a_lost_update(it: MoodleHarness) -> None:
+    suspended = replace(EVE, suspended=True)
+    await it.driver.ensure_account([ZOE, TOM, suspended])
     it.site.faults.lose_replies = 1
-    batch = [replace(ZOE, last_name="New"), replace(TOM, suspended=True), gone]
+    batch = [replace(ZOE, last_name="New"), replace(TOM, suspended=True), suspended]
     assert await it.driver.ensure_account(batch) == [LOST, NOT_TRIED, APPLIED]
     assert await it.driver.ensure_account(batch) == [APPLIED] * 3
     assert it.account("999-2")["suspended"] == 1
 
 
-class Swallowing(httpx2.AsyncBaseTransport):
+class WriteDroppingTransport(httpx2.AsyncBaseTransport):
     """Passes reads through and drops writes with a timeout, so the caller cannot know they did not arrive."""
 
     def __init__(self, inner: httpx2.AsyncBaseTransport) -> None:
         self.inner = inner
-        self.on = False
+        self.enabled = False
 
     async def handle_async_request(self, request: httpx2.Request) -> httpx2.Response:
         form = dict(parse_qsl((await request.aread()).decode()))
-        if self.on and form["wsfunction"] in (CREATE, UPDATE):
+        if self.enabled and form["wsfunction"] in (CREATE, UPDATE):
             raise httpx2.ReadTimeout("nothing came", request=request)
         return await self.inner.handle_async_request(request)
 
@@ -191,38 +199,38 @@ class Swallowing(httpx2.AsyncBaseTransport):
 async def test_a_lost_call_is_made_again_only_after_it_can_no_longer_commit(
     site: SandboxMoodle, operation: Operation
 ) -> None:
-    clock = Seconds()
-    transport = Swallowing(httpx2.ASGITransport(create_app(site)))
+    clock = ManualClock()
+    transport = WriteDroppingTransport(httpx2.ASGITransport(create_app(site)))
     driver = MoodleRest(settings(), FIELDS, lambda: TOKEN, transport=transport, clock=clock)
     assert await driver.ensure_account([TOM]) == [APPLIED]
-    transport.on = True
+    transport.enabled = True
     assert await operation(driver) == [LOST]
-    transport.on = False
-    before = calls(site, CREATE), calls(site, UPDATE)
+    transport.enabled = False
+    before = count_calls(site, CREATE), count_calls(site, UPDATE)
     clock.now += driver.commit_delay_seconds - 1
     assert await operation(driver) == [LOST]
-    assert (calls(site, CREATE), calls(site, UPDATE)) == before
+    assert (count_calls(site, CREATE), count_calls(site, UPDATE)) == before
     clock.now += 1
     assert await operation(driver) == [APPLIED]
-    assert sum(one["idnumber"] == "999-1" for one in site.accounts()) <= 1
+    assert sum(account["idnumber"] == "999-1" for account in site.accounts()) <= 1
     await driver.close()
 
 
-async def test_a_lost_adoption_is_unknown(it: Moodle) -> None:
+async def test_a_lost_adoption_is_unknown(it: MoodleHarness) -> None:
     user = it.site.add_account(username="b", firstname="A", lastname="B", email="b@t.example")
     it.site.faults.lose_replies = 1
     assert await it.driver.adopt(str(user), "999-1") == LOST
     assert await it.driver.adopt(str(user), "999-1") == APPLIED
 
 
-async def test_an_answer_that_fails_moodle_s_own_check_is_looked_up_at_once(it: Moodle) -> None:
+async def test_an_answer_that_fails_moodle_s_own_check_is_looked_up_at_once(it: MoodleHarness) -> None:
     it.site.faults.invalid_responses = 1
     assert await it.driver.ensure_account([ZOE]) == [APPLIED]
     it.site.faults.invalid_responses = 1
-    asked = [replace(ZOE, last_name="New"), replace(ZOE, idnumber="999-9")]
-    assert await it.driver.update_account(asked) == [APPLIED, OperationResult("rejected", "unknown-account")]
+    batch = [replace(ZOE, last_name="New"), replace(ZOE, idnumber="999-9")]
+    assert await it.driver.update_account(batch) == [APPLIED, OperationResult("rejected", "unknown-account")]
     assert it.account("999-1")["changes"] <= 2
-    assert calls(it.site, CREATE) == 1
+    assert count_calls(it.site, CREATE) == 1
 
 
 # The site is unavailable, busy or misconfigured
@@ -230,9 +238,7 @@ async def test_an_answer_that_fails_moodle_s_own_check_is_looked_up_at_once(it: 
 
 @pytest.mark.parametrize("state", ["sitemaintenance", "maintenance-page", "dbconnectionfailed"])
 @pytest.mark.parametrize("operation", OPERATIONS)
-async def test_a_site_that_is_away_by_whatever_status_is_waited_for(
-    it: Moodle, state: Any, operation: Operation
-) -> None:
+async def test_every_kind_of_outage_is_transient(it: MoodleHarness, state: Any, operation: Operation) -> None:
     it.site.faults.state = state
     with pytest.raises(LmsUnavailableError):
         await operation(it.driver)
@@ -243,14 +249,14 @@ async def test_a_site_that_is_away_by_whatever_status_is_waited_for(
 
 
 @pytest.mark.parametrize("operation", OPERATIONS)
-async def test_a_site_that_asks_to_slow_down_is_busy(it: Moodle, operation: Operation) -> None:
+async def test_a_site_that_asks_to_slow_down_is_busy(it: MoodleHarness, operation: Operation) -> None:
     it.site.faults.state = "busy"
     with pytest.raises(LmsBusyError):
         await operation(it.driver)
 
 
 @pytest.mark.parametrize("operation", OPERATIONS)
-async def test_what_a_person_has_to_mend_is_no_rejection_of_anybody(it: Moodle, operation: Operation) -> None:
+async def test_misconfiguration_raises_instead_of_rejecting_accounts(it: MoodleHarness, operation: Operation) -> None:
     it.site.expire_token()
     with pytest.raises(LmsMisconfiguredError, match="access-refused"):
         await operation(it.driver)
@@ -259,18 +265,18 @@ async def test_what_a_person_has_to_mend_is_no_rejection_of_anybody(it: Moodle, 
 # Responses that are not from Moodle
 
 
-def answered(*responses: httpx2.Response | Exception) -> tuple[MoodleRest, list[httpx2.Request]]:
+def driver_with_responses(*responses: httpx2.Response | Exception) -> tuple[MoodleRest, list[httpx2.Request]]:
     """Return a driver that gets these responses in order, repeating the last, and its list of requests."""
-    seen: list[httpx2.Request] = []
+    requests: list[httpx2.Request] = []
 
-    def answer(request: httpx2.Request) -> httpx2.Response:
-        seen.append(request)
-        one = responses[min(len(seen), len(responses)) - 1]
-        if isinstance(one, Exception):
-            raise one
-        return one
+    def respond(request: httpx2.Request) -> httpx2.Response:
+        requests.append(request)
+        response = responses[min(len(requests), len(responses)) - 1]
+        if isinstance(response, Exception):
+            raise response
+        return response
 
-    return MoodleRest(settings(), FIELDS, lambda: TOKEN, transport=httpx2.MockTransport(answer)), seen
+    return MoodleRest(settings(), FIELDS, lambda: TOKEN, transport=httpx2.MockTransport(respond)), requests
 
 
 @pytest.mark.parametrize(
@@ -291,21 +297,21 @@ def answered(*responses: httpx2.Response | Exception) -> tuple[MoodleRest, list[
         (httpx2.ReadTimeout("x"), LmsUnavailableError),
     ],
 )
-async def test_an_answer_to_a_look_up_that_is_not_moodle_s_is_taken_for_nobody_s_absence(
+async def test_unexpected_lookup_response_is_not_treated_as_account_missing(
     response: httpx2.Response | Exception, error: type[Exception]
 ) -> None:
-    driver, seen = answered(response)
+    driver, requests = driver_with_responses(response)
     with pytest.raises(error):
         await driver.ensure_account([ZOE])
-    assert all(b"create_users" not in request.content for request in seen)
+    assert all(b"create_users" not in request.content for request in requests)
     await driver.close()
 
 
-async def test_the_token_goes_first_into_the_body_of_a_post_and_nowhere_else(it: Moodle) -> None:
-    driver, seen = answered(httpx2.Response(200, json=[]))
+async def test_the_token_goes_first_into_the_body_of_a_post_and_nowhere_else(it: MoodleHarness) -> None:
+    driver, requests = driver_with_responses(httpx2.Response(200, json=[]))
     with pytest.raises(LmsMisconfiguredError):
         await driver.ensure_account([ZOE])
-    (request,) = seen
+    (request,) = requests
     assert (request.method, str(request.url)) == ("POST", "https://moodle.example/webservice/rest/server.php")
     assert [name for name, _ in parse_qsl(request.content.decode())][:3] == [
         "wstoken",
@@ -316,7 +322,7 @@ async def test_the_token_goes_first_into_the_body_of_a_post_and_nowhere_else(it:
     await driver.close()
 
 
-async def test_texts_and_codes_of_moodle_s_errors_never_leave(caplog: pytest.LogCaptureFixture) -> None:
+async def test_moodle_error_texts_never_reach_exceptions_or_logs(caplog: pytest.LogCaptureFixture) -> None:
     caplog.set_level(0)
     leaking = {
         "exception": "moodle_exception",
@@ -324,7 +330,7 @@ async def test_texts_and_codes_of_moodle_s_errors_never_leave(caplog: pytest.Log
         "message": "Email address already exists: zoe@trust.example",
         "debuginfo": "INSERT INTO mdl_user VALUES ('zoe@trust.example')",
     }
-    driver, _ = answered(httpx2.Response(200, json=leaking))
+    driver, _ = driver_with_responses(httpx2.Response(200, json=leaking))
     with pytest.raises(LmsMisconfiguredError) as caught:
         await driver.ensure_account([ZOE])
     assert "zoe" not in str(caught.value)
@@ -332,46 +338,46 @@ async def test_texts_and_codes_of_moodle_s_errors_never_leave(caplog: pytest.Log
     await driver.close()
 
 
-async def test_a_form_of_too_many_variables_or_bytes_does_not_leave_whoever_made_it() -> None:
-    seen: list[httpx2.Request] = []
+async def test_client_never_sends_an_oversized_form() -> None:
+    requests: list[httpx2.Request] = []
 
-    def answer(request: httpx2.Request) -> httpx2.Response:
-        seen.append(request)
+    def respond(request: httpx2.Request) -> httpx2.Response:
+        requests.append(request)
         return httpx2.Response(200, json=[])
 
-    transport = httpx2.MockTransport(answer)
-    call = MoodleClient("https://moodle.example", lambda: TOKEN, timeout=1, variables=50, transport=transport)
-    assert (await call.exchange(UPDATE, [("a", "b")] * 47)).verdict == "done"
+    transport = httpx2.MockTransport(respond)
+    client = MoodleClient("https://moodle.example", lambda: TOKEN, timeout=1, variables=50, transport=transport)
+    assert (await client.exchange(UPDATE, [("a", "b")] * 47)).verdict == "done"
     for form in ([("a", "b")] * 48, [("a", "x" * 1_000_000)]):
         with pytest.raises(LmsMisconfiguredError, match="not sent"):
-            await call.exchange(UPDATE, form)
-    assert len(seen) == 1
-    await call.close()
+            await client.exchange(UPDATE, form)
+    assert len(requests) == 1
+    await client.close()
 
 
-async def test_who_is_found_by_a_database_that_minds_no_accents_is_compared_again() -> None:
-    def answer(_: httpx2.Request) -> httpx2.Response:
+async def test_accent_insensitive_search_results_are_filtered_again() -> None:
+    def respond(_: httpx2.Request) -> httpx2.Response:
         users = [{"id": n, "email": f"{name}@t.example", "lastname": name} for n, name in enumerate(["zoé", "ZOE"])]
         return httpx2.Response(200, json={"users": users, "warnings": []})
 
-    transport = httpx2.MockTransport(answer)
-    call = MoodleClient("https://moodle.example", lambda: TOKEN, timeout=1, variables=50, transport=transport)
-    search = MoodleSearch(call, KNOWN, ZoneInfo("Europe/London"))
+    transport = httpx2.MockTransport(respond)
+    client = MoodleClient("https://moodle.example", lambda: TOKEN, timeout=1, variables=50, transport=transport)
+    search = MoodleSearch(client, KNOWN, ZoneInfo("Europe/London"))
     assert [row.id for row in await search.by_email("zoe@t.example")] == [1]
     assert [row.id for row in await search.by_name("lastname", "Zoe")] == [1]
-    await call.close()
+    await client.close()
 
 
-async def test_a_search_that_was_not_done_as_asked_finds_nobody_for_sure() -> None:
-    answer = {"users": [{"id": 7}], "warnings": [{"item": "lastname", "warningcode": "invalidfieldparameter"}]}
-    transport = httpx2.MockTransport(lambda _: httpx2.Response(200, json=answer))
-    call = MoodleClient("https://moodle.example", lambda: TOKEN, timeout=1, variables=50, transport=transport)
+async def test_search_with_an_ignored_criterion_raises() -> None:
+    body = {"users": [{"id": 7}], "warnings": [{"item": "lastname", "warningcode": "invalidfieldparameter"}]}
+    transport = httpx2.MockTransport(lambda _: httpx2.Response(200, json=body))
+    client = MoodleClient("https://moodle.example", lambda: TOKEN, timeout=1, variables=50, transport=transport)
     with pytest.raises(LmsMisconfiguredError, match="lastname"):
-        await MoodleSearch(call, KNOWN, ZoneInfo("Europe/London")).by_name("lastname", "Zoe")
-    await call.close()
+        await MoodleSearch(client, KNOWN, ZoneInfo("Europe/London")).by_name("lastname", "Zoe")
+    await client.close()
 
 
-async def test_the_token_is_read_anew_for_each_call(site: SandboxMoodle) -> None:
+async def test_token_is_reread_for_each_call(site: SandboxMoodle) -> None:
     tokens = iter(["wrong", *[TOKEN] * 20])
     transport = httpx2.ASGITransport(create_app(site))
     driver = MoodleRest(settings(), FIELDS, lambda: next(tokens), transport=transport)
@@ -399,28 +405,30 @@ STEPS = st.lists(
     max_examples=20, deadline=None, phases=[Phase.generate], suppress_health_check=[HealthCheck.function_scoped_fixture]
 )
 @given(STEPS)
-async def test_whatever_gets_lost_each_person_is_there_once_and_as_last_wanted(
+async def test_accounts_converge_without_duplicates_despite_failures(
     tmp_path_factory: pytest.TempPathFactory, steps: list[tuple[str, str, str, str, int]]
 ) -> None:
-    async with moodle(furnished(tmp_path_factory.mktemp("site"))) as it:
+    async with open_moodle(create_site(tmp_path_factory.mktemp("site"))) as harness:
         for step in steps:
-            await _disturbed(it, *step)
-        it.clock.now += it.driver.commit_delay_seconds
-        wanted = [replace(ZOE, last_name="Last"), replace(TOM, suspended=True)]
-        assert await it.driver.ensure_account(wanted) == [APPLIED] * 2
-        assert (people(it.site, "999-1"), people(it.site, "999-2")) == (1, 1)
-        assert await it.driver.reactivate(["999-1"]) == [APPLIED]
-        assert (it.account("999-1")["lastname"], it.account("999-1")["suspended"]) == ("Last", 0)
-        assert (it.account("999-2")["lastname"], it.account("999-2")["suspended"]) == ("Quote", 1)
+            await _run_step_with_failure(harness, *step)
+        harness.clock.now += harness.driver.commit_delay_seconds
+        desired = [replace(ZOE, last_name="Last"), replace(TOM, suspended=True)]
+        assert await harness.driver.ensure_account(desired) == [APPLIED] * 2
+        assert (count_accounts(harness.site, "999-1"), count_accounts(harness.site, "999-2")) == (1, 1)
+        assert await harness.driver.reactivate(["999-1"]) == [APPLIED]
+        assert (harness.account("999-1")["lastname"], harness.account("999-1")["suspended"]) == ("Last", 0)
+        assert (harness.account("999-2")["lastname"], harness.account("999-2")["suspended"]) == ("Quote", 1)
 
 
-async def _disturbed(it: Moodle, name: str, idnumber: str, last: str, fault: str, seconds: int) -> None:
-    it.clock.now += seconds
-    faults = it.site.faults
-    faults.rivals = [{}] if fault == "rival" else []
-    faults.state = "sitemaintenance" if fault == "away" else ""
-    if fault not in ("", "rival", "away"):
-        setattr(faults, fault, 1)
+async def _run_step_with_failure(
+    harness: MoodleHarness, name: str, idnumber: str, last: str, failure: str, seconds: int
+) -> None:
+    harness.clock.now += seconds
+    faults = harness.site.faults
+    faults.rivals = [{}] if failure == "rival" else []
+    faults.state = "sitemaintenance" if failure == "away" else ""
+    if failure not in ("", "rival", "away"):
+        setattr(faults, failure, 1)
     account = replace(ZOE if idnumber == "999-1" else TOM, last_name=last)
     operations: dict[str, Operation] = {
         "ensure": lambda lms: lms.ensure_account([account]),
@@ -428,12 +436,12 @@ async def _disturbed(it: Moodle, name: str, idnumber: str, last: str, fault: str
         "suspend": lambda lms: lms.suspend([idnumber]),
         "reactivate": lambda lms: lms.reactivate([idnumber]),
     }
-    if fault == "away":
+    if failure == "away":
         with pytest.raises(LmsUnavailableError):
-            await operations[name](it.driver)
+            await operations[name](harness.driver)
     else:
-        (answer,) = await operations[name](it.driver)
-        assert answer.status in ("applied", "unknown") or answer.code == "unknown-account"
+        (result,) = await operations[name](harness.driver)
+        assert result.status in ("applied", "unknown") or result.code == "unknown-account"
     faults.state = ""
     faults.lose_replies = faults.proxy_pages = faults.invalid_responses = 0
     faults.rivals = []

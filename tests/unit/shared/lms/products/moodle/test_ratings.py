@@ -23,7 +23,7 @@ from shared.lms.products.moodle.learning import ratings as moodle_ratings
 from shared.lms.products.moodle.learning.notes import Note
 from shared.lms.products.moodle.writer import MoodleRest
 from shared.lms.writer_port import Certification, Evidence, OperationResult
-from tests.unit.shared.lms.conformance.rig_moodle import FIELDS, KNOWN, Seconds, furnished, settings
+from tests.unit.shared.lms.conformance.rig_moodle import FIELDS, KNOWN, ManualClock, create_site, settings
 
 APPLIED = OperationResult("applied")
 LOST = OperationResult("unknown", "outcome-unknown")
@@ -33,12 +33,12 @@ GRADE = moodle_ratings.GRADE
 
 
 @dataclass(frozen=True, slots=True)
-class Desk:
+class RatingHarness:
     """A driver, its site, an account and the competency FIRE."""
 
     driver: MoodleRest
     site: SandboxMoodle
-    clock: Seconds
+    clock: ManualClock
     framework: int
     user: int
     fire: int
@@ -54,23 +54,23 @@ class Desk:
     def rating(self) -> int | None:
         return self.site.competencies.rating(self.user, self.fire)
 
-    def ratings(self) -> int:
+    def count_grade_calls(self) -> int:
         return sum(name == GRADE for name, _ in self.site.calls)
 
 
-def driver_of(site: SandboxMoodle, clock: Seconds, **moodle: Any) -> MoodleRest:
-    given_settings: LmsSettings = settings(**moodle)
+def create_driver(site: SandboxMoodle, clock: ManualClock, **moodle: Any) -> MoodleRest:
+    lms_settings: LmsSettings = settings(**moodle)
     transport = httpx2.ASGITransport(create_app(site))
-    return MoodleRest(given_settings, FIELDS, lambda: TOKEN, transport=transport, clock=clock)
+    return MoodleRest(lms_settings, FIELDS, lambda: TOKEN, transport=transport, clock=clock)
 
 
 @pytest.fixture
 def site(tmp_path: Path) -> SandboxMoodle:
-    return furnished(tmp_path)
+    return create_site(tmp_path)
 
 
 @pytest.fixture
-async def desk(site: SandboxMoodle) -> AsyncIterator[Desk]:
+async def desk(site: SandboxMoodle) -> AsyncIterator[RatingHarness]:
     framework = site.competencies.add_framework("CSTF")
     fire = site.competencies.add(framework, "FIRE")
     site.competencies.add(framework, "fire")
@@ -78,13 +78,13 @@ async def desk(site: SandboxMoodle) -> AsyncIterator[Desk]:
     user = site.add_account(
         username="u1", firstname="Fern", lastname="Mockford", email="u1@x.example", idnumber="999-1"
     )
-    clock = Seconds()
-    driver = driver_of(site, clock, framework=framework)
-    yield Desk(driver, site, clock, framework, user, fire)
+    clock = ManualClock()
+    driver = create_driver(site, clock, framework=framework)
+    yield RatingHarness(driver, site, clock, framework, user, fire)
     await driver.close()
 
 
-async def test_a_certification_becomes_a_rating_whose_note_tells_the_dates(desk: Desk) -> None:
+async def test_a_certification_becomes_a_rating_whose_note_tells_the_dates(desk: RatingHarness) -> None:
     assert await desk.driver.check() == []
     assert await desk.record(FIRE) == [APPLIED]
     assert desk.rating == 2
@@ -93,13 +93,13 @@ async def test_a_certification_becomes_a_rating_whose_note_tells_the_dates(desk:
     ]
 
 
-async def test_the_same_certification_is_rated_once(desk: Desk) -> None:
+async def test_the_same_certification_is_rated_once(desk: RatingHarness) -> None:
     assert await desk.record(FIRE, FIRE) == [APPLIED, APPLIED]
     assert await desk.record(FIRE) == [APPLIED]
-    assert desk.ratings() == 1
+    assert desk.count_grade_calls() == 1
 
 
-async def test_a_newer_completion_is_told_and_an_older_one_is_not(desk: Desk) -> None:
+async def test_a_newer_completion_is_told_and_an_older_one_is_not(desk: RatingHarness) -> None:
     newer = replace(FIRE, completed_on="2027-02-01", expires_on="2028-02-01")
     assert await desk.record(newer) == [APPLIED]
     assert await desk.record(FIRE) == [APPLIED]
@@ -108,7 +108,7 @@ async def test_a_newer_completion_is_told_and_an_older_one_is_not(desk: Desk) ->
     assert [note["completed"] for note in desk.notes] == ["2027-02-01", "2028-01-01"]
 
 
-async def test_a_corrected_expiry_is_told_once(desk: Desk) -> None:
+async def test_a_corrected_expiry_is_told_once(desk: RatingHarness) -> None:
     corrected = replace(FIRE, expires_on="2029-03-02")
     await desk.record(FIRE)
     assert await desk.record(corrected) == [APPLIED]
@@ -116,7 +116,7 @@ async def test_a_corrected_expiry_is_told_once(desk: Desk) -> None:
     assert [note["expires"] for note in desk.notes] == ["2027-03-02", "2029-03-02"]
 
 
-async def test_what_people_note_themselves_is_passed_over(desk: Desk) -> None:
+async def test_what_people_note_themselves_is_passed_over(desk: RatingHarness) -> None:
     app = httpx2.ASGITransport(create_app(desk.site))
     async with httpx2.AsyncClient(transport=app, base_url="https://moodle.example") as client:
         ours = '"key": "999-1|FIRE|2026-03-02", "completed": "2026-03-02", "expires": "2027-03-02"'
@@ -134,15 +134,18 @@ async def test_what_people_note_themselves_is_passed_over(desk: Desk) -> None:
 
 
 @pytest.mark.parametrize("certification", ["MOVING", "Fire", "", "FIRE "])
-async def test_a_competency_is_found_in_its_framework_letter_by_letter(desk: Desk, certification: str) -> None:
+async def test_a_competency_is_found_in_its_framework_letter_by_letter(desk: RatingHarness, certification: str) -> None:
     unknown = replace(FIRE, certification=certification)
     assert await desk.record(unknown, FIRE) == [OperationResult("rejected", "unknown-certification"), APPLIED]
 
 
-async def test_accounts_that_moodle_would_rate_all_the_same_are_guarded(desk: Desk) -> None:
+async def test_accounts_that_moodle_would_rate_all_the_same_are_guarded(desk: RatingHarness) -> None:
     nobody = replace(FIRE, idnumber="999-2")
     desk.site.change(desk.user, suspended=1)
-    twins = [desk.site.add_account(username=one, email=f"{one}@x.example", idnumber="999-3") for one in ("t1", "t2")]
+    twins = [
+        desk.site.add_account(username=username, email=f"{username}@x.example", idnumber="999-3")
+        for username in ("t1", "t2")
+    ]
     assert await desk.record(nobody, FIRE, replace(FIRE, idnumber="999-3")) == [
         OperationResult("rejected", "unknown-account"),
         OperationResult("rejected", "account-suspended"),
@@ -152,116 +155,116 @@ async def test_accounts_that_moodle_would_rate_all_the_same_are_guarded(desk: De
     desk.site.change(desk.user, suspended=0)
     desk.site.delete(desk.user)
     assert await desk.record(FIRE) == [OperationResult("rejected", "unknown-account")]
-    assert desk.ratings() == 0
+    assert desk.count_grade_calls() == 0
 
 
-async def test_the_highest_proficient_value_is_given_unless_another_is_set(desk: Desk) -> None:
+async def test_the_highest_proficient_value_is_given_unless_another_is_set(desk: RatingHarness) -> None:
     scale = ("none", "some", "competent", "not applicable")
-    own = desk.site.competencies.add(desk.framework, "MOVING", scale, (2, 3))
+    competency = desk.site.competencies.add(desk.framework, "MOVING", scale, (2, 3))
     other = replace(FIRE, certification="MOVING")
     assert await desk.record(other) == [APPLIED]
-    assert desk.site.competencies.rating(desk.user, own) == 3
-    lower = driver_of(desk.site, desk.clock, framework=desk.framework, grade=2)
+    assert desk.site.competencies.rating(desk.user, competency) == 3
+    lower = create_driver(desk.site, desk.clock, framework=desk.framework, grade=2)
     assert await lower.record_completion([replace(other, completed_on="2027-03-02")]) == [APPLIED]
-    assert desk.site.competencies.rating(desk.user, own) == 2
+    assert desk.site.competencies.rating(desk.user, competency) == 2
     await lower.close()
 
 
-async def test_a_scale_without_the_value_to_give_is_no_reason_to_give_another(desk: Desk) -> None:
+async def test_unsuitable_scale_is_rejected_instead_of_using_another_grade(desk: RatingHarness) -> None:
     desk.site.competencies.add(desk.framework, "MOVING", ("a", "b"), ())
     assert await desk.record(replace(FIRE, certification="MOVING")) == [OperationResult("rejected", "scale-unfit")]
-    high = driver_of(desk.site, desk.clock, framework=desk.framework, grade=3)
+    high = create_driver(desk.site, desk.clock, framework=desk.framework, grade=3)
     assert await high.record_completion([FIRE]) == [OperationResult("rejected", "scale-unfit")]
-    assert [one.code for one in await high.check()] == ["scale-unfit"]
+    assert [finding.code for finding in await high.check()] == ["scale-unfit"]
     await high.close()
 
 
-async def test_a_lost_reply_is_unknown_and_the_note_decides_next_time(desk: Desk) -> None:
+async def test_a_lost_reply_is_unknown_and_the_note_decides_next_time(desk: RatingHarness) -> None:
     desk.site.faults.lose_replies = 1
     moving = replace(FIRE, certification="MOVING")
     assert await desk.record(FIRE, moving) == [LOST, OperationResult("unknown", "not-tried")]
     assert await desk.record(FIRE) == [APPLIED]
-    assert desk.ratings() == 1
+    assert desk.count_grade_calls() == 1
 
 
-async def test_a_rating_that_may_still_come_is_not_made_again_before_its_time_has_passed(desk: Desk) -> None:
+async def test_lost_rating_is_not_repeated_before_the_commit_delay(desk: RatingHarness) -> None:
     silent = [True]
-    made = httpx2.ASGITransport(create_app(desk.site))
+    inner = httpx2.ASGITransport(create_app(desk.site))
 
-    async def answer(request: httpx2.Request) -> httpx2.Response:
+    async def respond(request: httpx2.Request) -> httpx2.Response:
         if silent[0] and GRADE.encode() in request.content:
             raise httpx2.ReadTimeout("")
-        return await made.handle_async_request(request)
+        return await inner.handle_async_request(request)
 
-    class Way(httpx2.AsyncBaseTransport):
-        handle_async_request = staticmethod(answer)
+    class LossyTransport(httpx2.AsyncBaseTransport):
+        handle_async_request = staticmethod(respond)
 
-    given_settings = settings(framework=desk.framework)
-    driver = MoodleRest(given_settings, FIELDS, lambda: TOKEN, transport=Way(), clock=desk.clock)
+    lms_settings = settings(framework=desk.framework)
+    driver = MoodleRest(lms_settings, FIELDS, lambda: TOKEN, transport=LossyTransport(), clock=desk.clock)
     assert await driver.record_completion([FIRE]) == [LOST]
     silent[0] = False
     desk.clock.now += driver.commit_delay_seconds - 1
     assert await driver.record_completion([FIRE]) == [LOST]
     desk.clock.now += 2
     assert await driver.record_completion([FIRE]) == [APPLIED]
-    assert desk.ratings() == 1
+    assert desk.count_grade_calls() == 1
     await driver.close()
 
 
-async def test_a_lost_race_in_the_database_is_looked_up_and_tried_once_more(desk: Desk) -> None:
+async def test_a_lost_race_in_the_database_is_looked_up_and_tried_once_more(desk: RatingHarness) -> None:
     desk.site.faults.conflicts = 1
     assert await desk.record(FIRE) == [APPLIED]
     desk.site.faults.conflicts = 2
     assert await desk.record(replace(FIRE, completed_on="2027-03-02")) == [OperationResult("rejected", "write-failed")]
 
 
-async def test_an_answer_moodle_could_not_make_does_not_hide_the_rating(desk: Desk) -> None:
+async def test_rating_is_found_after_an_invalid_response(desk: RatingHarness) -> None:
     desk.site.faults.invalid_responses = 1
     assert await desk.record(FIRE) == [APPLIED]
-    assert desk.ratings() == 1
+    assert desk.count_grade_calls() == 1
 
 
-async def test_several_at_once_rate_one_after_the_other(desk: Desk) -> None:
-    answers = await asyncio.gather(*(desk.record(FIRE) for _ in range(4)))
-    assert answers == [[APPLIED]] * 4
-    assert desk.ratings() == 1
+async def test_concurrent_batches_rate_only_once(desk: RatingHarness) -> None:
+    results = await asyncio.gather(*(desk.record(FIRE) for _ in range(4)))
+    assert results == [[APPLIED]] * 4
+    assert desk.count_grade_calls() == 1
 
 
-async def test_evidence_has_no_place_unless_one_is_set(desk: Desk) -> None:
+async def test_evidence_has_no_place_unless_one_is_set(desk: RatingHarness) -> None:
     assert await desk.driver.add_evidence([ITEM, ITEM]) == [OperationResult("rejected", "no-evidence")] * 2
     assert await desk.driver.add_evidence([]) == []
-    place = desk.site.competencies.add(desk.framework, "PRIOR")
-    driver = driver_of(desk.site, desk.clock, framework=desk.framework, evidence_competency="PRIOR")
+    competency = desk.site.competencies.add(desk.framework, "PRIOR")
+    driver = create_driver(desk.site, desk.clock, framework=desk.framework, evidence_competency="PRIOR")
     assert await driver.check() == []
     other = replace(ITEM, reference="E78", completed_on="2020-01-01")
     assert await driver.add_evidence([ITEM, other, ITEM]) == [APPLIED] * 3
-    told = [json.loads(note) for note in desk.site.competencies.notes(desk.user, place)]
-    assert [(one["reference"], one["name"], one["completed"]) for one in told] == [
+    notes = [json.loads(note) for note in desk.site.competencies.notes(desk.user, competency)]
+    assert [(entry["reference"], entry["name"], entry["completed"]) for entry in notes] == [
         ("E77", ITEM.name, "2026-03-02"),
         ("E78", ITEM.name, "2020-01-01"),
     ]
     await driver.close()
 
 
-async def test_a_place_for_evidence_that_is_not_there_is_found(desk: Desk) -> None:
-    driver = driver_of(desk.site, desk.clock, framework=desk.framework, evidence_competency="PRIOR")
-    assert [one.code for one in await driver.check()] == ["evidence-competency-unknown"]
+async def test_missing_evidence_competency_is_found(desk: RatingHarness) -> None:
+    driver = create_driver(desk.site, desk.clock, framework=desk.framework, evidence_competency="PRIOR")
+    assert [finding.code for finding in await driver.check()] == ["evidence-competency-unknown"]
     assert await driver.add_evidence([ITEM]) == [OperationResult("rejected", "evidence-competency-unknown")]
     await driver.close()
 
 
-async def test_a_framework_that_is_not_there_or_empty_is_found(desk: Desk) -> None:
+async def test_a_framework_that_is_not_there_or_empty_is_found(desk: RatingHarness) -> None:
     empty = desk.site.competencies.add_framework("EMPTY")
     for framework, code in ((empty, "framework-empty"), (777, "framework-unknown")):
-        driver = driver_of(desk.site, desk.clock, framework=framework)
-        assert [one.code for one in await driver.check()] == [code]
+        driver = create_driver(desk.site, desk.clock, framework=framework)
+        assert [finding.code for finding in await driver.check()] == [code]
         await driver.close()
 
 
 @pytest.mark.parametrize("right", ["competencyview", "usercompetencyview", "competencygrade"])
-async def test_each_missing_right_is_found_before_anybody_is_rated(desk: Desk, right: str) -> None:
+async def test_each_missing_right_is_found_before_anybody_is_rated(desk: RatingHarness, right: str) -> None:
     desk.site.allow(*(set(CAPABILITIES) - {f"moodle/competency:{right}"}))
-    assert [one.code for one in await desk.driver.check()] == ["rating-right-missing"]
+    assert [finding.code for finding in await desk.driver.check()] == ["rating-right-missing"]
     if right != "competencyview":
         with pytest.raises(LmsMisconfiguredError):
             await desk.record(FIRE)
@@ -269,17 +272,17 @@ async def test_each_missing_right_is_found_before_anybody_is_rated(desk: Desk, r
 
 @pytest.mark.parametrize("function", moodle_learning_checks.FUNCTIONS)
 async def test_each_missing_function_is_found_where_people_are_rated(
-    desk: Desk, site: SandboxMoodle, function: str
+    desk: RatingHarness, site: SandboxMoodle, function: str
 ) -> None:
     site.offer(*(set(FUNCTIONS) - {function}))
-    (found,) = await desk.driver.check()
-    assert (found.code, function in found.sentence) == ("functions-missing", True)
-    accounts_only = driver_of(site, desk.clock)
+    (finding,) = await desk.driver.check()
+    assert (finding.code, function in finding.sentence) == ("functions-missing", True)
+    accounts_only = create_driver(site, desk.clock)
     assert await accounts_only.check() == []
     await accounts_only.close()
 
 
-async def test_a_site_that_is_away_is_no_refusal(desk: Desk) -> None:
+async def test_outage_raises_instead_of_rejecting(desk: RatingHarness) -> None:
     desk.site.faults.state = "maintenance-page"
     with pytest.raises(LmsUnavailableError):
         await desk.record(FIRE)
@@ -287,8 +290,10 @@ async def test_a_site_that_is_away_is_no_refusal(desk: Desk) -> None:
         await desk.driver.check()
 
 
-async def test_nobody_is_rated_while_the_known_account_is_not_seen(desk: Desk) -> None:
-    desk.site.change(next(one["id"] for one in desk.site.accounts() if one["idnumber"] == KNOWN), idnumber="gone")
+async def test_nobody_is_rated_while_the_known_account_is_not_seen(desk: RatingHarness) -> None:
+    desk.site.change(
+        next(account["id"] for account in desk.site.accounts() if account["idnumber"] == KNOWN), idnumber="gone"
+    )
     with pytest.raises(LmsMisconfiguredError):
         await desk.record(FIRE)
 
@@ -298,7 +303,7 @@ days = st.dates().map(str)
 
 
 @given(st.text(min_size=1, max_size=30), days, days | st.just(""), texts, texts)
-def test_any_note_comes_back_from_its_text_and_holds_no_tag(
+def test_any_note_round_trips_and_contains_no_tag(
     key: str, completed: str, expires: str, reference: str, name: str
 ) -> None:
     note = Note(key, completed, expires, reference, name)
@@ -308,18 +313,18 @@ def test_any_note_comes_back_from_its_text_and_holds_no_tag(
 
 
 @given(st.lists(st.tuples(st.integers(0, 5), st.integers(0, 2)), max_size=8))
-def test_whatever_is_told_in_whichever_order_the_newest_completion_stands_last(told: list[tuple[int, int]]) -> None:
-    held: list[Note] = []
+def test_newest_completion_is_the_latest_note_in_any_order(told: list[tuple[int, int]]) -> None:
+    stored: list[Note] = []
     for day, expiry in told:
         note = moodle_notes.from_certification(replace(FIRE, completed_on=f"2026-03-0{day}", expires_on=f"203{expiry}"))
-        if not moodle_notes.is_recorded(note, held):
-            held.insert(0, note)
-        assert moodle_notes.is_recorded(note, held)
-    completed = [note.completed for note in held]
+        if not moodle_notes.is_recorded(note, stored):
+            stored.insert(0, note)
+        assert moodle_notes.is_recorded(note, stored)
+    completed = [note.completed for note in stored]
     assert completed == sorted(completed, reverse=True)
 
 
-def test_every_code_of_learning_stands_in_the_manual() -> None:
+def test_every_learning_code_is_documented() -> None:
     manual = (Path(__file__).parents[6] / "docs" / "lms-moodle.md").read_text(encoding="utf-8")
     words: set[str] = set()
     for module in (moodle_ratings, moodle_learning_checks):

@@ -15,24 +15,24 @@ from shared.lms.products.moodle.settings import ReportColumns
 from shared.lms.reader_port import ReportRow
 from shared.lms.web_services.client import MoodleClient
 
-Answer = Callable[[dict[str, list[str]]], Any]
+Responder = Callable[[dict[str, list[str]]], Any]
 ROW = ReportRow("999-1", "A&B", "Sunday")
 
 
-def call_to(answer: Answer) -> MoodleClient:
+def create_client(responder: Responder) -> MoodleClient:
     def handle(request: httpx2.Request) -> httpx2.Response:
-        said = answer(parse_qs(request.content.decode()))
-        return said if isinstance(said, httpx2.Response) else httpx2.Response(200, json=said)
+        body = responder(parse_qs(request.content.decode()))
+        return body if isinstance(body, httpx2.Response) else httpx2.Response(200, json=body)
 
-    way = httpx2.MockTransport(handle)
-    return MoodleClient("https://m.example", lambda: "t", timeout=1, variables=900, transport=way)
-
-
-def report_of(answer: Answer) -> CompletionReport:
-    return CompletionReport(call_to(answer), 1, ReportColumns())
+    transport = httpx2.MockTransport(handle)
+    return MoodleClient("https://m.example", lambda: "t", timeout=1, variables=900, transport=transport)
 
 
-def told(*rows: list[Any], total: int | None = None) -> dict[str, Any]:
+def create_report(responder: Responder) -> CompletionReport:
+    return CompletionReport(create_client(responder), 1, ReportColumns())
+
+
+def report_body(*rows: list[Any], total: int | None = None) -> dict[str, Any]:
     number = len(rows) if total is None else total
     data = {"headers": ["a", "b", "c"], "rows": [{"columns": row} for row in rows], "totalrowcount": number}
     return {"data": data, "warnings": []}
@@ -40,21 +40,21 @@ def told(*rows: list[Any], total: int | None = None) -> dict[str, Any]:
 
 async def test_cells_are_read_as_the_page_shows_them_and_blank_ones_are_no_completion() -> None:
     rows = (["999-1", "A&amp;B", " Sunday "], ["999-1", "A&amp;B", "Sunday"], [None, "X", ""], ["999-2", "", "Sunday"])
-    assert await report_of(lambda _: told(*rows)).fetch_rows(1, 9) == {ROW}
+    assert await create_report(lambda _: report_body(*rows)).fetch_rows(1, 9) == {ROW}
 
 
-async def test_the_filter_is_set_before_each_question() -> None:
-    asked: list[dict[str, list[str]]] = []
+async def test_filter_is_set_before_each_query() -> None:
+    forms: list[dict[str, list[str]]] = []
 
-    def answer(form: dict[str, list[str]]) -> Any:
-        asked.append(form)
-        return told()
+    def respond(form: dict[str, list[str]]) -> Any:
+        forms.append(form)
+        return report_body()
 
-    await report_of(answer).fetch_rows(5, 9)
-    assert [one["wsfunction"][0].rpartition("_")[2] for one in asked] == ["filters", "report"]
-    said = json.loads(asked[0]["values"][0])
-    assert sorted(said.values()) == [3, 5, 9]
-    assert asked[1]["perpage"] == ["5000"]
+    await create_report(respond).fetch_rows(5, 9)
+    assert [request["wsfunction"][0].rpartition("_")[2] for request in forms] == ["filters", "report"]
+    filters = json.loads(forms[0]["values"][0])
+    assert sorted(filters.values()) == [3, 5, 9]
+    assert forms[1]["perpage"] == ["5000"]
 
 
 @pytest.mark.parametrize(
@@ -70,16 +70,16 @@ async def test_the_filter_is_set_before_each_question() -> None:
         httpx2.Response(502),
     ],
 )
-async def test_an_answer_of_another_shape_is_a_site_that_is_away(odd: Any) -> None:
+async def test_unexpected_response_shape_means_unavailable(odd: Any) -> None:
     with pytest.raises(LmsUnavailableError):
-        await report_of(lambda form: odd if "page" in form else True).fetch_rows(1, 9)
+        await create_report(lambda form: odd if "page" in form else True).fetch_rows(1, 9)
 
 
-async def test_a_refusal_without_a_reason_is_told_to_a_person() -> None:
+async def test_unexplained_error_is_a_misconfiguration_without_its_text() -> None:
     refused = {"exception": "x", "errorcode": "invalidparameter", "message": "secret"}
-    with pytest.raises(LmsMisconfiguredError) as told_to:
-        await report_of(lambda _: refused).fetch_rows(1, 9)
-    assert "secret" not in str(told_to.value)
+    with pytest.raises(LmsMisconfiguredError) as raised:
+        await create_report(lambda _: refused).fetch_rows(1, 9)
+    assert "secret" not in str(raised.value)
 
 
 @pytest.mark.parametrize(
@@ -94,18 +94,18 @@ async def test_a_refusal_without_a_reason_is_told_to_a_person() -> None:
         {"completionstatus": {"completed": True, "aggregation": 1, "completions": [{"timecompleted": 700}]}},
     ],
 )
-async def test_a_status_that_does_not_tell_the_second_leads_to_the_filter(odd: Any) -> None:
+async def test_status_without_a_usable_time_falls_back_to_the_filter(odd: Any) -> None:
     """The completion was in second 5 of 1 to 9."""
-    said: dict[str, Any] = {}
+    filters: dict[str, Any] = {}
 
-    def answer(form: dict[str, list[str]]) -> Any:
+    def respond(form: dict[str, list[str]]) -> Any:
         match form["wsfunction"][0].rpartition("_")[2]:
             case "filters":
-                said.update(json.loads(form["values"][0]))
+                filters.update(json.loads(form["values"][0]))
                 return True
             case "report":
-                first, last = (said[f"completion:timecompleted_{end}"] for end in ("from", "to"))
-                return told(["999-1", "A&B", "Sunday"]) if first <= 5 <= last else told()
+                first, last = (filters[f"completion:timecompleted_{end}"] for end in ("from", "to"))
+                return report_body(["999-1", "A&B", "Sunday"]) if first <= 5 <= last else report_body()
             case "status":
                 return odd
             case "field" if form["wsfunction"][0].startswith("core_user"):
@@ -113,7 +113,7 @@ async def test_a_status_that_does_not_tell_the_second_leads_to_the_filter(odd: A
             case _:
                 return {"courses": [{"id": 4}]}
 
-    call = call_to(answer)
-    report = CompletionReport(call, 1, ReportColumns())
-    assert await CompletionTimeResolver(call, report).resolve([ROW], 1, 9) == {ROW: 5}
-    assert await CompletionTimeResolver(call, report).resolve([ReportRow("999-1", "A&B", "Monday")], 1, 9) == {}
+    client = create_client(respond)
+    report = CompletionReport(client, 1, ReportColumns())
+    assert await CompletionTimeResolver(client, report).resolve([ROW], 1, 9) == {ROW: 5}
+    assert await CompletionTimeResolver(client, report).resolve([ReportRow("999-1", "A&B", "Monday")], 1, 9) == {}

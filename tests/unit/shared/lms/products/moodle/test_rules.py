@@ -81,7 +81,7 @@ def field(value: str, kind: str, name: str = "kind") -> Account:
         (replace(ZOE, fields=(ProfileField("a", "1"), ProfileField("a", "2"))), "field-twice"),
     ],
 )
-def test_what_moodle_would_refuse_or_lose_is_refused_with_a_code_of_its_own(account: Account, code: str) -> None:
+def test_values_moodle_would_refuse_or_lose_get_a_specific_code(account: Account, code: str) -> None:
     assert validate_account(normalise_account(account), MENUS) == code
 
 
@@ -102,24 +102,24 @@ def test_what_moodle_would_refuse_or_lose_is_refused_with_a_code_of_its_own(acco
         field("", "checkbox"),
     ],
 )
-def test_what_moodle_keeps_is_sent(account: Account) -> None:
+def test_values_that_moodle_stores_are_valid(account: Account) -> None:
     assert validate_account(normalise_account(account), MENUS) == ""
 
 
 def test_values_are_composed_and_trimmed_as_moodle_does_neither() -> None:
-    tidied = normalise_account(replace(ZOE, first_name=" Zoe\u0308\t", fields=(ProfileField("a", " e\u0301 "),)))
-    assert tidied.first_name == "Zoë"
-    assert tidied.fields[0].value == "é"
+    normalised = normalise_account(replace(ZOE, first_name=" Zoe\u0308\t", fields=(ProfileField("a", " e\u0301 "),)))
+    assert normalised.first_name == "Zoë"
+    assert normalised.fields[0].value == "é"
 
 
 def test_a_menu_value_is_left_as_it_is_because_moodle_compares_it_exactly() -> None:
     assert normalise_account(field(" TEMP", "menu")).fields[0].value == " TEMP"
 
 
-ODD = st.text(st.sampled_from("aZ0<> &'\t\0\ud800é@._-+%\\/李"), max_size=8)
+AWKWARD_TEXT = st.text(st.sampled_from("aZ0<> &'\t\0\ud800é@._-+%\\/李"), max_size=8)
 
 
-@given(st.tuples(ODD, ODD, ODD, ODD, ODD))
+@given(st.tuples(AWKWARD_TEXT, AWKWARD_TEXT, AWKWARD_TEXT, AWKWARD_TEXT, AWKWARD_TEXT))
 def test_no_account_that_keeps_the_rules_is_refused_by_moodle_for_its_types(texts: tuple[str, ...]) -> None:
     account = normalise_account(
         Account("999-1", texts[0], texts[1], texts[2], f"{texts[3]}@{texts[4]}.example", "PERM")
@@ -128,11 +128,11 @@ def test_no_account_that_keeps_the_rules_is_refused_by_moodle_for_its_types(text
     form = build_tree(users_form([UserEntry({"username": account.username, **values})]))
     try:
         validate(CREATE, form)
-        taken = bool(account.username and account.first_name and account.last_name and is_email(account.email))
+        accepted = bool(account.username and account.first_name and account.last_name and is_email(account.email))
     except MoodleError:
-        taken = False
+        accepted = False
     if validate_account(account, {}) == "":
-        assert taken
+        assert accepted
 
 
 @given(st.text(st.sampled_from("a_%\\B"), max_size=6), st.text(st.sampled_from("a_%\\bx"), max_size=6))
@@ -154,14 +154,14 @@ ENTRIES = st.lists(
 @given(ENTRIES, st.integers(50, 900))
 def test_no_form_is_longer_than_the_limit_and_nobody_is_left_out(entries: list[UserEntry], limit: int) -> None:
     numbered = list(enumerate(entries))
-    made = list(batch_entries(numbered, limit))
-    assert [one for pack in made for one in pack] == numbered
-    for pack in made:
-        assert 0 < len(pack) <= MAX_ACCOUNTS_PER_CALL
-        assert FIXED_VARIABLE_COUNT + len(users_form([entry for _, entry in pack])) <= limit
+    batches = list(batch_entries(numbered, limit))
+    assert [item for batch in batches for item in batch] == numbered
+    for batch in batches:
+        assert 0 < len(batch) <= MAX_ACCOUNTS_PER_CALL
+        assert FIXED_VARIABLE_COUNT + len(users_form([entry for _, entry in batch])) <= limit
 
 
-def test_an_account_that_fits_into_no_form_is_told_so() -> None:
+def test_account_too_large_for_any_form_is_detected() -> None:
     assert fits_in_form(UserEntry({"id": "1"}, [("f", "v")] * 448), 900)
     assert not fits_in_form(UserEntry({"id": "1"}, [("f", "v")] * 449), 900)
     assert not fits_in_form(UserEntry({"id": "1"}, [("f", "x" * 1_000_000)]), 900)
@@ -169,35 +169,33 @@ def test_an_account_that_fits_into_no_form_is_told_so() -> None:
 
 def test_large_values_are_spread_over_forms_that_a_server_reads() -> None:
     entries = [(number, UserEntry({"id": "1"}, [("f", "é" * 30_000)])) for number in range(6)]
-    made = list(batch_entries(entries, 900))
-    assert [len(pack) for pack in made] == [2, 2, 2]
-    assert all(len(urlencode(users_form([entry for _, entry in pack]))) < 1_000_000 for pack in made)
+    batches = list(batch_entries(entries, 900))
+    assert [len(batch) for batch in batches] == [2, 2, 2]
+    assert all(len(urlencode(users_form([entry for _, entry in batch]))) < 1_000_000 for batch in batches)
 
 
 @given(st.integers(0, 400), st.integers(50, 900))
-def test_values_to_look_up_are_spread_too(number: int, limit: int) -> None:
-    values = [str(one) for one in range(number)]
-    made = list(batch_values(values, limit, reserved=2))
-    assert [one for some in made for one in some] == values
-    assert all(FIXED_VARIABLE_COUNT + 2 + len(some) <= limit for some in made)
+def test_lookup_values_are_batched_too(number: int, limit: int) -> None:
+    values = [str(item) for item in range(number)]
+    batches = list(batch_values(values, limit, reserved=2))
+    assert [item for batch in batches for item in batch] == values
+    assert all(FIXED_VARIABLE_COUNT + 2 + len(batch) <= limit for batch in batches)
 
 
 @pytest.mark.parametrize(
     ("value", "shown"),
     [("0", {}), ("", {}), ("1784070000", {"dob": "2026-07-15"}), ("1784120700", {"dob": "2026-07-15T14:05:00"})],
 )
-def test_a_date_is_read_as_a_day_or_a_moment_in_the_site_s_zone_and_nothing_as_none(
-    value: str, shown: dict[str, str]
-) -> None:
-    given = {"id": 7, "customfields": [{"type": "datetime", "shortname": "dob", "value": value}]}
-    (row,) = parse_users([given], ZoneInfo("Europe/London"))
+def test_date_field_is_read_in_the_site_zone_and_zero_is_empty(value: str, shown: dict[str, str]) -> None:
+    user = {"id": 7, "customfields": [{"type": "datetime", "shortname": "dob", "value": value}]}
+    (row,) = parse_users([user], ZoneInfo("Europe/London"))
     assert row.fields == shown
     assert set(to_candidate(row).fields.values()) <= {"2026-07-15"}
-    wanted = replace(ZOE, fields=(ProfileField("dob", "2026-07-15", "date"),))
-    assert (diff_account(row, wanted).custom == []) is (shown == {"dob": "2026-07-15"})
+    desired = replace(ZOE, fields=(ProfileField("dob", "2026-07-15", "date"),))
+    assert (diff_account(row, desired).custom == []) is (shown == {"dob": "2026-07-15"})
 
 
-def test_the_codes_of_the_rules_stand_in_the_manual() -> None:
+def test_validation_codes_are_documented() -> None:
     manual = (Path(__file__).parents[6] / "docs" / "lms-moodle.md").read_text(encoding="utf-8")
     source = Path(moodle_rules.__file__).read_text(encoding="utf-8")
     codes = {word for line in source.splitlines() for word in line.split('"')[1::2] if "-" in word and word.islower()}

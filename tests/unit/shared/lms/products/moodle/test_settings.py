@@ -9,11 +9,11 @@ from pydantic import ValidationError
 
 from shared.config.lms import LmsSettings
 
-REACHED: dict[str, Any] = {"url": "https://moodle.example", "token_file": "token"}
+CONNECTION: dict[str, Any] = {"url": "https://moodle.example", "token_file": "token"}
 
 
-def moodle(driver: str = "moodle-rest", **said: Any) -> LmsSettings:
-    return LmsSettings.model_validate({"driver": driver, **REACHED, "moodle": said})
+def moodle(driver: str = "moodle-rest", **values: Any) -> LmsSettings:
+    return LmsSettings.model_validate({"driver": driver, **CONNECTION, "moodle": values})
 
 
 def test_moodle_takes_completions_where_there_is_a_framework_to_rate_in() -> None:
@@ -24,19 +24,24 @@ def test_moodle_takes_completions_where_there_is_a_framework_to_rate_in() -> Non
 
 def test_ratings_without_a_framework_are_refused() -> None:
     for driver in ("files", "moodle-rest"):
-        said = {"driver": driver, **REACHED, "routes": {"learning": "moodle-rest"}}
+        values = {"driver": driver, **CONNECTION, "routes": {"learning": "moodle-rest"}}
         with pytest.raises(ValidationError, match=r"moodle\.framework"):
-            LmsSettings.model_validate(said)
-        assert LmsSettings.model_validate(said | {"moodle": {"framework": 4}}).learning_driver == "moodle-rest"
+            LmsSettings.model_validate(values)
+        assert LmsSettings.model_validate(values | {"moodle": {"framework": 4}}).learning_driver == "moodle-rest"
 
 
-def test_completions_are_read_with_any_driver_if_the_site_can_be_reached_in_private() -> None:
+def test_completions_are_read_with_any_driver_given_https_and_a_token() -> None:
     report = {"completions": {"report": "12", "since": "2025-04-01"}}
-    said = moodle("files", **report).moodle.completions
-    assert (said.report, said.since, said.every_minutes, said.overlap_days) == (12, date(2025, 4, 1), 60, 7)
+    completions = moodle("files", **report).moodle.completions
+    assert (completions.report, completions.since, completions.every_minutes, completions.overlap_days) == (
+        12,
+        date(2025, 4, 1),
+        60,
+        7,
+    )
     for wrong in ({"url": ""}, {"url": "http://moodle.example"}, {"token_file": None}):
         with pytest.raises(ValidationError, match=r"moodle\.completions"):
-            LmsSettings.model_validate({"driver": "files", **REACHED, **wrong, "moodle": report})
+            LmsSettings.model_validate({"driver": "files", **CONNECTION, **wrong, "moodle": report})
 
 
 @pytest.mark.parametrize(
@@ -50,11 +55,11 @@ def test_completions_are_read_with_any_driver_if_the_site_can_be_reached_in_priv
         {"completions": {"report": 1, "colour": "red"}},
     ],
 )
-def test_numbers_that_mean_nothing_are_refused(wrong: dict[str, Any]) -> None:
+def test_invalid_values_are_refused(wrong: dict[str, Any]) -> None:
     with pytest.raises(ValidationError):
         moodle(**wrong)
 
 
-def test_nothing_said_reads_nothing() -> None:
+def test_defaults_have_no_report_and_no_framework() -> None:
     assert LmsSettings().moodle.completions.report is None
     assert LmsSettings(token_file=Path("token")).moodle.framework is None

@@ -28,7 +28,7 @@ from shared.lms.products.totara.drop_folder import DropFolder, LocalDropFolder, 
 from shared.lms.products.totara.settings import CompletionUploadSettings
 from shared.lms.writer_port import Account, Certification, Evidence, OperationResult
 from shared.network.transport.remote import make_remote
-from tests.unit.shared.lms.memory_storage import Records, Shelf
+from tests.unit.shared.lms.memory_storage import FakeBridgeRecords, MemoryDriverStorage
 
 AMY, BOB = "999-1", "999-2"
 LATER: Final = OperationResult("unknown", "later-file")
@@ -39,18 +39,18 @@ def account(idnumber: str, username: str) -> Account:
     return Account(idnumber, username, "Fern", "Sampleton", f"{idnumber}@trust.example", "PERM")
 
 
-class Slot(LocalDropFolder):
+class FlakyDropFolder(LocalDropFolder):
     """A drop folder on a share that can be made unavailable."""
 
-    away = False
+    unavailable = False
 
     async def stage(self, name: str, content: bytes) -> None:
-        if self.away:
+        if self.unavailable:
             raise LmsUnavailableError("the share is away")
         await super().stage(name, content)
 
 
-class Site:
+class UploadSite:
     """A site, the drop folder and a simulated administrator who uploads the files."""
 
     def __init__(self, folder: Path, **settings: Any) -> None:
@@ -58,39 +58,39 @@ class Site:
         self.clock = FixedClock(NOON)
         self.totara = SandboxTotara(folder / "totara.sqlite", clock=lambda: self.clock.now().timestamp())
         self.people = {AMY: account(AMY, "amy"), BOB: account(BOB, "bob")}
-        for one in self.people.values():
-            self.totara.add_user(username=one.username, idnumber=one.idnumber)
-        self.slot = Slot(folder / "ready", folder / "ready")
+        for person in self.people.values():
+            self.totara.add_user(username=person.username, idnumber=person.idnumber)
+        self.drop_folder = FlakyDropFolder(folder / "ready", folder / "ready")
         (folder / "ready").mkdir()
         self.settings = CompletionUploadSettings(**settings)
-        self.shelf = Shelf()
-        self.driver = self._started(UploadState(DriverState(self.shelf)))
+        self.storage = MemoryDriverStorage()
+        self.driver = self._create_driver(UploadState(DriverState(self.storage)))
 
     async def start(self) -> CompletionUpload:
         """Return a new driver, as after a restart, with the state that the previous one saved."""
-        return self._started(await UploadState.load(self.shelf, self.folder / "memory.json"))
+        return self._create_driver(await UploadState.load(self.storage, self.folder / "memory.json"))
 
-    def _started(self, memory: UploadState) -> CompletionUpload:
+    def _create_driver(self, state: UploadState) -> CompletionUpload:
 
-        async def held(idnumber: str) -> Account | None:
+        async def get_account(idnumber: str) -> Account | None:
             return self.people.get(idnumber)
 
-        return CompletionUpload(self.settings, "999", self.slot, self.clock, held, state=memory)
+        return CompletionUpload(self.settings, "999", self.drop_folder, self.clock, get_account, state=state)
 
     def files(self) -> list[Path]:
         return sorted((self.folder / "ready").iterdir())
 
-    def shown(self) -> list[Path]:
+    def visible_files(self) -> list[Path]:
         return [path for path in self.files() if not path.name.startswith(".")]
 
     def rows(self) -> list[list[str]]:
         (file,) = self.files()
         return list(csv.reader(io.StringIO(file.read_text(), newline="")))[1:]
 
-    def wait(self, seconds: float) -> None:
+    def advance_clock(self, seconds: float) -> None:
         self.clock.set(self.clock.now() + timedelta(seconds=seconds))
 
-    def take(self) -> str:
+    def upload_pending(self) -> str:
         """Upload the pending file and run the import task; return the file's name."""
         (file,) = self.files()
         evidence = file.name.startswith("esrbridge-evidence")
@@ -111,8 +111,8 @@ class Site:
         return [row["importerrormsg"] for row in self.totara.imports()]
 
 
-def day(moment: int) -> str:
-    return datetime.fromtimestamp(moment, LONDON).date().isoformat() if moment else ""
+def day(timestamp: int) -> str:
+    return datetime.fromtimestamp(timestamp, LONDON).date().isoformat() if timestamp else ""
 
 
 def fire(idnumber: str, on: str, due: str = "", expires: str = "") -> Certification:
@@ -120,17 +120,17 @@ def fire(idnumber: str, on: str, due: str = "", expires: str = "") -> Certificat
 
 
 @pytest.fixture
-def site(tmp_path: Path) -> Site:
-    made = Site(tmp_path)
-    made.totara.add_certification("FIRE", "expiry")
-    return made
+def site(tmp_path: Path) -> UploadSite:
+    upload_site = UploadSite(tmp_path)
+    upload_site.totara.add_certification("FIRE", "expiry")
+    return upload_site
 
 
-async def test_a_completion_certifies(site: Site) -> None:
+async def test_a_completion_certifies(site: UploadSite) -> None:
     assert await site.driver.check() == []
     assert await site.driver.record_completion([fire(AMY, "2026-06-01"), fire(BOB, "2026-07-01")]) == [ACCEPTED] * 2
     assert site.rows() == [["amy", "", "FIRE", "2026-06-01", ""], ["bob", "", "FIRE", "2026-07-01", ""]]
-    site.take()
+    site.upload_pending()
     assert site.errors() == ["", ""]
     assert site.state("amy") == ("certified", "2026-06-01", "2027-06-01")
     assert site.state("bob") == ("certified", "2026-07-01", "2027-07-01")
@@ -139,14 +139,14 @@ async def test_a_completion_certifies(site: Site) -> None:
 
 @pytest.mark.parametrize("form", ["Y-m-d", "Y/m/d", "d/m/Y", "d-m-Y", "d.m.Y", "m/d/Y"])
 async def test_dates_are_written_as_the_form_reads_them(tmp_path: Path, form: str) -> None:
-    site = Site(tmp_path, date_format=form)
+    site = UploadSite(tmp_path, date_format=form)
     site.totara.add_certification("FIRE")
     await site.driver.record_completion([fire(AMY, "2026-02-03")])
-    site.take()
+    site.upload_pending()
     assert site.state() == ("certified", "2026-02-03", "2027-02-03")
 
 
-async def test_as_many_files_come_as_there_is_work_for_and_no_row_is_sent_twice(site: Site) -> None:
+async def test_files_are_written_as_needed_and_no_row_is_sent_twice(site: UploadSite) -> None:
     await site.driver.record_completion([fire(AMY, "2026-06-01")])
     assert await site.driver.record_completion([fire(AMY, "2026-06-01")]) == [ACCEPTED]
     assert await site.driver.record_completion([fire(AMY, "2026-06-01"), fire(BOB, "2026-06-01")]) == [ACCEPTED] * 2
@@ -158,50 +158,50 @@ async def test_as_many_files_come_as_there_is_work_for_and_no_row_is_sent_twice(
     ]
 
 
-async def test_another_date_of_a_pair_waits_until_the_file_with_the_first_is_gone(site: Site) -> None:
+async def test_another_date_of_a_pair_waits_until_the_file_with_the_first_is_gone(site: UploadSite) -> None:
     assert await site.driver.record_completion([fire(AMY, "2025-12-01")]) == [ACCEPTED]
     assert await site.driver.record_completion([fire(AMY, "2026-06-01")]) == [LATER]
-    site.take()
+    site.upload_pending()
     assert await site.driver.record_completion([fire(AMY, "2026-06-01")]) == [ACCEPTED]
 
 
-async def test_a_repeated_delivery_leaves_the_certification_and_adds_one_history_row_at_most(site: Site) -> None:
+async def test_a_repeated_delivery_leaves_the_certification_and_adds_one_history_row_at_most(site: UploadSite) -> None:
     for _ in range(3):
         assert await site.driver.record_completion([fire(AMY, "2026-06-01")]) == [ACCEPTED]
-        site.take()
-        site.wait(2)
+        site.upload_pending()
+        site.advance_clock(2)
     assert site.state() == ("certified", "2026-06-01", "2027-06-01")
     assert site.history() == [("2026-06-01", "2027-06-01")]
 
 
-async def test_two_dates_of_one_person_go_in_two_files_the_older_first(site: Site) -> None:
+async def test_two_dates_of_one_person_go_in_two_files_the_older_first(site: UploadSite) -> None:
     both = [fire(AMY, "2026-06-10"), fire(AMY, "2025-06-15")]
     assert await site.driver.record_completion(both) == [LATER, ACCEPTED]
-    site.take()
-    site.wait(2)
+    site.upload_pending()
+    site.advance_clock(2)
     assert await site.driver.record_completion(both[:1]) == [ACCEPTED]
-    site.take()
+    site.upload_pending()
     # The expiry is chained: counted from 15 June, not from the second completion.
     assert site.state() == ("certified", "2026-06-10", "2027-06-15")
     assert site.history() == [("2025-06-15", "2026-06-15")]
 
 
-async def test_the_current_date_and_a_newer_one_never_share_a_file_and_nobody_s_history_is_lost(site: Site) -> None:
+async def test_current_and_newer_date_never_share_a_file_so_history_is_kept(site: UploadSite) -> None:
     await site.driver.record_completion([fire(AMY, "2026-01-01"), fire(BOB, "2026-01-02")])
-    site.take()
-    site.wait(2)
+    site.upload_pending()
+    site.advance_clock(2)
     again = [fire(AMY, "2026-01-01"), fire(AMY, "2026-10-01"), fire(BOB, "2026-10-02")]
     assert await site.driver.record_completion(again) == [ACCEPTED, LATER, ACCEPTED]
-    site.take()
-    site.wait(2)
+    site.upload_pending()
+    site.advance_clock(2)
     assert await site.driver.record_completion(again[1:2]) == [ACCEPTED]
-    site.take()
-    assert "Task left transaction open" not in [one["text"] for one in site.totara.events("log")]
+    site.upload_pending()
+    assert "Task left transaction open" not in [event["text"] for event in site.totara.events("log")]
     assert (site.state("amy")[1], site.state("bob")[1]) == ("2026-10-01", "2026-10-02")
     assert sorted(completed for completed, _ in site.history()) == ["2026-01-01", "2026-01-02"]
 
 
-async def test_one_date_told_twice_in_a_batch_is_one_row(site: Site) -> None:
+async def test_duplicate_date_in_a_batch_is_one_row(site: UploadSite) -> None:
     twice = [fire(AMY, "2026-06-01"), fire(AMY, "2026-06-01", due="2026-05-01")]
     assert await site.driver.record_completion(twice) == [ACCEPTED] * 2
     assert len(site.rows()) == 1
@@ -209,21 +209,21 @@ async def test_one_date_told_twice_in_a_batch_is_one_row(site: Site) -> None:
 
 @pytest.mark.parametrize(("due", "expires"), [("2026-01-15", "2027-01-15"), ("", "2027-01-10")])
 async def test_an_expired_person_is_counted_on_from_the_expiry_that_is_given(
-    site: Site, due: str, expires: str
+    site: UploadSite, due: str, expires: str
 ) -> None:
     site.clock.set(datetime(2025, 1, 15, 9, tzinfo=LONDON))
     await site.driver.record_completion([fire(AMY, "2025-01-15")])
-    site.take()
+    site.upload_pending()
     site.clock.set(datetime(2026, 1, 16, 9, tzinfo=LONDON))
     site.totara.cron()
     assert site.state()[0] == "expired"
-    site.wait(2)
+    site.advance_clock(2)
     await site.driver.record_completion([fire(AMY, "2026-01-10", due=due)])
-    site.take()
+    site.upload_pending()
     assert site.state() == ("certified", "2026-01-10", expires)
 
 
-async def test_an_account_nobody_knows_is_refused_and_the_others_go_on(site: Site) -> None:
+async def test_unknown_account_is_rejected_and_the_rest_are_sent(site: UploadSite) -> None:
     assert await site.driver.record_completion([fire("999-7", "2026-06-01"), fire(AMY, "2026-06-01")]) == [
         OperationResult("rejected", "account-not-known"),
         ACCEPTED,
@@ -231,7 +231,7 @@ async def test_an_account_nobody_knows_is_refused_and_the_others_go_on(site: Sit
     assert [row[0] for row in site.rows()] == ["amy"]
 
 
-WRONG: Final = {
+INVALID_COMPLETIONS: Final = {
     "tomorrow": (fire(AMY, "2026-11-23"), "date-in-future"),
     "no such day": (fire(AMY, "2026-06-31"), "date-invalid"),
     "no date": (fire(AMY, ""), "date-invalid"),
@@ -244,14 +244,14 @@ WRONG: Final = {
 }
 
 
-@pytest.mark.parametrize("case", WRONG)
-async def test_what_the_upload_would_spoil_is_refused_and_no_file_is_written(site: Site, case: str) -> None:
-    wrong, code = WRONG[case]
+@pytest.mark.parametrize("case", INVALID_COMPLETIONS)
+async def test_invalid_completion_is_rejected_and_no_file_is_written(site: UploadSite, case: str) -> None:
+    wrong, code = INVALID_COMPLETIONS[case]
     assert await site.driver.record_completion([wrong]) == [OperationResult("rejected", code)]
     assert site.files() == []
 
 
-async def test_a_completion_of_the_day_itself_is_sent_and_esr_s_expiry_is_not(site: Site) -> None:
+async def test_a_completion_of_the_day_itself_is_sent_and_esr_s_expiry_is_not(site: UploadSite) -> None:
     assert await site.driver.record_completion([fire(AMY, "2026-11-22", expires="2026-11-21")]) == [ACCEPTED]
     assert site.rows() == [["amy", "", "FIRE", "2026-11-22", ""]]
 
@@ -259,32 +259,32 @@ async def test_a_completion_of_the_day_itself_is_sent_and_esr_s_expiry_is_not(si
 @pytest.mark.parametrize(
     ("username", "code"), [("Amy", "username-invalid"), ("", "username-invalid"), ("a" * 101, "value-too-long")]
 )
-async def test_a_user_name_the_upload_cannot_match_is_refused(site: Site, username: str, code: str) -> None:
+async def test_a_user_name_the_upload_cannot_match_is_refused(site: UploadSite, username: str, code: str) -> None:
     site.people[AMY] = account(AMY, username)
     assert await site.driver.record_completion([fire(AMY, "2026-06-01")]) == [OperationResult("rejected", code)]
 
 
 async def test_a_letter_the_encoding_lacks_is_refused(tmp_path: Path) -> None:
-    site = Site(tmp_path, encoding="ISO-8859-1")
+    site = UploadSite(tmp_path, encoding="ISO-8859-1")
     wrong = Evidence(AMY, "E1", "Łifting", "2026-06-01", "")
     right = Evidence(BOB, "E2", "Lífting", "2026-06-01", "")
     assert await site.driver.add_evidence([wrong, right]) == [OperationResult("rejected", "encoding"), ACCEPTED]
     assert "Lífting" in site.files()[0].read_text("iso-8859-1")
 
 
-async def test_a_file_has_so_many_rows_and_the_rest_waits(tmp_path: Path) -> None:
-    site = Site(tmp_path, rows=1)
+async def test_rows_beyond_the_file_limit_wait(tmp_path: Path) -> None:
+    site = UploadSite(tmp_path, rows=1)
     batch = [fire(AMY, "2026-06-01"), fire(BOB, "2026-06-01")]
     assert await site.driver.record_completion(batch) == [ACCEPTED, LATER]
     assert len(site.rows()) == 1
 
 
-async def test_evidence_goes_in_a_file_of_its_own_and_becomes_an_item(site: Site) -> None:
+async def test_evidence_goes_in_a_file_of_its_own_and_becomes_an_item(site: UploadSite) -> None:
     site.totara.add_certification("TEA", shortname="Tea")
-    one = Evidence(AMY, "300-7", "Tea", "2026-06-01", "2027-06-01")
-    assert await site.driver.add_evidence([one]) == [ACCEPTED]
+    evidence = Evidence(AMY, "300-7", "Tea", "2026-06-01", "2027-06-01")
+    assert await site.driver.add_evidence([evidence]) == [ACCEPTED]
     assert site.rows() == [["amy", "Tea", "ESR-300-7", "2026-06-01", ""]]
-    assert site.take().startswith("esrbridge-evidence-999-")
+    assert site.upload_pending().startswith("esrbridge-evidence-999-")
     (item,) = site.totara.evidence()
     assert (item["name"], item["idnumber"], day(item["completiondate"])) == (
         "Completed certification : Tea",
@@ -294,19 +294,19 @@ async def test_evidence_goes_in_a_file_of_its_own_and_becomes_an_item(site: Site
     assert site.totara.completions() == []  # although a certification has that short name
 
 
-async def test_evidence_is_sent_once_whatever_happens_to_the_process(site: Site) -> None:
-    one, other = (Evidence(AMY, key, "Tea", "2026-06-01", "") for key in ("E1", "E2"))
-    assert await site.driver.add_evidence([one, one]) == [ACCEPTED] * 2
-    site.take()
+async def test_evidence_is_sent_once_whatever_happens_to_the_process(site: UploadSite) -> None:
+    evidence, other = (Evidence(AMY, key, "Tea", "2026-06-01", "") for key in ("E1", "E2"))
+    assert await site.driver.add_evidence([evidence, evidence]) == [ACCEPTED] * 2
+    site.upload_pending()
     for driver in (site.driver, await site.start()):
-        assert await driver.add_evidence([one]) == [ACCEPTED]
-    site.wait(2)
-    assert await site.driver.add_evidence([one, other]) == [ACCEPTED] * 2
-    site.take()
+        assert await driver.add_evidence([evidence]) == [ACCEPTED]
+    site.advance_clock(2)
+    assert await site.driver.add_evidence([evidence, other]) == [ACCEPTED] * 2
+    site.upload_pending()
     assert [item["idnumber"] for item in site.totara.evidence()] == ["ESR-E1", "ESR-E2"]
 
 
-async def test_one_reference_of_two_people_does_not_share_a_file(site: Site) -> None:
+async def test_one_reference_of_two_people_does_not_share_a_file(site: UploadSite) -> None:
     """If an idnumber appears with two short names, Totara fails all of its rows."""
     both = [Evidence(AMY, "E1", "Tea", "2026-06-01", ""), Evidence(BOB, "E1", "Coffee", "2026-06-01", "")]
     assert await site.driver.add_evidence(both) == [ACCEPTED, LATER]
@@ -323,7 +323,7 @@ async def test_one_reference_of_two_people_does_not_share_a_file(site: Site) -> 
         (Evidence("999-7", "E1", "Tea", "2026-06-01", ""), "account-not-known"),
     ],
 )
-async def test_evidence_the_upload_would_spoil_is_refused(site: Site, wrong: Evidence, code: str) -> None:
+async def test_invalid_evidence_is_rejected(site: UploadSite, wrong: Evidence, code: str) -> None:
     assert await site.driver.add_evidence([wrong]) == [OperationResult("rejected", code)]
     assert site.files() == []
 
@@ -335,75 +335,75 @@ STEPS: Final = ("stage", "publish")
 @pytest.mark.parametrize("step", STEPS)
 @pytest.mark.parametrize("done", [True, False])
 async def test_a_process_that_dies_as_it_places_a_file_neither_loses_nor_doubles_it(
-    site: Site, monkeypatch: pytest.MonkeyPatch, step: str, done: bool, taken: bool
+    site: UploadSite, monkeypatch: pytest.MonkeyPatch, step: str, done: bool, taken: bool
 ) -> None:
     """``done``: crash just after the step rather than just before; ``taken``: the file is uploaded meanwhile."""
-    one = Evidence(AMY, "E1", "Tea", "2026-06-01", "")
+    evidence = Evidence(AMY, "E1", "Tea", "2026-06-01", "")
 
-    async def die(*given: Any) -> None:
+    async def die(*arguments: Any) -> None:
         if done:
-            await getattr(LocalDropFolder, step)(site.slot, *given)
+            await getattr(LocalDropFolder, step)(site.drop_folder, *arguments)
         raise SystemExit
 
     with monkeypatch.context() as patch:
-        patch.setattr(site.slot, step, die)
+        patch.setattr(site.drop_folder, step, die)
         with pytest.raises(SystemExit):
-            await site.driver.add_evidence([one])
-    if taken and site.shown():
-        site.take()
+            await site.driver.add_evidence([evidence])
+    if taken and site.visible_files():
+        site.upload_pending()
     site.driver = await site.start()
     for _ in range(2):
-        assert await site.driver.add_evidence([one]) == [ACCEPTED]
-        if site.shown():
-            site.take()
+        assert await site.driver.add_evidence([evidence]) == [ACCEPTED]
+        if site.visible_files():
+            site.upload_pending()
     assert len(site.totara.evidence()) == 1
 
 
-async def test_a_file_appears_only_once_it_is_written_down_what_is_in_it(
-    site: Site, monkeypatch: pytest.MonkeyPatch
+async def test_file_is_published_only_after_its_state_is_saved(
+    site: UploadSite, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    async def away(_: Any) -> None:
+    async def fail(_: Any) -> None:
         raise ConnectionError
 
-    one = Evidence(AMY, "E1", "Tea", "2026-06-01", "")
+    evidence = Evidence(AMY, "E1", "Tea", "2026-06-01", "")
     with monkeypatch.context() as patch:
-        patch.setattr(site.shelf, "save", away)
+        patch.setattr(site.storage, "save", fail)
         for _ in range(2):
             with pytest.raises(ConnectionError):
-                await site.driver.add_evidence([one])
-    assert site.shown() == []
-    assert await site.driver.add_evidence([one]) == [ACCEPTED]
-    assert len(site.shown()) == 1
+                await site.driver.add_evidence([evidence])
+    assert site.visible_files() == []
+    assert await site.driver.add_evidence([evidence]) == [ACCEPTED]
+    assert len(site.visible_files()) == 1
 
 
-async def test_what_did_not_get_into_the_folder_is_sent_again(site: Site) -> None:
-    site.slot.away = True
+async def test_failed_delivery_is_sent_again(site: UploadSite) -> None:
+    site.drop_folder.unavailable = True
     with pytest.raises(LmsUnavailableError):
         await site.driver.record_completion([fire(AMY, "2026-06-01")])
-    site.slot.away = False
-    site.wait(2)
+    site.drop_folder.unavailable = False
+    site.advance_clock(2)
     assert await site.driver.record_completion([fire(AMY, "2026-06-01")]) == [ACCEPTED]
     assert len(site.rows()) == 1
 
 
-async def test_a_file_of_another_trust_that_waits_is_not_taken_for_ours(site: Site) -> None:
-    site.slot.away = True
+async def test_a_file_of_another_trust_that_waits_is_not_taken_for_ours(site: UploadSite) -> None:
+    site.drop_folder.unavailable = True
     with pytest.raises(LmsUnavailableError):
         await site.driver.record_completion([fire(AMY, "2026-06-01")])
-    site.slot.away = False
+    site.drop_folder.unavailable = False
     (site.folder / "ready" / "esrbridge-completions-998-20261122-120000-000001.csv").write_bytes(b"")
     assert await site.driver.record_completion([fire(AMY, "2026-06-01")]) == [ACCEPTED]
     assert len(site.files()) == 2
 
 
-async def test_what_is_remembered_names_nobody(site: Site) -> None:
+async def test_saved_state_has_no_personal_data(site: UploadSite) -> None:
     await site.driver.add_evidence([Evidence(AMY, "E1", "Tea", "2026-06-01", "")])
-    text = str(site.shelf.entries)
+    text = str(site.storage.entries)
     assert not any(word in text for word in ("amy", AMY, "Tea", "2026-06-01"))
 
 
 @pytest.mark.parametrize("content", ["", "[]", '{"number": 1}', '{"number": "x", "name": "", "pending": []}'])
-async def test_a_memory_that_is_none_of_ours_is_told(site: Site, content: str) -> None:
+async def test_invalid_state_file_is_reported(site: UploadSite, content: str) -> None:
     (site.folder / "memory.json").write_text(content)
     with pytest.raises(
         ConfigurationError, match=r"not a valid state file for the completion upload driver\. Remove it"
@@ -411,33 +411,33 @@ async def test_a_memory_that_is_none_of_ours_is_told(site: Site, content: str) -
         await site.start()
 
 
-async def test_a_folder_that_is_not_there_is_found_before_anything_is_sent(site: Site) -> None:
+async def test_a_folder_that_is_not_there_is_found_before_anything_is_sent(site: UploadSite) -> None:
     (site.folder / "ready").rmdir()
     with pytest.raises(LmsUnavailableError):
         await site.driver.check()
 
 
-async def test_an_empty_batch_has_no_answers(site: Site) -> None:
+async def test_empty_batch_has_no_results(site: UploadSite) -> None:
     assert await site.driver.record_completion([]) == []
     assert await site.driver.add_evidence([]) == []
 
 
 @pytest.mark.parametrize("remote", [False, True])
-async def test_every_slot_knows_whether_a_file_of_a_kind_waits(tmp_path: Path, remote: bool) -> None:
-    slot: DropFolder = LocalDropFolder(tmp_path / "In", tmp_path / "Out")
+async def test_every_drop_folder_lists_pending_files_by_pattern(tmp_path: Path, remote: bool) -> None:
+    drop_folder: DropFolder = LocalDropFolder(tmp_path / "In", tmp_path / "Out")
     (tmp_path / "In").mkdir()
     if remote:
-        slot = RemoteDropFolder(make_remote(Connection(path=tmp_path)), "In", "Out")
-    assert not await slot.list_pending(FILE_PATTERN)
-    await slot.deliver("other.csv", b"x")
-    assert not await slot.list_pending(FILE_PATTERN)
-    await slot.deliver("esrbridge-evidence-1.csv", b"x")
-    assert await slot.list_pending(FILE_PATTERN)
+        drop_folder = RemoteDropFolder(make_remote(Connection(path=tmp_path)), "In", "Out")
+    assert not await drop_folder.list_pending(FILE_PATTERN)
+    await drop_folder.deliver("other.csv", b"x")
+    assert not await drop_folder.list_pending(FILE_PATTERN)
+    await drop_folder.deliver("esrbridge-evidence-1.csv", b"x")
+    assert await drop_folder.list_pending(FILE_PATTERN)
 
 
 async def test_a_trust_may_name_it_for_learning_and_for_nothing_else(tmp_path: Path) -> None:
     lms = LmsSettings(routes=Routes(learning="totara-completion-upload"))
-    records = Records(account(AMY, "user-999"))
+    records = FakeBridgeRecords(account(AMY, "user-999"))
     site = await create_drivers(TrustConfig(vpd="999", lms=lms), tmp_path, FixedClock(NOON), records)
     assert site.learning is not None
     assert await site.learning.record_completion([fire(AMY, "2026-06-01")]) == [ACCEPTED]
@@ -449,7 +449,7 @@ async def test_a_trust_may_name_it_for_learning_and_for_nothing_else(tmp_path: P
         LmsSettings(routes=Routes(jobs="totara-completion-upload"))
 
 
-DAYS = st.dates(datetime(2025, 1, 1).date(), datetime(2026, 11, 22).date()).map(lambda one: one.isoformat())  # noqa: DTZ001
+DAYS = st.dates(datetime(2025, 1, 1).date(), datetime(2026, 11, 22).date()).map(lambda value: value.isoformat())  # noqa: DTZ001
 BATCH = st.lists(st.tuples(st.sampled_from(["amy", "bob"]), st.sampled_from(["FIRE", "SGA"]), DAYS), max_size=12)
 
 
@@ -458,17 +458,17 @@ def test_no_file_holds_two_rows_of_one_person_and_certification(
     batch: Sequence[tuple[str, str, str]], limit: int
 ) -> None:
     settings = CompletionUploadSettings()
-    made = [
+    built = [
         completion_row(Certification("", certification, on, ""), username, NOON.date(), settings)
         for username, certification, on in batch
     ]
-    rows = [row for row in made if not isinstance(row, str)]
+    rows = [row for row in built if not isinstance(row, str)]
     assert len(rows) == len(batch)
     files = []
     while rows:  # selected rows are sent; the rest wait for the next file
         chosen = select_rows(rows, limit)
         files.append(list(csv.reader(io.StringIO(render_csv(chosen, settings).decode(), newline=""))))
-        rows = [row for row in rows if row.digest not in {one.digest for one in chosen}]
+        rows = [row for row in rows if row.digest not in {selected.digest for selected in chosen}]
     sent = [(row[0], row[2], row[3]) for file in files for row in file[1:]]
     assert all(file[0] == list(COLUMNS) and 1 < len(file) <= limit + 1 for file in files)
     assert all(len({(row[0], row[2]) for row in file[1:]}) == len(file) - 1 for file in files)
@@ -494,16 +494,14 @@ EARLIER: Final = {"name": RELEASED["files"][0]["name"], "pending": RELEASED["fil
 
 
 @pytest.mark.parametrize("former", [RELEASED, RELEASED | EARLIER], ids=["0.1.0", "of one file"])
-async def test_what_a_released_installation_kept_in_a_file_is_taken_over_once(
-    site: Site, former: dict[str, Any]
-) -> None:
+async def test_state_file_of_an_earlier_release_is_migrated_once(site: UploadSite, former: dict[str, Any]) -> None:
     (site.folder / "memory.json").write_text(json.dumps(former))
     (site.folder / "ready" / EARLIER["name"]).write_text("lies there")
     driver = await site.start()
     (site.folder / "memory.json").write_text("no more")
-    for one in (driver, await site.start()):
-        assert await one.record_completion([fire(AMY, "2026-06-01")]) == [ACCEPTED]
-        assert await one.add_evidence([Evidence(AMY, "E1", "Tea", "2026-06-01", "")]) == [ACCEPTED]
+    for instance in (driver, await site.start()):
+        assert await instance.record_completion([fire(AMY, "2026-06-01")]) == [ACCEPTED]
+        assert await instance.add_evidence([Evidence(AMY, "E1", "Tea", "2026-06-01", "")]) == [ACCEPTED]
     assert len(site.files()) == 1
     assert await driver.record_completion([fire(BOB, "2026-06-01")]) == [ACCEPTED]
     assert site.files()[1].name.endswith("-000003.csv")

@@ -34,12 +34,12 @@ def driver(site: SandboxTotara) -> TotaraPlugin:
     return TotaraPlugin(new_plugin(site), "Europe/London")
 
 
-def done(day: str, certification: str = "FIRE", whose: str = ZOE.idnumber) -> Certification:
-    return Certification(whose, certification, day, "")
+def completion(day: str, certification: str = "FIRE", idnumber: str = ZOE.idnumber) -> Certification:
+    return Certification(idnumber, certification, day, "")
 
 
 @pytest.mark.parametrize("operation", OPERATIONS)
-def test_every_question_fits_the_schema_of_the_plugin(operation: str) -> None:
+def test_every_operation_matches_the_plugin_schema(operation: str) -> None:
     schema = build_schema(SDL + PLUGIN.read_text("utf-8"))
     assert validate(schema, parse(_build_document(operation, {"rows": []})["query"])) == []
 
@@ -48,75 +48,77 @@ async def test_a_completion_is_certified_and_the_same_again_changes_nothing(
     site: SandboxTotara, driver: TotaraPlugin
 ) -> None:
     for _ in range(2):
-        assert await driver.record_completion([done("2026-10-01"), done("2026-10-02", "IG")]) == [APPLIED, APPLIED]
+        assert await driver.record_completion([completion("2026-10-01"), completion("2026-10-02", "IG")]) == [
+            APPLIED,
+            APPLIED,
+        ]
         assert [row["state"] for row in site.completions()] == ["certified", "certified"]
         assert site.history() == []
 
 
-async def test_what_would_do_harm_there_is_refused_and_the_rest_is_done(
-    site: SandboxTotara, driver: TotaraPlugin
-) -> None:
-    wanted = [
-        done("2025-10-01"), done("2027-01-01"), done("2026-10-01", "NONE"), done("2026-10-01", whose="999-9"),
-        done("2026-10-01"),
-    ]  # fmt: skip
-    assert await driver.record_completion(wanted) == [
+async def test_harmful_completions_are_rejected_and_the_rest_applied(site: SandboxTotara, driver: TotaraPlugin) -> None:
+    completions = [
+        completion("2025-10-01"),
+        completion("2027-01-01"),
+        completion("2026-10-01", "NONE"),
+        completion("2026-10-01", idnumber="999-9"),
+        completion("2026-10-01"),
+    ]
+    assert await driver.record_completion(completions) == [
         rejected("run-out"), rejected("date-in-future"), rejected("certification-unknown"),
         rejected("unknown-account"), APPLIED,
     ]  # fmt: skip
     assert len(site.completions()) == 1
 
 
-async def test_a_completion_that_is_taken_back_lets_the_one_before_it_stand_again(
-    site: SandboxTotara, driver: TotaraPlugin
-) -> None:
-    await driver.record_completion([done("2026-09-01", "IG")])
-    await driver.record_completion([done("2026-10-01", "IG")])
-    assert await driver.withdraw_completion([done("2026-10-01", "IG")]) == [APPLIED]
+async def test_withdrawing_a_completion_restores_the_previous_one(site: SandboxTotara, driver: TotaraPlugin) -> None:
+    await driver.record_completion([completion("2026-09-01", "IG")])
+    await driver.record_completion([completion("2026-10-01", "IG")])
+    assert await driver.withdraw_completion([completion("2026-10-01", "IG")]) == [APPLIED]
     (row,) = site.completions("IG")
     assert (row["state"], datetime.fromtimestamp(row["completed"], LONDON).date().isoformat()) == (
         "certified", "2026-09-01",
     )  # fmt: skip
-    assert await driver.withdraw_completion([done("2026-09-01", "IG")]) == [APPLIED]
+    assert await driver.withdraw_completion([completion("2026-09-01", "IG")]) == [APPLIED]
     assert [row["state"] for row in site.completions("IG")] == ["assigned"]
 
 
 async def test_evidence_is_there_once_and_follows_a_correction(site: SandboxTotara, driver: TotaraPlugin) -> None:
     item = Evidence(ZOE.idnumber, "77", "Blood Transfusion", "2026-10-01", "2027-10-01")
-    for said in (item, item, replace(item, expires_on="2028-10-01")):
-        assert await driver.add_evidence([said]) == [APPLIED]
-    assert [one["name"] for one in site.evidence()] == [
+    for evidence in (item, item, replace(item, expires_on="2028-10-01")):
+        assert await driver.add_evidence([evidence]) == [APPLIED]
+    assert [row["name"] for row in site.evidence()] == [
         "Completed certification : Blood Transfusion (until 2028-10-01)"
     ]
     assert await driver.withdraw_evidence([item]) == [APPLIED]
     assert site.evidence() == []
 
 
-async def test_what_is_wrong_with_the_plugin_is_a_finding_by_name(site: SandboxTotara, driver: TotaraPlugin) -> None:
+async def test_each_plugin_problem_has_its_finding(site: SandboxTotara, driver: TotaraPlugin) -> None:
     assert await driver.check() == []
     site.settings.plugin_refused = True
-    assert [one.code for one in await driver.check()] == ["right-missing"]
+    assert [finding.code for finding in await driver.check()] == ["right-missing"]
     site.settings.plugin = False
-    assert [one.code for one in await driver.check()] == ["plugin-missing"]
+    assert [finding.code for finding in await driver.check()] == ["plugin-missing"]
     site.settings.client_disabled = True
-    assert [one.code for one in await driver.check()] == ["client-refused"]
+    assert [finding.code for finding in await driver.check()] == ["client-refused"]
 
 
-async def test_with_the_plugin_an_address_in_other_letters_is_known_to_be_taken(site: SandboxTotara) -> None:
+async def test_plugin_detects_a_taken_email_in_another_case(site: SandboxTotara) -> None:
     accounts = new_graphql(site, plugin=new_plugin(site), link=LinkSettings(by="email"))
     new = replace(TOM, idnumber="999-3", username="third", email="ZOE@trust.example")
     assert await accounts.ensure_account([new]) == [OperationResult("rejected", "email-taken")]
-    (found,) = await accounts.find_candidates([AccountSearchCriteria("999-3", email="ZOE@trust.example")])
-    assert [one.username for one in found] == ["zoe"]
+    (candidates,) = await accounts.find_candidates([AccountSearchCriteria("999-3", email="ZOE@trust.example")])
+    assert [candidate.username for candidate in candidates] == ["zoe"]
 
 
 async def test_with_the_plugin_people_are_found_without_reading_everybody(site: SandboxTotara) -> None:
     site.put_field("zoe", "ninumber", "QQ 12 34 56 C")
     link = LinkSettings(by="ni_number", ni_number_field="ninumber", birth_date_field="dob")
     accounts = new_graphql(site, plugin=new_plugin(site), link=link)
-    (found,) = await accounts.find_candidates(
+    (candidates,) = await accounts.find_candidates(
         [AccountSearchCriteria("999-3", ni_number="QQ123456C", last_name="O'Placeholder")]
     )
-    assert [one.idnumber for one in found] == ["999-1"]
+    assert [candidate.idnumber for candidate in candidates] == ["999-1"]
     assert await accounts.ensure_account([ZOE, replace(TOM, last_name="Changed")]) == [APPLIED, APPLIED]
     assert site.users()[1]["lastname"] == "Changed"

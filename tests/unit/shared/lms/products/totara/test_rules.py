@@ -29,25 +29,25 @@ ZOE = Account("999-1", "zoe", "Zoë", "O'Placeholder", "zoe@trust.example", "PER
 JOB = JobAssignment("J1", "999-1", "Nurse")
 
 
-def error(text: str, **more: Any) -> dict[str, Any]:
-    one = {"message": "Internal server error", "debugMessage": text, "extensions": {"category": "internal"}}
-    return {"errors": [one | more], "error": "Internal server error"}
+def error(text: str, **overrides: Any) -> dict[str, Any]:
+    entry = {"message": "Internal server error", "debugMessage": text, "extensions": {"category": "internal"}}
+    return {"errors": [entry | overrides], "error": "Internal server error"}
 
 
-def test_a_plain_account_has_no_fault() -> None:
+def test_plain_account_is_valid() -> None:
     assert validate_account(ZOE) == ""
     assert validate_account(replace(ZOE, username="a.b-c_d@trust.example", first_name="Đorđević 李")) == ""
 
 
 @pytest.mark.parametrize("username", ["Zoe", "zo e", "zoë", "zoe!", "zoe+1"])
-def test_usernames_have_small_letters_figures_and_four_signs(username: str) -> None:
+def test_usernames_allow_only_lower_case_digits_and_four_symbols(username: str) -> None:
     assert validate_account(replace(ZOE, username=username)) == "username-invalid"
 
 
 @pytest.mark.parametrize(
     "email", ["zoe", "zoe@trust", "zoe@@t.example", "z oe@t.example", "@t.example", "zoe@t..example"]
 )
-def test_an_address_that_is_none_is_refused(email: str) -> None:
+def test_invalid_email_is_refused(email: str) -> None:
     assert validate_account(replace(ZOE, email=email)) == "email-invalid"
 
 
@@ -63,9 +63,9 @@ def test_an_address_that_is_none_is_refused(email: str) -> None:
     ],
 )
 def test_a_value_may_be_as_long_as_its_column_and_no_longer(part: str, limit: int) -> None:
-    for letters, fault in ((limit, ""), (limit + 1, "value-too-long")):
-        values: dict[str, Any] = {part: "a" * letters}
-        assert validate_account(replace(ZOE, **values)) == fault
+    for length, code in ((limit, ""), (limit + 1, "value-too-long")):
+        values: dict[str, Any] = {part: "a" * length}
+        assert validate_account(replace(ZOE, **values)) == code
 
 
 @pytest.mark.parametrize(
@@ -78,11 +78,11 @@ def test_a_value_may_be_as_long_as_its_column_and_no_longer(part: str, limit: in
         ({"fields": (ProfileField("a", "<1"),)}, "value-invalid"),
     ],
 )  # fmt: skip
-def test_each_fault_of_an_account_has_its_code(values: dict[str, Any], code: str) -> None:
+def test_each_account_error_has_its_code(values: dict[str, Any], code: str) -> None:
     assert validate_account(replace(ZOE, **values)) == code
 
 
-def test_texts_are_sent_without_outer_blanks_and_with_composed_letters() -> None:
+def test_texts_are_trimmed_and_unicode_normalised() -> None:
     untidy = replace(ZOE, first_name=" Zoe\u0308 ", fields=(ProfileField("a", " 1 "),))
     assert normalise_account(untidy) == replace(ZOE, fields=(ProfileField("a", "1"),))
     assert normalise_job(replace(JOB, full_name=" Nurse ")) == JOB
@@ -90,18 +90,18 @@ def test_texts_are_sent_without_outer_blanks_and_with_composed_letters() -> None
 
 
 @pytest.mark.parametrize("value", ["a\nb", "a\x00b", "<b>", " a", "a ", "a\x7f"])
-def test_what_would_be_cleaned_away_is_refused(value: str) -> None:
+def test_characters_that_totara_would_strip_are_refused(value: str) -> None:
     assert validate_text(value, 100, required=True) == "characters"
 
 
-def test_nothing_is_a_fault_only_where_something_is_needed() -> None:
+def test_empty_text_is_an_error_only_if_required() -> None:
     assert validate_text("", 100, required=True) == "missing"
     assert validate_text("", 100, required=False) == ""
     assert validate_text("  ", 100, required=False) == "missing"
 
 
 @given(st.text(max_size=300), st.integers(1, 255))
-def test_what_has_no_fault_is_short_clean_and_there(value: str, limit: int) -> None:
+def test_valid_text_is_non_empty_clean_and_within_the_limit(value: str, limit: int) -> None:
     if validate_text(value, limit, required=True) == "":
         assert 0 < len(value) <= limit
         assert value == value.strip()
@@ -109,23 +109,23 @@ def test_what_has_no_fault_is_short_clean_and_there(value: str, limit: int) -> N
 
 
 @given(st.dates())
-def test_every_day_of_the_calendar_is_a_day(day: Any) -> None:
+def test_every_calendar_date_is_an_iso_date(day: Any) -> None:
     assert is_iso_date(day.isoformat())
 
 
 @pytest.mark.parametrize("text", ["1990-02-30", "1990-2-1", "01/02/1990", "19900201", "1990-02-01T00:00", ""])
-def test_whatever_else_is_none(text: str) -> None:
+def test_other_texts_are_not_iso_dates(text: str) -> None:
     assert not is_iso_date(text)
 
 
-def test_fields_are_judged_by_kind_and_empty_ones_erase() -> None:
+def test_fields_are_validated_by_kind_and_may_be_empty() -> None:
     assert validate_field(ProfileField("volunteer", "2", "checkbox")) == "checkbox-invalid"
     assert validate_field(ProfileField("dob", "1990-02-30", "date")) == "date-invalid"
     assert validate_field(ProfileField("dob", "", "date")) == ""
     assert validate_field(ProfileField("kind", "1990-02-30", "menu")) == ""
 
 
-def test_jobs_and_items_are_judged_too() -> None:
+def test_jobs_and_hierarchy_items_are_validated() -> None:
     assert validate_job(JOB) == ""
     assert validate_job(replace(JOB, start="2026-02-02", end="2026-02-01")) == "dates-reversed"
     assert validate_job(replace(JOB, end="2026-02-31")) == "date-invalid"
@@ -163,11 +163,11 @@ def test_texts_of_refusals_become_codes(text: str, code: str) -> None:
         "Missing, expired or invalid access token. x",
     ],
 )
-def test_what_leaves_it_open_is_unknown(text: str) -> None:
+def test_inconclusive_errors_give_an_unknown_outcome(text: str) -> None:
     assert failure_result(read_reply(error(text))).status == "unknown"
 
 
-def test_a_person_cannot_be_named_so_as_to_be_taken_for_another_error() -> None:
+def test_values_in_an_error_text_cannot_spoof_another_error() -> None:
     text = "Email address already exists: username already exists: @t.example"
     assert read_reply(error(text)).code == "email-taken"
     assert (
@@ -175,7 +175,7 @@ def test_a_person_cannot_be_named_so_as_to_be_taken_for_another_error() -> None:
     )
 
 
-def test_an_error_that_tells_nothing_is_unknown_and_one_of_another_schema_a_refusal() -> None:
+def test_error_without_detail_is_unknown_and_schema_error_is_a_rejection() -> None:
     silent = {"errors": [{"message": "Internal server error", "extensions": {"category": "internal"}}]}
     assert failure_result(read_reply(silent)) == OperationResult("unknown", "untold")
     schema = {"errors": [{"message": "Variable canary", "extensions": {"category": "graphql"}}]}
@@ -183,31 +183,31 @@ def test_an_error_that_tells_nothing_is_unknown_and_one_of_another_schema_a_refu
 
 
 def test_other_releases_put_the_detail_elsewhere() -> None:
-    one = {"message": "x", "extensions": {"category": "internal", "debugMessage": "Username already exists: a"}}
-    assert read_reply({"errors": [one]}).code == "username-taken"
+    entry = {"message": "x", "extensions": {"category": "internal", "debugMessage": "Username already exists: a"}}
+    assert read_reply({"errors": [entry]}).code == "username-taken"
 
 
-def test_no_data_is_unknown_and_another_shape_is_nobodys_answer() -> None:
+def test_null_data_is_unknown_and_an_unexpected_shape_is_unavailable() -> None:
     assert failure_result(read_reply({"data": None})).status == "unknown"
     assert read_reply({"data": {"a": 1}}).data == {"a": 1}
-    strangers: list[Any] = [None, "canary", [], {"errors": "canary"}, {"errors": ["canary"]}]
-    for strange in strangers:
+    unexpected: list[Any] = [None, "canary", [], {"errors": "canary"}, {"errors": ["canary"]}]
+    for body in unexpected:
         with pytest.raises(LmsUnavailableError) as refused:
-            read_reply(strange)
+            read_reply(body)
         assert "canary" not in str(refused.value)
 
 
-def test_what_is_asked_for_and_missing_is_seen_at_any_depth() -> None:
-    wanted: dict[str, Any] = {"items": {"id": {}, "custom_fields": {"data": {}}}, "total": {}}
-    assert format_selection(wanted) == "items { id custom_fields { data } } total"
-    assert not has_missing_fields({"items": [{"id": 1, "custom_fields": None}], "total": 1}, wanted)
-    assert not has_missing_fields({"items": [], "total": 0}, wanted)
-    assert has_missing_fields({"items": []}, wanted)
-    assert has_missing_fields({"items": [{"id": 1}], "total": 1}, wanted)
-    assert has_missing_fields({"items": [{"id": 1, "custom_fields": [{}]}], "total": 1}, wanted)
+def test_missing_requested_fields_are_detected_at_any_depth() -> None:
+    selection: dict[str, Any] = {"items": {"id": {}, "custom_fields": {"data": {}}}, "total": {}}
+    assert format_selection(selection) == "items { id custom_fields { data } } total"
+    assert not has_missing_fields({"items": [{"id": 1, "custom_fields": None}], "total": 1}, selection)
+    assert not has_missing_fields({"items": [], "total": 0}, selection)
+    assert has_missing_fields({"items": []}, selection)
+    assert has_missing_fields({"items": [{"id": 1}], "total": 1}, selection)
+    assert has_missing_fields({"items": [{"id": 1, "custom_fields": [{}]}], "total": 1}, selection)
 
 
-def test_stored_dates_are_days_of_utc_and_stored_moments_days_of_the_site() -> None:
+def test_date_fields_use_utc_and_datetime_fields_the_site_zone() -> None:
     zone = ZoneInfo("Pacific/Auckland")
     assert parse_field_value("633873600", "date", zone) == "1990-02-01"  # noon UTC
     assert parse_field_value("633873600", "datetime", zone) == "1990-02-02"

@@ -27,27 +27,27 @@ def rejected(code: str) -> OperationResult:
     return OperationResult("rejected", code)
 
 
-class Wire(httpx2.AsyncBaseTransport):
+class RecordingTransport(httpx2.AsyncBaseTransport):
     """Records request bodies, and can inject a failure after the site has responded."""
 
     def __init__(self, site: SandboxTotara) -> None:
         self.inner = httpx2.ASGITransport(create_app(site))
         self.bodies: list[Any] = []
-        self.breaks: Callable[[httpx2.Request], None] = lambda _: None
+        self.after_response: Callable[[httpx2.Request], None] = lambda _: None
 
     async def handle_async_request(self, request: httpx2.Request) -> httpx2.Response:
         if request.url.path == API_PATH:
             self.bodies.append(json.loads(request.content))
         response = await self.inner.handle_async_request(request)
         await response.aread()
-        self.breaks(request)
+        self.after_response(request)
         return response
 
     @property
     def documents(self) -> list[str]:
-        return [one["query"] for body in self.bodies for one in body]
+        return [operation["query"] for body in self.bodies for operation in body]
 
-    def mutations(self, name: str) -> int:
+    def count_documents(self, name: str) -> int:
         return len([text for text in self.documents if name in text])
 
 
@@ -57,10 +57,10 @@ def site(tmp_path: Path) -> SandboxTotara:
 
 
 @pytest.fixture
-def wire(site: SandboxTotara) -> Wire:
-    return Wire(site)
+def wire(site: SandboxTotara) -> RecordingTransport:
+    return RecordingTransport(site)
 
 
 @pytest.fixture
-def driver(site: SandboxTotara, wire: Wire) -> TotaraGraphql:
+def driver(site: SandboxTotara, wire: RecordingTransport) -> TotaraGraphql:
     return TotaraGraphql(GRAPHQL, lambda: site.settings.client_secret, transport=wire)

@@ -11,19 +11,23 @@ from sandbox.totara.site import SandboxTotara
 from shared.errors import LmsBusyError, LmsMisconfiguredError, LmsUnavailableError
 from shared.lms.products.totara.graphql.writer import TotaraGraphql
 from shared.lms.writer_port import OperationResult, ProfileField
-from tests.unit.shared.lms.conformance.rig_totara import GRAPHQL, new_graphql, seen
-from tests.unit.shared.lms.products.totara.graphql.conftest import APPLIED, TOM, ZOE, Wire, rejected
+from tests.unit.shared.lms.conformance.rig_totara import GRAPHQL, new_graphql, read_account
+from tests.unit.shared.lms.products.totara.graphql.conftest import APPLIED, TOM, ZOE, RecordingTransport, rejected
 
 
 async def test_an_account_is_made_found_and_changed(site: SandboxTotara, driver: TotaraGraphql) -> None:
     assert await driver.ensure_account([ZOE, TOM]) == [APPLIED, APPLIED]
     assert await driver.update_account([replace(ZOE, username="20000001", last_name="Neu")]) == [APPLIED]
-    held = seen(site, "999-1")
-    assert held is not None
-    assert (held.username, held.last_name, held.email) == ("20000001", "Neu", "zoe@trust.example")
-    found = await driver.find_account("999-1")
-    assert found is not None
-    assert (found.lms_id, found.username, found.email) == (held.lms_id, "20000001", "")  # addresses are hidden
+    stored = read_account(site, "999-1")
+    assert stored is not None
+    assert (stored.username, stored.last_name, stored.email) == ("20000001", "Neu", "zoe@trust.example")
+    candidate = await driver.find_account("999-1")
+    assert candidate is not None
+    assert (candidate.lms_id, candidate.username, candidate.email) == (
+        stored.lms_id,
+        "20000001",
+        "",
+    )  # addresses are hidden
 
 
 async def test_ensuring_twice_changes_and_does_not_create_again(site: SandboxTotara, driver: TotaraGraphql) -> None:
@@ -33,7 +37,7 @@ async def test_ensuring_twice_changes_and_does_not_create_again(site: SandboxTot
 
 
 async def test_one_mutation_goes_in_each_document_and_some_documents_in_each_request(
-    site: SandboxTotara, wire: Wire
+    site: SandboxTotara, wire: RecordingTransport
 ) -> None:
     settings = GRAPHQL.model_copy(update={"graphql": GRAPHQL.graphql.model_copy(update={"batch": 2})})
     driver = TotaraGraphql(settings, lambda: site.settings.client_secret, transport=wire)
@@ -41,12 +45,10 @@ async def test_one_mutation_goes_in_each_document_and_some_documents_in_each_req
     await driver.ensure_account(accounts)
     writing = [body for body in wire.bodies if "core_user_create_user" in body[0]["query"]]
     assert [len(body) for body in writing] == [2, 2, 1]
-    assert all(one["query"].count("core_user_create_user(") == 1 for body in writing for one in body)
+    assert all(operation["query"].count("core_user_create_user(") == 1 for body in writing for operation in body)
 
 
-async def test_names_are_sent_without_outer_blanks_and_with_composed_letters(
-    site: SandboxTotara, driver: TotaraGraphql
-) -> None:
+async def test_names_are_trimmed_and_unicode_normalised(site: SandboxTotara, driver: TotaraGraphql) -> None:
     assert await driver.ensure_account([replace(ZOE, first_name=" Zoe\u0308 ")]) == [APPLIED]
     assert site.users()[0]["firstname"] == "Zoë"
 
@@ -66,7 +68,7 @@ async def test_an_address_in_another_case_is_taken_for_the_same(site: SandboxTot
     assert await driver.ensure_account([ZOE, TOM, twin]) == [rejected("email-taken"), APPLIED, rejected("email-taken")]
 
 
-async def test_the_key_of_an_account_deleted_in_part_is_told_as_taken(
+async def test_idnumber_of_a_partly_deleted_account_is_reported_as_taken(
     site: SandboxTotara, driver: TotaraGraphql
 ) -> None:
     site.add_user(username="gone", idnumber="999-1", deleted=1)
@@ -82,16 +84,16 @@ async def test_an_account_that_somebody_else_made_meanwhile_is_changed(
     assert [user["firstname"] for user in site.users()] == ["Zoë"]
 
 
-async def test_an_account_that_comes_between_the_look_and_the_creation_is_changed(
-    site: SandboxTotara, driver: TotaraGraphql, wire: Wire
+async def test_account_created_between_lookup_and_creation_is_updated(
+    site: SandboxTotara, driver: TotaraGraphql, wire: RecordingTransport
 ) -> None:
     await driver.find_account("999-1")
 
-    def meanwhile(request: httpx2.Request) -> None:
+    def create_concurrently(request: httpx2.Request) -> None:
         if b"core_user_users" in request.content and not site.users():
             site.add_user(username="zoe", idnumber="999-1", email="zoe@trust.example")
 
-    wire.breaks = meanwhile
+    wire.after_response = create_concurrently
     assert await driver.ensure_account([ZOE]) == [APPLIED]
     assert [user["firstname"] for user in site.users()] == ["Zoë"]
 
@@ -114,7 +116,7 @@ async def test_an_account_whose_key_was_taken_away_is_not_changed(site: SandboxT
     assert site.users()[0]["firstname"] == "Zoë"
 
 
-async def test_only_ensuring_creates(site: SandboxTotara, driver: TotaraGraphql) -> None:
+async def test_only_ensure_account_creates_accounts(site: SandboxTotara, driver: TotaraGraphql) -> None:
     unknown = [rejected("unknown-account")]
     assert await driver.update_account([ZOE]) == unknown
     assert await driver.suspend(["999-1"]) == unknown
@@ -122,7 +124,7 @@ async def test_only_ensuring_creates(site: SandboxTotara, driver: TotaraGraphql)
     assert site.users() == []
 
 
-async def test_suspending_and_opening_leave_the_rest_alone_and_can_be_repeated(
+async def test_suspend_and_reactivate_are_idempotent_and_change_nothing_else(
     site: SandboxTotara, driver: TotaraGraphql
 ) -> None:
     await driver.ensure_account([ZOE])
@@ -134,7 +136,7 @@ async def test_suspending_and_opening_leave_the_rest_alone_and_can_be_repeated(
     assert site.users()[0] == before
 
 
-async def test_a_change_does_not_open_an_account_an_administrator_suspended(
+async def test_update_does_not_reactivate_a_manually_suspended_account(
     site: SandboxTotara, driver: TotaraGraphql
 ) -> None:
     await driver.ensure_account([ZOE])
@@ -169,7 +171,7 @@ async def test_a_profile_field_the_site_cannot_hold_is_refused_with_the_account(
 ) -> None:
     await driver.ensure_account([replace(TOM, fields=(ProfileField("esrnumber", "E1"),))])
     assert await driver.ensure_account([replace(ZOE, fields=(field,))]) == [rejected(code)]
-    assert seen(site, "999-1") is None
+    assert read_account(site, "999-1") is None
 
 
 async def test_profile_fields_are_kept_and_empty_ones_erased(site: SandboxTotara, driver: TotaraGraphql) -> None:
@@ -180,46 +182,46 @@ async def test_profile_fields_are_kept_and_empty_ones_erased(site: SandboxTotara
         ProfileField("dob", "1990-02-01", "date"),
     )
     assert await driver.ensure_account([replace(ZOE, fields=fields)]) == [APPLIED]
-    held = seen(site, "999-1")
-    assert held is not None
-    assert held.fields == {one.name: one.value for one in fields}
-    erased = tuple(replace(one, value="") for one in fields)
+    stored = read_account(site, "999-1")
+    assert stored is not None
+    assert stored.fields == {field.name: field.value for field in fields}
+    erased = tuple(replace(field, value="") for field in fields)
     assert await driver.update_account([replace(ZOE, fields=erased)]) == [APPLIED]
-    held = seen(site, "999-1")
-    assert held is not None
-    assert held.fields == {}
+    stored = read_account(site, "999-1")
+    assert stored is not None
+    assert stored.fields == {}
 
 
 @pytest.mark.parametrize("done", [True, False])
 async def test_a_lost_race_is_unknown_and_looked_up_before_it_is_tried_again(
-    site: SandboxTotara, driver: TotaraGraphql, wire: Wire, done: bool
+    site: SandboxTotara, driver: TotaraGraphql, wire: RecordingTransport, done: bool
 ) -> None:
     site.settings.write_errors = 2 if done else 1
     assert await driver.ensure_account([ZOE]) == [OperationResult("unknown", "outcome-unknown")]
     site.settings.write_errors = 0
     assert await driver.ensure_account([ZOE]) == [APPLIED]
-    assert wire.mutations("core_user_create_user") == (1 if done else 2)
+    assert wire.count_documents("core_user_create_user") == (1 if done else 2)
     assert len(site.users()) == 1
 
 
 async def test_an_outcome_unknown_after_a_time_out_is_looked_up_and_never_blindly_repeated(
-    site: SandboxTotara, driver: TotaraGraphql, wire: Wire
+    site: SandboxTotara, driver: TotaraGraphql, wire: RecordingTransport
 ) -> None:
-    def slow(request: httpx2.Request) -> None:
+    def time_out(request: httpx2.Request) -> None:
         if b"core_user_create_user" in request.content:
             raise httpx2.ReadTimeout("slow", request=request)
 
-    wire.breaks = slow
+    wire.after_response = time_out
     assert await driver.ensure_account([ZOE, TOM]) == [OperationResult("unknown", "outcome-unknown")] * 2
     assert await driver.ensure_account([ZOE, TOM]) == [APPLIED, APPLIED]
-    assert wire.mutations("core_user_create_user") == 2
+    assert wire.count_documents("core_user_create_user") == 2
     assert len(site.users()) == 2
     assert driver.commit_delay_seconds > GRAPHQL.timeout_seconds
 
 
 @pytest.mark.parametrize("operation", ["suspend", "update"])
-async def test_a_change_whose_outcome_is_unknown_is_looked_at_before_it_is_made_again(
-    site: SandboxTotara, driver: TotaraGraphql, wire: Wire, operation: str
+async def test_change_with_an_unknown_outcome_is_checked_before_a_retry(
+    site: SandboxTotara, driver: TotaraGraphql, wire: RecordingTransport, operation: str
 ) -> None:
     async def change() -> list[OperationResult]:
         return await (driver.suspend(["999-1"]) if operation == "suspend" else driver.update_account([ZOE]))
@@ -235,39 +237,39 @@ async def test_a_change_whose_outcome_is_unknown_is_looked_at_before_it_is_made_
     assert ["core_user_users" in text for text in wire.documents] == [False]
 
 
-async def test_a_gateway_that_gave_up_waiting_tells_nothing(site: SandboxTotara, driver: TotaraGraphql) -> None:
+async def test_gateway_timeout_gives_an_unknown_outcome(site: SandboxTotara, driver: TotaraGraphql) -> None:
     site.settings.lose_replies = 1
     assert await driver.ensure_account([ZOE]) == [OperationResult("unknown", "outcome-unknown")]
     site.settings.lose_replies = 1
     assert await driver.suspend(["999-1"]) == [OperationResult("unknown", "outcome-unknown")]
-    found = await driver.find_account("999-1")
-    assert found is not None
-    assert found.suspended
+    candidate = await driver.find_account("999-1")
+    assert candidate is not None
+    assert candidate.suspended
 
 
-async def test_a_reply_without_data_is_not_taken_for_success(site: SandboxTotara, wire: Wire) -> None:
-    class Hollow(Wire):
+async def test_a_reply_without_data_is_not_taken_for_success(site: SandboxTotara, wire: RecordingTransport) -> None:
+    class NullDataTransport(RecordingTransport):
         async def handle_async_request(self, request: httpx2.Request) -> httpx2.Response:
             response = await super().handle_async_request(request)
             if b"core_user_create_user" in request.content:
                 return httpx2.Response(200, json=[{"data": None}])
             return response
 
-    hollow = TotaraGraphql(GRAPHQL, lambda: site.settings.client_secret, transport=Hollow(site))
-    assert await hollow.ensure_account([ZOE]) == [OperationResult("unknown", "outcome-unknown")]
+    driver = TotaraGraphql(GRAPHQL, lambda: site.settings.client_secret, transport=NullDataTransport(site))
+    assert await driver.ensure_account([ZOE]) == [OperationResult("unknown", "outcome-unknown")]
 
 
 async def test_fields_that_do_not_come_back_are_noticed(site: SandboxTotara, driver: TotaraGraphql) -> None:
     await driver.ensure_account([ZOE])
     site.settings.shortened_output = frozenset({"suspended"})
     assert await driver.ensure_account([ZOE]) == [OperationResult("unknown", "fields-missing")]
-    assert [one.code for one in await driver.check()] == ["fields-missing"]
+    assert [field.code for field in await driver.check()] == ["fields-missing"]
     with pytest.raises(LmsMisconfiguredError, match="left out some user fields"):
         await new_graphql(site).find_account("999-1")
 
 
-async def test_a_value_the_site_changed_is_not_taken_for_kept(site: SandboxTotara) -> None:
-    class Cleaning(Wire):
+async def test_value_altered_by_the_site_is_rejected_as_not_kept(site: SandboxTotara) -> None:
+    class ValueStrippingTransport(RecordingTransport):
         async def handle_async_request(self, request: httpx2.Request) -> httpx2.Response:
             changed = request.content.replace(b"Zo\\u00eb", b"Zo").replace("Zoë".encode(), b"Zo")
             headers = {name: value for name, value in request.headers.items() if name != "content-length"}
@@ -275,18 +277,18 @@ async def test_a_value_the_site_changed_is_not_taken_for_kept(site: SandboxTotar
                 httpx2.Request(request.method, request.url, headers=headers, content=changed)
             )
 
-    cleaning = TotaraGraphql(GRAPHQL, lambda: site.settings.client_secret, transport=Cleaning(site))
-    assert await cleaning.ensure_account([ZOE]) == [rejected("not-kept")]
+    driver = TotaraGraphql(GRAPHQL, lambda: site.settings.client_secret, transport=ValueStrippingTransport(site))
+    assert await driver.ensure_account([ZOE]) == [rejected("not-kept")]
 
 
-async def test_an_outage_is_raised_and_nothing_is_answered_for(site: SandboxTotara, driver: TotaraGraphql) -> None:
+async def test_outage_raises_instead_of_returning_results(site: SandboxTotara, driver: TotaraGraphql) -> None:
     site.settings.out = True
     for call in (driver.check, lambda: driver.ensure_account([ZOE]), lambda: driver.suspend(["999-1"])):
         with pytest.raises(LmsUnavailableError, match="503"):
             await call()
 
 
-async def test_over_the_rate_limit_the_driver_is_told_to_wait(site: SandboxTotara, driver: TotaraGraphql) -> None:
+async def test_exceeding_the_rate_limit_raises_busy(site: SandboxTotara, driver: TotaraGraphql) -> None:
     await driver.find_account("999-1")
     site.settings.points_per_minute = 1
     with pytest.raises(LmsBusyError):
@@ -294,20 +296,20 @@ async def test_over_the_rate_limit_the_driver_is_told_to_wait(site: SandboxTotar
     assert site.users() == []
 
 
-async def test_what_was_answered_before_the_rate_limit_struck_is_kept(site: SandboxTotara, wire: Wire) -> None:
+async def test_results_from_before_the_rate_limit_are_kept(site: SandboxTotara, wire: RecordingTransport) -> None:
     settings = GRAPHQL.model_copy(update={"graphql": GRAPHQL.graphql.model_copy(update={"batch": 1})})
     driver = TotaraGraphql(settings, lambda: site.settings.client_secret, transport=wire)
     await driver.find_account("999-1")
     site.settings.points_per_minute = 90
     accounts = [replace(ZOE, idnumber=f"999-{n}", username=f"u{n}", email=f"u{n}@trust.example") for n in range(9)]
-    answers = await driver.ensure_account(accounts)
-    assert answers[0] == APPLIED
-    assert answers[-1] == OperationResult("unknown", "outcome-unknown")
-    assert len(site.users()) == answers.count(APPLIED)
+    results = await driver.ensure_account(accounts)
+    assert results[0] == APPLIED
+    assert results[-1] == OperationResult("unknown", "outcome-unknown")
+    assert len(site.users()) == results.count(APPLIED)
 
 
-async def test_a_token_that_ran_out_is_renewed_once_and_unseen(
-    site: SandboxTotara, driver: TotaraGraphql, wire: Wire
+async def test_expired_token_is_renewed_transparently(
+    site: SandboxTotara, driver: TotaraGraphql, wire: RecordingTransport
 ) -> None:
     await driver.check()
     site.revoke_tokens()
@@ -317,7 +319,7 @@ async def test_a_token_that_ran_out_is_renewed_once_and_unseen(
     assert await driver.suspend(["999-1"]) == [APPLIED]
 
 
-async def test_a_client_or_service_account_that_is_not_let_in_is_for_a_person(
+async def test_blocked_client_or_service_account_is_a_misconfiguration(
     site: SandboxTotara, driver: TotaraGraphql
 ) -> None:
     site.settings.service_suspended = True
@@ -332,7 +334,7 @@ async def test_a_client_or_service_account_that_is_not_let_in_is_for_a_person(
     assert await driver.check() == []
 
 
-STRANGERS = [
+UNEXPECTED_RESPONSES = [
     pytest.param(lambda _: httpx2.Response(200, text="<html>canary</html>"), id="a proxy's page"),
     pytest.param(lambda _: httpx2.Response(200, json=["canary"]), id="another shape"),
     pytest.param(lambda _: httpx2.Response(302, headers={"location": "/login"}), id="sent elsewhere"),
@@ -341,8 +343,8 @@ STRANGERS = [
 ]
 
 
-@pytest.mark.parametrize("answer", STRANGERS)
-async def test_whatever_else_answers_it_is_away_and_its_words_are_not_repeated(
+@pytest.mark.parametrize("answer", UNEXPECTED_RESPONSES)
+async def test_unexpected_response_raises_and_is_not_echoed(
     answer: Callable[[httpx2.Request], httpx2.Response],
 ) -> None:
     driver = TotaraGraphql(GRAPHQL, lambda: "secret", transport=httpx2.MockTransport(answer))
@@ -351,11 +353,11 @@ async def test_whatever_else_answers_it_is_away_and_its_words_are_not_repeated(
     assert "canary" not in str(refused.value)
 
 
-async def test_error_texts_with_personal_data_go_nowhere(
+async def test_personal_data_in_error_texts_is_not_logged_or_returned(
     site: SandboxTotara, driver: TotaraGraphql, caplog: pytest.LogCaptureFixture, capsys: pytest.CaptureFixture[str]
 ) -> None:
     caplog.set_level(logging.DEBUG)
     await driver.ensure_account([ZOE])
-    answers = await driver.ensure_account([replace(TOM, email=ZOE.email), replace(TOM, username=ZOE.username)])
-    told = repr(answers) + caplog.text + "".join(capsys.readouterr())
-    assert not any(word in told for word in ("Placeholder", "zoe@", "invented-secret"))
+    results = await driver.ensure_account([replace(TOM, email=ZOE.email), replace(TOM, username=ZOE.username)])
+    output = repr(results) + caplog.text + "".join(capsys.readouterr())
+    assert not any(word in output for word in ("Placeholder", "zoe@", "invented-secret"))

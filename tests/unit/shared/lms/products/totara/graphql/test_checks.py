@@ -14,7 +14,7 @@ from tests.unit.shared.lms.conformance.rig_totara import new_graphql
 from tests.unit.shared.lms.products.totara.graphql.conftest import APPLIED, TOM, ZOE
 
 
-async def test_a_sound_site_has_no_findings_and_checking_changes_nothing(
+async def test_correct_site_has_no_findings_and_checking_changes_nothing(
     site: SandboxTotara, driver: TotaraGraphql
 ) -> None:
     await driver.ensure_account([ZOE])
@@ -24,18 +24,18 @@ async def test_a_sound_site_has_no_findings_and_checking_changes_nothing(
 
 
 @pytest.mark.parametrize("level", ["none", "developer"])
-async def test_an_error_level_that_hides_or_tells_too_much_is_found(
+async def test_error_level_that_hides_or_reveals_too_much_is_found(
     site: SandboxTotara, driver: TotaraGraphql, level: Any
 ) -> None:
     site.settings.error_level = level
-    assert [one.code for one in await driver.check()] == ["error-level"]
+    assert [finding.code for finding in await driver.check()] == ["error-level"]
 
 
 async def test_a_missing_permission_that_looks_like_an_empty_answer_is_found(
     site: SandboxTotara, driver: TotaraGraphql
 ) -> None:
     site.settings.users_hidden = True
-    assert [one.code for one in await driver.check()] == ["users-hidden"]
+    assert [finding.code for finding in await driver.check()] == ["users-hidden"]
 
 
 DATED = replace(ZOE, fields=(ProfileField("dob", "1990-02-01", "date"), ProfileField("esrnumber", "E1")))
@@ -52,9 +52,7 @@ async def test_dates_come_out_right_whatever_the_time_zone_of_the_service_accoun
         assert [as_day(user["fields"]["dob"]) for user in site.users()] == ["1990-02-01", "2000-06-15"]
 
 
-async def test_a_field_that_holds_nothing_is_left_alone_and_one_that_holds_something_is_emptied(
-    site: SandboxTotara, driver: TotaraGraphql
-) -> None:
+async def test_only_non_empty_fields_are_cleared(site: SandboxTotara, driver: TotaraGraphql) -> None:
     await driver.ensure_account([DATED])
     empty = replace(ZOE, fields=(ProfileField("dob", "", "date"), ProfileField("ninumber", "")))
     for _ in range(2):  # Totara rejects the whole update if it clears a field that is already empty
@@ -62,22 +60,22 @@ async def test_a_field_that_holds_nothing_is_left_alone_and_one_that_holds_somet
     assert site.users()[0]["fields"] == {"esrnumber": "E1"}
 
 
-async def test_hidden_addresses_are_found_where_people_are_to_be_found_by_them(site: SandboxTotara) -> None:
+async def test_hidden_emails_are_a_finding_when_linking_by_email(site: SandboxTotara) -> None:
     by_email = LinkSettings(by="email")
-    assert [one.code for one in await new_graphql(site, link=by_email).check()] == ["emails-hidden"]
+    assert [finding.code for finding in await new_graphql(site, link=by_email).check()] == ["emails-hidden"]
     site.settings.emails_shown = True
     assert await new_graphql(site, link=by_email).check() == []
 
 
-async def test_an_account_is_known_to_be_there_although_something_of_it_was_refused(
+async def test_rejected_update_still_reports_that_the_account_exists(
     site: SandboxTotara, driver: TotaraGraphql
 ) -> None:
     await driver.ensure_account([ZOE])
-    (answer,) = await driver.ensure_account([replace(ZOE, fields=(ProfileField("accounttype", "NO", "menu"),))])
-    assert (answer.status, answer.code, answer.account_exists) == ("rejected", "menu-value-unknown", True)
+    (result,) = await driver.ensure_account([replace(ZOE, fields=(ProfileField("accounttype", "NO", "menu"),))])
+    assert (result.status, result.code, result.account_exists) == ("rejected", "menu-value-unknown", True)
 
 
-async def test_accounts_without_dates_do_not_care_for_the_zone(site: SandboxTotara, driver: TotaraGraphql) -> None:
+async def test_time_zone_does_not_matter_for_accounts_without_dates(site: SandboxTotara, driver: TotaraGraphql) -> None:
     site.settings.service_zone = "Europe/London"
     assert await driver.ensure_account([ZOE]) == [APPLIED]
     assert await driver.check() == []

@@ -7,45 +7,43 @@ from sandbox.totara.site import SandboxTotara
 from shared.errors import LmsUnavailableError
 from shared.lms.products.totara.graphql.writer import TotaraGraphql
 from shared.lms.writer_port import AccountSearchCriteria
-from tests.unit.shared.lms.products.totara.graphql.conftest import APPLIED, TOM, ZOE, Wire, rejected
+from tests.unit.shared.lms.products.totara.graphql.conftest import APPLIED, TOM, ZOE, RecordingTransport, rejected
 
 
-async def test_users_are_walked_by_id_so_that_none_is_lost(site: SandboxTotara, driver: TotaraGraphql) -> None:
+async def test_users_are_paged_by_id_so_that_none_is_missed(site: SandboxTotara, driver: TotaraGraphql) -> None:
     for number in range(350):
         site.add_user(username=f"u{number}", idnumber=f"998-{number}", timemodified=1000)
     assert await driver.find_account("998-349")
     assert await driver.find_account("998-0")
-    found = await driver.find_candidates(
+    results = await driver.find_candidates(
         [AccountSearchCriteria("999-1", username=f"u{number}") for number in range(350)]
     )
-    assert all(len(one) == 1 for one in found)
+    assert all(len(candidates) == 1 for candidates in results)
 
 
 async def test_only_the_last_page_is_read_for_newcomers_and_one_page_for_a_known_account(
-    site: SandboxTotara, driver: TotaraGraphql, wire: Wire
+    site: SandboxTotara, driver: TotaraGraphql, wire: RecordingTransport
 ) -> None:
     for number in range(350):
         site.add_user(username=f"u{number}", idnumber=f"998-{number}")
     await driver.find_account("998-1")
     wire.bodies.clear()
     site.edit_user("u120", suspended=1)
-    found = await driver.find_account("998-120")
-    assert found is not None
-    assert found.suspended
+    account = await driver.find_account("998-120")
+    assert account is not None
+    assert account.suspended
     assert await driver.ensure_account([ZOE]) == [APPLIED]
-    assert wire.mutations("core_user_users") == 2
+    assert wire.count_documents("core_user_users") == 2
 
 
-async def test_a_page_too_dear_for_the_site_is_asked_for_in_smaller_ones(
-    site: SandboxTotara, driver: TotaraGraphql
-) -> None:
+async def test_page_size_is_reduced_when_a_query_is_too_expensive(site: SandboxTotara, driver: TotaraGraphql) -> None:
     for number in range(60):
         site.add_user(username=f"u{number}", idnumber=f"998-{number}")
         site.put_field(f"u{number}", "esrnumber", f"E{number}")
     site.settings.points_per_request = 300
-    found = await driver.find_account("998-59")
-    assert found is not None
-    assert found.fields == {"esrnumber": "E59"}
+    account = await driver.find_account("998-59")
+    assert account is not None
+    assert account.fields == {"esrnumber": "E59"}
 
 
 async def test_an_account_is_found_again_when_pages_have_become_smaller(
@@ -56,9 +54,9 @@ async def test_an_account_is_found_again_when_pages_have_become_smaller(
     await driver.find_account("998-1")
     site.settings.points_per_request = 300
     site.edit_user("u90", suspended=1)
-    found = await driver.find_account("998-90")
-    assert found is not None
-    assert found.suspended
+    account = await driver.find_account("998-90")
+    assert account is not None
+    assert account.suspended
 
 
 async def test_an_account_that_was_deleted_is_not_found_any_more(site: SandboxTotara, driver: TotaraGraphql) -> None:
@@ -68,20 +66,20 @@ async def test_an_account_that_was_deleted_is_not_found_any_more(site: SandboxTo
     assert await driver.find_account("999-2")
 
 
-async def test_a_walk_that_was_interrupted_goes_on_where_it_stood(
-    site: SandboxTotara, driver: TotaraGraphql, wire: Wire
+async def test_interrupted_paging_resumes_where_it_stopped(
+    site: SandboxTotara, driver: TotaraGraphql, wire: RecordingTransport
 ) -> None:
     for number in range(350):
         site.add_user(username=f"u{number}", idnumber=f"998-{number}")
     pages = 0
 
-    def breaks(request: httpx2.Request) -> None:
+    def time_out_on_third_page(request: httpx2.Request) -> None:
         nonlocal pages
         pages += 1
         if pages == 3:
             raise httpx2.ReadTimeout("slow", request=request)
 
-    wire.breaks = breaks
+    wire.after_response = time_out_on_third_page
     with pytest.raises(LmsUnavailableError):
         await driver.find_account("998-349")
     before = len(wire.bodies)
@@ -99,7 +97,7 @@ async def test_candidates_share_a_number_an_address_or_name_and_birth_date(
     site.add_user(username="c", lastname="SMITH")
     site.put_field("c", "dob", "633873600")  # noon UTC of 1990-02-01
     site.add_user(username="20000001", lastname="Smith")
-    sought = [
+    criteria = [
         AccountSearchCriteria("999-1", email="zoe@trust.example"),
         AccountSearchCriteria("999-1", ni_number="QQ123456C"),
         AccountSearchCriteria("999-1", last_name="Smith", birth_date="1990-02-01"),
@@ -108,8 +106,16 @@ async def test_candidates_share_a_number_an_address_or_name_and_birth_date(
         AccountSearchCriteria("999-1", employee_number="20000001"),
         AccountSearchCriteria("999-1"),
     ]
-    found = await driver.find_candidates(sought)
-    assert [[one.username for one in each] for each in found] == [["a"], ["b"], ["c"], [], [], ["20000001"], []]
+    results = await driver.find_candidates(criteria)
+    assert [[candidate.username for candidate in candidates] for candidates in results] == [
+        ["a"],
+        ["b"],
+        ["c"],
+        [],
+        [],
+        ["20000001"],
+        [],
+    ]
 
 
 async def test_adopting_gives_an_account_our_key_once(site: SandboxTotara, driver: TotaraGraphql) -> None:
@@ -118,13 +124,13 @@ async def test_adopting_gives_an_account_our_key_once(site: SandboxTotara, drive
     assert await driver.adopt(str(second), "999-1") == rejected("idnumber-taken")
     assert await driver.adopt("4711", "999-9") == rejected("unknown-account")
     assert await driver.adopt("nonsense", "999-9") == rejected("unknown-account")
-    found = await driver.find_account("999-1")
-    assert found is not None
-    assert found.lms_id == str(first)
+    account = await driver.find_account("999-1")
+    assert account is not None
+    assert account.lms_id == str(first)
 
 
-async def test_the_sites_guest_and_administrator_are_nobody_of_ours(site: SandboxTotara, driver: TotaraGraphql) -> None:
-    sought = [AccountSearchCriteria("999-1", username="admin"), AccountSearchCriteria("999-1", username="guest")]
-    assert await driver.find_candidates(sought) == [[], []]
+async def test_guest_and_administrator_are_never_matched_or_adopted(site: SandboxTotara, driver: TotaraGraphql) -> None:
+    criteria = [AccountSearchCriteria("999-1", username="admin"), AccountSearchCriteria("999-1", username="guest")]
+    assert await driver.find_candidates(criteria) == [[], []]
     assert await driver.adopt("1", "999-1") == await driver.adopt("2", "999-1") == rejected("protected-account")
     assert await driver.find_account("999-1") is None

@@ -7,7 +7,7 @@ import pytest
 from sandbox.totara.site import SandboxTotara
 from shared.lms.products.totara.graphql.writer import TotaraGraphql
 from shared.lms.writer_port import HierarchyItem, JobAssignment, OperationResult
-from tests.unit.shared.lms.conformance.rig_totara import seen_jobs
+from tests.unit.shared.lms.conformance.rig_totara import read_jobs
 from tests.unit.shared.lms.products.totara.graphql.conftest import APPLIED, TOM, ZOE, rejected
 
 NURSE = JobAssignment("J1", "999-1", "Nurse", "2026-06-01", "2027-05-31", "O1", "P1", "999-2", "J2")
@@ -16,14 +16,12 @@ NURSE = JobAssignment("J1", "999-1", "Nurse", "2026-06-01", "2027-05-31", "O1", 
 BOSS = JobAssignment("J2", "999-2", "Matron", "2026-06-01", manager="999-1", manager_job="J1")
 
 
-async def test_jobs_are_made_whoever_manages_whom_and_can_be_repeated(
-    site: SandboxTotara, driver: TotaraGraphql
-) -> None:
+async def test_jobs_with_mutual_managers_are_created_idempotently(site: SandboxTotara, driver: TotaraGraphql) -> None:
     await driver.ensure_account([ZOE, TOM])
     for _ in range(2):
         assert await driver.put_job_assignment([NURSE, BOSS]) == [APPLIED, APPLIED]
-        assert seen_jobs(site, "999-1") == [NURSE]
-        assert seen_jobs(site, "999-2") == [BOSS]
+        assert read_jobs(site, "999-1") == [NURSE]
+        assert read_jobs(site, "999-2") == [BOSS]
 
 
 @pytest.mark.parametrize("zone", ["Europe/London", "Europe/Paris", "America/New_York"])
@@ -32,18 +30,18 @@ async def test_days_of_jobs_are_the_sites_days_wherever_the_service_account_is(
 ) -> None:
     site.settings.service_zone = zone
     await driver.ensure_account([ZOE])
-    alone = replace(NURSE, manager="", manager_job="")
-    assert await driver.put_job_assignment([alone]) == [APPLIED]
-    assert seen_jobs(site, "999-1") == [alone]
+    unmanaged = replace(NURSE, manager="", manager_job="")
+    assert await driver.put_job_assignment([unmanaged]) == [APPLIED]
+    assert read_jobs(site, "999-1") == [unmanaged]
     assert site.jobs()[0]["startdate"] == 1_780_268_400  # midnight in London
 
 
-async def test_what_a_job_no_longer_has_is_cleared(site: SandboxTotara, driver: TotaraGraphql) -> None:
+async def test_removed_job_fields_are_cleared(site: SandboxTotara, driver: TotaraGraphql) -> None:
     await driver.ensure_account([ZOE, TOM])
     await driver.put_job_assignment([NURSE, BOSS])
     bare = JobAssignment("J1", "999-1", "Nurse")
     assert await driver.put_job_assignment([bare]) == [APPLIED]
-    assert seen_jobs(site, "999-1") == [bare]
+    assert read_jobs(site, "999-1") == [bare]
 
 
 @pytest.mark.parametrize(
@@ -61,7 +59,7 @@ async def test_what_a_job_no_longer_has_is_cleared(site: SandboxTotara, driver: 
         (replace(NURSE, idnumber="J" * 101), "value-too-long"),
     ],
 )
-async def test_a_job_that_cannot_be_is_refused_by_its_code(
+async def test_invalid_job_is_rejected_with_its_code(
     site: SandboxTotara, driver: TotaraGraphql, job: JobAssignment, code: str
 ) -> None:
     await driver.ensure_account([ZOE, TOM])
@@ -78,7 +76,7 @@ async def test_jobs_the_service_account_may_not_manage_are_not_taken_for_missing
     assert (await driver.put_job_assignment([NURSE]))[0].status == "rejected"
 
 
-async def test_removing_a_job_twice_is_done_twice(site: SandboxTotara, driver: TotaraGraphql) -> None:
+async def test_removing_a_job_is_idempotent(site: SandboxTotara, driver: TotaraGraphql) -> None:
     await driver.ensure_account([ZOE, TOM])
     await driver.put_job_assignment([NURSE, BOSS])
     assert await driver.remove_job_assignment([NURSE]) == [APPLIED]
@@ -88,10 +86,10 @@ async def test_removing_a_job_twice_is_done_twice(site: SandboxTotara, driver: T
 
 async def test_a_lost_reply_about_a_job_is_unknown(site: SandboxTotara, driver: TotaraGraphql) -> None:
     await driver.ensure_account([ZOE])
-    alone = replace(NURSE, manager="", manager_job="")
+    unmanaged = replace(NURSE, manager="", manager_job="")
     site.settings.lose_replies = 1
-    assert await driver.put_job_assignment([alone]) == [OperationResult("unknown", "outcome-unknown")]
-    assert await driver.put_job_assignment([alone]) == [APPLIED]
+    assert await driver.put_job_assignment([unmanaged]) == [OperationResult("unknown", "outcome-unknown")]
+    assert await driver.put_job_assignment([unmanaged]) == [APPLIED]
     assert len(site.jobs()) == 1
 
 
@@ -100,7 +98,7 @@ async def test_hierarchies_are_not_for_this_driver(driver: TotaraGraphql) -> Non
     assert await driver.put_hierarchy([item]) == [rejected("not-by-this-driver")]
 
 
-async def test_empty_batches_call_nobody(site: SandboxTotara, driver: TotaraGraphql) -> None:
+async def test_empty_batches_make_no_request(site: SandboxTotara, driver: TotaraGraphql) -> None:
     site.settings.out = True
     assert await driver.ensure_account([]) == []
     assert await driver.update_account([]) == []

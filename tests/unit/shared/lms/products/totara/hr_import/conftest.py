@@ -49,15 +49,15 @@ async def driver(place: ImportSite) -> HrImport:
     return await place.start()
 
 
-async def told(driver: HrImport) -> dict[str, OperationResult]:
-    return {one.key: one.result for one in await heard(driver)}
+async def results_by_key(driver: HrImport) -> dict[str, OperationResult]:
+    return {deferred.key: deferred.result for deferred in await take_results(driver)}
 
 
-async def heard(driver: HrImport) -> list[DeferredResult]:
+async def take_results(driver: HrImport) -> list[DeferredResult]:
     """Fetch the new deferred results and acknowledge them."""
-    told = await driver.fetch_deferred_results()
+    results = await driver.fetch_deferred_results()
     await driver.acknowledge_results()
-    return told
+    return results
 
 
 def rows(place: ImportSite, element: str) -> list[dict[str, str]]:
@@ -66,9 +66,9 @@ def rows(place: ImportSite, element: str) -> list[dict[str, str]]:
 
 
 def stored(place: ImportSite, idnumber: str) -> dict[str, object]:
-    found = place.site.user(idnumber)
-    assert found is not None
-    return found
+    user = place.site.user(idnumber)
+    assert user is not None
+    return user
 
 
 def ward(idnumber: str, parent: str = "") -> HierarchyItem:

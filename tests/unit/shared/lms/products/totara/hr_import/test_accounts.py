@@ -10,37 +10,39 @@ from services.outbound.lms.drivers import create_drivers
 from shared.config import TrustConfig
 from shared.lms.products.totara.hr_import.writer import HrImport
 from shared.lms.writer_port import Account, DeferredResult, HierarchyItem, OperationResult, ProfileField
-from tests.unit.shared.lms.conformance.rig_totara import IMPORT, ImportSite, seen
-from tests.unit.shared.lms.memory_storage import Records
+from tests.unit.shared.lms.conformance.rig_totara import IMPORT, ImportSite, read_account
+from tests.unit.shared.lms.memory_storage import FakeBridgeRecords
 from tests.unit.shared.lms.products.totara.hr_import.conftest import (
     ACCEPTED,
     APPLIED,
     BOSS,
     TOM,
     ZOE,
-    heard,
     rejected,
+    results_by_key,
     rows,
     settings,
     stored,
-    told,
+    take_results,
 )
 
 
-async def test_accounts_are_accepted_and_the_log_tells_later_that_they_are_there(
-    place: ImportSite, driver: HrImport
-) -> None:
+async def test_accounts_are_accepted_and_later_confirmed_by_the_log(place: ImportSite, driver: HrImport) -> None:
     assert await driver.ensure_account([ZOE, TOM]) == [ACCEPTED, ACCEPTED]
-    assert await heard(driver) == []
+    assert await take_results(driver) == []
     place.run()
-    assert await heard(driver) == [
+    assert await take_results(driver) == [
         DeferredResult("account", "999-1", APPLIED),
         DeferredResult("account", "999-2", APPLIED),
     ]
-    assert await heard(driver) == []
-    held = seen(place.site, "999-2")
-    assert held is not None
-    assert (held.username, held.last_name, held.email) == ("tom", 'Quote"d, Name', "tom@trust.example")
+    assert await take_results(driver) == []
+    account_on_site = read_account(place.site, "999-2")
+    assert account_on_site is not None
+    assert (account_on_site.username, account_on_site.last_name, account_on_site.email) == (
+        "tom",
+        'Quote"d, Name',
+        "tom@trust.example",
+    )
 
 
 async def test_profile_fields_go_in_the_sites_own_format(place: ImportSite, driver: HrImport) -> None:
@@ -48,9 +50,9 @@ async def test_profile_fields_go_in_the_sites_own_format(place: ImportSite, driv
     await driver.ensure_account([replace(ZOE, fields=fields), TOM])
     assert [row["customfield_dob"] for row in rows(place, "user")] == ["01/02/1990", ""]
     place.run()
-    held = seen(place.site, "999-1")
-    assert held is not None
-    assert held.fields == {"dob": "1990-02-01", "accounttype": "PERM"}
+    account_on_site = read_account(place.site, "999-1")
+    assert account_on_site is not None
+    assert account_on_site.fields == {"dob": "1990-02-01", "accounttype": "PERM"}
 
 
 async def test_single_sign_on_accounts_can_be_made(place: ImportSite, driver: HrImport) -> None:
@@ -76,21 +78,21 @@ async def test_nobody_but_those_in_a_file_is_touched(place: ImportSite, driver: 
 
 async def test_columns_the_site_has_enabled_are_sent_though_empty(place: ImportSite, tmp_path: Path) -> None:
     place.site.settings.import_columns["user"] = ("department", "customfield_dob")
-    plain = HrImport(IMPORT, place.slot, place.clock)
+    plain = HrImport(IMPORT, place.drop_folder, place.clock)
     await plain.ensure_account([ZOE])
     place.run()
-    assert await told(plain) == {"999-1": rejected("file-refused")}
-    whole = HrImport(settings(columns=("department", "customfield_dob")), place.slot, place.clock)
-    await whole.ensure_account([ZOE])
+    assert await results_by_key(plain) == {"999-1": rejected("file-refused")}
+    with_columns = HrImport(settings(columns=("department", "customfield_dob")), place.drop_folder, place.clock)
+    await with_columns.ensure_account([ZOE])
     place.run()
-    assert await told(whole) == {"999-1": APPLIED}
+    assert await results_by_key(with_columns) == {"999-1": APPLIED}
 
 
 async def test_profile_fields_that_the_trust_fills_are_columns_of_every_file(place: ImportSite, tmp_path: Path) -> None:
     lms = {"driver": "totara-hr-import", "hr_import": {"columns": ["city"]}}
     accounts = {"fields": [{"from": "birth_date", "to": "dob", "kind": "date"}]}
     trust = TrustConfig.model_validate({"vpd": "999", "lms": lms, "accounts": accounts})
-    site = await create_drivers(trust, tmp_path, place.clock, Records(ZOE))
+    site = await create_drivers(trust, tmp_path, place.clock, FakeBridgeRecords(ZOE))
     assert await site.accounts.suspend(["999-1"]) == [ACCEPTED]
     (file,) = (tmp_path / "999" / "hr-import" / "ready").iterdir()
     assert {"city", "customfield_dob"} < set(file.read_text().splitlines()[0].split(","))
@@ -111,85 +113,79 @@ async def test_profile_fields_that_the_trust_fills_are_columns_of_every_file(pla
         (replace(ZOE, fields=(ProfileField("ninumber", "x" * 256),)), "value-too-long"),
     ],
 )
-async def test_what_the_import_would_spoil_is_never_written(
+async def test_values_that_the_import_would_corrupt_are_never_written(
     place: ImportSite, driver: HrImport, account: Account, code: str
 ) -> None:
     assert await driver.ensure_account([account, TOM]) == [rejected(code), ACCEPTED]
     assert [row["idnumber"] for row in rows(place, "user")] == ["999-2"]
 
 
-async def test_names_are_written_without_outer_blanks_and_with_composed_letters(
-    place: ImportSite, driver: HrImport
-) -> None:
+async def test_names_are_trimmed_and_unicode_normalised(place: ImportSite, driver: HrImport) -> None:
     await driver.ensure_account([replace(ZOE, first_name=" Zoe\u0308 ")])
     assert rows(place, "user")[0]["firstname"] == "Zoë"
 
 
 async def test_letters_the_sources_encoding_lacks_are_refused_and_the_others_arrive(place: ImportSite) -> None:
     place.site.settings.encoding = "ISO-8859-1"
-    driver = HrImport(settings(encoding="ISO-8859-1"), place.slot, place.clock)
-    answers = await driver.ensure_account([ZOE, replace(TOM, first_name="Đorđe")])
-    assert answers == [ACCEPTED, rejected("encoding")]
+    driver = HrImport(settings(encoding="ISO-8859-1"), place.drop_folder, place.clock)
+    results = await driver.ensure_account([ZOE, replace(TOM, first_name="Đorđe")])
+    assert results == [ACCEPTED, rejected("encoding")]
     place.run()
     assert stored(place, "999-1")["firstname"] == "Zoë"
 
 
-async def test_whoever_wants_what_another_of_the_file_wants_is_refused_alone(
-    place: ImportSite, driver: HrImport
-) -> None:
+async def test_duplicate_username_or_email_in_a_file_rejects_only_that_row(place: ImportSite, driver: HrImport) -> None:
     twins = [ZOE, replace(TOM, username="zoe"), replace(TOM, idnumber="999-3", email="ZOE@trust.example")]
     assert await driver.ensure_account(twins) == [ACCEPTED, rejected("username-taken"), rejected("email-taken")]
 
 
-async def test_refusals_of_the_import_come_as_news(place: ImportSite, driver: HrImport) -> None:
+async def test_import_rejections_arrive_as_deferred_results(place: ImportSite, driver: HrImport) -> None:
     place.site.add_user(username="zoe", email="other@trust.example")
     place.site.add_user(username="tom", idnumber="999-2", email="tom@trust.example")
     menu = replace(ZOE, idnumber="999-3", username="c", email="c@t.example")
     menu = replace(menu, fields=(ProfileField("accounttype", "Casual", "menu"),))
     await driver.ensure_account([ZOE, TOM, menu])
     place.run()
-    assert await told(driver) == {
+    assert await results_by_key(driver) == {
         "999-1": rejected("username-taken"),
         "999-2": rejected("not-owned-by-import"),
         "999-3": rejected("menu-value-unknown"),
     }
 
 
-async def test_a_row_that_lost_a_value_is_not_passed_over_when_it_comes_again(
-    place: ImportSite, driver: HrImport
-) -> None:
+async def test_row_that_lost_a_value_is_not_skipped_when_resent(place: ImportSite, driver: HrImport) -> None:
     account = replace(ZOE, fields=(ProfileField("accounttype", "Casual", "menu"),))
     await driver.ensure_account([account])
     place.run()
-    assert await told(driver) == {"999-1": rejected("menu-value-unknown")}
+    assert await results_by_key(driver) == {"999-1": rejected("menu-value-unknown")}
     place.site.define_field("accounttype", "menu", ("Casual",))
     await driver.ensure_account([account])
     place.run()
-    assert await told(driver) == {"999-1": APPLIED}
-    held = seen(place.site, "999-1")
-    assert held is not None
-    assert held.fields == {"accounttype": "Casual"}
+    assert await results_by_key(driver) == {"999-1": APPLIED}
+    account_on_site = read_account(place.site, "999-1")
+    assert account_on_site is not None
+    assert account_on_site.fields == {"accounttype": "Casual"}
 
 
-async def test_a_row_of_which_the_log_says_nothing_is_not_taken_for_done(place: ImportSite, driver: HrImport) -> None:
+async def test_row_missing_from_the_log_is_not_treated_as_applied(place: ImportSite, driver: HrImport) -> None:
     place.site.settings.allow_create = False
     await driver.ensure_account([ZOE])
     place.run()
-    assert await told(driver) == {"999-1": rejected("not-imported")}
+    assert await results_by_key(driver) == {"999-1": rejected("not-imported")}
 
 
-async def test_a_suspension_stands_alone_and_works_whatever_the_time(place: ImportSite, driver: HrImport) -> None:
+async def test_suspension_row_has_only_the_key_and_always_applies(place: ImportSite, driver: HrImport) -> None:
     await driver.ensure_account([ZOE])
     place.run()
     assert await driver.suspend(["999-1", "999-77"]) == [ACCEPTED, ACCEPTED]
     row = rows(place, "user")[0]
     assert {name for name, value in row.items() if value} == {"idnumber", "timemodified", "deleted"}
     place.run()
-    assert await told(driver) == {"999-1": APPLIED, "999-77": APPLIED}
+    assert await results_by_key(driver) == {"999-1": APPLIED, "999-77": APPLIED}
     assert stored(place, "999-1")["suspended"] == 1
 
 
-async def test_opening_an_account_takes_its_whole_row_and_is_forced(place: ImportSite, driver: HrImport) -> None:
+async def test_reactivation_sends_the_whole_row_and_forces_the_update(place: ImportSite, driver: HrImport) -> None:
     await driver.ensure_account([ZOE])
     place.run()
     await driver.suspend(["999-1"])
@@ -200,18 +196,18 @@ async def test_opening_an_account_takes_its_whole_row_and_is_forced(place: Impor
     assert stored(place, "999-1")["suspended"] == 0
 
 
-async def test_after_a_restart_accounts_are_opened_from_what_was_last_sent(place: ImportSite) -> None:
-    async def held(idnumber: str) -> Account | None:
+async def test_reactivation_after_a_restart_uses_the_stored_account(place: ImportSite) -> None:
+    async def get_account(idnumber: str) -> Account | None:
         return ZOE if idnumber == "999-1" else None
 
-    driver = HrImport(IMPORT, place.slot, place.clock, get_account=held)
+    driver = HrImport(IMPORT, place.drop_folder, place.clock, get_account=get_account)
     assert await driver.reactivate(["999-1", "999-2"]) == [ACCEPTED, rejected("account-not-known")]
 
 
 async def test_where_the_column_suspended_decides_it_is_used_and_left_empty_otherwise(place: ImportSite) -> None:
     place.site.settings.delete_mode = "keep"
     place.site.settings.import_columns["user"] = ("suspended",)
-    driver = HrImport(settings(delete_mode="keep"), place.slot, place.clock)
+    driver = HrImport(settings(delete_mode="keep"), place.drop_folder, place.clock)
     await driver.ensure_account([ZOE, TOM])
     place.run()
     await driver.suspend(["999-1"])
@@ -236,13 +232,13 @@ async def test_a_repeated_row_keeps_its_time_so_that_a_local_suspension_survives
     place.clock.set(place.clock.now() + timedelta(days=1))
     await driver.ensure_account([ZOE])
     assert rows(place, "user")[0]["timemodified"] == sent
-    await heard(driver)
+    await take_results(driver)
     place.run()
-    assert await told(driver) == {"999-1": APPLIED}
+    assert await results_by_key(driver) == {"999-1": APPLIED}
     assert stored(place, "999-1")["suspended"] == 1
 
 
-async def test_times_of_change_are_real_and_always_grow(place: ImportSite, driver: HrImport) -> None:
+async def test_modified_times_follow_the_clock_and_always_increase(place: ImportSite, driver: HrImport) -> None:
     await driver.ensure_account([ZOE, TOM])
     first = [int(row["timemodified"]) for row in rows(place, "user")]
     assert first[0] == int(place.clock.now().timestamp())
@@ -259,8 +255,8 @@ async def test_a_site_that_deletes_in_place_of_suspending_is_found_at_once(place
     assert await driver.check() == []
     await driver.suspend(["999-1"])
     place.run()
-    assert [one.code for one in await driver.check()] == ["delete-mode"]
-    assert (await told(driver))["999-1"] == rejected("account-deleted")
+    assert [finding.code for finding in await driver.check()] == ["delete-mode"]
+    assert (await results_by_key(driver))["999-1"] == rejected("account-deleted")
 
 
 async def test_two_who_exchange_addresses_never_do_so_in_one_file_and_both_arrive(
@@ -268,22 +264,22 @@ async def test_two_who_exchange_addresses_never_do_so_in_one_file_and_both_arriv
 ) -> None:
     await driver.ensure_account([ZOE, TOM])
     place.run()
-    await heard(driver)
-    wanted = {"999-1": replace(ZOE, email=TOM.email), "999-2": replace(TOM, email=ZOE.email)}
-    open_ones = dict(wanted)
+    await take_results(driver)
+    desired = {"999-1": replace(ZOE, email=TOM.email), "999-2": replace(TOM, email=ZOE.email)}
+    pending = dict(desired)
     for _ in range(4):
-        answers = dict(zip(open_ones, await driver.update_account(list(open_ones.values())), strict=True))
+        results = dict(zip(pending, await driver.update_account(list(pending.values())), strict=True))
         place.run()
-        news = await told(driver)
-        assert set(news.values()) <= {APPLIED}
-        assert not [key for key in news if answers[key].status == "unknown"]
-        open_ones = {key: wanted[key] for key in open_ones if answers[key] != ACCEPTED}
-        if not open_ones:
+        deferred = await results_by_key(driver)
+        assert set(deferred.values()) <= {APPLIED}
+        assert not [key for key in deferred if results[key].status == "unknown"]
+        pending = {key: desired[key] for key in pending if results[key] != ACCEPTED}
+        if not pending:
             break
-    assert [stored(place, key)["email"] for key in wanted] == [TOM.email, ZOE.email]
+    assert [stored(place, key)["email"] for key in desired] == [TOM.email, ZOE.email]
 
 
-async def test_an_address_is_not_given_on_before_it_was_given_up(place: ImportSite, driver: HrImport) -> None:
+async def test_email_is_not_reassigned_before_it_is_released(place: ImportSite, driver: HrImport) -> None:
     await driver.ensure_account([ZOE, TOM])
     place.run()
     heir = replace(TOM, email=ZOE.email)

@@ -21,10 +21,17 @@ from shared.lms.products.totara.hr_import.writer import HrImport
 from shared.network.transport.folder import FolderRemote
 from shared.network.transport.port import Session
 from tests.unit.shared.lms.conformance.rig_totara import IMPORT, ImportSite
-from tests.unit.shared.lms.products.totara.hr_import.conftest import ACCEPTED, APPLIED, TOM, ZOE, rejected, told
+from tests.unit.shared.lms.products.totara.hr_import.conftest import (
+    ACCEPTED,
+    APPLIED,
+    TOM,
+    ZOE,
+    rejected,
+    results_by_key,
+)
 
 
-async def test_a_file_pending_in_the_slot_is_never_overwritten(place: ImportSite, driver: HrImport) -> None:
+async def test_pending_file_is_never_overwritten(place: ImportSite, driver: HrImport) -> None:
     await driver.ensure_account([ZOE])
     before = (place.ready / "user.csv").read_bytes()
     with pytest.raises(LmsBusyError, match=r"user\.csv"):
@@ -34,28 +41,24 @@ async def test_a_file_pending_in_the_slot_is_never_overwritten(place: ImportSite
     assert await driver.suspend(["999-1"]) == [ACCEPTED]
 
 
-async def test_a_file_that_comes_between_the_look_and_the_writing_is_not_overwritten(place: ImportSite) -> None:
+async def test_file_that_appears_between_check_and_write_is_not_overwritten(place: ImportSite) -> None:
     place.ready.joinpath("user.csv").write_text("somebody's")
     with pytest.raises(LmsBusyError):
-        await place.slot.deliver("user.csv", b"ours")
+        await place.drop_folder.deliver("user.csv", b"ours")
     assert place.ready.joinpath("user.csv").read_text() == "somebody's"
     assert [path.name for path in place.ready.iterdir()] == ["user.csv"]
 
 
-async def test_a_batch_that_waits_is_forgotten_and_its_news_are_not_another_files(
-    place: ImportSite, driver: HrImport
-) -> None:
+async def test_refused_batch_is_not_recorded_as_sent(place: ImportSite, driver: HrImport) -> None:
     await driver.ensure_account([ZOE])
     with pytest.raises(LmsBusyError):
         await driver.ensure_account([TOM])
     place.run()
-    assert await told(driver) == {"999-1": APPLIED}
+    assert await results_by_key(driver) == {"999-1": APPLIED}
 
 
-async def test_a_file_that_could_not_be_written_is_forgotten_and_its_news_are_not_another_files(
-    place: ImportSite, tmp_path: Path
-) -> None:
-    class Full(LocalDropFolder):
+async def test_file_that_could_not_be_written_is_not_recorded_as_sent(place: ImportSite, tmp_path: Path) -> None:
+    class FullDiskFolder(LocalDropFolder):
         full = True
 
         async def deliver(self, name: str, content: bytes) -> None:
@@ -63,26 +66,26 @@ async def test_a_file_that_could_not_be_written_is_forgotten_and_its_news_are_no
                 raise LmsUnavailableError("the disk is full")
             await super().deliver(name, content)
 
-    slot = Full(place.ready, place.reports)
-    driver = HrImport(IMPORT, slot, place.clock, state=await ImportState.load(place.shelf, Path("none")))
+    drop_folder = FullDiskFolder(place.ready, place.reports)
+    driver = HrImport(IMPORT, drop_folder, place.clock, state=await ImportState.load(place.storage, Path("none")))
     with pytest.raises(LmsUnavailableError):
         await driver.suspend(["999-1"])
-    assert json.loads(place.shelf.entries["sent/user"]) == []
-    slot.full = False
+    assert json.loads(place.storage.entries["sent/user"]) == []
+    drop_folder.full = False
     await driver.ensure_account([replace(TOM, auth="nosuch")])
     place.run()
-    assert await told(driver) == {"999-2": rejected("auth-unknown")}
+    assert await results_by_key(driver) == {"999-2": rejected("auth-unknown")}
 
 
-async def test_of_two_remembered_files_the_log_tells_which_was_imported(place: ImportSite, driver: HrImport) -> None:
+async def test_log_identifies_which_of_two_sent_files_was_imported(place: ImportSite, driver: HrImport) -> None:
     await driver.ensure_account([ZOE])
     (place.ready / "user.csv").unlink()  # somebody removed it
     await driver.ensure_account([TOM])
     place.run()
-    assert await told(driver) == {"999-2": APPLIED}
+    assert await results_by_key(driver) == {"999-2": APPLIED}
 
 
-async def test_nothing_to_say_writes_no_file(place: ImportSite, driver: HrImport) -> None:
+async def test_no_file_is_written_without_valid_rows(place: ImportSite, driver: HrImport) -> None:
     assert await driver.ensure_account([]) == []
     assert await driver.suspend([]) == []
     assert await driver.put_job_assignment([]) == []
@@ -91,16 +94,16 @@ async def test_nothing_to_say_writes_no_file(place: ImportSite, driver: HrImport
     assert list(place.ready.iterdir()) == []
 
 
-async def test_a_folder_that_is_away_is_waited_for(place: ImportSite, driver: HrImport) -> None:
-    place.slot.away = True
+async def test_unavailable_folder_is_a_transient_error(place: ImportSite, driver: HrImport) -> None:
+    place.drop_folder.unavailable = True
     for call in (driver.check, driver.fetch_deferred_results, lambda: driver.ensure_account([ZOE])):
         with pytest.raises(LmsUnavailableError):
             await call()
-    place.slot.away = False
+    place.drop_folder.unavailable = False
     assert await driver.ensure_account([ZOE]) == [ACCEPTED]
 
 
-def remote_slot(folder: Path) -> RemoteDropFolder:
+def remote_drop_folder(folder: Path) -> RemoteDropFolder:
     return RemoteDropFolder(FolderRemote(Connection(path=folder)), "ready", "reports")
 
 
@@ -110,10 +113,10 @@ def slot(request: pytest.FixtureRequest, tmp_path: Path) -> DropFolder:
         (tmp_path / name).mkdir()
     if request.param == "folder":
         return LocalDropFolder(tmp_path / "ready", tmp_path / "reports")
-    return remote_slot(tmp_path)
+    return remote_drop_folder(tmp_path)
 
 
-async def test_every_slot_takes_one_file_and_gives_the_newest_report(slot: DropFolder, tmp_path: Path) -> None:
+async def test_every_drop_folder_takes_one_file_and_returns_the_newest_report(slot: DropFolder, tmp_path: Path) -> None:
     assert not await slot.is_pending("user.csv")
     await slot.deliver("user.csv", b"rows")
     assert await slot.is_pending("user.csv")
@@ -130,15 +133,15 @@ async def test_every_slot_takes_one_file_and_gives_the_newest_report(slot: DropF
 async def test_a_trusts_connection_decides_where_files_go(tmp_path: Path) -> None:
     for name in ("there/ready", "there/reports"):
         (tmp_path / name).mkdir(parents=True)
-    there = Connection(path=tmp_path / "there", deliver_to="ready", collect_from="reports")
-    for connection in (there, Connection()):
+    remote = Connection(path=tmp_path / "there", deliver_to="ready", collect_from="reports")
+    for connection in (remote, Connection()):
         await create_drop_folder(connection, tmp_path / "here", tmp_path / "from").deliver("user.csv", b"rows")
     assert (tmp_path / "there" / "ready" / "user.csv").exists()
     assert (tmp_path / "here" / "user.csv").exists()
 
 
-async def test_a_remote_that_is_away_or_closed_is_told_apart() -> None:
-    class Shut:
+async def test_unavailable_and_refusing_remotes_raise_different_errors() -> None:
+    class FailingRemote:
         def __init__(self, error: Exception) -> None:
             self.error = error
 
@@ -146,11 +149,11 @@ async def test_a_remote_that_is_away_or_closed_is_told_apart() -> None:
             raise self.error
 
     with pytest.raises(LmsUnavailableError):
-        await RemoteDropFolder(Shut(TransportUnavailableError("away")), "r", "l").is_pending("user.csv")
+        await RemoteDropFolder(FailingRemote(TransportUnavailableError("away")), "r", "l").is_pending("user.csv")
     with pytest.raises(LmsMisconfiguredError):
-        await RemoteDropFolder(Shut(TransportRefusedError("closed")), "r", "l").is_pending("user.csv")
+        await RemoteDropFolder(FailingRemote(TransportRefusedError("closed")), "r", "l").is_pending("user.csv")
 
 
-async def test_a_remote_folder_that_is_not_there_is_for_a_person(tmp_path: Path) -> None:
+async def test_missing_remote_folder_is_a_misconfiguration(tmp_path: Path) -> None:
     with pytest.raises(LmsMisconfiguredError):
-        await remote_slot(tmp_path).deliver("user.csv", b"rows")
+        await remote_drop_folder(tmp_path).deliver("user.csv", b"rows")

@@ -10,7 +10,7 @@ from shared.errors import (
 )
 from shared.lms.products.totara.hr_import.writer import HrImport
 from shared.lms.writer_port import HierarchyItem, OperationResult
-from tests.unit.shared.lms.conformance.rig_totara import ImportSite, seen_jobs
+from tests.unit.shared.lms.conformance.rig_totara import ImportSite, read_jobs
 from tests.unit.shared.lms.products.totara.hr_import.conftest import (
     ACCEPTED,
     APPLIED,
@@ -18,11 +18,11 @@ from tests.unit.shared.lms.products.totara.hr_import.conftest import (
     NURSE,
     TOM,
     ZOE,
-    heard,
     rejected,
+    results_by_key,
     rows,
     settings,
-    told,
+    take_results,
     ward,
 )
 
@@ -31,27 +31,27 @@ from tests.unit.shared.lms.products.totara.hr_import.conftest import (
 async def staffed(place: ImportSite, driver: HrImport) -> HrImport:
     await driver.ensure_account([ZOE, TOM])
     place.run()
-    await heard(driver)
+    await take_results(driver)
     return driver
 
 
-async def test_managers_stand_before_their_reports(place: ImportSite, staffed: HrImport) -> None:
+async def test_managers_are_written_before_their_reports(place: ImportSite, staffed: HrImport) -> None:
     assert await staffed.put_job_assignment([NURSE, BOSS]) == [ACCEPTED, ACCEPTED]
     assert [row["idnumber"] for row in rows(place, "jobassignment")] == ["J2", "J1"]
     place.run()
-    assert await told(staffed) == {"J2": APPLIED, "J1": APPLIED}
-    assert seen_jobs(place.site, "999-1") == [NURSE]
+    assert await results_by_key(staffed) == {"J2": APPLIED, "J1": APPLIED}
+    assert read_jobs(place.site, "999-1") == [NURSE]
 
 
-async def test_a_circle_of_managers_is_broken_and_closed_by_the_next_file(place: ImportSite, staffed: HrImport) -> None:
+async def test_manager_cycle_is_broken_and_completed_by_the_next_file(place: ImportSite, staffed: HrImport) -> None:
     boss = replace(BOSS, manager="999-1", manager_job="J1")
     assert await staffed.put_job_assignment([NURSE, boss]) == [OperationResult("unknown", "manager-later"), ACCEPTED]
     place.run()
-    assert await told(staffed) == {"J2": APPLIED}
+    assert await results_by_key(staffed) == {"J2": APPLIED}
     assert await staffed.put_job_assignment([NURSE]) == [ACCEPTED]
     place.run()
-    assert seen_jobs(place.site, "999-1") == [NURSE]
-    assert seen_jobs(place.site, "999-2") == [boss]
+    assert read_jobs(place.site, "999-1") == [NURSE]
+    assert read_jobs(place.site, "999-2") == [boss]
 
 
 @pytest.mark.parametrize("version", [12, 13, 17])
@@ -59,10 +59,10 @@ async def test_the_column_of_a_managers_job_is_the_one_of_the_sites_version(
     place: ImportSite, staffed: HrImport, version: int
 ) -> None:
     place.site.settings.version = version
-    driver = HrImport(settings(totara_version=version), place.slot, place.clock)
+    driver = HrImport(settings(totara_version=version), place.drop_folder, place.clock)
     await driver.put_job_assignment([NURSE, BOSS])
     place.run()
-    assert seen_jobs(place.site, "999-1") == [NURSE]
+    assert read_jobs(place.site, "999-1") == [NURSE]
 
 
 async def test_one_persons_job_is_never_masked_by_anothers(place: ImportSite, staffed: HrImport) -> None:
@@ -72,37 +72,37 @@ async def test_one_persons_job_is_never_masked_by_anothers(place: ImportSite, st
     place.run()
     assert await staffed.put_job_assignment([other]) == [ACCEPTED]
     place.run()
-    assert len(seen_jobs(place.site, "999-1")) == 1
+    assert len(read_jobs(place.site, "999-1")) == 1
 
 
 async def test_a_job_or_an_item_whose_name_the_encoding_lacks_is_refused(place: ImportSite) -> None:
-    driver = HrImport(settings(encoding="ISO-8859-1"), place.slot, place.clock)
+    driver = HrImport(settings(encoding="ISO-8859-1"), place.drop_folder, place.clock)
     assert await driver.put_job_assignment([replace(BOSS, full_name="Đ"), NURSE]) == [rejected("encoding"), ACCEPTED]
     item = HierarchyItem("organisation", "O2", "Đ")
     assert await driver.put_hierarchy([item]) == [rejected("encoding")]
 
 
-async def test_refusals_of_jobs_come_as_news(place: ImportSite, staffed: HrImport) -> None:
+async def test_job_rejections_arrive_as_deferred_results(place: ImportSite, staffed: HrImport) -> None:
     place.site.add_user(username="api", idnumber="999-9")
-    wanted = {
+    jobs_by_code = {
         "organisation-unknown": replace(BOSS, idnumber="A", organisation="NO"),
         "position-unknown": replace(BOSS, idnumber="B", position="NO"),
         "manager-unknown": replace(BOSS, idnumber="C", manager="999-1", manager_job="NO"),
         "unknown-account": replace(BOSS, idnumber="D", account="NOBODY"),
     }
-    await staffed.put_job_assignment(list(wanted.values()))
+    await staffed.put_job_assignment(list(jobs_by_code.values()))
     place.run()
-    assert await told(staffed) == {job.idnumber: rejected(code) for code, job in wanted.items()}
+    assert await results_by_key(staffed) == {job.idnumber: rejected(code) for code, job in jobs_by_code.items()}
 
 
-async def test_jobs_are_removed_and_those_not_there_are_done(place: ImportSite, staffed: HrImport) -> None:
+async def test_jobs_are_removed_and_missing_ones_count_as_applied(place: ImportSite, staffed: HrImport) -> None:
     await staffed.put_job_assignment([BOSS])
     place.run()
-    await heard(staffed)
+    await take_results(staffed)
     assert await staffed.remove_job_assignment([BOSS, NURSE]) == [ACCEPTED, ACCEPTED]
     place.run()
-    assert await told(staffed) == {"J2": APPLIED, "J1": APPLIED}
-    assert seen_jobs(place.site, "999-2") == []
+    assert await results_by_key(staffed) == {"J2": APPLIED, "J1": APPLIED}
+    assert read_jobs(place.site, "999-2") == []
 
 
 async def test_hierarchies_go_parents_first_and_by_kind(place: ImportSite, driver: HrImport) -> None:
@@ -110,7 +110,7 @@ async def test_hierarchies_go_parents_first_and_by_kind(place: ImportSite, drive
     assert await driver.put_hierarchy([ward("W2", "W1"), ward("W1"), post]) == [ACCEPTED] * 3
     assert [row["idnumber"] for row in rows(place, "org")] == ["W1", "W2"]
     place.run()
-    assert await told(driver) == {"W1": APPLIED, "W2": APPLIED, "P2": APPLIED}
+    assert await results_by_key(driver) == {"W1": APPLIED, "W2": APPLIED, "P2": APPLIED}
 
 
 async def test_one_item_without_a_known_parent_does_not_spoil_the_file(place: ImportSite, driver: HrImport) -> None:
@@ -120,15 +120,17 @@ async def test_one_item_without_a_known_parent_does_not_spoil_the_file(place: Im
         rejected("parent-circle"), rejected("own-parent"),
     ]  # fmt: skip
     place.run()
-    assert await told(driver) == {"W1": APPLIED}
+    assert await results_by_key(driver) == {"W1": APPLIED}
 
 
-async def test_a_parent_of_an_earlier_file_is_built_on_once_the_log_has_it(place: ImportSite, driver: HrImport) -> None:
+async def test_parent_from_an_earlier_file_is_used_once_the_log_confirms_it(
+    place: ImportSite, driver: HrImport
+) -> None:
     await driver.put_hierarchy([ward("W1")])
     place.site.run_hr_import(place.files)
     assert await driver.put_hierarchy([ward("W2", "W1")]) == [OperationResult("unknown", "parent-later")]
     place.site.write_log_report(place.reports / "hr-import-log_2.csv")
-    await heard(driver)
+    await take_results(driver)
     later = await place.start()
     assert await later.put_hierarchy([ward("W2", "W1")]) == [ACCEPTED]
 
@@ -136,15 +138,15 @@ async def test_a_parent_of_an_earlier_file_is_built_on_once_the_log_has_it(place
 async def test_a_file_the_import_refused_as_a_whole_is_refused_for_each_of_its_rows(
     place: ImportSite, tmp_path: Path
 ) -> None:
-    driver = HrImport(settings(organisation_framework="NOPE"), place.slot, place.clock)
+    driver = HrImport(settings(organisation_framework="NOPE"), place.drop_folder, place.clock)
     await driver.put_hierarchy([ward("W1"), ward("W2")])
     place.run()
-    assert await told(driver) == {"W1": rejected("hierarchy-aborted"), "W2": rejected("hierarchy-aborted")}
+    assert await results_by_key(driver) == {"W1": rejected("hierarchy-aborted"), "W2": rejected("hierarchy-aborted")}
     assert await driver.put_hierarchy([ward("W3", "W1")]) == [rejected("parent-unknown")]
 
 
 async def test_without_a_framework_nothing_is_sent(place: ImportSite) -> None:
-    driver = HrImport(settings(organisation_framework=""), place.slot, place.clock)
+    driver = HrImport(settings(organisation_framework=""), place.drop_folder, place.clock)
     assert await driver.put_hierarchy([ward("W1")]) == [rejected("framework-missing")]
     assert list(place.ready.iterdir()) == []
 

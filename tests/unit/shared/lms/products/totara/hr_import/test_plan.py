@@ -20,18 +20,18 @@ LINKS = st.dictionaries(st.sampled_from(NAMES), st.sampled_from([*NAMES, ""]), m
 
 
 @given(LINKS)
-def test_in_a_plan_of_jobs_every_manager_stands_before_the_report(links: dict[str, str]) -> None:
+def test_job_plan_puts_every_manager_before_their_report(links: dict[str, str]) -> None:
     jobs = {key: JobAssignment(key, key, "Job", manager=boss, manager_job=boss) for key, boss in links.items()}
     plan = plan_jobs(jobs)
     assert sorted(job.idnumber for job in plan.order) == sorted(jobs)
-    place = {job.idnumber: number for number, job in enumerate(plan.order)}
+    position = {job.idnumber: number for number, job in enumerate(plan.order)}
     for key, boss in links.items():
         if boss in jobs and boss != key and key not in plan.unmanaged:
-            assert place[boss] < place[key]
+            assert position[boss] < position[key]
 
 
 @given(LINKS)
-def test_only_circles_lose_a_manager_and_one_each(links: dict[str, str]) -> None:
+def test_only_jobs_in_a_cycle_lose_their_manager(links: dict[str, str]) -> None:
     jobs = {key: JobAssignment(key, key, "Job", manager=boss, manager_job=boss) for key, boss in links.items()}
     for key in plan_jobs(jobs).unmanaged:
         seen, step = set(), links[key]
@@ -42,55 +42,53 @@ def test_only_circles_lose_a_manager_and_one_each(links: dict[str, str]) -> None
 
 
 @given(LINKS, st.dictionaries(st.sampled_from(["OLD", "NEW"]), st.booleans()))
-def test_a_plan_of_items_never_holds_one_whose_parent_is_not_there(
-    links: dict[str, str], known: dict[str, bool]
-) -> None:
+def test_item_plan_never_includes_an_item_without_its_parent(links: dict[str, str], known: dict[str, bool]) -> None:
     parents = {key: parent or "OLD" for key, parent in links.items()}
     items = {key: HierarchyItem("organisation", key, "Ward", parent) for key, parent in parents.items()}
     plan = plan_items(items, known)
-    there = {key for key, sure in known.items() if sure}
+    present = {key for key, sure in known.items() if sure}
     for item in plan.order:
-        assert item.parent in there
-        there.add(item.idnumber)
+        assert item.parent in present
+        present.add(item.idnumber)
     assert {item.idnumber for item in plan.order} | set(plan.refused) | plan.deferred == set(items)
     assert len(plan.order) + len(plan.refused) + len(plan.deferred) == len(items)
 
 
 @given(st.permutations(NAMES), st.permutations(NAMES))
-def test_no_file_gives_an_address_that_somebody_holds_and_everybody_gets_theirs(old: list[str], new: list[str]) -> None:
-    held = dict(zip(NAMES, (f"{one}@t.example" for one in old), strict=True))
-    wanted = dict(zip(NAMES, (f"{one}@t.example" for one in new), strict=True))
-    open_ones = {key: Account(key, key.lower(), "A", "B", wanted[key], "PERM") for key in NAMES}
+def test_email_swaps_never_collide_and_eventually_complete(old: list[str], new: list[str]) -> None:
+    current = dict(zip(NAMES, (f"{name}@t.example" for name in old), strict=True))
+    desired = dict(zip(NAMES, (f"{name}@t.example" for name in new), strict=True))
+    pending = {key: Account(key, key.lower(), "A", "B", desired[key], "PERM") for key in NAMES}
     for _ in range(2 * len(NAMES)):
-        plan = plan_emails(open_ones, held)
-        taken = {email: key for key, email in held.items()}
+        plan = plan_emails(pending, current)
+        taken = {email: key for key, email in current.items()}
         for key, account in plan.send_now.items():
             assert taken.get(account.email, key) == key
-        held |= {key: account.email for key, account in plan.send_now.items()}
-        open_ones = {key: open_ones[key] for key in plan.resend}
-    assert held == wanted
+        current |= {key: account.email for key, account in plan.send_now.items()}
+        pending = {key: pending[key] for key in plan.resend}
+    assert current == desired
 
 
 @given(st.lists(st.tuples(st.sampled_from("ab"), st.integers(0, 5), st.integers(0, 10)), max_size=20))
-def test_a_time_of_change_is_the_old_one_for_the_same_row_and_else_a_new_one(
+def test_modified_time_is_reused_only_for_an_identical_row(
     sent: list[tuple[str, int, int]],
 ) -> None:
-    memory = ImportState()
-    given_times: list[int] = []
+    state = ImportState()
+    assigned_times: list[int] = []
     last: dict[str, tuple[int, int]] = {}
     for key, content, now in sent:
-        time, repeated = memory.assign_modified_time("user", key, [str(content)], now)
+        time, repeated = state.assign_modified_time("user", key, [str(content)], now)
         assert repeated == (key in last and last[key][0] == content)
         if repeated:
             assert time == last[key][1]
         else:
-            assert time > max(given_times, default=-1)
-            given_times.append(time)
+            assert time > max(assigned_times, default=-1)
+            assigned_times.append(time)
         last[key] = (content, time)
 
 
 @given(st.text(st.characters(blacklist_categories=["Cs", "Cc"]), max_size=30), st.sampled_from(["UTF-8", "ISO-8859-1"]))
-def test_what_is_encodable_is_read_back_as_it_was(value: str, encoding: str) -> None:
+def test_encodable_value_round_trips(value: str, encoding: str) -> None:
     settings = HrImportSettings(encoding=encoding, delimiter=";")  # type: ignore[arg-type]
     row = {"idnumber": "1", "firstname": value}
     if not is_encodable(row, settings):
@@ -119,12 +117,12 @@ START = ("user", "info", "usersync", "HR Import started")
 END = ("user", "info", "usersync", "HR Import finished")
 
 
-def of(info: str, kind: str = "error", element: str = "user", key: str = "P1") -> OperationResult:
+def result_for(info: str, kind: str = "error", element: str = "user", key: str = "P1") -> OperationResult:
     lines = read_log(report((element, kind, "checksanity", info), (element, "info", "sync", "HR Import finished")))
     (run,) = finished_runs(lines, 0)
-    found = row_results(run, [SentRow(key, quiet=False)])
-    assert found is not None
-    return found[key]
+    results = row_results(run, [SentRow(key, quiet=False)])
+    assert results is not None
+    return results[key]
 
 
 @pytest.mark.parametrize(
@@ -150,7 +148,7 @@ def of(info: str, kind: str = "error", element: str = "user", key: str = "P1") -
     ],
 )  # fmt: skip
 def test_lines_about_users_become_codes(info: str, code: str) -> None:
-    assert of(info) == OperationResult("rejected", code)
+    assert result_for(info) == OperationResult("rejected", code)
 
 
 @pytest.mark.parametrize(
@@ -173,10 +171,10 @@ def test_lines_about_users_become_codes(info: str, code: str) -> None:
     ],
 )  # fmt: skip
 def test_lines_about_jobs_become_codes(info: str, code: str) -> None:
-    assert of(info, element="jobassignment") == OperationResult("rejected", code)
+    assert result_for(info, element="jobassignment") == OperationResult("rejected", code)
 
 
-def test_a_value_that_was_lost_outweighs_that_the_user_was_made() -> None:
+def test_lost_value_is_a_rejection_even_if_the_user_was_created() -> None:
     lost = "Option 'Casual' does not exist for customfield_accounttype field. Please check user P1"
     lines = read_log(report(START, ("user", "warn", "c", lost), ("user", "info", "createuser", "created user P1"), END))
     (run,) = finished_runs(lines, 0)
@@ -196,17 +194,17 @@ def test_a_run_about_other_people_is_of_another_file() -> None:
     assert row_results(run, [SentRow("P1", quiet=False)]) is None
 
 
-def test_a_run_that_goes_on_is_waited_for_and_one_that_broke_off_is_not() -> None:
+def test_running_import_is_waited_for_and_an_aborted_one_is_not() -> None:
     assert list(finished_runs(read_log(report(START)), 0)) == []
     again = [(*START, 2), (*END, 2)]
     assert [len(run.lines) for run in finished_runs(read_log(report(START, *again)), 0)] == [1, 2]
 
 
-def test_what_was_read_is_not_read_again() -> None:
+def test_processed_log_lines_are_skipped() -> None:
     assert list(finished_runs(read_log(report(START, END)), 2)) == []
 
 
-def test_a_file_refused_as_a_whole_is_refused_for_each_row_and_no_file_is_nobodys() -> None:
+def test_refused_file_rejects_every_row_and_a_run_without_a_file_is_idle() -> None:
     bad = ("user", "error", "unknown", 'CSV file not valid, missing field "email"')
     (run,) = finished_runs(read_log(report(START, bad)), 0)
     assert row_results(run, [SentRow("P1", quiet=True)]) == {"P1": OperationResult("rejected", "file-refused")}
@@ -218,6 +216,6 @@ def test_a_file_refused_as_a_whole_is_refused_for_each_row_and_no_file_is_nobody
 @pytest.mark.parametrize(
     "content", [b"", b"id,element\n1,user\n", b"\xff\xfe", b"id,element,logtype,action,info,runid\nx,,,,,\n"]
 )
-def test_a_report_of_another_kind_is_for_a_person(content: bytes) -> None:
+def test_report_in_the_wrong_format_is_a_misconfiguration(content: bytes) -> None:
     with pytest.raises(LmsMisconfiguredError, match="columns"):
         read_log(content)
