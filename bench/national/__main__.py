@@ -13,8 +13,8 @@ from typing import Any, Final
 
 from bench.national import report
 from bench.national.peers import run as peers
+from bench.national.servers.deployment import Servers, start_servers
 from bench.national.servers.machine import describe_machine
-from bench.national.servers.world import Servers, start_servers
 from bench.national.sizes import RESULTS, Sizes
 from bench.national.stages import again, backlog, dead, idle, latency, limits, nights, parts, week, whole
 

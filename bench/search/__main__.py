@@ -12,8 +12,8 @@ from pathlib import Path
 from sqlalchemy import text
 from sqlalchemy.ext.asyncio import AsyncEngine
 
-from bench.search import filling, letters, lines, pages, report
-from bench.search.asking import Query, QueryTiming, time_query
+from bench.search import letters, lines, pages, report, seeding
+from bench.search.timing import Query, QueryTiming, time_query
 from esrbridge.embedded import STATE, open_bridge
 from esrbridge.local import postgres
 from shared.common.clock import FixedClock
@@ -34,7 +34,7 @@ async def seed_database(admin: AsyncEngine, letter_count: int, line_count: int) 
     async with admin.connect() as connection:
         if await connection.scalar(text("SELECT 1 FROM console.dead_letters LIMIT 1")):
             return
-    await filling.seed_dead_letters(admin, letter_count)
+    await seeding.seed_dead_letters(admin, letter_count)
     await lines.seed_files(admin, line_count)
     async with admin.connect() as connection:
         raw = await connection.execution_options(isolation_level="AUTOCOMMIT")
@@ -54,7 +54,7 @@ async def time_queries(queries: Sequence[Query], only: str) -> list[QueryTiming]
 
 async def measure(folder: Path, options: argparse.Namespace) -> None:
     """Seed a database in a folder, run the queries and record the timings."""
-    trusts = tuple(TrustConfig(vpd=vpd, name=f"Trust {vpd}") for vpd in (filling.VPD, *filling.OTHER_VPDS))
+    trusts = tuple(TrustConfig(vpd=vpd, name=f"Trust {vpd}") for vpd in (seeding.VPD, *seeding.OTHER_VPDS))
     clock = FixedClock(datetime.now(UTC) + timedelta(minutes=1))
     with postgres(folder / STATE / "postgres", prefer_wheel=True) as server:
         admin = make_engine(server.url, name="bench", statement_seconds=None)

@@ -10,8 +10,8 @@ from typing import Any, Final
 from sqlalchemy import text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
-from bench.search.asking import Query, RunQuery
-from bench.search.filling import PEOPLE, PER_FILE, START, VPD
+from bench.search.seeding import PEOPLE, PER_FILE, START, VPD
+from bench.search.timing import Query, RunQuery
 from services.console import audit, audit_trail, store
 from services.console.audit_trail import AuditFilter as Wanted
 from services.console.dead_letters.age import find_oldest

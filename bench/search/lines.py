@@ -13,7 +13,7 @@ from typing import Any, Final
 from sqlalchemy import text
 from sqlalchemy.ext.asyncio import AsyncConnection, AsyncEngine
 
-from bench.search.filling import OTHER_VPDS, VPD
+from bench.search.seeding import OTHER_VPDS, VPD
 from services.ingest.domain import HTTP_BATCH_PREFIX
 from shared.accounting import BLOCK, Fate
 

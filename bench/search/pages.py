@@ -11,9 +11,9 @@ import httpx2
 from fastapi import FastAPI
 
 from bench.search import letters as dead
-from bench.search.asking import Query, RunQuery
-from bench.search.filling import PEOPLE, PER_FILE, VPD
 from bench.search.lines import FILES, SMALL_FILES, get_file_name
+from bench.search.seeding import PEOPLE, PER_FILE, VPD
+from bench.search.timing import Query, RunQuery
 from esrbridge.console import create_console_app
 from esrbridge.embedded import Bridge
 from services.console.web.access.demo import DemoAccounts

@@ -9,7 +9,7 @@ from datetime import UTC, datetime
 from pathlib import Path
 from typing import Final
 
-from bench.search.asking import GOAL_MS, REPETITIONS, QueryTiming
+from bench.search.timing import GOAL_MS, REPETITIONS, QueryTiming
 
 RESULTS: Final = Path(__file__).parents[1] / "results" / "search.json"
 DOCUMENT: Final = Path(__file__).parents[2] / "docs" / "performance.md"

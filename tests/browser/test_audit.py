@@ -7,7 +7,7 @@ from playwright.sync_api import Browser, expect
 from services.console.dead_letters.actions import DeadLetterCommands
 from services.console.dead_letters.search import Search, Selection
 from tests.browser.conftest import RunningConsole
-from tests.browser.looking import open_console_page, sign_in
+from tests.browser.page_checks import open_console_page, sign_in
 from tests.browser.test_journeys import press, tab_to, type_in
 from tests.service.console.web.rig import ConsoleRig
 

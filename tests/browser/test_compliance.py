@@ -8,7 +8,7 @@ from playwright.sync_api import Browser, expect
 
 from shared.formats.parsing.workbooks import read_sheets
 from tests.browser.conftest import RunningConsole
-from tests.browser.looking import open_console_page, sign_in
+from tests.browser.page_checks import open_console_page, sign_in
 from tests.browser.test_journeys import press, tab_to, type_in
 from tests.service.console.web.test_compliance import FIGURES, MONTHS, NAME, ROW, people_list
 

@@ -9,7 +9,7 @@ import pytest
 from playwright.sync_api import Browser, expect
 
 from tests.browser.demonstration import running_demo, sign_in_to_demo
-from tests.browser.looking import open_page
+from tests.browser.page_checks import open_page
 from tests.support.waiting import TIMEOUT_SECONDS, eventually_sync
 
 URL_VARIABLE_PART = re.compile(r"(?<=/)[^/?]*\d[^/?]*|(?<==)[^&]*")

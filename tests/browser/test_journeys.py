@@ -3,7 +3,7 @@
 from playwright.sync_api import Browser, Page, expect
 
 from tests.browser.conftest import RunningConsole
-from tests.browser.looking import open_console_page, sign_in
+from tests.browser.page_checks import open_console_page, sign_in
 from tests.service.console.web.rig import FIELDS, FILE, HEALTHY_RESPONSES
 
 MAX_TAB_PRESSES = 120

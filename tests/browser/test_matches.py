@@ -4,7 +4,7 @@ import pytest
 from playwright.sync_api import Browser, expect
 
 from tests.browser.conftest import RunningConsole
-from tests.browser.looking import open_console_page, sign_in
+from tests.browser.page_checks import open_console_page, sign_in
 from tests.browser.test_journeys import press, tab_to, type_in
 from tests.browser.test_pages import check_page
 from tests.service.console.web.test_matches import PAGE, RESPONSES

@@ -7,7 +7,7 @@ from playwright.sync_api import Browser, Page, expect
 
 from shared.config.console import RoleName
 from tests.browser.conftest import RunningConsole
-from tests.browser.looking import PageChecker, open_console_page, sign_in
+from tests.browser.page_checks import PageChecker, open_console_page, sign_in
 from tests.service.console.web.rig import FILE, HEALTHY_RESPONSES
 
 (VALID_FILE,) = HEALTHY_RESPONSES["ingest/files"]

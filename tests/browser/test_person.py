@@ -8,7 +8,7 @@ from playwright.sync_api import Browser, expect
 
 from services.console.subject_access import SERVICES
 from tests.browser.conftest import RunningConsole
-from tests.browser.looking import open_console_page, sign_in
+from tests.browser.page_checks import open_console_page, sign_in
 from tests.browser.test_journeys import press, type_in
 from tests.service.console.web.rig import FIELDS
 

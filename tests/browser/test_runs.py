@@ -9,7 +9,7 @@ from services.console.runs.planning import BulkPlanner
 from services.console.runs.running import BulkRunner
 from shared.config.console import RoleName
 from tests.browser.conftest import RunningConsole
-from tests.browser.looking import open_console_page, sign_in
+from tests.browser.page_checks import open_console_page, sign_in
 from tests.browser.test_journeys import press, tab_to, type_in
 from tests.service.console.web.rig import ConsoleRig
 

@@ -4,7 +4,7 @@ import pytest
 from playwright.sync_api import Browser, Page, expect
 
 from tests.browser.conftest import RunningConsole
-from tests.browser.looking import open_console_page
+from tests.browser.page_checks import open_console_page
 
 LETTER = "/trusts/991/dead-letters/letter-1"
 

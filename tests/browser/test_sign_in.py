@@ -9,7 +9,7 @@ from playwright.sync_api import Browser, Page, expect
 
 from shared.config.console import ConsoleSettings, Grant, SignIn
 from tests.browser.conftest import HERE, RunningConsole, free_port, serve_console
-from tests.browser.looking import open_console_page
+from tests.browser.page_checks import open_console_page
 from tests.support.prerequisites import require_program
 from tests.support.waiting import TIMEOUT_SECONDS, wait_for_port
 

@@ -9,7 +9,7 @@ import pytest
 from shared.db.releases import SERVICES
 from tests.e2e import story
 from tests.e2e.stack import Stack, running_stack
-from tests.e2e.telling import STEPS, StoryRunner, assert_no_personal_data_in_logs, observe
+from tests.e2e.story_runner import STEPS, StoryRunner, assert_no_personal_data_in_logs, observe
 from tests.support.brokers import start_broker
 
 VICTIMS = {name: str(902 + number) for number, name in enumerate((*SERVICES, "lms", "rabbitmq", "emptied", "postgres"))}

@@ -5,7 +5,7 @@ import pytest
 from esrbridge.local import LocalRabbitMQ
 from tests.e2e import story
 from tests.e2e.stack import running_stack
-from tests.e2e.telling import StoryRunner, assert_no_personal_data_in_logs, observe
+from tests.e2e.story_runner import StoryRunner, assert_no_personal_data_in_logs, observe
 
 VPD = "901"
 

@@ -15,7 +15,7 @@ from shared.db.releases import SERVICES
 from tests.released.recorder import FOLDER
 
 HERE = Path(__file__).parent
-TESTS = ("tests/e2e/test_loop_embedded.py", "tests/e2e/test_files_settled.py", "tests/service", "tests/integration/db")
+TESTS = ("tests/e2e/test_loop_embedded.py", "tests/e2e/test_file_lifecycle.py", "tests/service", "tests/integration/db")
 
 _ROLE = "DO $$ BEGIN CREATE ROLE {} NOSUPERUSER NOBYPASSRLS NOINHERIT; EXCEPTION WHEN duplicate_object THEN END $$;\n"
 

@@ -16,7 +16,7 @@ from shared.platform.service.server import bind_ports
 from tests.service.harness import TOKEN, bearer, running
 from tests.service.ingest.test_completions_api import item
 from tests.service.test_service_apis import api_routes
-from tests.service.test_settings_in_force import write_settings
+from tests.service.test_settings_reload import write_settings
 from tests.support.waiting import eventually
 
 OLD, NEW, OTHER = (f"a-sender-token-for-tests-{name}" for name in ("old", "new", "other"))

@@ -15,9 +15,9 @@ from sqlalchemy.schema import CreateTable
 from bench.national import files
 from bench.national.peers.models import Base
 from bench.national.servers.database import DatabaseClient, execute
+from bench.national.servers.deployment import START_SECONDS, Servers
+from bench.national.servers.monitoring import monitor_processes, wait_until
 from bench.national.servers.queues import Queues
-from bench.national.servers.watching import monitor_processes, wait_until
-from bench.national.servers.world import START_SECONDS, Servers
 
 TIMEOUT_SECONDS: Final = 3600.0
 MODULE: Final = "bench.national.peers"

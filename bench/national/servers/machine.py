@@ -9,7 +9,7 @@ from typing import Any
 from pamqp import commands
 
 from bench.national.servers.database import DatabaseClient
-from bench.national.servers.world import Servers
+from bench.national.servers.deployment import Servers
 from bench.raw import RawClient, Reply
 
 

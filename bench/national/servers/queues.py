@@ -12,7 +12,7 @@ from pamqp import commands
 from pamqp.base import Frame
 from pamqp.common import FieldTable
 
-from bench.national.servers.reading import RawConsumer
+from bench.national.servers.raw_consumer import RawConsumer
 from bench.raw import RawClient, encode_plain_message
 from shared.messaging.topology import EVENTS, QUEUES, Topology
 

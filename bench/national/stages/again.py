@@ -6,8 +6,8 @@ from typing import Any, Final
 from bench.national import files
 from bench.national.files import GeneratedFile
 from bench.national.servers.database import execute
-from bench.national.servers.watching import monitor_processes, wait_until
-from bench.national.servers.world import UNREACHABLE_LMS, Deployment, Servers, deploy_bridge
+from bench.national.servers.deployment import UNREACHABLE_LMS, Deployment, Servers, deploy_bridge
+from bench.national.servers.monitoring import monitor_processes, wait_until
 from bench.national.stages.whole import TIMEOUT_SECONDS, VPD, deliver_file, is_desired_state_complete
 from shared.accounting import Fate
 

@@ -6,10 +6,10 @@ from typing import Any, Final
 
 from bench.national import files
 from bench.national.files import GeneratedFile
-from bench.national.proof import verify_run
-from bench.national.servers.watching import wait_until
-from bench.national.servers.world import UNREACHABLE_LMS, Deployment, Servers, deploy_bridge
+from bench.national.servers.deployment import UNREACHABLE_LMS, Deployment, Servers, deploy_bridge
+from bench.national.servers.monitoring import wait_until
 from bench.national.stages.whole import TIMEOUT_SECONDS, all_have_status, deliver_file, is_desired_state_complete
+from bench.national.verification import verify_run
 
 TRUSTS_PER_OUTAGE: Final = 3
 """Trusts whose full file arrives in each outage."""

@@ -14,8 +14,8 @@ from typing import Any, Final
 import msgspec
 
 from bench.national import files
-from bench.national.servers.watching import monitor_processes, wait_until
-from bench.national.servers.world import TOKEN, UNREACHABLE_LMS, Deployment, Servers, deploy_bridge
+from bench.national.servers.deployment import TOKEN, UNREACHABLE_LMS, Deployment, Servers, deploy_bridge
+from bench.national.servers.monitoring import monitor_processes, wait_until
 from bench.national.stages.whole import TIMEOUT_SECONDS, VPD
 from services.ingest.esr.files import EsrFileSource
 from services.ingest.source import FileOffset

@@ -8,8 +8,8 @@ from typing import Any, Final
 
 from bench.national import files
 from bench.national.servers.database import execute
-from bench.national.servers.watching import monitor_processes, wait_until
-from bench.national.servers.world import FILES_LMS, Deployment, Servers, deploy_bridge
+from bench.national.servers.deployment import FILES_LMS, Deployment, Servers, deploy_bridge
+from bench.national.servers.monitoring import monitor_processes, wait_until
 from bench.national.stages.whole import deliver_file
 
 FIRST_VPD: Final = 101

@@ -13,8 +13,8 @@ from typing import Any, Final
 
 from bench.national import files
 from bench.national.files import GeneratedFile
-from bench.national.servers.watching import wait_until
-from bench.national.servers.world import FILES_LMS, UNREACHABLE_LMS, Deployment, Servers, deploy_bridge
+from bench.national.servers.deployment import FILES_LMS, UNREACHABLE_LMS, Deployment, Servers, deploy_bridge
+from bench.national.servers.monitoring import wait_until
 from bench.national.stages.whole import TIMEOUT_SECONDS, VPD, deliver_file
 
 SMALL_VPD: Final = "902"

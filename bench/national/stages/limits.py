@@ -6,7 +6,7 @@ from typing import Any, Final
 
 from bench.national.servers.database import open_connection
 from bench.national.servers.queues import Queues
-from bench.national.servers.reading import RawConsumer
+from bench.national.servers.raw_consumer import RawConsumer
 from bench.raw import RawClient, encode_plain_message
 
 QUEUE: Final = "bench.raw"

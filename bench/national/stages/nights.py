@@ -11,8 +11,8 @@ from functools import partial
 from typing import Any, Final
 
 from bench.national import files
-from bench.national.servers.watching import monitor_processes, wait_until
-from bench.national.servers.world import SCAN_SECONDS, Deployment, Servers, deploy_bridge
+from bench.national.servers.deployment import SCAN_SECONDS, Deployment, Servers, deploy_bridge
+from bench.national.servers.monitoring import monitor_processes, wait_until
 from bench.national.stages import clocked, idle
 from shared.common.clock import LONDON
 

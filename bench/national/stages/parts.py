@@ -5,8 +5,8 @@ import time
 from typing import Any, Final
 
 from bench.national import files
-from bench.national.servers.watching import monitor_processes, wait_until
-from bench.national.servers.world import UNREACHABLE_LMS, Deployment, Servers, deploy_bridge
+from bench.national.servers.deployment import UNREACHABLE_LMS, Deployment, Servers, deploy_bridge
+from bench.national.servers.monitoring import monitor_processes, wait_until
 from bench.national.stages.limits import raw_publish
 from bench.national.stages.whole import deliver_file
 

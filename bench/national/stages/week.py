@@ -9,7 +9,7 @@ from collections.abc import Iterator
 from typing import Any, Final
 
 from bench.national.goals import WEEK_DAYS
-from bench.national.servers.world import SCAN_SECONDS, Deployment, Servers, deploy_bridge
+from bench.national.servers.deployment import SCAN_SECONDS, Deployment, Servers, deploy_bridge
 from bench.national.stages.hasty import SPEEDUP
 from bench.national.stages.idle import RUNNING_CLOCK, build_lms_settings, load_people
 

@@ -8,10 +8,10 @@ from typing import Any, Final
 
 from bench.national import files
 from bench.national.files import GeneratedFile
-from bench.national.proof import verify_run
+from bench.national.servers.deployment import UNREACHABLE_LMS, Deployment, Servers, deploy_bridge
+from bench.national.servers.monitoring import monitor_processes, wait_until
 from bench.national.servers.profiling import profile_processes
-from bench.national.servers.watching import monitor_processes, wait_until
-from bench.national.servers.world import UNREACHABLE_LMS, Deployment, Servers, deploy_bridge
+from bench.national.verification import verify_run
 
 VPD: Final = "901"
 TIMEOUT_SECONDS: Final = 4 * 3600.0

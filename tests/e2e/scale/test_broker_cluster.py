@@ -10,7 +10,7 @@ import pytest
 from tests.e2e import story
 from tests.e2e.scale.broker_cluster import BrokerCluster, broker_cluster
 from tests.e2e.stack import Stack, running_stack
-from tests.e2e.telling import STEPS, StoryRunner, observe
+from tests.e2e.story_runner import STEPS, StoryRunner, observe
 
 TRUSTS = int(os.environ.get("ESRBRIDGE_TEST_CLUSTER_TRUSTS", "1"))
 """Each trust runs the story of five files, with one node failure and one partition."""

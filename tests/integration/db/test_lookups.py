@@ -14,7 +14,7 @@ from shared.db.engine import make_engine
 from shared.db.facts import FactStore
 from shared.events import Person
 from shared.facts import Deletion, Fact, Version
-from tests.service.plans import disable_autovacuum
+from tests.service.query_plans import disable_autovacuum
 
 FACTS = FactStore("people")
 VPD = "999"

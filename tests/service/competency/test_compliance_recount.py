@@ -32,7 +32,7 @@ from tests.service.competency.compliance_rig import (
     running_rig,
     total_of,
 )
-from tests.service.plans import measure_queries
+from tests.service.query_plans import measure_queries
 
 KINDS = {FIRE: ("fire_safety", "1"), SAFE1: ("safeguarding_adults", "1"), SAFE2: ("safeguarding_adults", "2")}
 CERTIFIED = {"FIRE": FIRE, "SGA2": SAFE2, "LIFT": LIFTING}

@@ -8,7 +8,7 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.ingest.checking import roster
 from shared.db.engine import make_engine
-from tests.service.plans import disable_autovacuum, max_rows_read
+from tests.service.query_plans import disable_autovacuum, max_rows_read
 
 PEOPLE_COUNT = 3_000
 VPD = "999"

@@ -5,7 +5,7 @@ import pytest
 from services.ingest.splitting import splitter
 from services.ingest.splitting.stalled import StalledFileMonitor
 from shared.messaging.message import Message
-from tests.service.ingest.test_turns import SplitterRig, ingest
+from tests.service.ingest.test_splitter import SplitterRig, ingest
 
 __all__ = ["ingest"]
 

@@ -11,7 +11,7 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 from services.outbound.accounts import pending
 from services.outbound.accounts.pending import WorkQuery
 from shared.db.engine import make_engine
-from tests.service.plans import disable_autovacuum, max_rows_read
+from tests.service.query_plans import disable_autovacuum, max_rows_read
 
 DAY: Final = date(2026, 3, 3)
 NOW: Final = datetime(2026, 3, 3, 6, tzinfo=UTC)

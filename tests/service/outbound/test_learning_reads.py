@@ -9,7 +9,7 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.outbound.learning import pending
 from shared.db.engine import make_engine
-from tests.service.plans import disable_autovacuum, max_rows_read
+from tests.service.query_plans import disable_autovacuum, max_rows_read
 
 PEOPLE = 3_000
 DELIVERIES_PER_PERSON = 3

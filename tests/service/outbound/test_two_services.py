@@ -16,7 +16,7 @@ from tests.e2e.test_lms_products import serve_app
 from tests.service.harness import RunningService, running
 from tests.service.outbound.bench import make_person
 from tests.service.outbound.replicas import replicas, revised
-from tests.service.test_settings_in_force import write_settings
+from tests.service.test_settings_reload import write_settings
 from tests.support.waiting import eventually
 
 TOKEN = "the-right-token"

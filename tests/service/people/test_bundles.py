@@ -15,7 +15,7 @@ from shared.accounting import Fate
 from shared.errors import RecordError
 from shared.messaging.message import Message
 from shared.platform.bundles.unchanged_filter import UnchangedRecordFilter
-from tests.service.people.draws import FINAL_DAY, clear_tables, random_history
+from tests.service.people.random_records import FINAL_DAY, clear_tables, random_history
 from tests.service.people.rig import VPD, PeopleRig, RawRecord, assignment, deletion, people_rigs, person
 
 QUEUE = "people.bundles"

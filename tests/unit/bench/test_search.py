@@ -2,8 +2,8 @@
 
 import pytest
 
-from bench.search.asking import QueryTiming, percentile
 from bench.search.report import BEGIN, END, Results, format_table, replace_section
+from bench.search.timing import QueryTiming, percentile
 
 RESULTS = Results(
     1_000, 5_000, "18", 0.5, [QueryTiming("letters", "open", 2.04, 9.0), QueryTiming("letters", "all", 300.0, 1_234.5)]

@@ -11,7 +11,7 @@ from services.console import store
 from services.console.runs.running import BulkRunner
 from shared.accounting import Fate, LineFate
 from shared.db.engine import make_engine
-from tests.service.plans import RecordingConnection, disable_autovacuum, max_rows_read
+from tests.service.query_plans import RecordingConnection, disable_autovacuum, max_rows_read
 
 STORED_LETTERS: Final = 20_000
 OUTCOME_COUNT: Final = 300

@@ -13,7 +13,7 @@ import msgspec
 
 from bench.national.files import GeneratedFile
 from bench.national.servers.database import open_connection
-from bench.national.servers.world import Deployment
+from bench.national.servers.deployment import Deployment
 from shared.accounting import Fate
 
 _Event = tuple[str, str, str, str, int]

@@ -7,7 +7,7 @@ from datetime import timedelta
 
 import pytest
 
-from tests.service.people.draws import DAYS, FINAL_DAY, clear_tables, random_history
+from tests.service.people.random_records import DAYS, FINAL_DAY, clear_tables, random_history
 from tests.service.people.rig import (
     RawRecord,
     in_batches,
