@@ -9,7 +9,7 @@ TIERS = {
     "tests/browser/": SYSTEM,
     "tests/browser/test_journeys.py::test_edit_replay_and_read_the_history": MAIN,
     "tests/e2e/": SYSTEM,
-    "tests/e2e/test_loop_embedded.py::test_the_sample_story": MAIN,
+    "tests/e2e/test_loop_embedded.py::test_sample_story": MAIN,
     "tests/e2e/test_loop_processes.py": MAIN,
     "tests/integration/": SYSTEM,
     "tests/integration/messaging/test_conformance.py": MAIN,

@@ -53,7 +53,7 @@ async def hr_import_replicas(
 
 async def fetch_one(work: Any, statement: str) -> Any:
     async with work.engine.connect() as connection:
-        return (await connection.execute(text(statement))).first_replica()
+        return (await connection.execute(text(statement))).one()
 
 
 async def test_import_result_is_read_by_another_replica(

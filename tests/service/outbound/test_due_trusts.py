@@ -77,7 +77,7 @@ async def test_held_suspensions_are_not_due_but_other_changes_are(
     outbound: AsyncConnection,
 ) -> None:
     await open_barrier(outbound, 7)
-    await insert_rows(outbound, ACCOUNTS, seen='{"suspended": false}', letter_count=3)
+    await insert_rows(outbound, ACCOUNTS, seen='{"suspended": false}', many=3)
     await outbound.execute(text("UPDATE outbound.accounts SET jobs_dirty = false, closes_on = '2026-03-03'"))
     assert await trusts_with_work(outbound) == {"991"}
     assert await trusts_with_work(outbound, held=True) == set()
@@ -140,10 +140,10 @@ async def test_achievement_needs_an_account_and_an_open_barrier(outbound: AsyncC
 async def test_rows_behind_a_barrier_are_not_read_even_with_stale_stats(outbound: AsyncConnection, known: bool) -> None:
     await disable_autovacuum(outbound, "outbound.accounts", "outbound.deliveries")
     await open_barrier(outbound, 6)
-    await insert_rows(outbound, ACCOUNTS, "992", dirty=False, letter_count=ROW_COUNT // 5)
+    await insert_rows(outbound, ACCOUNTS, "992", dirty=False, many=ROW_COUNT // 5)
     await outbound.execute(text("ANALYZE outbound.accounts, outbound.deliveries, outbound.gates"))
-    await insert_rows(outbound, ACCOUNTS, letter_count=ROW_COUNT)
-    await insert_rows(outbound, DELIVERIES, letter_count=ROW_COUNT)
+    await insert_rows(outbound, ACCOUNTS, many=ROW_COUNT)
+    await insert_rows(outbound, DELIVERIES, many=ROW_COUNT)
     if known:
         await outbound.execute(text("ANALYZE outbound.accounts, outbound.deliveries"))
     params: Mapping[str, Any] = {

@@ -30,5 +30,5 @@ def test_table_replaces_the_text_between_its_markers() -> None:
 
 
 def test_a_document_without_the_marks_is_left_alone() -> None:
-    with pytest.raises(SystemExit, match="no place"):
+    with pytest.raises(SystemExit, match="no markers"):
         replace_section("nothing here", "new")
