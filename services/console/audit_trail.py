@@ -22,6 +22,17 @@ Source = Literal["letters", "pages"]
 DOWNLOAD_PAGE_ROWS: Final = 1_000
 """Rows that are read at once for a download."""
 
+_ACTION_LABELS: Final = {
+    "tell again": "resync",
+    "files: hand in": "files: upload",
+    "guards: release": "approvals: approve",
+    "guards: refuse": "approvals: reject",
+    "guards: discard": "approvals: discard",
+    "revealed names of compliance": "revealed names in a compliance list",
+    "downloaded names of compliance": "downloaded names in a compliance list",
+}
+"""How pages name the actions whose stored name, which is also in the CSV, differs from their button."""
+
 
 @dataclass(frozen=True, slots=True)
 class AuditFilter:
@@ -29,6 +40,7 @@ class AuditFilter:
 
     who: str = ""
     deed: str = ""
+    """Part of an action's stored name or label, in any case."""
     about: str = ""
     source: Source | None = None
     since: datetime | None = None
@@ -151,6 +163,12 @@ _SOURCES: Final[dict[Source, tuple[Any, Any]]] = {
 }
 
 
+def label_action(action: str) -> str:
+    """Return an action's name for pages, keeping any suffix such as its outcome."""
+    stored = next((name for name in _ACTION_LABELS if action.startswith(name)), "")
+    return _ACTION_LABELS.get(stored, "") + action.removeprefix(stored)
+
+
 def _build_source_query(
     source: Source, vpd: str, filters: AuditFilter, before: AuditCursor | None, limit: int
 ) -> Select[Any]:
@@ -161,9 +179,11 @@ def _build_source_query(
         query = query.where(or_(AUDIT_EVENTS.c.service == "", ~_HAS_CONSOLE_ENTRY))
     if filters.who:
         query = query.where(or_(table.c.who == filters.who, table.c.display_name == filters.who))
-    for column, value in ((action, filters.deed), (about, filters.about)):
-        if value:
-            query = query.where(column == value)
+    if filters.deed:
+        renamed = [stored for stored, label in _ACTION_LABELS.items() if filters.deed.lower() in label]
+        query = query.where(or_(action.icontains(filters.deed, autoescape=True), *map(action.startswith, renamed)))
+    if filters.about:
+        query = query.where(about == filters.about)
     if filters.since:
         query = query.where(table.c.at >= filters.since)
     if filters.until:

@@ -106,6 +106,23 @@ async def test_a_page_action_appears_once_with_the_display_name(tmp_path):
         assert page.text.count("Bea Example<br>subject-1") == 1
 
 
+async def test_the_action_filter_matches_part_of_the_name_that_the_page_shows(tmp_path):
+    async with open_bridge(CONFIG, tmp_path, FixedClock(NOON)) as bridge, open_browser(bridge) as browser:
+        client = create_local_client(bridge, who="zoë")
+        await client.call(people.LIST_DUPLICATES.at("991"), reveal=True)
+        await client.call(accounts.LIST_MATCHES.at("991"), reveal=True)
+        await client.call(common.START_RESYNC.on("people").at("991"), **REASON)
+        await bridge.until_idle()
+
+        async def list_actions(text):
+            page = await browser.get("/trusts/991/audit", params={"deed": text})
+            return sorted(re.findall(r">(Revealed \w+|Resync|Tell again)<", page.text))
+
+        assert await list_actions("Revealed") == ["Revealed duplicates", "Revealed matches"]
+        assert await list_actions("resync") == await list_actions("tell again") == ["Resync"]
+        assert await list_actions("%") == []
+
+
 async def test_an_entry_that_is_delivered_twice_is_stored_once(tmp_path):
     async with open_bridge(CONFIG, tmp_path, FixedClock(NOON)) as bridge, open_browser(bridge) as browser:
         await create_local_client(bridge).call(ingest.REQUEST_FULL_FILE.at("991"), **REASON)

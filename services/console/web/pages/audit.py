@@ -110,7 +110,8 @@ def _display_row(row: dict[str, Any]) -> dict[str, Any]:
         for name in sorted(row["before"].keys() | row["after"].keys())
         if row["before"].get(name) != row["after"].get(name)
     ]
-    return row | {"changed": changed, "columns": [column for column in row["columns"] if column]}
+    columns = [column for column in row["columns"] if column]
+    return row | {"changed": changed, "columns": columns, "action": audit_trail.label_action(row["deed"])}
 
 
 def _csv_row(row: dict[str, Any]) -> list[Any]:
