@@ -77,3 +77,18 @@ class Attributed(ResponseModel):
     credential: str = ""
     self_declared: bool = False
     why: str
+
+
+class ErrorResponse(ResponseModel):
+    """Why a request was not carried out."""
+
+    detail: str
+
+
+ERROR_RESPONSES: Final[dict[int | str, dict[str, Any]]] = {
+    401: {"model": ErrorResponse, "description": "The token is missing or not valid"},
+    404: {"model": ErrorResponse, "description": "The trust or the item was not found"},
+    409: {"model": ErrorResponse, "description": "Not possible in the current state"},
+    503: {"model": ErrorResponse, "description": "A dependency is unavailable; try again later"},
+}
+"""The errors that routes have in common."""

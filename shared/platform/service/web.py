@@ -12,6 +12,7 @@ from starlette.types import ASGIApp, Receive, Scope, Send
 from shared.common.transient_errors import get_error_code
 from shared.config import TrustConfig
 from shared.contracts import common
+from shared.contracts.base import ERROR_RESPONSES
 from shared.db.engine import TrustReader
 from shared.errors import ConfigurationError
 from shared.platform.service.attention import make_attention_router
@@ -49,7 +50,7 @@ def create_http_app(
     app.include_router(health_routes(component.name, context, loops, follower))
     guard = component.guard or create_token_guard(token, follower.config.trusts, component.sender_routes)
     api = create_api_router(component, context.reader, lambda: follower.config.trusts)
-    app.include_router(api, dependencies=[Depends(guard)])
+    app.include_router(api, dependencies=[Depends(guard)], responses=ERROR_RESPONSES)
     if component.pages is not None:
         app.mount("/", component.pages)
     return app
