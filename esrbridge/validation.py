@@ -153,19 +153,20 @@ class TextReporter:
         """Print the error's location, description and advice."""
         self._printed_errors += 1
         location = f"line {fault.line}" + (f", {fault.column}" if fault.column else "")
-        typer.echo(f"  {location}: {fault.code}: {fault.text}. {advice(fault.code)}")
+        typer.echo(f"  {location}: {fault.code}: {fault.text.removesuffix('.')}. {advice(fault.code)}")
 
     def end(self, result: dict[str, Any]) -> None:
         """Print the result."""
         more = sum(result.get("faults_by_code", {}).values()) - self._printed_errors
         if more > 0:  # a file that becomes unreadable has no counts
             typer.echo(f"  and {format_count(more, 'more error')}")
-        text = (
-            result["reason"]
-            if "reason" in result
-            else f"{format_count(result['records'], 'record')} {result['records_by_type']}"
-        )
+        text = result["reason"] if "reason" in result else _describe_records(result)
         typer.echo(f"{result['file']}: {result['status']}, {text}")
+
+
+def _describe_records(result: dict[str, Any]) -> str:
+    by_type = ", ".join(f"{name}: {count:,}" for name, count in result["records_by_type"].items())
+    return format_count(result["records"], "record") + (f" ({by_type})" if by_type else "")
 
 
 class JsonReporter:

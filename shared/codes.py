@@ -161,9 +161,8 @@ class AccountCode(Code):
         "A101",
         "the person has no first name, so the account uses their preferred name or a hyphen",
         (
-            "If the person has only 1 name, no action is needed. Otherwise add the first name in the source system. "
-            "The "
-            "account will update automatically."
+            "If the person has only one name, no action is needed. Otherwise add the first name in the source system. "
+            "The account will update automatically."
         ),
     )
     A102 = (
@@ -225,8 +224,7 @@ class MessageCode(Code):
         "an unexpected error occurred",
         (
             "Report the problem, quoting the failed record's ID. The service log shows where the error happened. "
-            "Replay "
-            "the record when a fix has been released."
+            "Replay the record when a fix has been released."
         ),
     )
     BROKER_DELIVERY_LIMIT = (

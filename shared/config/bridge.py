@@ -24,6 +24,7 @@ from shared.config.lms import LmsSettings
 from shared.config.notifications import NotificationChannel, TimeOfDay
 from shared.config.people import PeopleSettings
 from shared.config.secret_file import Sender
+from shared.config.validation_errors import describe_error
 
 Vpd = Annotated[str, StringConstraints(pattern=r"^[0-9]{3,4}$")]
 """Virtual Private Database number of an employer: three digits in Generic Outbound files, up to four elsewhere."""
@@ -192,6 +193,6 @@ class BridgeConfig(_Section):
 def explain(error: ValidationError) -> str:
     """Describe the location and cause of every validation error, without the values, which may be secret."""
     return "; ".join(
-        f"{'.'.join(str(part) for part in detail['loc']) or 'the file'}: {detail['msg']}"
+        f"{'.'.join(str(part) for part in detail['loc']) or 'the file'}: {describe_error(detail)}"
         for detail in error.errors(include_input=False, include_url=False)
     )

@@ -212,8 +212,7 @@ class MappingCode(Code):
         "the certification in an ended mapping is no longer in the LMS",
         (
             "If the achievements from that period have reached the LMS, no action is needed. Otherwise map it to "
-            "another "
-            "certification."
+            "another certification."
         ),
     )
     MW06 = (

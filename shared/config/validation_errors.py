@@ -30,6 +30,15 @@ class SettingsError:
         return f"{where}: {self.place}: {self.text}{f'. {self.remedy}' if self.remedy else ''}"
 
 
+_MESSAGES: Final = {
+    "missing": "is missing",
+    "string_pattern_mismatch": "is not in the expected format",
+    **dict.fromkeys(("int_parsing", "int_type", "int_from_float"), "must be a whole number"),
+    **dict.fromkeys(("float_parsing", "float_type"), "must be a number"),
+    **dict.fromkeys(("bool_parsing", "bool_type"), "must be true or false"),
+}
+"""Replacements for pydantic's messages, by its error type."""
+
 _REMEDIES: Final = {
     "missing": "Add it.",
     "string_pattern_mismatch": "Use the format shown in docs/cli.md.",
@@ -50,6 +59,11 @@ def convert_validation_error(
     )
 
 
+def describe_error(detail: ErrorDetails) -> str:
+    """Return what is wrong with a value, without quoting it."""
+    return _MESSAGES.get(detail["type"]) or detail["msg"].removeprefix("Value error, ")
+
+
 def describe_duplicate_key(repeated: DuplicateKey, file: Path) -> SettingsError:
     """Return the error for a duplicate key."""
     return SettingsError(str(file), repeated.line, ".".join(map(str, repeated.place)), repeated.text, repeated.remedy)
@@ -60,7 +74,7 @@ def _convert_detail(
 ) -> SettingsError:
     key_path = detail["loc"]
     remedy = _REMEDIES.get(detail["type"], "")
-    text = "is missing" if detail["type"] == "missing" else detail["msg"].removeprefix("Value error, ")
+    text = describe_error(detail)
     if detail["type"] == "extra_forbidden":
         text = f'Unknown setting "{key_path[-1]}"'
         remedy = _suggest_remedy(str(key_path[-1]), _find_section(model, key_path[:-1]))

@@ -130,8 +130,7 @@ class FileCode(Code):
         "Checking the file failed unexpectedly",
         (
             "Report the problem and include the ingest log. Recheck the file when a fix has been released, or discard "
-            "it "
-            "and ask for another."
+            "it and ask for another."
         ),
     )
 
@@ -164,8 +163,7 @@ class RecordCode(Code):
         "Record type not known in this kind of file (warning)",
         (
             "If you do not need this record type, no action is needed. Otherwise add it to the profile and load the "
-            "file "
-            "again."
+            "file again."
         ),
     )
     R106 = (
@@ -217,7 +215,7 @@ class RecordCode(Code):
     R114 = (
         "R114",
         "The first name is empty, so the person was loaded without one (warning)",
-        "If the person has only 1 name, no action is needed. Otherwise add the first name in the source system.",
+        "If the person has only one name, no action is needed. Otherwise add the first name in the source system.",
     )
     B201 = (
         "B201",
@@ -227,7 +225,7 @@ class RecordCode(Code):
     B202 = (
         "B202",
         "Last name does not match the name held for this person",
-        "Compare the 2 systems. Correct the name or the person ID, then send again.",
+        "Compare the two systems. Correct the name or the person ID, then send again.",
     )
     B203 = (
         "B203",
@@ -287,7 +285,7 @@ class RecordCode(Code):
 
     @property
     def warning(self) -> bool:
-        """Whether the record is still loaded."""
+        """Whether this is only a warning."""
         return self in _WARNINGS
 
 
@@ -301,7 +299,7 @@ _WARNING_VALUES = frozenset(code.value for code in _WARNINGS)
 
 
 def is_warning(code: str) -> bool:
-    """Whether a file or record with this code is still loaded."""
+    """Whether a code is only a warning."""
     return code in _WARNING_VALUES
 
 
@@ -320,7 +318,7 @@ class Fault:
 
     @property
     def warning(self) -> bool:
-        """Whether the record is still loaded."""
+        """Whether this is only a warning."""
         return is_warning(self.code)
 
 

@@ -94,7 +94,7 @@ def load_profile(name_or_path: str | Path) -> Profile:
     try:
         text = read_snapshot_or_file(name_or_path)
     except (OSError, NotTextError) as error:
-        raise ConfigurationError(f"{location} cannot be read ({type(error).__name__}).") from error
+        raise ConfigurationError(f"{location} cannot be read: {getattr(error, 'strerror', None) or error}.") from error
     return _parse_profile(text, location)
 
 

@@ -95,7 +95,8 @@ def _build_trust_part(section: TrustSection, folder: Path, files: set[Path]) -> 
             try:
                 text = profile_texts[value] = read_snapshot_or_file(path)
             except (OSError, NotTextError) as error:
-                section = section.with_error(f"{path} cannot be read ({type(error).__name__})", key=key)
+                reason = getattr(error, "strerror", None) or error
+                section = section.with_error(f"{path} cannot be read: {reason}", key=key)
                 continue
         try:
             check(FileSnapshot(path, text) if text else path)

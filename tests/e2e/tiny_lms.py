@@ -1,4 +1,4 @@
-"""A complete LMS product that the bridge has never heard of. Its site is a folder of JSON files.
+"""A minimal LMS product that is not registered in the bridge. Its site is a folder of JSON files.
 
 Running this module registers the product and then starts the ``esrbridge`` command.
 """
@@ -27,7 +27,7 @@ class TinySettings(SiteSettings):
 class AccountWriter:
     """Implements as much of ``Accounts`` as a first load uses."""
 
-    settling = 0.0
+    commit_delay_seconds = 0.0
 
     def __init__(self, site: Path) -> None:
         self._site = site

@@ -116,8 +116,7 @@ class RenewalCode(codes.Code):
         "RW17",
         (
             "a row repeats the current completion date: combined with a newer row, it destroys other people's "
-            "completions "
-            "in the file"
+            "completions in the file"
         ),
         "Not sent.",
     )

@@ -41,7 +41,7 @@ def test_text_output_prints_every_error(tmp_path: Path) -> None:
         " Fill in the value in the source system, or edit the record and replay it."
     )
     assert lines[0] == NAME
-    assert lines[-1] == f"{NAME}: faults, 12,000 records {{'PRD': 12000}}"
+    assert lines[-1] == f"{NAME}: faults, 12,000 records (PRD: 12,000)"
 
 
 def test_json_output_limits_errors_and_counts_the_rest(tmp_path: Path) -> None:
@@ -154,3 +154,8 @@ def test_progress_bar_completes_and_is_removed(tmp_path: Path, capsys: pytest.Ca
     assert list(done) == sorted(done)
     assert len(bars.tasks) == 0
     assert NAME in capsys.readouterr().out
+
+
+def test_an_error_and_its_advice_are_separated_by_one_full_stop(tmp_path: Path) -> None:
+    (tmp_path / "list.csv").write_text("a,b\n")
+    assert "<seq>.DAT. Ask the sender" in run(tmp_path, code=1).stdout

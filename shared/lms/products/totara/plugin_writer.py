@@ -1,7 +1,7 @@
 """Driver ``totara-plugin``: writes certifications and evidence through ESR Bridge's Totara plugin.
 
-The plugin uses Totara's own import and returns a result per row, so no manual upload is needed and a failed file
-affects no other rows. Existing records are not duplicated.
+The plugin uses Totara's own import and returns a result per row, so no manual upload is needed and a failed row
+affects no others. Existing records are not duplicated.
 """
 
 from collections.abc import Mapping, Sequence

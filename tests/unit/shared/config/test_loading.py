@@ -36,7 +36,7 @@ def test_each_error_has_a_line_number_and_a_remedy(tmp_path: Path) -> None:
     assert set(error_messages(read(tmp_path, INVALID_CONFIG), tmp_path)) == {
         'bridge.yaml:3: trusts.0.nam: Unknown setting "nam". Did you mean "name"?',
         'bridge.yaml:7: trusts.0.lms.tokenfile: Unknown setting "tokenfile". Did you mean "token_file"?',
-        f"bridge.yaml:9: trusts.2.vpd: String should match pattern '^[0-9]{{3,4}}$'. {remedy}",
+        f"bridge.yaml:9: trusts.2.vpd: is not in the expected format. {remedy}",
         "bridge.yaml:10: trusts.3.vpd: is missing. Add it.",
         'bridge.yaml:11: consol: Unknown setting "consol". Did you mean "console"?',
     }
@@ -85,7 +85,7 @@ def test_error_in_a_trust_file_names_that_file(tmp_path: Path) -> None:
     (tmp_path / "more" / "c.yaml").write_text("vpd: 991\n")
     assert error_messages(read(tmp_path, "trusts: [{vpd: 991}]\ntrusts_from: more\n"), tmp_path) == [
         "bridge.yaml:1: trusts.0.vpd: trust 991 is listed more than once. Remove all but one.",
-        "more/a.yaml:3: lms.batch: Input should be a valid integer, unable to parse string as an integer",
+        "more/a.yaml:3: lms.batch: must be a whole number",
         "more/b.yaml:2: the file: is not valid YAML: check line 2, column 1",
         "more/c.yaml:1: vpd: trust 991 is listed more than once. Remove all but one.",
     ]

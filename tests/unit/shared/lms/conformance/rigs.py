@@ -43,7 +43,10 @@ class Rig:
     number_of_accounts: Callable[[], int]
     """Counts the site's accounts, excluding built-in ones (administrator, service account)."""
     outage: Callable[[bool], None] | None
-    """Starts or ends an outage. None only for a driver that writes to a local folder."""
+    """Starts or ends an outage.
+
+    None only for a driver that writes files for a later import (no ``answers_at_once``).
+    """
     lose_next_reply: Callable[[], None] | None
     """Makes the next write succeed but lose its reply. Needed with ``NEEDS_TLS``."""
     answers_at_once: bool = True

@@ -172,7 +172,7 @@ async def test_empty_batch_has_no_results(rig: Rig) -> None:
 @every_driver
 async def test_outage_raises_and_the_batch_can_be_sent_again(rig: Rig) -> None:
     if rig.outage is None:
-        assert not rig.answers_at_once
+        assert not rig.answers_at_once, "a driver that returns results at once needs Rig.outage"
         return
     rig.outage(True)
     with pytest.raises(LmsUnavailableError):
