@@ -12,9 +12,9 @@ _HERE = Path(__file__).parent
 
 
 def look_here_first() -> None:
-    """Take ``shared``, ``services`` and ``sandbox`` from this release, whatever else is installed.
+    """Make ``shared``, ``services`` and ``sandbox`` resolve to this release's packages.
 
-    For programs that import them and share their environment with a package of such a name.
+    Call this before importing them if the environment contains another package with one of these names.
     """
     installed = _HERE / "_packages"
     packages_path = str(installed if installed.is_dir() else _HERE.parent)
@@ -22,8 +22,8 @@ def look_here_first() -> None:
 
 
 def _is_esrbridge_process() -> bool:
-    """Whether this process was started as ``esrbridge``, or as ``python -m esrbridge...``."""
-    if sys.argv[0] == "-m":  # so it is while Python looks for the module
+    """Return whether this process was started as ``esrbridge`` or ``python -m esrbridge...``."""
+    if sys.argv[0] == "-m":  # argv[0] is "-m" while Python is locating the module
         module = sys.orig_argv[sys.orig_argv.index("-m") + 1] if "-m" in sys.orig_argv else ""
         return module.partition(".")[0] == "esrbridge"
     return Path(sys.argv[0]).stem == "esrbridge"

@@ -1,4 +1,4 @@
-"""The command ``esrbridge``. Each command is described in ``docs/cli.md``."""
+"""Entry point of the ``esrbridge`` CLI, which is documented in ``docs/cli.md``."""
 
 import importlib
 from collections.abc import Iterator, Mapping
@@ -49,7 +49,7 @@ class LazyCommands(Mapping[str, Any]):
     def __init__(self) -> None:
         self._loaded: dict[str, Any] = {}
 
-    def __getitem__(self, name: str) -> Any:  # noqa: ANN401 - a command of the library within the library
+    def __getitem__(self, name: str) -> Any:  # noqa: ANN401 - a command from Typer's vendored Click
         if name not in self._loaded:
             self._loaded[name] = _load_group(name) if name in GROUPS else _load_command(name)
         return self._loaded[name]
@@ -62,7 +62,7 @@ class LazyCommands(Mapping[str, Any]):
 
 
 class LazyCommandGroup(TyperGroup):
-    """The group of all commands."""
+    """The root command group, which imports subcommands on demand."""
 
     def __init__(self, **kwargs: Any) -> None:  # noqa: ANN401 - passed through to Typer
         super().__init__(**kwargs)
@@ -87,7 +87,7 @@ app = typer.Typer(cls=LazyCommandGroup, no_args_is_help=True, pretty_exceptions_
 
 @app.callback()
 def main() -> None:
-    """Carries people and training records between ESR and a learning management system."""
+    """Synchronise people and training records between ESR and a learning management system."""
 
 
 if __name__ == "__main__":

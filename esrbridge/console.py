@@ -32,11 +32,11 @@ from shared.settings.watching import FileSignatures, read_signatures
 
 HOST: Final = "127.0.0.1"
 AFTER_THE_DEMO: Final = "2026-03-04 06:45"
-"""Just after the demonstration's last night: what the pages call tonight."""
+"""A time just after the demo's last night, so that the pages show that night as "tonight"."""
 
 
 def create_console_app(bridge: Bridge, clock: Clock, accounts: DemoAccounts) -> ASGIApp:
-    """Return the console's pages over an embedded bridge."""
+    """Create the console web application for an embedded bridge."""
     console = bridge.components["console"]
     client = create_local_client(bridge)
     return build_demo_pages(bridge.config, console.work, bridge.readers["console"], clock, client, accounts)
@@ -112,7 +112,7 @@ def console(
     now: Annotated[str, typer.Option(help="Time to use in the console: a timestamp, or 'now'.")] = AFTER_THE_DEMO,
 ) -> None:
     """Serve a folder's console on this machine, with demo accounts."""
-    # uvicorn raises the signal again after its shutdown. The default action would leave PostgreSQL running.
+    # uvicorn re-raises the signal after shutting down. The default handler would leave PostgreSQL running.
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(0))
     with exit_on_error():
         timestamp = None if now == "now" else datetime.fromisoformat(now)

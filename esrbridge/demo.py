@@ -31,13 +31,16 @@ from shared.events import ListedCertification
 VPD: Final = "999"
 FIRST_DAY: Final = date(2026, 3, 2)
 ENDED_COMPETENCE: Final = "3100002"
-"""Id of the competence that ESR ends during the story."""
+"""ID of the competence that ESR ends during the demo."""
 
 LMS_STATE: Final = "sandbox-lms.sqlite"
 
 
 async def run_demo(folder: Path, people: int, seed: int, screen: Console) -> int:
-    """Run the story in ``folder`` and print its outcome; return an exit code. Raises ConfigurationError."""
+    """Run the demo in ``folder``, print a summary and return an exit code.
+
+    Raises ConfigurationError.
+    """
     lms_address = {"driver": "sandbox", "url": f"{IN_PROCESS}{LMS_STATE}"}
     write_config(folder, [trust_section(VPD, "Example Hospital") | {"lms": lms_address}])
     scenario = _Scenario(folder, people, seed, screen)
@@ -71,7 +74,7 @@ class _Scenario:
             await bridge.until_idle(bars)
             self._announce("Night 1: ESR sends changes")
             self.clock.set(datetime.combine(second, time(6, 0)))
-            # ESR ends the competence without naming a successor: what learners complete of it will be refused.
+            # ESR ends the competence with no successor, so it will reject later completions of it.
             self._esr.end_competence(ENDED_COMPETENCE, FIRST_DAY)
             self._esr.write_changes(from_esr, second)
             await bridge.until_idle(bars)
@@ -103,7 +106,7 @@ async def _list_certifications(bridge: Bridge) -> None:
 
 
 def _print_summary(trust: dict[str, Any], screen: Console) -> None:
-    """Print what a trust manager wants to know."""
+    """Print a summary for a trust manager."""
     table = Table(title=f"Trust {VPD}, {trust['name']}, after 3 nights", title_justify="left", show_header=False)
     table.add_column("what", style="bold")
     table.add_column("count", justify="right")

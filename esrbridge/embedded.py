@@ -66,7 +66,7 @@ class Bridge:
     components: Mapping[str, Component]
     readers: Mapping[str, TrustReader]
     events: dict[str, Counter[str]]
-    """Events of this run by trust and type."""
+    """Event counts for this run, by trust and event type."""
     waiting_for: str = ""
     """The code of what was unavailable when the run ended; empty if nothing was."""
     _last_outstanding: Mapping[str, int] = field(default_factory=dict)
@@ -74,13 +74,13 @@ class Bridge:
 
     @property
     def clock(self) -> Clock:
-        """The business clock of all services."""
+        """The business clock shared by all services."""
         return self.components["ingest"].work.clock
 
     async def until_idle(self, on_progress: OnProgress | None = None, *, at_once: bool = True) -> None:
-        """Work until nothing is left to do: files, messages, reconciliation, completion files.
+        """Process files, messages, reconciliation and completion files until no work remains.
 
-        ``at_once``: completions leave now; otherwise at their cut-off, by the clock.
+        If ``at_once`` is true, completions are sent immediately instead of at their scheduled cut-off.
         """
         consumers = [asyncio.create_task(c.run()) for part in self.components.values() for c in part.consumers]
         watchers = [asyncio.create_task(self._report_progress(on_progress))] if on_progress else []
@@ -130,7 +130,7 @@ class Bridge:
         await self._run_jobs(self.components["ingest"].on_demand)
 
     async def _run_pass(self, consumers: list[asyncio.Task[None]]) -> int:
-        """Run every job until it has nothing to do, and let every message be handled; return how much was done."""
+        """Run all jobs until idle, drain the broker and return the number of items processed."""
         handled = self._count_handled()
         done = 0
         for part in self.components.values():
@@ -141,7 +141,7 @@ class Bridge:
         for consumer in consumers:
             if consumer.done():
                 idle.cancel()
-                await consumer  # raises what ended it
+                await consumer  # re-raise the consumer's exception
         await idle
         return done + self._count_handled() - handled
 
@@ -191,7 +191,7 @@ async def open_bridge(
     site: DriverFactory = create_drivers,
     chaos: Chaos | None = None,
 ) -> AsyncIterator[Bridge]:
-    """Start PostgreSQL on ``folder/state``, migrate, and wire all services to a broker in memory."""
+    """Start PostgreSQL in ``folder/state``, migrate it and connect all services to an in-memory broker."""
     state = folder / STATE
     state.mkdir(parents=True, exist_ok=True)
     with postgres(state / "postgres", prefer_wheel=True) as server:
@@ -246,7 +246,7 @@ def _is_lms_unavailable(codes: Iterable[str]) -> bool:
 
 
 async def _create_engines(url: str, stack: AsyncExitStack) -> dict[str, AsyncEngine]:
-    """Migrate with the administrator's login, then log in once per service with that service's own role."""
+    """Run migrations as the administrator, then create an engine for each service's database role."""
     passwords = {service: secrets.token_urlsafe(24) for service in SERVICES}
     await migrate_at(url, passwords)
     engines: dict[str, AsyncEngine] = {}
@@ -258,5 +258,5 @@ async def _create_engines(url: str, stack: AsyncExitStack) -> dict[str, AsyncEng
 
 
 def as_role(url: str, service: str, password: str) -> str:
-    """Return a database URL with a service's login in place of the one it has."""
+    """Return the database URL with its credentials replaced by the service's."""
     return make_url(url).set(username=login(service), password=password).render_as_string(hide_password=False)

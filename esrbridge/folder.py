@@ -16,17 +16,17 @@ from shared.errors import ConfigurationError
 CONFIG: Final = "bridge.yaml"
 
 STATE: Final = "state"
-"""Folder within the one-shot folder that holds the database and the archive."""
+"""Name of the subfolder that holds the database and the archive."""
 
 NOW: Final = "ESRBRIDGE_NOW"
-"""Stops the business clock for every command, as it does for the services: for rehearsals only."""
+"""Environment variable that freezes the business clock for commands and services. For rehearsals only."""
 
 MAX_LISTED_TRUSTS: Final = 20
 """The maximum number of trusts listed in an error."""
 
 
 def archive_of(folder: Path) -> Path:
-    """Return where a one-shot folder keeps raw files."""
+    """Return the path of a one-shot folder's raw file archive."""
     return folder / STATE / "archive"
 
 
@@ -46,7 +46,10 @@ def clock_at(now: datetime | None) -> Clock:
 
 
 def select_trusts(config: BridgeConfig, vpd: str) -> list[TrustConfig]:
-    """Return the trust that is named, or all when none is. Raises ConfigurationError."""
+    """Return the trust with the given VPD, or all trusts if ``vpd`` is empty.
+
+    Raises ConfigurationError if the VPD is unknown.
+    """
     trusts = [trust for trust in config.trusts if vpd in ("", trust.vpd)]
     if vpd and not trusts:
         raise ConfigurationError(f"trust {vpd} not found in bridge.yaml. Configured trusts: {_format_vpds(config)}")
@@ -54,7 +57,10 @@ def select_trusts(config: BridgeConfig, vpd: str) -> list[TrustConfig]:
 
 
 def select_single_vpd(config: BridgeConfig, vpd: str) -> str:
-    """Return the VPD of the trust that is named, or of the only one there is. Raises ConfigurationError."""
+    """Return the VPD of the specified trust, defaulting to the only configured trust.
+
+    Raises ConfigurationError if the VPD is unknown or the choice is ambiguous.
+    """
     trusts = select_trusts(config, vpd)
     if len(trusts) != 1:
         raise ConfigurationError(f"use --trust to choose a trust from bridge.yaml: {_format_vpds(config)}")
@@ -85,7 +91,7 @@ def lock_folder(folder: Path) -> Iterator[None]:
 
 @contextmanager
 def log_file(folder: Path) -> Iterator[None]:
-    """Send logs to ``state/bridge.log``, so that the screen shows results only."""
+    """Redirect logs to ``state/bridge.log`` so that the terminal shows only results."""
     state = folder / STATE
     state.mkdir(parents=True, exist_ok=True)
     with (state / "bridge.log").open("a", encoding="utf-8") as file:

@@ -16,16 +16,16 @@ from shared.lms.products.sandbox.product import SandboxApiDriver
 from shared.lms.products.sandbox.writer import SandboxDriver
 
 IN_PROCESS: Final = "in-process:"
-"""``lms.url`` beginning so names the sandbox LMS's state file, relative to the one-shot folder."""
+"""Prefix of an ``lms.url`` that points to a sandbox LMS state file, relative to the one-shot folder."""
 
 TOKEN_FILE_SUFFIX: Final = ".token"  # noqa: S105 - part of a file name
 """The suffix of an optional file, next to the state file, with the token that this LMS accepts."""
 
-_TOKEN: Final = "in-process"  # noqa: S105 - both ends are this process
+_TOKEN: Final = "in-process"  # noqa: S105 - never leaves this process
 
 
 async def embedded_site(trust: TrustConfig, files: Path, clock: Clock, records: WriterRecords) -> LmsDrivers:
-    """Return the drivers of a trust; like ``create_drivers``, and ``in-process:`` addresses besides."""
+    """Create a trust's drivers like ``create_drivers``, with added support for ``in-process:`` URLs."""
     if trust.lms.drivers != {SandboxApiDriver.name} or not trust.lms.url.startswith(IN_PROCESS):
         return await create_drivers(trust, files, clock, records)
     state = files / trust.lms.url.removeprefix(IN_PROCESS)
@@ -46,7 +46,7 @@ class TokenCheckingTransport(httpx2.AsyncBaseTransport):
         self._token_file = token_file
 
     async def handle_async_request(self, request: httpx2.Request) -> httpx2.Response:
-        """Pass a request on, or answer 401."""
+        """Forward the request if its token is valid, otherwise respond with 401."""
         accepted = self._token_file.read_text("utf-8").strip() if self._token_file.exists() else _TOKEN
         if request.headers["authorization"] != f"Bearer {accepted}":
             return httpx2.Response(httpx2.codes.UNAUTHORIZED, json={"error": "Unauthorized"}, request=request)

@@ -1,4 +1,4 @@
-"""The typed client for a folder's services, which it calls in this process."""
+"""Typed client that calls a folder's services in-process."""
 
 from __future__ import annotations
 
@@ -20,7 +20,10 @@ if TYPE_CHECKING:  # imports every service
 
 
 def create_local_client(source: Bridge | Tables, who: str = "") -> ServiceClient:
-    """Return a client for an open bridge, or for a folder's tables. A service is built when it is first called."""
+    """Create a client for an open bridge or a folder's tables.
+
+    Services are built lazily on first use.
+    """
 
     @cache
     def connect(name: str) -> httpx2.AsyncClient:

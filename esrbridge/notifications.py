@@ -1,4 +1,4 @@
-"""Notifications of a one-shot folder."""
+"""Notification support for one-shot folders."""
 
 from esrbridge.embedded import Bridge
 from esrbridge.local_client import create_local_client
@@ -6,6 +6,6 @@ from services.console.notifications.notifier import Notifier
 
 
 def create_notice_desk(bridge: Bridge) -> Notifier:
-    """Return the notifier of an embedded bridge. It calls the other services' routes within this process."""
+    """Create a notifier for an embedded bridge that calls the other services in-process."""
     console = bridge.components["console"]
     return Notifier(console.work, bridge.config, create_local_client(bridge), console.attention)

@@ -1,4 +1,4 @@
-"""The one-shot run: everything there is to do for a folder of trusts, in one process, to the end."""
+"""One-shot mode: processes all pending work for a folder of trusts in a single process."""
 
 import asyncio
 from collections.abc import Awaitable, Callable
@@ -25,7 +25,7 @@ __all__ = ["CONFIG", "NOW", "STATE", "clock_at", "log_file", "run_once", "with_b
 
 
 async def run_once(folder: Path, now: datetime | None, screen: Console, *, bars: bool) -> dict[str, Any]:
-    """Work on ``folder`` until nothing is left to do, and return the report."""
+    """Process all pending work in ``folder`` and return the report."""
 
     async def work(bridge: Bridge) -> dict[str, Any]:
         with progress_bars(screen, shown=bars) as on_progress:
@@ -42,7 +42,10 @@ async def run_once(folder: Path, now: datetime | None, screen: Console, *, bars:
 async def with_bridge(
     folder: Path, clock: Clock, work: Callable[[Bridge], Awaitable[dict[str, Any]]]
 ) -> dict[str, Any]:
-    """Open the embedded bridge of a folder and do something with it. Raises ConfigurationError."""
+    """Open a folder's embedded bridge and call ``work`` with it.
+
+    Raises ConfigurationError.
+    """
     config = load_config(folder / CONFIG)
     verify_secrets(config)
     with lock_folder(folder), log_file(folder):

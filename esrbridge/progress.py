@@ -11,7 +11,7 @@ from esrbridge.embedded import OnProgress
 
 @contextmanager
 def progress_bars(screen: Console, *, shown: bool) -> Iterator[OnProgress | None]:
-    """Yield what to call with progress, or None when nothing is to be shown."""
+    """Yield a progress callback, or None if progress bars are disabled."""
     if not shown:
         yield None
         return

@@ -1,4 +1,4 @@
-"""``esrbridge simulate``: files of invented trusts, with the ``bridge.yaml`` to run them."""
+"""``esrbridge simulate``: generate files for fictional trusts and a matching ``bridge.yaml``."""
 
 from datetime import date
 from pathlib import Path
@@ -11,7 +11,10 @@ from sandbox.simulate import default_mappings, simulate
 
 
 def write_simulation(folder: Path, *, trusts: int, people: int, days: int, seed: int, start: date) -> list[str]:
-    """Write the files and the configuration; return the VPDs. An existing ``bridge.yaml`` is left as it is."""
+    """Write the simulated files and configuration, and return the VPDs.
+
+    An existing ``bridge.yaml`` is not overwritten.
+    """
     vpds = simulate(folder, trusts=trusts, people=people, days=days, seed=seed, start=start)
     write_config(folder, [trust_section(vpd, f"Invented Trust {vpd}") for vpd in vpds])
     return vpds
@@ -23,7 +26,7 @@ def trust_section(vpd: str, name: str) -> dict[str, Any]:
 
 
 def write_config(folder: Path, trusts: list[dict[str, Any]]) -> None:
-    """Write ``bridge.yaml`` unless there is one."""
+    """Write ``bridge.yaml`` if it does not already exist."""
     folder.mkdir(parents=True, exist_ok=True)
     path = folder / CONFIG
     if not path.exists():

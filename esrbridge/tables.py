@@ -28,14 +28,17 @@ class Tables:
     clock: Clock
     readers: Mapping[str, TrustReader]
     work: Callable[[str], UnitOfWorkFactory]
-    """The unit of work of a service, for its own functions that look at more than one trust's reader shows."""
+    """Returns a service's unit-of-work factory, for queries that need more than a single-trust reader can see."""
     events: Mapping[str, Mapping[str, int]] = field(default_factory=dict)
     waiting_for: str = ""
-    """There is no run, so there are no events of it, and nothing that it waits for."""
+    """No run is in progress, so ``events`` and ``waiting_for`` are always empty."""
 
 
 async def with_tables(folder: Path, clock: Clock, query: Callable[[Tables], Awaitable[ResultT]]) -> ResultT:
-    """Read something from a folder's tables. Raises ConfigurationError."""
+    """Open a folder's tables and call ``query`` with them.
+
+    Raises ConfigurationError.
+    """
     config = load_config(folder / CONFIG)
     with lock_folder(folder), log_file(folder), postgres(folder / STATE / "postgres", prefer_wheel=True) as server:
         async with AsyncExitStack() as stack:
@@ -55,7 +58,10 @@ async def with_tables(folder: Path, clock: Clock, query: Callable[[Tables], Awai
 
 
 async def _migrate(url: str) -> None:
-    """Migrate tables that another release made. No service is at work, so any passwords will do."""
-    from shared.db.migrate import migrate_at  # noqa: PLC0415 - seldom needed, and slow to read
+    """Migrate tables created by another release.
+
+    No service is running, so random passwords are sufficient.
+    """
+    from shared.db.migrate import migrate_at  # noqa: PLC0415 - rarely needed and slow to import
 
     await migrate_at(url, {service: secrets.token_urlsafe(24) for service in SERVICES})

@@ -29,7 +29,7 @@ class ValidationReporter(Protocol):
     """Receives validation results."""
 
     def begin(self, name: str) -> None:
-        """A file is about to be checked."""
+        """Signal that validation of the named file is starting."""
         ...
 
     def report_error(self, fault: Fault) -> None:
@@ -42,14 +42,14 @@ class ValidationReporter(Protocol):
 
 
 def validate_path(path: Path, profile: str, vpd: str | None, bars: Progress, reporter: ValidationReporter) -> bool:
-    """Check one file, or everything in a folder in the order of names; return whether all of it is valid.
+    """Validate a file, or all files in a folder in name order, and return whether they are all valid.
 
-    Raises ConfigurationError for an unknown profile and for a folder without files, OSError for one file that cannot
-    be read; in a folder such a file is a result like others.
+    Raises ConfigurationError for an unknown profile or an empty folder, and OSError if a single file cannot be read. An
+    unreadable file within a folder is reported as a result instead.
     """
     check = _create_checker(profile, vpd, bars)
     if not path.is_dir():
-        if not path.is_file():  # a pipe would be waited for
+        if not path.is_file():  # reading a pipe would block
             raise ConfigurationError(f"{path} is not a file")
         return check(path, reporter)
     all_valid, checked = True, 0
@@ -77,7 +77,7 @@ def validate_path(path: Path, profile: str, vpd: str | None, bars: Progress, rep
 
 
 def _skip_reason(entry: Path) -> str:
-    """Return why the bridge would not take this from a folder; empty if it would."""
+    """Return the reason the bridge would skip this folder entry, or an empty string if it would not."""
     if entry.is_dir():
         return "this is a folder. Pass its path to check the files in it"
     if not entry.is_file():
@@ -88,7 +88,7 @@ def _skip_reason(entry: Path) -> str:
 
 
 def _create_checker(name: str, vpd: str | None, bars: Progress) -> Callable[[Path, ValidationReporter], bool]:
-    """Return what checks a file by a profile, of ESR files or of an LMS's completion files."""
+    """Return a function that validates a file against the named ESR or LMS profile."""
     if is_lms_profile(name):
         lms = load_lms_profile(name)
         return lambda file, reporter: _check_lms(file, lms, vpd, bars, reporter)
@@ -145,7 +145,7 @@ class TextReporter:
         self._printed_errors = 0
 
     def begin(self, name: str) -> None:
-        """Begin with the file's name."""
+        """Print the file name and reset the error count."""
         self._printed_errors = 0
         typer.echo(name)
 
@@ -182,12 +182,12 @@ class JsonReporter:
         self._separator = "[\n"
 
     def begin(self, name: str) -> None:
-        """Forget the faults of the file before."""
+        """Clear the previous file's errors."""
         del name
         self._faults = []
 
     def report_error(self, fault: Fault) -> None:
-        """List it while there is room."""
+        """Record the error unless the limit has been reached."""
         if len(self._faults) < self._max_faults:
             self._faults.append(_error_to_json(fault))
 

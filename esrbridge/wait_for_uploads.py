@@ -15,13 +15,13 @@ from shared.config import BridgeConfig
 from shared.formats.parsing.names import is_ignored_name
 
 STABLE_SECONDS: Final = 10.0
-"""Seconds without change after which a file that is still open is taken as it is: some programs never close one."""
+"""An open file counts as complete after this long without changes, as some programs never close files."""
 
 _POLL_INTERVAL_SECONDS: Final = 0.1
 
 
 def wait_for_writers(folder: Path, config: BridgeConfig) -> None:
-    """Return when no file that the bridge would take is being written any more."""
+    """Block until no input file is still being written."""
     since = time.monotonic()
     seen: dict[Path, tuple[int, int]] = {}
     announced = False
@@ -61,12 +61,12 @@ def _is_open_for_writing(path: Path) -> bool:
     except OSError:
         return False
     try:
-        fcntl.fcntl(file, fcntl.F_SETSIG, signal.SIGURG)  # who opens it in this very moment would end us with SIGIO
+        fcntl.fcntl(file, fcntl.F_SETSIG, signal.SIGURG)  # a concurrent open would otherwise kill us with SIGIO
         fcntl.fcntl(file, fcntl.F_SETLEASE, fcntl.F_RDLCK)
         fcntl.fcntl(file, fcntl.F_SETLEASE, fcntl.F_UNLCK)
     except BlockingIOError:
         return True
-    except OSError:  # another's file, or a file system without leases
+    except OSError:  # owned by another user, or leases are unsupported
         return False
     finally:
         os.close(file)

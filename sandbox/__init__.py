@@ -1,1 +1,1 @@
-"""An ESR and an LMS that behave like the real ones, for demos and tests. No service imports them."""
+"""ESR and LMS simulators for demos and tests, which the services never import."""

@@ -1,4 +1,4 @@
-"""The sandbox at the command line: ``python -m sandbox lms|learn|esr|moodle|totara|hr-import ...``."""
+"""The sandbox CLI: ``python -m sandbox lms|learn|esr|moodle|totara|hr-import ...``."""
 
 import argparse
 import sys

@@ -76,8 +76,8 @@ LOCAL: Final = _build_competences(
 
 COMPETENCES: Final = NATIONAL + LOCAL
 
-#: Pairs of (LMS certification idnumber, ESR competence name): what a trust's mapping would say. One CSTF competence
-#: and the local ones are left out on purpose, so that evidence occurs.
+#: (LMS certification idnumber, ESR competence name) pairs, as in a trust's mappings. One CSTF competence and the local
+#: ones are deliberately unmapped so that they produce evidence items.
 CATALOGUE: Final = [
     (competence.certification, competence.name) for competence in COMPETENCES if competence.certification is not None
 ]

@@ -47,7 +47,7 @@ def create_database(state: Path, schema: str, settings: dict[str, str]) -> None:
 
 
 def next_number(connection: sqlite3.Connection, name: str, first: int = 1) -> int:
-    """Return the next number of a named counter, starting at ``first``."""
+    """Increment a named counter and return its value, starting at ``first``."""
     row = connection.execute(
         "insert into meta (name, value) values (?, ?) "
         "on conflict (name) do update set value = cast(value as integer) + 1 returning value",

@@ -36,7 +36,7 @@ class Identity:
 
 def seeded_random(*purpose: object) -> random.Random:
     """Return a random generator that gives the same sequence for the same arguments on every machine."""
-    return random.Random("|".join(map(str, purpose)))  # noqa: S311 - repeatable on purpose, nothing secret
+    return random.Random("|".join(map(str, purpose)))  # noqa: S311 - must be reproducible
 
 
 def random_last_name(rng: random.Random) -> str:
@@ -47,7 +47,7 @@ def random_last_name(rng: random.Random) -> str:
 
 
 def ascii_slug(*names: str) -> str:
-    """Return names as lower-case ASCII letters joined by dots, fit for an e-mail address."""
+    """Convert names to lower-case ASCII and join them with dots, for use in an e-mail address."""
     plain = (unicodedata.normalize("NFKD", name).encode("ascii", "ignore").decode().lower() for name in names)
     return ".".join("".join(filter(str.isalpha, name)) for name in plain)
 

@@ -37,7 +37,7 @@ def add_commands(commands: "argparse._SubParsersAction[argparse.ArgumentParser]"
 
 
 def create_moodle_site(state: Path) -> SandboxMoodle:
-    """Return a site with a known account and the profile fields ``accounttype``, ``dob`` and ``nino``."""
+    """Create a Moodle site with a known account and the profile fields ``accounttype``, ``dob`` and ``nino``."""
     moodle = SandboxMoodle(state)
     if not any(account["idnumber"] == KNOWN_USER_IDNUMBER for account in moodle.accounts()):
         moodle.add_account(
@@ -54,7 +54,7 @@ def create_moodle_site(state: Path) -> SandboxMoodle:
 
 
 def create_totara_site(state: Path) -> SandboxTotara:
-    """Return a site with the same profile fields, and the frameworks ``ORGS`` and ``POSTS``."""
+    """Create a Totara site with the standard profile fields and the frameworks ``ORGS`` and ``POSTS``."""
     fresh = not state.exists()
     totara = SandboxTotara(state, clock=time.time)
     if fresh:

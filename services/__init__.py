@@ -1,1 +1,1 @@
-"""The services. Each is a process of its own; none imports another."""
+"""The services, which run as separate processes and never import each other."""

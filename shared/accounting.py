@@ -199,7 +199,7 @@ def to_ranges(fates: Iterable[LineFate]) -> list[Range]:
 
 
 def from_ranges(ranges: Iterable[Range]) -> Iterator[LineFate]:
-    """Expand the result of ``to_ranges``. Raises ValueError for an outcome that this release does not know."""
+    """Expand the result of ``to_ranges``. Raises ValueError if an outcome is unknown to this release."""
     for first, last, fate, revision in ranges:
         for line in range(first, last + 1):
             yield LineFate(line, Fate(fate), revision)

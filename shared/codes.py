@@ -7,7 +7,7 @@ from enum import StrEnum
 
 
 class Code(StrEnum):
-    """A code with its meaning and its advice."""
+    """An error code with a description and advice for operators."""
 
     meaning: str
     advice: str
@@ -155,7 +155,7 @@ class LmsCode(Code):
 
 
 class AccountCode(Code):
-    """Warnings about an account: a value that an LMS would refuse was replaced, so that the person has an account."""
+    """Warnings that an invalid value was replaced so that the LMS would still accept the account."""
 
     A101 = (
         "A101",

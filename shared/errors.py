@@ -75,7 +75,7 @@ class DatabaseBusyError(DatabaseUnavailableError):
 
 
 class DatabaseFullError(DatabaseUnavailableError):
-    """PostgreSQL has no disk space, no memory or no connection left. Give it more, or lower the number of replicas."""
+    """PostgreSQL is out of disk space, memory or connections. Add resources or run fewer replicas."""
 
     code = "DATABASE_FULL"
 
@@ -201,19 +201,19 @@ class UndeliverableError(BridgeError):
 
 
 class UnroutableError(UndeliverableError):
-    """A message had no queue to go to: the topology on the broker is not the one this release declares."""
+    """A message could not be routed to a queue, because the broker's topology does not match this release."""
 
     code = "UNROUTABLE"
 
 
 class MessageTooLargeError(UndeliverableError):
-    """A message is larger than the broker allows; raise ``max_message_size`` in its settings."""
+    """A message exceeds the broker's size limit. Increase ``max_message_size`` in the broker's settings."""
 
     code = "MESSAGE_TOO_LARGE"
 
 
 class TopologyError(BridgeError):
-    """A queue or exchange exists with other arguments than ours, or with unsafe dead-lettering."""
+    """A queue or exchange already exists with unexpected arguments or unsafe dead-lettering settings."""
 
     code = "TOPOLOGY"
 

@@ -43,7 +43,7 @@ class Fact(msgspec.Struct, frozen=True, gc=False):
 
 
 class Deletion(msgspec.Struct, frozen=True, gc=False):
-    """All slices of a key are deleted as of this version."""
+    """A tombstone that deletes all slices of a key as of this version."""
 
     vpd: str
     entity: str
@@ -52,7 +52,7 @@ class Deletion(msgspec.Struct, frozen=True, gc=False):
 
 
 def newest(facts: Sequence[Fact]) -> Version:
-    """Return the newest version among facts; version zero when there are none."""
+    """Return the newest version among the facts, or version zero if there are none."""
     return max([fact.version for fact in facts], key=_ORDER, default=_VERSION_ZERO)
 
 

@@ -21,7 +21,7 @@ Struct = TypeVar("Struct", bound=msgspec.Struct)
 
 
 class Record(msgspec.Struct, frozen=True, gc=False):
-    """A record message, decoded."""
+    """A decoded record message."""
 
     message: Message
     entity: str
@@ -35,12 +35,12 @@ class Record(msgspec.Struct, frozen=True, gc=False):
 
 
 def encode(fields: Mapping[str, str]) -> bytes:
-    """Return a record's body."""
+    """Encode a record's fields as a message body."""
     return msgspec.json.encode(fields)
 
 
 def decode(message: Message) -> Record:
-    """Read a record message. Raises RecordError when it is not one of ours."""
+    """Decode a record message. Raises RecordError if it is malformed."""
     if not (message.vpd and message.file_no and (message.line or message.type in WITHOUT_LINE)):
         raise RecordError(MessageCode.R900, "the message does not identify its trust, file and line")
     try:
@@ -54,10 +54,10 @@ def decode(message: Message) -> Record:
 
 
 def read(record: Record, kind: type[Struct]) -> Struct:
-    """Read a record's columns into a struct. Raises RecordError naming the column that is missing or malformed.
+    """Convert a record's columns to a struct. Raises RecordError naming any missing or malformed column.
 
-    Strict, as when the stored fact is read again: leniently "20260303" would pass as seconds since 1970, and the fact
-    would then fail every derivation it takes part in.
+    Conversion is strict, as it is when the stored fact is read back. Lenient conversion would accept "20260303" as a
+    Unix timestamp, and the fact would then break every derivation that uses it.
     """
     try:
         return msgspec.convert(record.fields, kind)
@@ -77,9 +77,9 @@ class Batch:
 def sort_out(
     messages: Sequence[Message], fact: Callable[[Record], Fact], deletion: Callable[[Record], Deletion]
 ) -> Batch:
-    """Decode a batch and turn each record into a fact or a deletion.
+    """Decode a batch of messages and convert each record to a fact or a deletion.
 
-    ``fact`` and ``deletion`` raise RecordError for a record that can never succeed; it concerns that record only.
+    ``fact`` and ``deletion`` raise RecordError for a permanently invalid record. The rest of the batch is unaffected.
     """
     batch = Batch()
     for message in messages:

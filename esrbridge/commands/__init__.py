@@ -1,1 +1,1 @@
-"""The commands of ``esrbridge``, a module for each group of them. See ``docs/cli.md``."""
+"""CLI commands, with one module per command group (see ``docs/cli.md``)."""

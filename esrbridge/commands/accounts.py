@@ -1,4 +1,4 @@
-"""``esrbridge accounts``: accounts in the LMS, of a one-shot folder or of a running ``outbound`` reached by its URL."""
+"""``esrbridge accounts``: manage LMS accounts through a one-shot folder or the ``outbound`` service."""
 
 from typing import Annotated
 

@@ -1,4 +1,4 @@
-"""``esrbridge acknowledge``: accepts an issue of the needs-attention list as it is."""
+"""``esrbridge acknowledge``: acknowledge an issue on the needs-attention list."""
 
 from typing import Annotated
 

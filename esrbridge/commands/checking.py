@@ -1,4 +1,4 @@
-"""The command that checks settings before they are used."""
+"""CLI command for validating settings."""
 
 from pathlib import Path
 from typing import Annotated, Any

@@ -39,7 +39,7 @@ def events(folder: Annotated[Path, typer.Argument(help="Folder to write the page
 
 
 def codes() -> None:
-    """Print every code with its meaning and what to do, as Markdown."""
+    """Print a Markdown reference of all codes, with their meanings and recommended actions."""
     from esrbridge.documents.codes import as_markdown
 
     typer.echo(as_markdown(), nl=False)

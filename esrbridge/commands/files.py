@@ -1,4 +1,4 @@
-"""``esrbridge files``: files of a one-shot folder, or of a running ``ingest`` reached by its URL."""
+"""``esrbridge files``: manage files through a one-shot folder or the ``ingest`` service."""
 
 from datetime import datetime
 from typing import TYPE_CHECKING, Annotated
@@ -70,13 +70,13 @@ def line(target: Target, name: Name, number: Annotated[int, typer.Argument(min=1
 
 @app.command()
 def release(target: Target, name: Name, why: Why, trust: Trust = "", sha256: Sha = "", now: Now = None) -> None:
-    """Apply a held file despite the reason for the hold."""
+    """Release a held file so that it is applied anyway."""
     _decide(target, trust, now, "release", name, why, sha256)
 
 
 @app.command()
 def discard(target: Target, name: Name, why: Why, trust: Trust = "", sha256: Sha = "", now: Now = None) -> None:
-    """Discard a held file; it is never applied."""
+    """Discard a held file without applying it."""
     _decide(target, trust, now, "discard", name, why, sha256)
 
 
@@ -88,7 +88,7 @@ def recheck(target: Target, name: Name, why: Why, trust: Trust = "", sha256: Sha
 
 @app.command()
 def request(target: Target, why: Why, trust: Trust = "", now: Now = None) -> None:
-    """Ask ESR for a full file, timed so that it leaves neither gap nor overlap."""
+    """Request a full file from ESR, timed to avoid gaps and overlaps in the feed."""
     from shared.contracts import ingest as contract
 
     destination = create_target(target, trust, now)
@@ -105,7 +105,7 @@ def requests(target: Target, trust: Trust = "") -> None:
 
 @app.command()
 def absent(target: Target, trust: Trust = "") -> None:
-    """List the people whom a full file left out and no later file has brought back."""
+    """List people who were missing from a full file and have not appeared in a later file."""
     from shared.contracts import ingest as contract
 
     run_and_print(create_target(target, trust).read(contract.LIST_ABSENT_PEOPLE))
@@ -120,7 +120,10 @@ def alarms(target: Target, trust: Trust = "") -> None:
 
 
 def _decide(target: str, trust: str, now: datetime | None, action: str, name: str, why: str, sha256: str) -> None:
-    """Release, discard or recheck a file. A folder prints the file as it is once the work is done."""
+    """Release, discard or recheck a file.
+
+    For a folder target, print the file's state after processing finishes.
+    """
     from shared.contracts import ingest as contract
 
     destination = create_target(target, trust, now)

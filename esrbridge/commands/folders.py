@@ -137,7 +137,7 @@ def demo(
     people: Annotated[int, typer.Option(min=10)] = 2000,
     seed: int = 1,
 ) -> None:
-    """Run three nights of an invented trust with a sandbox ESR and a sandbox LMS. Running it again is harmless."""
+    """Simulate 3 nights for a fictional trust, using a sandbox ESR and LMS. Safe to run again."""
     from esrbridge.demo import run_demo
 
     raise typer.Exit(run_async(run_demo(folder, people, seed, Console(soft_wrap=True))))

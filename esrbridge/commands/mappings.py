@@ -272,7 +272,7 @@ def _edit_draft(target: str, trust: str, why: str, change: Callable[[list["Mappi
 
 
 async def _read_editable(session: "Session") -> "MappingSet":
-    """Return the draft, or the active mappings if there is none."""
+    """Return the draft mappings, falling back to the active ones."""
     from shared.config.mappings import mappings_from_json
     from shared.contracts import mappings as contract
 

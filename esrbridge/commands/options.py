@@ -32,7 +32,7 @@ Why = Annotated[str, typer.Option("--why", help="Reason to record in the audit t
 
 
 def create_target(address: str, trust: str, now: datetime | None = None) -> "Target":
-    """Return the folder or running service that a command works on."""
+    """Create the command's target, which is a folder or a running service."""
     from esrbridge.targets.target import Target
 
     return Target(address, trust, now)

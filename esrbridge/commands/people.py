@@ -1,4 +1,4 @@
-"""``esrbridge people``: people of a one-shot folder, or of a running ``people`` service reached by its URL."""
+"""``esrbridge people``: query people through a one-shot folder or the ``people`` service."""
 
 import json
 from pathlib import Path

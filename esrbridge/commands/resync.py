@@ -1,4 +1,4 @@
-"""``esrbridge resync``: republishes a trust's state after the broker has lost messages."""
+"""``esrbridge resync``: republish a trust's state after the broker has lost messages."""
 
 from typing import Annotated
 
@@ -18,5 +18,5 @@ def resync(target: Where, why: Why, trust: Trust = "", now: Now = None) -> None:
 
 
 def tell_again(target: Where, why: Why, trust: Trust = "", now: Now = None) -> None:
-    """The same as resync."""
+    """Alias for resync."""
     resync(target, why, trust, now)

@@ -1,4 +1,4 @@
-"""Commands that run the bridge as it is deployed: the database's tables, and each service as a process."""
+"""Deployment commands for migrating the database and running each service as a process."""
 
 import os
 from enum import StrEnum
@@ -11,7 +11,7 @@ from esrbridge.commands.options import exit_on_error, run_async
 
 
 class ServiceName(StrEnum):
-    """The services, as processes."""
+    """Names of the services that can be run as processes."""
 
     ingest = "ingest"
     people = "people"

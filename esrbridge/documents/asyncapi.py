@@ -1,4 +1,4 @@
-"""The AsyncAPI 3 document of everything on the broker, made from the same code that declares and encodes it."""
+"""Generates the AsyncAPI 3 document from the broker topology and message definitions."""
 
 from importlib.metadata import version
 from typing import Any, Final
@@ -23,11 +23,14 @@ _MEANINGS: Final = {
 
 
 def asyncapi() -> dict[str, Any]:
-    """Return the document. ``docs/asyncapi.json`` holds it; a test keeps that file equal to this."""
+    """Build the AsyncAPI document.
+
+    A test checks that ``docs/asyncapi.json`` matches the result.
+    """
     topology = Topology()
     kinds: list[type[msgspec.Struct]] = [*events.TYPES.values(), Outcomes, Bundle, AuditEntry]
     _, described = msgspec.json.schema_components(kinds, ref_template="#/components/schemas/{name}")
-    schemas = msgspec.json.decode(msgspec.json.encode(described))  # as JSON has it: no tuples
+    schemas = msgspec.json.decode(msgspec.json.encode(described))  # round-trip to turn tuples into lists
     messages = {name: _event(name, kind) for name, kind in sorted(events.TYPES.items())}
     messages["record"] = {
         "title": "A record",

@@ -1,4 +1,4 @@
-"""Every code there is, in one list: for advice beside a failure, and for ``docs/codes.md``."""
+"""Catalogue of all codes, used for the advice shown with failures and for ``docs/codes.md``."""
 
 from typing import Final
 

@@ -20,7 +20,10 @@ from shared.settings.config_source import StaticConfigSource
 
 
 def build_openapi(service: str) -> Json:
-    """Return the document that the running service serves. Raises ConfigurationError for an unknown service."""
+    """Return the OpenAPI document for a service.
+
+    Raises ConfigurationError if the service is unknown.
+    """
     return build_offline_app(service).openapi()
 
 

@@ -14,7 +14,7 @@ class _MassSuspension(Incident):
         self._affected = self.people[20 : 20 + self.rng.randrange(8, 15)]
 
     def night(self, number: int) -> Files:
-        """Return the files that ESR sends in a night."""
+        """Return the ESR files for the given night."""
         if number != LAST_NIGHT:
             return super().night(number)
         return [self.feed(number, [*self.routine_records(number), *self._person_records("2026-03-08")])]
@@ -31,7 +31,7 @@ class _MassSuspension(Incident):
 
 
 class Leavers(_MassSuspension):
-    """They have really left."""
+    """A mass suspension that is correct because the staff really have left."""
 
     kind: ClassVar[str] = "leavers"
 
@@ -55,7 +55,7 @@ class Leavers(_MassSuspension):
         return verdict
 
     def solve(self, shell: Shell) -> None:
-        """Clear it by the runbook."""
+        """Resolve the incident by following the runbook."""
         held = shell.esrbridge("accounts", "held", "FOLDER", *self.trust, *self.now)
         expected = ("--expected", str(held["suspensions"]), "--why", "team moved, confirmed by HR")
         shell.esrbridge("accounts", "release", "FOLDER", *expected, *self.trust, *self.now)
@@ -93,7 +93,7 @@ class MistakenLeavers(_MassSuspension):
         return verdict
 
     def solve(self, shell: Shell) -> None:
-        """Clear it by the runbook."""
+        """Resolve the incident by following the runbook."""
         held = shell.esrbridge("accounts", "held", "FOLDER", *self.trust, *self.now)
         expected = ("--expected", str(held["suspensions"]), "--why", "wrong list, corrected in ESR")
         shell.esrbridge("accounts", "refuse", "FOLDER", *expected, *self.trust, *self.now)

@@ -50,7 +50,7 @@ class _MissingCompletions(Incident):
         return verdict
 
     def solve(self, shell: Shell) -> None:
-        """Clear it by the runbook."""
+        """Resolve the incident by following the runbook."""
         cases = shell.esrbridge("completions", "cases", "FOLDER", *self.trust)
         shell.esrbridge("completions", "files", "FOLDER", *self.trust)
         for file in sorted({case["sent_file"] for case in cases}):
@@ -59,7 +59,7 @@ class _MissingCompletions(Incident):
         shell.esrbridge("completions", "cases", "FOLDER", *self.trust)
 
     def _earlier_files(self) -> set[str]:
-        """Return the names of the completion files that were written before the operator came in."""
+        """Return the names of the completion files written before the drill began."""
         return {PROFILE.file_name(self.vpd, "CMP", day(night), seq) for night in range(5) for seq in (1, 2)}
 
 
@@ -86,13 +86,13 @@ class Silence(_MissingCompletions):
 
 
 class Refused(_MissingCompletions):
-    """ESR refused a whole file."""
+    """An incident in which ESR rejects an entire completion file."""
 
     kind: ClassVar[str] = "refused"
     reported_on: ClassVar[int] = 2
 
     def night(self, number: int) -> Files:
-        """Return the files that ESR sends in a night."""
+        """Return the ESR files for the given night."""
         if number != self.reported_on + 1:
             return super().night(number)
         refused = {

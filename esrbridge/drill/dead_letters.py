@@ -25,12 +25,12 @@ class PoisonRecord(Incident):
         self._hired = f"2026-02-{self.rng.randrange(16, 27)}"
 
     def night(self, number: int) -> Files:
-        """Return the files that ESR sends in a night."""
+        """Return the ESR files for the given night."""
         if number != 3:
             return super().night(number)
         record = person(self._starter, effective_start="2026-03-02", hire_date="2026-02-27", last_update="2026-03-06")
         name, content = self.feed(3, [*self.routine_records(3), record, assignment(self._starter)])
-        return [(name, content.replace(b"20260227", b"20260231"))]  # which no writer of ours would write
+        return [(name, content.replace(b"20260227", b"20260231"))]  # our writer cannot emit an invalid date
 
     def task(self) -> str:
         """Return the operator's briefing."""
@@ -53,7 +53,7 @@ class PoisonRecord(Incident):
         return verdict
 
     def solve(self, shell: Shell) -> None:
-        """Clear it by the runbook."""
+        """Resolve the incident by following the runbook."""
         (dead_letter,) = shell.esrbridge("dead", "list", "FOLDER", *self.trust, "--json")
         shell.esrbridge("dead", "show", "FOLDER", dead_letter["id"], *self.trust)
         edit_options = ("--set", f"hire_date={self._hired}", "--why", "date from the contract", "--replay")
@@ -76,13 +76,13 @@ class FailureBurst(Incident):
         return super().section() | {"profile": self._profile}
 
     def prepare(self) -> None:
-        """Lay out what has to be there before the first night."""
+        """Create the files needed before the first night, including the faulty profile."""
         super().prepare()
         whole = resources.files("shared.esr.profiles").joinpath("esr-cstf.yaml").read_text("utf-8")
         (self.place.folder / self._profile).write_text(whole.replace(RIGHT, WRONG), "utf-8")
 
     def night(self, number: int) -> Files:
-        """Return the files that ESR sends in a night."""
+        """Return the ESR files for the given night."""
         if number != 4:
             return super().night(number)
         return [
@@ -120,7 +120,7 @@ class FailureBurst(Incident):
         return verdict
 
     def solve(self, shell: Shell) -> None:
-        """Clear it by the runbook."""
+        """Resolve the incident by following the runbook."""
         (group,) = shell.esrbridge("dead", "groups", "FOLDER", *self.trust, "--json")
         profile = shell.folder / self._profile
         profile.write_text(profile.read_text("utf-8").replace(WRONG, RIGHT), "utf-8")

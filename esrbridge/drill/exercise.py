@@ -64,12 +64,12 @@ class IncidentSelection:
 
     @classmethod
     def of(cls, seed: int) -> "IncidentSelection":
-        """Draw incidents by a seed."""
+        """Select incidents at random using the given seed."""
         rng = random.Random(seed)  # noqa: S311 - a game
         return cls(seed, tuple(kind.kind for kind in rng.sample(KINDS, INCIDENT_COUNT)))
 
     def incidents(self, folder: Path) -> list[Incident]:
-        """Return the incidents, each in a trust of its own."""
+        """Create the incidents, each in a separate trust."""
         known = {kind.kind: kind for kind in KINDS}
         return [
             known[kind](DrillTrust(folder, str(FIRST_VPD + index)), self.seed) for index, kind in enumerate(self.kinds)
@@ -149,8 +149,11 @@ class Terminal:
         self.folder = folder
         self.typed: list[str] = []
 
-    def esrbridge(self, *arguments: str) -> Any:  # noqa: ANN401 - what the command prints
-        """Run a command; return what it prints. Raises ConfigurationError when it could not run."""
+    def esrbridge(self, *arguments: str) -> Any:  # noqa: ANN401 - command output
+        """Run a command and return its output.
+
+        Raises ConfigurationError if the command cannot be run.
+        """
         self.typed.append(" ".join(["esrbridge", *arguments]))
         clear_profile_cache()
         argv = [str(self.folder) if argument == "FOLDER" else argument for argument in arguments]
@@ -163,7 +166,7 @@ class Terminal:
         return json.loads(output) if output.startswith(("{", "[")) else output
 
     def copy_mail(self, vpd: str) -> None:
-        """Copy what was sent to the operator into the trust's ``from-esr``."""
+        """Copy the files mailed to the operator into the trust's ``from-esr`` folder."""
         self.typed.append(f"cp FOLDER/{MAIL}/{vpd}/* FOLDER/{vpd}/from-esr/")
         for path in sorted((self.folder / MAIL / vpd).iterdir()):
             shutil.copy(path, self.folder / vpd / "from-esr" / path.name)

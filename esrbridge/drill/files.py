@@ -6,20 +6,20 @@ from esrbridge.drill.incidents import Files, Incident, Shell, Verdict
 from esrbridge.drill.stage import LAST_NIGHT, DrillTrust, TrustState, full_file_records
 
 LOST_NIGHT: Final = 3
-"""The night whose file is lost."""
+"""The night on which the file goes missing."""
 
 
 class MissingFile(Incident):
-    """A file is missing, and those after it wait."""
+    """An incident in which a missing file blocks the files after it."""
 
     kind: ClassVar[str] = "gap"
 
     def night(self, number: int) -> Files:
-        """Return the files that ESR sends in a night."""
+        """Return the ESR files for the given night."""
         return () if number == LOST_NIGHT else super().night(number)
 
     def mail(self) -> Files:
-        """Return what others have sent."""
+        """Return the files mailed to the operator."""
         return super().night(LOST_NIGHT)
 
     def task(self) -> str:
@@ -41,7 +41,7 @@ class MissingFile(Incident):
         return verdict
 
     def solve(self, shell: Shell) -> None:
-        """Clear it by the runbook."""
+        """Resolve the incident by following the runbook."""
         shell.esrbridge("files", "list", "FOLDER", *self.trust)
         shell.copy_mail(self.vpd)
         shell.esrbridge("once", "FOLDER", *self.now)
@@ -58,7 +58,7 @@ class TruncatedFullFile(Incident):
         self._listed_count = self.rng.randrange(15, 26)
 
     def night(self, number: int) -> Files:
-        """Return the files that ESR sends in a night."""
+        """Return the ESR files for the given night."""
         if number != LAST_NIGHT:
             return super().night(number)
         return [self.feed(number, full_file_records(self.people[: self._listed_count]), full=True)]
@@ -85,7 +85,7 @@ class TruncatedFullFile(Incident):
         return verdict
 
     def solve(self, shell: Shell) -> None:
-        """Clear it by the runbook."""
+        """Resolve the incident by following the runbook."""
         name = self.place.feed_name(LAST_NIGHT, full=True)
         shell.esrbridge("files", "list", "FOLDER", *self.trust)
         shell.esrbridge("files", "show", "FOLDER", name, *self.trust)

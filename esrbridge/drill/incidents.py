@@ -20,11 +20,14 @@ class Shell(Protocol):
 
     folder: Path
 
-    def esrbridge(self, *arguments: str) -> Any:  # noqa: ANN401 - what the command prints
-        """Run a command, ``FOLDER`` standing for the drill's folder; return what it prints, read where it is JSON."""
+    def esrbridge(self, *arguments: str) -> Any:  # noqa: ANN401 - command output
+        """Run a command and return its output, parsed if it is JSON.
+
+        The argument ``FOLDER`` is replaced with the drill's folder.
+        """
 
     def copy_mail(self, vpd: str) -> None:
-        """Copy what was sent to the operator into the trust's ``from-esr``."""
+        """Copy the files mailed to the operator into the trust's ``from-esr`` folder."""
 
     def renew_secret(self, vpd: str) -> None:
         """Replace the trust's token with the one sent to the operator."""
@@ -55,7 +58,7 @@ class Verdict:
 
 
 class Incident(ABC):
-    """One trust in which something has gone wrong."""
+    """Base class for a simulated incident in a single trust."""
 
     kind: ClassVar[str]
 
@@ -66,7 +69,7 @@ class Incident(ABC):
 
     @property
     def vpd(self) -> str:
-        """The trust it happens in."""
+        """The VPD of the affected trust."""
         return self.place.vpd
 
     def section(self) -> dict[str, Any]:
@@ -82,18 +85,18 @@ class Incident(ABC):
         del number
 
     def night(self, number: int) -> Files:
-        """Return the files that ESR sends in a night: on the first the full file, then something small."""
+        """Return the ESR files for the given night: a full file on night 0, then small change files."""
         if number == 0:
             return [self.feed(0, full_file_records(self.people), full=True)]
         return [self.feed(number, self.routine_records(number))]
 
     def afternoon(self, number: int) -> Files:
-        """Return the files that the LMS sends on a day."""
+        """Return the LMS files for the given day."""
         del number
         return ()
 
     def mail(self) -> Files:
-        """Return what others have sent to the operator."""
+        """Return the files mailed to the operator."""
         return ()
 
     @abstractmethod
@@ -106,10 +109,10 @@ class Incident(ABC):
 
     @abstractmethod
     def solve(self, shell: Shell) -> None:
-        """Clear it by the commands that ``docs/operating.md`` gives."""
+        """Resolve the incident using the commands in ``docs/operating.md``."""
 
     def feed(self, night: int, records: Sequence[Record], *, full: bool = False) -> tuple[str, bytes]:
-        """Return name and bytes of the feed file of a night."""
+        """Return the name and content of the given night's feed file."""
         return self.place.feed_name(night, full=full), self.place.feed(night, records, full=full)
 
     def routine_records(self, night: int) -> list[Record]:
@@ -122,7 +125,7 @@ class Incident(ABC):
 
     @property
     def trust(self) -> tuple[str, str]:
-        """The option that names the trust."""
+        """The CLI arguments that select this trust."""
         return "--trust", self.vpd
 
     @property

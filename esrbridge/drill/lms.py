@@ -8,12 +8,12 @@ from esrbridge.drill.stage import LAST_NIGHT, DrillTrust, TrustState, assignment
 from esrbridge.lms import TOKEN_FILE_SUFFIX
 
 SECRETS: Final = "secrets"
-TOKEN: Final = "lms-token"  # noqa: S105 - a file's name
+TOKEN: Final = "lms-token"  # noqa: S105 - a file name
 """The file in the mail folder that contains the new token."""
 
 
 class TokenRejected(Incident):
-    """The LMS refuses the bridge's token: it was replaced there."""
+    """An incident in which the token was rotated in the LMS, so the bridge's token is rejected."""
 
     kind: ClassVar[str] = "barred"
 
@@ -32,7 +32,7 @@ class TokenRejected(Incident):
         return section | {"lms": section["lms"] | {"token_file": f"{SECRETS}/lms-{self.vpd}"}}
 
     def prepare(self) -> None:
-        """Lay out the token, at the bridge and at the LMS."""
+        """Install the initial token in both the bridge and the LMS."""
         super().prepare()
         self._secret.parent.mkdir(exist_ok=True)
         self._secret.write_text(self._old, "utf-8")
@@ -47,14 +47,14 @@ class TokenRejected(Incident):
         self.place.lms.with_suffix(TOKEN_FILE_SUFFIX).write_text(token, "utf-8")
 
     def night(self, number: int) -> Files:
-        """Return the files that ESR sends in a night."""
+        """Return the ESR files for the given night."""
         if number != LAST_NIGHT:
             return super().night(number)
         new = [record for person_id in self._starters for record in (person(person_id), assignment(person_id))]
         return [self.feed(number, [*self.routine_records(number), *new])]
 
     def mail(self) -> Files:
-        """Return what others have sent."""
+        """Return the files mailed to the operator."""
         return [(TOKEN, self._new.encode())]
 
     def task(self) -> str:
@@ -81,7 +81,7 @@ class TokenRejected(Incident):
         return verdict
 
     def solve(self, shell: Shell) -> None:
-        """Clear it by the runbook."""
+        """Resolve the incident by following the runbook."""
         shell.esrbridge("status", "FOLDER", *self.now)
         shell.renew_secret(self.vpd)
         shell.esrbridge("once", "FOLDER", *self.now)

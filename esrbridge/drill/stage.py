@@ -23,7 +23,7 @@ from shared.esr.profile import load_profile
 from shared.esr.writer import write_file
 
 FIRST_DAY: Final = date(2026, 3, 4)
-"""A Wednesday; the full file comes then."""
+"""The Wednesday on which the full file arrives."""
 
 LAST_NIGHT: Final = 5
 NOW: Final = "2026-03-09T11:00"
@@ -39,7 +39,7 @@ PROFILE: Final = load_profile("esr-cstf")
 
 
 def day(night: int) -> date:
-    """Return the business day of a night, the first being 0."""
+    """Return the business day for a zero-based night number."""
     return FIRST_DAY + timedelta(days=night)
 
 
@@ -57,21 +57,21 @@ class DrillTrust:
 
     @property
     def lms(self) -> Path:
-        """The state of its learning management system."""
+        """Path to the state file of the trust's sandbox LMS."""
         return self.folder / f"lms-{self.vpd}.sqlite"
 
     def put(self, inbox: str, name: str, content: bytes) -> None:
-        """Put a file into one of the trust's folders, or into the mail from this trust."""
+        """Write a file to one of the trust's inboxes or to its mail folder."""
         folder = self.folder / MAIL / self.vpd if inbox == MAIL else self.folder / self.vpd / inbox
         folder.mkdir(parents=True, exist_ok=True)
         (folder / name).write_bytes(content)
 
     def feed_name(self, night: int, *, full: bool = False) -> str:
-        """Return the name of the feed file of a night; there is one every night."""
+        """Return the name of the given night's feed file, assuming one file per night."""
         return PROFILE.file_name(self.vpd, "CSF" if full else "CSC", day(night), night + 1)
 
     def feed(self, night: int, records: Iterable[Record], *, full: bool = False) -> bytes:
-        """Return the feed file of a night."""
+        """Return the content of the given night's feed file."""
         return write_file(
             PROFILE,
             "CSF" if full else "CSC",
@@ -85,7 +85,7 @@ class DrillTrust:
         )
 
     def correction(self, records: Iterable[Record]) -> tuple[str, bytes]:
-        """Return name and bytes of a second file of the last day, made that morning."""
+        """Return the name and content of a correction file created on the morning of the last day."""
         number, created_at = LAST_NIGHT + 2, at(LAST_NIGHT, 10)
         content = write_file(
             PROFILE,
@@ -137,7 +137,7 @@ def person(person_id: int, **columns: str) -> Record:
 
 
 def assignment(person_id: int) -> Record:
-    """Return the record of an employee's one assignment."""
+    """Return the record for an employee's only assignment."""
     return "ASA", {
         "person_id": str(person_id),
         "assignment_id": str(person_id + 40_000_000),

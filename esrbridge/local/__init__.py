@@ -1,4 +1,4 @@
-"""Starting a real PostgreSQL and a real RabbitMQ on one machine, for development, tests and the embedded mode."""
+"""Runs local PostgreSQL and RabbitMQ servers for development, tests and embedded mode."""
 
 from esrbridge.local.postgres import LocalPostgres, postgres
 from esrbridge.local.rabbitmq import LocalRabbitMQ, rabbitmq

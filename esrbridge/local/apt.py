@@ -1,4 +1,4 @@
-"""Installing RabbitMQ from the package archive of Debian or Ubuntu, for a CI machine where we are root."""
+"""Installs RabbitMQ with apt on Debian or Ubuntu, for CI machines running as root."""
 
 import logging
 import os
@@ -10,14 +10,14 @@ from pathlib import Path
 from esrbridge.local.processes import last_lines
 from shared.errors import BackendUnavailableError
 
-#: Asked by Debian's packages before they start a service; 101 means "not allowed".
+#: Debian packages run this script before starting a service. Exit code 101 forbids the start.
 POLICY = Path("/usr/sbin/policy-rc.d")
 _FORBID = b"#!/bin/sh\nexit 101\n"
 
-#: Seconds for one run of apt-get; a slow mirror takes a few minutes.
+#: Timeout for one apt-get call. A slow mirror can take a few minutes.
 APT_TIMEOUT_SECONDS = 600
 
-#: Another installation may be under way, as on a machine that has just started.
+#: Wait for the dpkg lock, which another installation may hold on a freshly booted machine.
 LOCK_WAIT_OPTIONS = ("-o", "DPkg::Lock::Timeout=300")
 
 _log = logging.getLogger(__name__)

@@ -1,6 +1,6 @@
-"""PostgreSQL and RabbitMQ in containers, when a Docker engine runs on this machine.
+"""Runs PostgreSQL and RabbitMQ in containers when Docker is available.
 
-Uses testcontainers, which comes with the development dependencies; without it there is no Docker route.
+Requires testcontainers, which is a development dependency.
 """
 
 import http.client
@@ -19,9 +19,9 @@ from shared.errors import BackendUnavailableError
 if TYPE_CHECKING:
     from testcontainers.core.docker_client import DockerClient
 
-#: Seconds within which an engine on this machine answers a ping; one that is slower would not serve tests either.
+#: Timeout for pinging Docker. An engine that responds more slowly would be too slow for tests.
 PING_SECONDS = 1.0
-#: Seconds a container may take from its start to its first answer, image already pulled.
+#: Timeout for a container to become ready, excluding the image pull.
 START_SECONDS = 60.0
 
 _log = logging.getLogger(__name__)
@@ -41,7 +41,7 @@ def is_docker_available() -> bool:
     """
     if find_spec("testcontainers") is None:
         return False
-    # Imported here: it takes half a second and is not installed in production images.
+    # Imported lazily because it takes half a second to load and is absent from production images.
     from testcontainers.core.docker_client import get_docker_host  # noqa: PLC0415
 
     address = urlsplit(get_docker_host() or "unix:///var/run/docker.sock")
@@ -72,7 +72,10 @@ def _connect(scheme: str, path: str, host: str | None, port: int | None) -> sock
 
 @dataclass(frozen=True, slots=True)
 class RunningContainer:
-    """A container and the address of its published port. ``handle`` is the Docker SDK's object for it."""
+    """A container and the address of its published port.
+
+    ``handle`` is the Docker SDK container object.
+    """
 
     image: str
     host: str
@@ -89,7 +92,7 @@ class RunningContainer:
 
 
 def choose_interface(client: "DockerClient") -> str:
-    """Return the IP address on which to publish a port: loopback if this process can reach that, else "" for all."""
+    """Return the IP address to publish ports on: loopback if reachable, otherwise "" (all interfaces)."""
     from testcontainers.core.config import ConnectionMode  # noqa: PLC0415
 
     is_local = client.get_connection_mode() is ConnectionMode.docker_host and client.host() in {
@@ -112,11 +115,12 @@ def container(
     from requests import RequestException  # noqa: PLC0415
     from testcontainers.core.container import DockerContainer  # noqa: PLC0415
 
-    # RuntimeError is the root of what testcontainers itself raises.
+    # All testcontainers exceptions derive from RuntimeError.
     failures = (DockerException, RequestException, OSError, RuntimeError)
     try:
         running = DockerContainer(image, env=env)
-        # A port that Docker chose would change when the container restarts. with_bind_ports() takes no interface.
+        # Bind a fixed port, because one assigned by Docker would change on restart. with_bind_ports() cannot specify an
+        # interface.
         binding: Any = (choose_interface(running.get_docker_client()), free_ports(1)[0])
         running.ports[f"{port}/tcp"] = binding
     except failures as error:

@@ -13,7 +13,7 @@ from esrbridge.local.docker import ContainerError, container, is_docker_availabl
 
 IMAGE = "postgres:17-alpine"
 
-#: The request a client sends before anything else when it would like TLS; a server that is up answers S or N.
+#: PostgreSQL's SSLRequest message. A running server replies with S or N.
 _SSL_REQUEST = bytes.fromhex("0000000804d2162f")
 
 _log = logging.getLogger(__name__)
@@ -21,13 +21,14 @@ _log = logging.getLogger(__name__)
 
 @dataclass(frozen=True, slots=True)
 class LocalPostgres:
-    """Where a PostgreSQL is reached.
+    """Connection details for a PostgreSQL server.
 
-    ``url`` is a superuser's ``postgresql://user:password@host:port/dbname``. psql, libpq and asyncpg take it as it
-    is; for SQLAlchemy use ``make_url(url).set(drivername="postgresql+asyncpg")``. It always names a TCP port (a
-    given URL is passed on unread), and every role logs in with a password there (scram-sha-256), the superuser too.
+    ``url`` is a superuser URL of the form ``postgresql://user:password@host:port/dbname``, suitable for psql, libpq and
+    asyncpg. For SQLAlchemy, use ``make_url(url).set(drivername="postgresql+asyncpg")``. Servers started here use TCP
+    and require a password (scram-sha-256) for every role, including the superuser. An external URL is passed through
+    unchanged.
 
-    ``origin`` is ``given``, ``docker`` or ``wheel``. Only ``wheel`` keeps its data after the end.
+    ``origin`` is ``given``, ``docker`` or ``wheel``. Only ``wheel`` keeps its data after shutdown.
     """
 
     url: str = field(repr=False)
@@ -36,14 +37,15 @@ class LocalPostgres:
 
 @contextmanager
 def postgres(data_dir: Path, *, external_url: str | None = None, prefer_wheel: bool = False) -> Iterator[LocalPostgres]:
-    """Give a PostgreSQL while inside, and stop what was started here at the end.
+    """Yield a PostgreSQL server, and stop it on exit if it was started here.
 
-    The URL ``external_url`` wins; else a running Docker engine, unless ``prefer_wheel``; else the PostgreSQL from the
-    wheel with its data in ``data_dir``, which is made when missing. Several processes may use one ``data_dir`` at
-    once: they share one server, and the last to leave stops it. A server whose users were all killed is stopped and
-    started afresh.
+    Uses ``external_url`` if given. Otherwise uses Docker if it is running and ``prefer_wheel`` is false. The fallback
+    is the wheel's PostgreSQL, which stores its data in ``data_dir`` (created if missing).
 
-    Raises ``BackendUnavailableError`` when none of these can be started.
+    Processes that use the same ``data_dir`` share one server, and the last to exit stops it. If they were all killed,
+    the orphaned server is restarted.
+
+    Raises ``BackendUnavailableError`` if no server can be started.
     """
     with ExitStack() as stack:
         yield _open(stack, data_dir, external_url, prefer_wheel)

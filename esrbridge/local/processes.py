@@ -13,15 +13,15 @@ from pathlib import Path
 
 from shared.errors import BackendUnavailableError
 
-#: Below the ranges from which Linux and macOS take ports for outgoing connections. A client that keeps trying to
-#: reconnect to a stopped server could otherwise be given the server's own port and hold it.
+#: Stay below the ephemeral port ranges of Linux and macOS. Otherwise a client reconnecting to a stopped server could be
+#: assigned the server's port and block it.
 PORTS = range(20_000, 32_000)
 
 
 def free_ports(count: int) -> list[int]:
-    """Return ``count`` different unused TCP ports of 127.0.0.1, each reserved for the server that is to listen on it.
+    """Find and reserve ``count`` distinct free TCP ports on 127.0.0.1.
 
-    Raises ``BackendUnavailableError`` when no free port turns up in a thousand tries.
+    Raises ``BackendUnavailableError`` if not enough are found in 1,000 attempts.
     """
     ports: list[int] = []
     for _ in range(1000):
@@ -34,20 +34,20 @@ def free_ports(count: int) -> list[int]:
 
 
 def _reserve_port(port: int) -> bool:
-    """Leave an unused port in the state TIME_WAIT; return False if it is in use or reserved.
+    """Reserve a port by putting it in TIME_WAIT, or return False if it is unavailable.
 
-    A server needs seconds to start, in which another process could choose the same port. While the state lasts (a
-    minute on Linux), only a socket with SO_REUSEADDR can bind the port: servers set that option, this check does not.
+    A server takes seconds to start, during which another process could pick the same port. During TIME_WAIT (one minute
+    on Linux), only sockets with SO_REUSEADDR can bind the port. Servers set that option, but this check does not.
     """
     with socket.socket() as listener:
         try:
             listener.bind(("127.0.0.1", port))
         except OSError:
             return False
-        listener.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)  # Linux requires it of the old socket too
+        listener.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)  # Linux needs this on both sockets
         listener.listen()
         with socket.create_connection(("127.0.0.1", port)):
-            listener.accept()[0].close()  # the end that closes first enters TIME_WAIT
+            listener.accept()[0].close()  # the side that closes first enters TIME_WAIT
     return True
 
 
@@ -62,7 +62,7 @@ def wait_until(ready: Callable[[], bool], seconds: float, interval: float = 0.05
 
 
 def command_line(pid: int) -> str:
-    """Return the command line of a live process, or an empty text when it is gone or only waits to be reaped."""
+    """Return a process's command line, or an empty string if it has exited or is a zombie."""
     proc = Path("/proc") / str(pid) / "cmdline"
     if Path("/proc/self").exists():
         try:
@@ -74,7 +74,7 @@ def command_line(pid: int) -> str:
 
 
 def read_pid(path: Path) -> int | None:
-    """Return the process id on the first line of a pid file, or None when there is no such file or number."""
+    """Return the PID from the first line of a PID file, or None if the file is missing or invalid."""
     try:
         return int(path.read_text().split("\n", 1)[0])
     except (FileNotFoundError, ValueError):
@@ -90,7 +90,7 @@ def terminate_process(pid: int, marker: str, signals: tuple[signal.Signals, ...]
     for number in (*signals, signal.SIGKILL):
         if marker not in command_line(pid):
             return
-        with suppress(ProcessLookupError):  # it ended between the two lines
+        with suppress(ProcessLookupError):  # the process exited after the check
             os.kill(pid, number)
         if wait_until(lambda: marker not in command_line(pid), seconds):
             return

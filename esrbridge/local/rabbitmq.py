@@ -17,7 +17,8 @@ from shared.errors import BackendUnavailableError
 
 IMAGE = "rabbitmq:4.3-alpine"
 
-#: Debian, Fedora, Homebrew. Before PATH, because Debian puts a wrapper there that changes to the system's account.
+#: Install locations for Debian, Fedora and Homebrew. Checked before PATH, where Debian puts a wrapper that switches to
+#: the system account.
 SERVER_PATHS = (
     Path("/usr/lib/rabbitmq/bin/rabbitmq-server"),
     Path("/opt/homebrew/opt/rabbitmq/sbin/rabbitmq-server"),
@@ -34,9 +35,11 @@ _log = logging.getLogger(__name__)
 
 @dataclass(frozen=True, slots=True)
 class LocalRabbitMQ:
-    """Where a RabbitMQ is reached: ``url`` is ``amqp://user:password@host:port/``, virtual host "/".
+    """Connection details and controls for a RabbitMQ broker.
 
-    ``origin`` is ``given``, ``docker`` or ``private``. Only ``private`` keeps its data after the end. A ``given``
+    ``url`` has the form ``amqp://user:password@host:port/`` and uses virtual host "/".
+
+    ``origin`` is ``given``, ``docker`` or ``private``. Only ``private`` keeps its data after shutdown. A ``given``
     broker cannot be killed, restarted or controlled.
     """
 
@@ -50,7 +53,7 @@ class LocalRabbitMQ:
         self._get_node().kill()
 
     def restart(self) -> None:
-        """Start the killed node again on the same data and the same port; return when it answers."""
+        """Restart a killed node with the same data and port, and wait until it is ready."""
         self._get_node().start()
 
     def control(self, *arguments: str) -> str:
@@ -68,15 +71,16 @@ class LocalRabbitMQ:
 def rabbitmq(
     work_dir: Path, *, external_url: str | None = None, prefer_installed: bool = False
 ) -> Iterator[LocalRabbitMQ]:
-    """Give a RabbitMQ while inside, and stop what was started here at the end.
+    """Yield a RabbitMQ broker, and stop it on exit if it was started here.
 
-    The URL ``external_url`` wins; else a running Docker engine; else a private node of the installed
-    ``rabbitmq-server``, with all its files in ``work_dir``, which is made when missing; as root on Debian and Ubuntu
-    the package is installed first when it is not there. A node whose owner was killed is ended before the new one
-    starts. ``prefer_installed`` puts a server that is already installed before Docker.
+    Uses ``external_url`` if given, then Docker if it is running, then a private node of the installed
+    ``rabbitmq-server``. If ``prefer_installed`` is true, an installed server takes precedence over Docker.
 
-    Raises ``BackendUnavailableError`` when none of these can be started, or when a living process already runs a
-    node in ``work_dir``.
+    A private node keeps all its files in ``work_dir`` (created if missing), and any orphaned node there is stopped
+    first. When running as root on Debian or Ubuntu, the package is installed if needed.
+
+    Raises ``BackendUnavailableError`` if no broker can be started, or if another running process owns a node in
+    ``work_dir``.
     """
     with ExitStack() as stack:
         yield _open(stack, work_dir, external_url, prefer_installed)
@@ -102,9 +106,9 @@ def _open(stack: ExitStack, work_dir: Path, external_url: str | None, prefer_ins
 
 
 def find_server(places: tuple[Path, ...] = SERVER_PATHS, path: str | None = None) -> Path | None:
-    """Return the ``rabbitmq-server`` of ESRBRIDGE_RABBITMQ_SERVER, else the installed one, or None.
+    """Return the path of ``rabbitmq-server``, or None if it is not installed.
 
-    ``path`` is searched like PATH, which is the default.
+    ESRBRIDGE_RABBITMQ_SERVER overrides the search. ``path`` is the search path and defaults to PATH.
     """
     if chosen := os.environ.get("ESRBRIDGE_RABBITMQ_SERVER"):
         return Path(chosen)
@@ -117,9 +121,9 @@ def find_server(places: tuple[Path, ...] = SERVER_PATHS, path: str | None = None
 
 
 def ensure_server(work_dir: Path) -> None:
-    """Make sure that ``rabbitmq`` can start something: a Docker engine, or a server, installed now if it must be.
+    """Ensure that Docker or a RabbitMQ server is available, installing the server if necessary.
 
-    Raises BackendUnavailableError with what to install.
+    Raises BackendUnavailableError with installation advice if that is not possible.
     """
     if not is_docker_available():
         _find_or_install(work_dir)

@@ -7,18 +7,21 @@ from esrbridge.local.rabbitmq_node import CONTROL_ENVIRONMENT
 
 
 class ContainerNode:
-    """A node that keeps its data and its port over ``kill`` and ``start``."""
+    """A containerised node whose data and port survive ``kill`` and ``start``."""
 
     def __init__(self, container: RunningContainer) -> None:
         self._container = container
 
     def kill(self) -> None:
-        """End the node at once, as a power cut would."""
+        """Kill the node immediately to simulate a power failure."""
         self._container.handle.kill()
         self._container.handle.wait()
 
     def start(self) -> None:
-        """Start the killed node and return when it accepts connections. Raises ``ContainerError``."""
+        """Restart a killed node and wait until it accepts connections.
+
+        Raises ``ContainerError`` on failure.
+        """
         self._container.handle.start()
         self._container.wait_until_ready()
 

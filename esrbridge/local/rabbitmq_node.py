@@ -1,4 +1,4 @@
-"""A private RabbitMQ node: own ports, own data, own cookie, nothing outside its folder, only on 127.0.0.1."""
+"""An isolated RabbitMQ node that listens on 127.0.0.1 and keeps its data and cookie in one folder."""
 
 import fcntl
 import hashlib
@@ -15,16 +15,16 @@ from pathlib import Path
 from esrbridge.local.processes import free_ports, last_lines, read_pid, terminate_process, wait_until
 from shared.errors import BackendUnavailableError
 
-#: Seconds until the node has to answer; it takes four to six on two cores.
+#: Start-up timeout. Starting takes 4 to 6 seconds on two cores.
 START_SECONDS = 90.0
-#: Seconds for an orderly stop, which takes about two.
+#: Graceful shutdown timeout. Stopping takes about 2 seconds.
 STOP_SECONDS = 30.0
-#: Seconds for one command; on a busy machine its start alone takes many.
+#: Timeout for one ``rabbitmqctl`` command, which is slow to start on a busy machine.
 CONTROL_SECONDS = 120
-#: For ``rabbitmqctl``, as the server has it: Erlang's busy waiting makes a command many times slower on a busy machine.
+#: Disable Erlang's busy waiting for ``rabbitmqctl``, as for the server. It makes commands much slower under load.
 CONTROL_ENVIRONMENT = {"RABBITMQ_CTL_ERL_ARGS": "+sbwt none +sbwtdcpu none +sbwtdio none"}
 
-#: How an AMQP 0-9-1 client opens; a broker that is up answers with a method frame, whose first byte is 1.
+#: The AMQP 0-9-1 protocol header. A running broker replies with a method frame, whose first byte is 1.
 _AMQP_HEADER = b"AMQP\x00\x00\x09\x01"
 
 
@@ -63,12 +63,18 @@ def running_node(folder: Path, server: Path) -> Iterator["PrivateNode"]:
 
 
 class PrivateNode:
-    """One node and its port mapper (epmd). ``port`` is the AMQP port, the same over ``kill`` and ``start``."""
+    """A RabbitMQ node and its port mapper (epmd).
+
+    ``port`` is the AMQP port and does not change across ``kill`` and ``start``.
+    """
 
     def __init__(
         self, folder: Path, server: Path, *, name: str = "esrbridge", beside: "PrivateNode | None" = None
     ) -> None:
-        """``beside``: a node that runs, whose port mapper and cookie this one shares, so that it may join it."""
+        """Configure the node.
+
+        If ``beside`` is a running node, share its port mapper and cookie so that the two can form a cluster.
+        """
         self.folder = folder
         self.name = f"{name}@localhost"
         self.port, self.epmd_port, self._distribution_port = free_ports(3)
@@ -88,7 +94,10 @@ class PrivateNode:
                 self._pid_file(name).unlink()
 
     def start(self) -> None:
-        """Start the node and return when it answers; raise ``BackendUnavailableError`` with its log when not."""
+        """Start the node and wait until it is ready.
+
+        Raises ``BackendUnavailableError``, including the node's log, if it fails to start.
+        """
         self._write_files()
         environment = self._environment()
         if "epmd" not in self._processes and self._beside is None:
@@ -105,11 +114,11 @@ class PrivateNode:
             )
 
     def kill(self) -> None:
-        """End the node at once, as a power cut would; epmd stays.
+        """Kill the node to simulate a power failure, leaving epmd running.
 
-        Waits before that until the declarations of quorum queues are on disk: before Ra 2.11 (RabbitMQ 3.13) they get
-        there up to four seconds late, and a queue whose declaration is lost comes back without a leader for ever
-        (rabbitmq/ra pull request 443). Messages need no such care.
+        First waits for quorum queue declarations to reach the disk. Before Ra 2.11 (RabbitMQ 3.13), they can be written
+        up to 4 seconds late, and a queue whose declaration is lost never elects a leader again (rabbitmq/ra pull
+        request 443). Messages are not affected.
         """
         if not wait_until(self._declarations_on_disk, STOP_SECONDS):
             raise BackendUnavailableError(f"RabbitMQ has not written its queue declarations in {self.folder}.")
@@ -130,7 +139,7 @@ class PrivateNode:
         self._stop_process("epmd", signal.SIGTERM)
 
     def control(self, *arguments: str) -> str:
-        """Run ``rabbitmqctl`` on the node and return what it prints. Raises CalledProcessError."""
+        """Run ``rabbitmqctl`` on the node and return its output. Raises CalledProcessError on failure."""
         result = subprocess.run(  # noqa: S603
             [self._server.with_name("rabbitmqctl"), "--node", self.name, *arguments],
             env=self._environment(),
@@ -204,18 +213,18 @@ class PrivateNode:
             "RABBITMQ_ADVANCED_CONFIG_FILE": str(self.folder / "advanced.config"),
             "RABBITMQ_CONF_ENV_FILE": str(self.folder / "env.conf"),
             "RABBITMQ_ENABLED_PLUGINS_FILE": str(self.folder / "enabled_plugins"),
-            # Two schedulers, for small machines; the last flag means nothing to Erlang, it marks the process as ours.
+            # Use two schedulers to suit small machines. Erlang ignores the last flag, which identifies our process.
             "RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS": (
                 f"+S 2:2 -kernel inet_dist_use_interface {{127,0,0,1}} {self._marker}"
             ),
             **CONTROL_ENVIRONMENT,
-            # Makes the start script become the broker instead of staying above it, so the pid we hold is the broker's.
+            # Makes the start script exec the broker instead of forking it, so the PID we hold is the broker's.
             "RUNNING_UNDER_SYSTEMD": "true",
         }
 
 
 def _find_epmd(server: Path) -> str:
-    """Look beside the server first: a conda environment has its own Erlang, which is not on the PATH."""
+    """Locate epmd, checking the server's folder first because a conda Erlang is not on PATH."""
     executable = shutil.which("epmd", path=server.parent) or shutil.which("epmd")
     if executable is None:
         raise BackendUnavailableError("RabbitMQ is installed, but Erlang's epmd was not found in PATH.")

@@ -35,14 +35,17 @@ _CHECKS: Final[Mapping[str, IssueReader]] = {
 async def read_issues(
     readers: Mapping[str, TrustReader], trust: TrustConfig, now: datetime
 ) -> tuple[list[Issue], list[Acknowledgement]]:
-    """Return a trust's issues that need attention, and the acknowledgements that cover the others."""
+    """Return a trust's unacknowledged issues and the acknowledgements that cover the rest."""
     issues = await _list_issues(readers, trust, now)
     async with readers["console"].trust(trust.vpd) as connection:
         return acknowledgements.split_acknowledged(issues, await acknowledgements.load_all(connection))
 
 
 async def record_issues(bridge: Bridge) -> None:
-    """Do at the end of a run what a running console does every minute: follow acknowledgements, record the night."""
+    """Reconcile acknowledgements and record the night's issues at the end of a run.
+
+    A running console does this every minute.
+    """
     now = bridge.clock.now()
     issues = [issue for trust in bridge.config.trusts for issue in await _list_issues(bridge.readers, trust, now)]
     async with bridge.components["console"].work.engine.begin() as connection:

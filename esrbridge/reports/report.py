@@ -42,7 +42,10 @@ class ReportSource(Protocol):
 
 
 async def collect_report(bridge: ReportSource, vpd: str = "") -> dict[str, Any]:
-    """Return the report on all trusts or on one; its schema is in ``docs/cli.md``. Raises ConfigurationError."""
+    """Build the report for one trust or all trusts.
+
+    The schema is documented in ``docs/cli.md``. Raises ConfigurationError.
+    """
     histories = create_run_histories(bridge.config, bridge.clock)
     trusts = {trust.vpd: await _trust_report(bridge, histories, trust) for trust in select_trusts(bridge.config, vpd)}
     attention = bool(bridge.waiting_for) or any(needs_attention(trust) for trust in trusts.values())
@@ -110,9 +113,10 @@ async def _trust_report(
 
 
 def needs_attention(trust: dict[str, Any]) -> bool:
-    """Whether a trust has issues, or work that the run could not finish for a reason that is not acknowledged.
+    """Return whether a trust has open issues, or unfinished work whose cause is unacknowledged.
 
-    Running services give such work time, and list it only if it lasts. A one-shot run has ended.
+    Running services report unfinished work only after a grace period. A one-shot run has already ended, so no grace
+    period applies.
     """
     if trust["needs_somebody"]:
         return True

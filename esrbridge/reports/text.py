@@ -22,7 +22,7 @@ MAX_DEAD_LETTERS_SHOWN: Final = 10
 
 
 def print_report(report: dict[str, Any], screen: Console, target: str) -> None:
-    """Print the report as tables that a trust manager understands, with the commands that show more."""
+    """Print the report as tables for a trust manager, with suggested commands for more detail."""
     for vpd, trust in report["trusts"].items():
         screen.print(f"\n[bold]Trust {vpd}[/bold] {trust['name']}")
         screen.print(_files_table(trust))
@@ -88,7 +88,7 @@ def _print_issues(vpd: str, trust: dict[str, Any], screen: Console, target: str)
             screen.print(f"    {finding['code']}: {finding['sentence']}", style="red", markup=False)
         if command := next_step(open_issue["what"], target, vpd):
             _print_next_step(command, screen)
-    for issue in trust.get("acknowledged", ()):  # an earlier release's console has none
+    for issue in trust.get("acknowledged", ()):  # older consoles omit this key
         note = f"  Acknowledged by {issue['who']}: {_describe_issue(issue)} Reason: {issue['why']} [{issue['what']}]"
         screen.print(note, markup=False, highlight=False)
 

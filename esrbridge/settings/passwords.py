@@ -1,4 +1,4 @@
-"""Where ``esrbridge migrate`` finds the administrator's URL and the services' passwords."""
+"""Loads the administrator's database URL and the service passwords for ``esrbridge migrate``."""
 
 from collections.abc import Mapping
 from pathlib import Path
@@ -13,10 +13,10 @@ ADMINISTRATORS_URL: Final = "ESRBRIDGE_ADMIN_DATABASE_URL"
 
 
 def service_passwords(environment: Mapping[str, str]) -> tuple[str, dict[str, str]]:
-    """Return the administrator's database URL and a password per service.
+    """Return the administrator's database URL and each service's password.
 
-    Each is taken from the environment, else from a file in ESRBRIDGE_SECRETS_DIR (default ``/run/secrets``) named like
-    the variable in lower case. Raises ConfigurationError naming everything that is missing.
+    Each value is read from its environment variable, falling back to a file with the lower-case variable name in
+    ESRBRIDGE_SECRETS_DIR (default ``/run/secrets``). Raises ConfigurationError listing all missing values.
     """
     folder = _folder(environment)
     url = _secret(environment, folder, ADMINISTRATORS_URL)
@@ -30,7 +30,10 @@ def service_passwords(environment: Mapping[str, str]) -> tuple[str, dict[str, st
 
 
 def administrators_url(environment: Mapping[str, str]) -> str:
-    """Return the administrator's database URL, found in the same way. Raises ConfigurationError when there is none."""
+    """Read the administrator's database URL from the environment or the secrets folder.
+
+    Raises ConfigurationError if it is not set.
+    """
     folder = _folder(environment)
     url = _secret(environment, folder, ADMINISTRATORS_URL)
     if not url:
@@ -39,7 +42,10 @@ def administrators_url(environment: Mapping[str, str]) -> str:
 
 
 def read_roles(environment: Mapping[str, str]) -> Roles | None:
-    """Return the roles that ESRBRIDGE_ROLE_PREFIX names, found in the same way. Raises ConfigurationError."""
+    """Return the roles for ESRBRIDGE_ROLE_PREFIX, read from the environment or the secrets folder.
+
+    Returns None if it is not set. Raises ConfigurationError if it is invalid.
+    """
     prefix = _secret(environment, _folder(environment), PREFIX_VARIABLE).strip()
     return Roles(prefix) if prefix else None
 

@@ -49,7 +49,8 @@ def _check_notify(section: TrustSection, reading: LoadedSettings, *, secrets: bo
     channels = section.trust.beside(reading.path.parent).notify if section.trust else ()
     checked = section
     for key, message in check_channels(channels, reading.console, secrets=secrets):
-        if not any(fault.place.endswith(key) for fault in section.faults):  # an unreadable secret is reported already
+        # skip secrets already reported as unreadable
+        if not any(fault.place.endswith(key) for fault in section.faults):
             checked = checked.with_error(message, _SEE_MANUAL, key)
     return list(checked.faults[len(section.faults) :])
 

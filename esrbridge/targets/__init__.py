@@ -1,1 +1,1 @@
-"""Where a command works: a running service or a one-shot folder, both reached through the typed client."""
+"""Command targets: a running service or a one-shot folder, both accessed through the typed client."""

@@ -1,6 +1,6 @@
-"""Distinguishes a service's URL from a folder, without importing either side."""
+"""Distinguishes service URLs from folder paths without importing either session implementation."""
 
 
 def is_url(target: str) -> bool:
-    """Whether a command's target is a running service, not a folder."""
+    """Return whether the target is a service URL rather than a folder path."""
     return target.startswith(("http://", "https://"))

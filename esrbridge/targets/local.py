@@ -22,7 +22,7 @@ _OPTION_ERRORS: Final = {
     "'after' or 'before' is not a valid page cursor": "'--after' is not a valid page cursor",
     "'after' is not a valid page cursor": "--after is not a valid page cursor",
 }
-"""Refusals that name a query parameter, reworded to name the command's option."""
+"""Error messages reworded to mention the CLI option instead of the query parameter."""
 
 
 class _CodedRefusalError(DecisionError):
@@ -33,7 +33,10 @@ class _CodedRefusalError(DecisionError):
 
 
 class FolderSession(Session):
-    """Calls the routes of a folder's services: of its open bridge for an action, or over its tables for a read."""
+    """A session that calls a folder's services in-process.
+
+    Actions use the open bridge, and reads use the tables directly.
+    """
 
     def __init__(self, source: Bridge | Tables, trust: str, who: str) -> None:
         super().__init__(trust)
@@ -47,29 +50,29 @@ class FolderSession(Session):
 
     @property
     def vpd(self) -> str:
-        """The trust that the user named, or the folder's only one. Raises ConfigurationError."""
+        """The VPD of the selected trust, defaulting to the folder's only trust. Raises ConfigurationError."""
         return select_single_vpd(self.source.config, self.trust)
 
     def list_trusts(self) -> Sequence[str]:
-        """Return the trust that the user named, or all of the folder's."""
+        """Return the selected trust, or all trusts in the folder if none was selected."""
         return [trust.vpd for trust in self.source.config.trusts if self.trust in ("", trust.vpd)]
 
     def list_services_with_step(self, step: str) -> Sequence[str]:
-        """Return the services of the open bridge that have a scheduled step."""
+        """Return the names of the services that have the given scheduled step."""
         components = {} if isinstance(self.source, Tables) else self.source.components
         return [
             name for name, service in components.items() if service.nights and step in service.nights.steps(self.vpd)
         ]
 
     async def wait_until_idle(self) -> None:
-        """Run the bridge until nothing is left to do."""
+        """Run the bridge until it is idle."""
         if not isinstance(self.source, Tables):
             await self.source.until_idle()
 
     def convert_error(self, error: ServiceError) -> BaseException:
-        """Return the service's own error, without a mention of HTTP."""
+        """Convert a service error to the underlying error, dropping the HTTP details."""
         detail = error.detail
-        if isinstance(detail, list):  # invalid fields; their values are never quoted
+        if isinstance(detail, list):  # field validation errors; never include the values
             return ConfigurationError("; ".join(f"{field['loc'][-1]}: {field['msg']}" for field in detail))
         if not isinstance(detail, str):
             return error.__cause__ or error

@@ -10,11 +10,11 @@ from shared.network.service_client import ServiceClient, ServiceError
 from shared.network.tls import describe_failure
 
 MIN_TIMEOUT_SECONDS = 30.0
-"""A command waits longer for a read than a page does."""
+"""Minimum request timeout. CLI reads are allowed more time than console pages."""
 
 
 class RemoteSession(Session):
-    """Calls the service at a URL with the token in ESRBRIDGE_API_TOKEN."""
+    """A session that calls a service over HTTP, authenticating with ESRBRIDGE_API_TOKEN."""
 
     def __init__(self, url: str, trust: str, who: str) -> None:
         super().__init__(trust)
@@ -23,7 +23,7 @@ class RemoteSession(Session):
 
     @cached_property
     def client(self) -> ServiceClient:
-        """The HTTP client. Raises ConfigurationError without a token."""
+        """The HTTP client. Raises ConfigurationError if no token is set."""
         token = os.environ.get("ESRBRIDGE_API_TOKEN", "").strip()
         if not token:
             raise ConfigurationError("set ESRBRIDGE_API_TOKEN to the services' shared token")
@@ -31,13 +31,13 @@ class RemoteSession(Session):
 
     @property
     def vpd(self) -> str:
-        """The trust that the user named. Raises ConfigurationError without one."""
+        """The VPD of the selected trust. Raises ConfigurationError if none was selected."""
         if not self.trust:
             raise ConfigurationError("--trust is required when the target is a running service")
         return self.trust
 
     def list_trusts(self) -> Sequence[str]:
-        """Return the trust that the user named."""
+        """Return the selected trust."""
         return [self.vpd]
 
     def convert_error(self, error: ServiceError) -> BaseException:

@@ -1,4 +1,7 @@
-"""Routes that reveal a dead letter's values. Only a folder serves them: a running console does that on its pages."""
+"""Routes that reveal a dead letter's values.
+
+They are available only for folder targets. A running console reveals values through its web pages instead.
+"""
 
 from dataclasses import replace
 from typing import Final
@@ -25,7 +28,7 @@ REVEAL_EDITS: Final = replace(LIST_EDITS, path=f"{LIST_EDITS.path}/revealed", au
 
 
 def add_reveal_routes(console: Component, reader: TrustReader, config: BridgeConfig) -> Component:
-    """Return the console with the routes added to its API."""
+    """Add the reveal routes to the console's API and return the console."""
     router = APIRouter()
 
     @handle(router, REVEAL_LETTER)

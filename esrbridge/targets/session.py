@@ -1,4 +1,4 @@
-"""An open connection to a target, for the duration of one command."""
+"""A connection to a target that lasts for one command."""
 
 from abc import ABC, abstractmethod
 from collections.abc import Sequence
@@ -14,11 +14,14 @@ Result = TypeVar("Result")
 
 
 class Session(ABC):
-    """Calls operations for a trust. The session fills in the VPD, so callers give only the other path parameters."""
+    """Base class for calling operations on a trust.
+
+    The session supplies the VPD, so callers pass only the remaining path parameters.
+    """
 
     def __init__(self, trust: str) -> None:
         self.trust = trust
-        """The VPD that the user named, or empty."""
+        """The VPD selected by the user, or an empty string."""
 
     @property
     @abstractmethod
@@ -28,22 +31,25 @@ class Session(ABC):
     @property
     @abstractmethod
     def vpd(self) -> str:
-        """The trust that calls are for. Raises ConfigurationError if the user has to name one."""
+        """The VPD to use for calls. Raises ConfigurationError if the user must select one."""
 
     @abstractmethod
     def list_trusts(self) -> Sequence[str]:
-        """Return the trusts that a search covers."""
+        """Return the VPDs of the trusts to search."""
 
     @abstractmethod
     def convert_error(self, error: ServiceError) -> BaseException:
-        """Return a failed call as the error that the command prints."""
+        """Convert a service error to the exception that the command should report."""
 
     def list_services_with_step(self, step: str) -> Sequence[str]:
-        """Return the services that may have a scheduled step. A URL has one service, whatever its name."""
+        """Return the services that may have the given scheduled step.
+
+        A URL identifies a single service, so the default returns a placeholder name.
+        """
         return ["service"]
 
     async def wait_until_idle(self) -> None:  # noqa: B027 - running services do this work themselves
-        """Do the work that follows from an action."""
+        """Process any work triggered by an action."""
 
     async def call(
         self, operation: Operation[Fields, Result], /, *args: Fields.args, **fields: Fields.kwargs
@@ -54,7 +60,10 @@ class Session(ABC):
     async def call_for(
         self, vpd: str, operation: Operation[Fields, Result], /, *args: Fields.args, **fields: Fields.kwargs
     ) -> Result:
-        """Call an operation for another trust; ``vpd`` is empty if the route has none. Raises BridgeError."""
+        """Call an operation for the given trust.
+
+        Pass an empty ``vpd`` if the route is not trust-specific. Raises BridgeError.
+        """
         if vpd:
             operation = replace(operation, path_values=(vpd, *operation.path_values))
         try:

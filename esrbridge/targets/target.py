@@ -21,7 +21,7 @@ if TYPE_CHECKING:
 
 
 class Target:
-    """Opens a session for a command. Errors are BridgeErrors, ready to print."""
+    """Opens sessions on a command's target and raises failures as printable BridgeErrors."""
 
     def __init__(self, address: str, trust: str, now: datetime | None = None) -> None:
         self.is_remote = is_url(address)
@@ -31,19 +31,19 @@ class Target:
 
     @cached_property
     def who(self) -> str:
-        """The login name, which the audit trail records."""
+        """The user's login name, for the audit trail."""
         return getpass.getuser()
 
     def resolve_day(self, day: datetime | None) -> date:
-        """Return the day of an option, or else today's business day."""
+        """Return the date of ``day``, defaulting to the current business day."""
         return day.date() if day else clock_at(self._now).today()
 
     async def read(self, operation: Operation[Fields, Any], /, *args: Fields.args, **fields: Fields.kwargs) -> Any:  # noqa: ANN401 - JSON
-        """Call an operation that changes nothing, and return its JSON."""
+        """Call a read-only operation and return its JSON response."""
         return await self.run_reads(lambda session: session.fetch_json(operation, *args, **fields))
 
     async def act(self, operation: Operation[Fields, Any], /, *args: Fields.args, **fields: Fields.kwargs) -> Any:  # noqa: ANN401 - JSON
-        """Call an action and return its JSON. A folder then does the work that follows from it."""
+        """Call an action and return its JSON response, after processing any follow-up work for a folder."""
 
         async def work(session: Session) -> object:
             result = await session.fetch_json(operation, *args, **fields)
@@ -53,7 +53,10 @@ class Target:
         return await self.run_actions(work)
 
     async def run_reads(self, work: Callable[[Session], Awaitable[Result]]) -> Result:
-        """Run several reads in one session. A folder builds only the services that are called, and runs none."""
+        """Run several reads in one session.
+
+        For a folder target, services are built on demand and are not started.
+        """
         if self.is_remote:
             return await work(RemoteSession(self._address, self._trust, self.who))
         from esrbridge.tables import with_tables  # noqa: PLC0415 - slow, and not needed for a URL
@@ -67,7 +70,10 @@ class Target:
             )
 
     async def run_actions(self, work: Callable[[Session], Awaitable[Result]]) -> Result:
-        """Run several calls in one session. A folder opens its whole bridge; ``work`` decides whether it runs."""
+        """Run several calls in one session.
+
+        For a folder target, the whole bridge is opened, but it only runs if ``work`` asks it to.
+        """
         if self.is_remote:
             return await self.run_reads(work)
         from esrbridge.once import with_bridge  # noqa: PLC0415 - slow, and not needed for a URL

@@ -26,7 +26,7 @@ class FeedResponses:
         self._db.execute("insert or ignore into sent values (?, ?)", (file, body))
 
     def get_sent_records(self, file: str) -> Sequence[tuple[str, str]] | None:
-        """Return type and key of each record of a feed file, None when no such file was sent."""
+        """Return the type and key of each record in a feed file, or None if the file was never sent."""
         row = self._db.execute("select body from sent where name = ?", (file,)).fetchone()
         if row is None:
             return None

@@ -14,7 +14,7 @@ from typing import Final
 ENCODING: Final = "iso-8859-1"
 INTERFACE_VERSION: Final = "01"
 
-#: Oracle's open end of an effective-dated slice.
+#: Oracle's end date for an open-ended effective-dated slice.
 END_OF_TIME: Final = "47121231"
 
 # Means "no previous run" in the header of a full file.
@@ -89,7 +89,7 @@ class FileName:
 
 
 def parse_name(name: str) -> FileName | None:
-    """Return the parts of a file name, in any letter case, or None when it does not follow the pattern."""
+    """Parse a file name case-insensitively, returning None if it is malformed."""
     match = _NAME.fullmatch(name.upper())
     day = parse_day(match["date"]) if match else None
     if match is None or day is None:
@@ -130,7 +130,7 @@ def is_timestamp(text: str) -> bool:
 
 
 def add_months(day: date, months: int) -> date:
-    """Return the same day some months later; the last day of the month when that month is shorter."""
+    """Add months to a date, clamping to the end of the month if necessary."""
     year, month0 = divmod(day.year * 12 + day.month - 1 + months, 12)
     for last in (day.day, 30, 29, 28):
         try:
@@ -172,9 +172,9 @@ def split_lines(content: bytes) -> list[str]:
 
 
 def build_file(name: FileName, *, created: str, previous: str, current: str, records: Iterable[str]) -> bytes:
-    """Return the bytes of a whole file: header, records, trailer with the number of records between the two.
+    """Encode a complete file: a header, the records and a trailer with the record count.
 
-    Raises UnicodeEncodeError when a value does not fit ISO-8859-1.
+    Raises UnicodeEncodeError if a value cannot be encoded as ISO-8859-1.
     """
     body = list(records)
     header = "~".join(("HDR", str(name), created, name.vpd, previous, current, INTERFACE_VERSION))

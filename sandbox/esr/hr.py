@@ -14,7 +14,7 @@ from sandbox.esr.format import END_OF_TIME, add_months, format_day, format_times
 from sandbox.esr.ledger import NEXT_FILE, Ledger, RecordValues
 from sandbox.fake_people import Identity, ascii_slug, random_identity, random_last_name
 
-#: User status of an application → Oracle's system status.
+#: Maps an application's user status to Oracle's system status.
 APPLICANT_STATUSES: Final = {
     "Interview": "ACTIVE_APL",
     "Offered Post Conditional": "OFFER",
@@ -42,7 +42,7 @@ class HumanResources:
         self._names = {competence.competence_id: competence.name.format(vpd=vpd) for competence in COMPETENCES}
 
     def add_applicant(self, start: date, status: str, pending: int = NEXT_FILE) -> str:
-        """Register an application; returns the person id."""
+        """Register an applicant and return their person ID."""
         identity_details, person_id = self._new_identity()
         self.ledger.put(
             "PRA",
@@ -89,7 +89,7 @@ class HumanResources:
         return person_id
 
     def add_bank_assignment(self, person_id: str, start: date) -> None:
-        """Give an employee a second assignment: employee number plus suffix, not primary."""
+        """Add a non-primary assignment, numbered with the employee number plus a suffix."""
         number = self._person(person_id)["employee_number"]
         columns = self._assignment_columns(person_id, start)
         self.ledger.put(
@@ -111,7 +111,7 @@ class HumanResources:
         return self._assignments(person_id)[-1]["user_assignment_status"] == "Offer Accepted"
 
     def hire(self, person_id: str, today: date) -> None:
-        """Make an applicant an employee from today: same person id, same assignment id, new slices."""
+        """Hire an applicant as of ``today``, adding new slices under the same person and assignment IDs."""
         number = str(self.ledger.next_number("employee"))
         person, application = self._person(person_id), self._assignments(person_id)[-1]
         slug = person["contact_email"].partition("@")[0]
@@ -283,7 +283,10 @@ def _employment_columns(number: str, start: date) -> RecordValues:
 
 
 def add_achievement(ledger: Ledger, vpd: str, person_id: str, values: Mapping[str, str]) -> str:
-    """Store an achieved competence under a new element id; ``values`` hold name, id and dates. Returns the id."""
+    """Store an achieved competence and return its new element ID.
+
+    ``values`` contains the competence's name, ID and dates.
+    """
     element_id = str(ledger.next_number("element"))
     fixed = {"competency_type": "PERSONAL", "competency_status": "ACHIEVED", "vpd_code": vpd}
     ledger.put("CMA", {**values, **fixed, "person_id": person_id, "competency_element_id": element_id})

@@ -19,7 +19,10 @@ class EsrInspector:
         self._state = state
 
     def people(self, state: str | None = None) -> list[str]:
-        """Return person ids in a state: interviewed, applicant, employee, withdrawn, left; without one, all."""
+        """Return the IDs of people in the given state, or of everyone if ``state`` is None.
+
+        The states are interviewed, applicant, employee, withdrawn and left.
+        """
         with self._ledger() as ledger:
             states = [state] if state else ["interviewed", "applicant", "employee", "withdrawn", "left"]
             return sorted(person_id for name in states for person_id in ledger.list_people(name))
@@ -47,7 +50,7 @@ class EsrInspector:
             return ledger.list_for_person("CMA", person_id)
 
     def competences(self) -> dict[str, str]:
-        """Return competence names by id."""
+        """Return a mapping of competence IDs to names."""
         with self._ledger() as ledger:
             return {
                 definition["competence_id"]: definition["competence_name"] for definition in ledger.list_records("CDA")
@@ -70,7 +73,7 @@ class EsrInspector:
             return FeedResponses(connection).get_confirmation(file_name)
 
     def refused_records(self, file_name: str) -> list[tuple[int, str]]:
-        """Return (position, code) of each record of a feed file that was not loaded, in file order."""
+        """Return (position, code) for each rejected record of a feed file, in file order."""
         with database.transaction(self._state) as connection:
             return [(record.position, record.code) for record in FeedResponses(connection).list_rejected(file_name)]
 

@@ -94,13 +94,13 @@ class LoadedReference:
 
 
 class Ledger:
-    """The trust's records within one open transaction."""
+    """Provides access to the trust's records within a transaction."""
 
     def __init__(self, connection: sqlite3.Connection) -> None:
         self._db = connection
 
     def next_number(self, name: str) -> int:
-        """Return the next number of a kind: person, assignment, employee, element, feed, ..."""
+        """Return the next value of a counter such as person, assignment, employee, element or feed."""
         return database.next_number(self._db, name, _FIRST_NUMBERS.get(name, 1))
 
     def get_setting(self, name: str) -> str | None:
@@ -113,7 +113,7 @@ class Ledger:
         self._db.execute("insert or replace into meta (name, value) values (?, ?)", (name, value))
 
     def put(self, kind: str, values: Mapping[str, str], pending: int = NEXT_FILE) -> None:
-        """Store one record, or one slice of it, in place of an earlier version of the same slice."""
+        """Insert or replace a record, or one effective-dated slice of it."""
         key, start = _KEYS[kind]
         body = {name: value for name, value in values.items() if value}
         self._db.execute(
@@ -143,14 +143,14 @@ class Ledger:
         self._db.execute("insert or replace into deletion values (?, ?, ?)", (_DELETES[kind], key, NEXT_FILE))
 
     def get_latest(self, kind: str, key: str) -> RecordValues | None:
-        """Return the slice of a record that begins last."""
+        """Return the record's slice with the latest start date."""
         row = self._db.execute(
             "select body from record where kind = ? and key = ? order by start desc limit 1", (kind, key)
         ).fetchone()
         return json.loads(row["body"]) if row else None
 
     def list_for_person(self, kind: str, person_id: str) -> list[RecordValues]:
-        """Return a person's records of one type, all slices, in key and date order."""
+        """Return all slices of a person's records of one type, ordered by key and date."""
         rows = self._db.execute(
             "select body from record where person = ? and kind = ? order by key, start", (person_id, kind)
         )
@@ -168,7 +168,7 @@ class Ledger:
         return [row["key"] for row in rows]
 
     def deletable_achievements(self) -> list[str]:
-        """Return the element ids of competences that were entered in ESR itself and have been sent."""
+        """Return the element IDs of competences that were entered directly in ESR and have been sent."""
         rows = self._db.execute(
             "select key from record where kind = 'CMA' and person <> '' and pending = 0 "
             "and key not in (select element_id from reference) order by key"
@@ -180,12 +180,12 @@ class Ledger:
         self._db.execute("insert or replace into person values (?, ?)", (person_id, state))
 
     def list_people(self, state: str) -> list[str]:
-        """Return the person ids in a state."""
+        """Return the IDs of people in the given state."""
         rows = self._db.execute("select person_id from person where state = ? order by person_id", (state,))
         return [row["person_id"] for row in rows]
 
     def format_lines(self, kinds: Iterable[str], *, changed_only: bool) -> list[str]:
-        """Return the records of a file: types in the given order, delete records after the type they delete."""
+        """Format a file's records in the order of ``kinds``, with each type followed by its deletions."""
         condition = f" and pending = {NEXT_FILE}" if changed_only else ""
         lines: list[str] = []
         for kind in kinds:
@@ -206,7 +206,7 @@ class Ledger:
         self._db.execute(f"update record set pending = {NEXT_FILE} where pending = {FILE_AFTER_NEXT}")  # noqa: S608
 
     def get_reference(self, lms_reference: str) -> LoadedReference | None:
-        """Return a completion reference that has been loaded, None when it never was."""
+        """Return a loaded completion reference, or None if it was never loaded."""
         row = self._db.execute("select * from reference where lms_reference = ?", (lms_reference,)).fetchone()
         return LoadedReference(*row) if row else None
 

@@ -82,7 +82,7 @@ class RecordLoader:
             return self._process_completion(parse_fields(fields))
         if fields[0] == "TCD":
             return self._process_withdrawal(fields[1])
-        # Strict on purpose: a sender that invents record types should see it, although ESR may only warn.
+        # Deliberately strict so that senders notice unknown record types, although the real ESR may only warn.
         return _fail("R105", "Record type not known")
 
     def _process_completion(self, record: RecordValues) -> RecordResult:
@@ -209,7 +209,7 @@ class RecordLoader:
         return person.get("system_person_type", "").startswith("EX_")
 
     def _expiry(self, record: Mapping[str, str]) -> str:
-        """Return the expiry: the sender's, else the renewal period counted from the day achieved, same day."""
+        """Return the sender's expiry date, defaulting to the achievement date plus the renewal period."""
         competence = self._ledger.get_latest("CDA", record["competence_id"]) or {}
         achieved, years = parse_day(record["date_from"]), competence.get("renewal_period_frequency", "")
         if record["date_to"] or achieved is None or not years:
@@ -233,7 +233,7 @@ def _duplicate_warning(element_id: str) -> RecordResult:
 
 
 def _check_fields(record: Mapping[str, str], vpd: str) -> RecordResult | None:
-    """Return the first field that breaks the layout: missing, too long, not a date, or not in its list."""
+    """Return a failure for the first field that is missing, too long, a bad date or not an allowed value."""
     for name in _missing_fields(record):
         return _fail("R101", f"{name} is mandatory")
     for name, max_length in _MAX_LENGTHS.items():

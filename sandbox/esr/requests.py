@@ -26,7 +26,7 @@ def read_request(name: str, content: bytes, vpd: str, now: datetime, sent_up_to:
     text = lines[0][2]
     if not is_timestamp(text):
         raise InvalidInboundFileError("the requested time is not a valid timestamp")
-    requested_at = datetime.strptime(text, "%Y%m%d %H%M%S")  # noqa: DTZ007 - UK local time, as the files have it
+    requested_at = datetime.strptime(text, "%Y%m%d %H%M%S")  # noqa: DTZ007 - the files use UK local time
     if requested_at.time() != time.min:
         raise InvalidInboundFileError("the requested time must be midnight, because windows end at midnight")
     if requested_at.date() != parts.day:

@@ -205,7 +205,7 @@ class SandboxEsr:
     def _process_file(
         self, stores: _Stores, name: str, content: bytes, now: datetime, confirmation: FileName
     ) -> list[str]:
-        """Return the records of the confirmation of one completion file."""
+        """Process a completion file and return its confirmation records."""
         try:
             esr_inbox.check_repeat(name, stores.file_log)
             records = esr_inbox.parse_completion_file(name, content, self._vpd, stores.ledger)

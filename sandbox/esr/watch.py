@@ -83,7 +83,7 @@ def _import_file(ledger: Ledger, returns: FeedResponses, folder: Path, name: Fil
             ledger.remove(f"{fields[0][:-1]}A", fields[1])
         elif len(fields) == len(LAYOUTS.get(fields[0], ())) + 1:
             ledger.put(fields[0], parse_fields(fields), pending=SENT)
-    # New records must not take a number that is in use, and the next feed file follows the last one.
+    # Advance the counters so that new records get unused numbers and the feed sequence continues.
     elements = [int(key) for key in ledger.list_keys("CMA", sent=True) if key.isdigit()]
     ledger.set_setting("counter:element", str(max(elements, default=12_000_000)))
     ledger.set_setting("counter:feed file", str(name.sequence))

@@ -27,7 +27,10 @@ create table if not exists hierarchy (kind text not null, idnumber text not null
 
 
 class PutJob(BaseOperation):
-    """Create or change a job assignment; ``idnumber`` is the account's, ``job`` its own."""
+    """Create or update a job assignment.
+
+    ``idnumber`` identifies the account and ``job`` identifies the assignment.
+    """
 
     operation: Literal["put_job"]
     job: Text = ""
@@ -48,7 +51,7 @@ class RemoveJob(BaseOperation):
 
 
 class PutHierarchy(BaseOperation):
-    """Create or change an organisation or a position; ``idnumber`` is its own."""
+    """Create or update the organisation or position identified by ``idnumber``."""
 
     operation: Literal["put_hierarchy"]
     kind: Literal["organisation", "position"]

@@ -35,7 +35,7 @@ _METHOD: Final = "e-Learning"
 
 @dataclass(frozen=True, slots=True)
 class ExportFile:
-    """One export file: its number, its name and its bytes."""
+    """An export file's sequence number, name and content."""
 
     sequence: int
     name: str

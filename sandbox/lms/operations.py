@@ -60,13 +60,13 @@ class _Account(BaseOperation):
 
 
 class EnsureAccount(_Account):
-    """Create an account, or update it when the idnumber exists."""
+    """Create an account, or update it if the idnumber already exists."""
 
     operation: Literal["ensure_account"]
 
 
 class UpdateAccount(_Account):
-    """Update an account that exists."""
+    """Update an existing account."""
 
     operation: Literal["update_account"]
 
@@ -78,7 +78,7 @@ class Suspend(BaseOperation):
 
 
 class Reactivate(BaseOperation):
-    """Let a suspended account sign in again."""
+    """Reactivate a suspended account."""
 
     operation: Literal["reactivate"]
 
@@ -122,7 +122,7 @@ class WithdrawEvidence(BaseOperation):
 
 
 class Adopt(BaseOperation):
-    """Give the account with this ``id`` another idnumber."""
+    """Assign a new idnumber to the account with the given ``id``."""
 
     operation: Literal["adopt"]
     account: int
@@ -146,7 +146,7 @@ Operation = Annotated[
 
 
 def apply_operation(db: sqlite3.Connection, operation: Operation) -> SandboxResult:
-    """Apply one operation within the caller's transaction; a rejected one changes nothing."""
+    """Apply an operation within the caller's transaction. A rejected operation has no effect."""
     try:
         return _dispatch(db, operation)
     except RejectedError as rejected:
@@ -217,7 +217,7 @@ def _put_account(db: sqlite3.Connection, operation: _Account) -> SandboxResult:
 
 
 def _require_unique(db: sqlite3.Connection, operation: _Account) -> None:
-    """Refuse a username or an e-mail address, in any letter case, that another account has."""
+    """Raise RejectedError if another account has the same username or (ignoring case) e-mail address."""
     others = "select 1 from account where idnumber <> ? and "
     if db.execute(f"{others} username = ?", (operation.idnumber, operation.username)).fetchone():
         raise RejectedError("username-taken", "Another account has this username")
@@ -276,7 +276,7 @@ def _record_completion(db: sqlite3.Connection, operation: RecordCompletion) -> S
 def certify(
     db: sqlite3.Connection, idnumber: str, certification: str, completed_on: str, expires_on: str | None
 ) -> None:
-    """Make a completion the current one; what was current goes to history."""
+    """Record a completion as current, moving the previous one to the history."""
     key = (idnumber, certification)
     db.execute(
         "insert or replace into history select idnumber, certification, completed_on, expires_on from held "

@@ -67,7 +67,7 @@ class SandboxLms:
             return [lms_operations.apply_operation(db, operation) for operation in operations]
 
     def account(self, idnumber: str) -> Json | None:
-        """Return an account, None when there is none with this idnumber."""
+        """Return the account with this idnumber, or None if it does not exist."""
         rows = self._rows("select * from account where idnumber = ?", idnumber)
         return _account_to_json(rows[0]) if rows else None
 
@@ -85,7 +85,7 @@ class SandboxLms:
         return [_account_to_json(row) for row in self._rows(query, *filters.values())]
 
     def jobs(self, account: str | None = None) -> list[Json]:
-        """Return the job assignments of one account, or of all."""
+        """Return job assignments, optionally filtered by account."""
         condition = "where account = ?" if account is not None else ""
         query = f"select * from job {condition} order by idnumber"  # noqa: S608
         return [dict(row) for row in self._rows(query, *([] if account is None else [account]))]
@@ -95,14 +95,14 @@ class SandboxLms:
         return [dict(row) for row in self._rows("select * from hierarchy order by kind, idnumber")]
 
     def certifications(self, idnumber: str | None = None) -> dict[str, list[Json]]:
-        """Return current and past certifications of one account, or of all: ``{"current": [], "history": []}``."""
+        """Return certifications as ``{"current": [...], "history": [...]}``, optionally filtered by account."""
         return {
             "current": self._select_for_account("held", idnumber, "certification"),
             "history": self._select_for_account("history", idnumber, "certification, completed_on"),
         }
 
     def evidence(self, idnumber: str | None = None) -> list[Json]:
-        """Return the evidence items of one account, or of all."""
+        """Return evidence items, optionally filtered by account."""
         return self._select_for_account("evidence", idnumber, "reference")
 
     def simulate_day(self, day: date, share: float = 0.02) -> int:
@@ -141,7 +141,7 @@ class SandboxLms:
 
     @property
     def is_unavailable(self) -> bool:
-        """Whether the outage switch is on."""
+        """Whether an outage is being simulated."""
         return self._unavailable
 
     def admit_request(self) -> bool:

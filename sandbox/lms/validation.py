@@ -59,7 +59,7 @@ def require_values(operation: BaseOperation, *names: str) -> None:
 
 
 def require_account(db: sqlite3.Connection, operation: BaseOperation) -> sqlite3.Row:
-    """Return the account that an operation is about. Raises RejectedError when there is none."""
+    """Return the operation's target account. Raises RejectedError if it does not exist."""
     require_values(operation, "idnumber")
     row: sqlite3.Row | None = db.execute("select * from account where idnumber = ?", (operation.idnumber,)).fetchone()
     if row is None:

@@ -57,7 +57,7 @@ FUNCTIONS: Final = (
 """All core functions. A service enables a subset of them."""
 
 PLUGIN: Final = "local_esrbridge_ask"
-"""The function of ESR Bridge's plugin, on sites that have it."""
+"""The web service function provided by the ESR Bridge plugin, if it is installed."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -72,7 +72,7 @@ class Caller:
     """The time of the call, in epoch seconds."""
 
     def has_capability(self, capability: str) -> bool:
-        """Whether the account has the capability; an administrator has all."""
+        """Return whether the account has the capability. Administrators have all capabilities."""
         return self.admin or capability in self.capabilities
 
 

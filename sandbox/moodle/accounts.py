@@ -103,7 +103,7 @@ def is_email(text: str) -> bool:
 
 
 def is_email_taken(db: sqlite3.Connection, email: str, user: int) -> bool:
-    """Whether another account has the address, in any letter case."""
+    """Return whether another account uses this e-mail address, ignoring case."""
     row = db.execute(
         'select 1 from "user" where lower(email) = lower(?) and id <> ? and not deleted', (email, user)
     ).fetchone()

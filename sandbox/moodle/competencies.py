@@ -46,7 +46,7 @@ class Competencies:
             return int(cursor.lastrowid or 0)
 
     def add(self, framework: int, idnumber: str, values: Sequence[str] = (), proficient: Sequence[int] = ()) -> int:
-        """Add a competency, with a scale of its own if ``values`` are given."""
+        """Add a competency, with a custom scale if ``values`` is given."""
         with database.transaction(self._state) as db:
             scale, config = _add_scale(db, values, proficient) if values else (None, None)
             cursor = db.execute(
@@ -64,7 +64,7 @@ class Competencies:
             return row["grade"] if row else None
 
     def notes(self, user: int, competency: int) -> list[str]:
-        """Return the notes of all ratings of an account, oldest first."""
+        """Return the notes on an account's ratings for a competency, oldest first."""
         with database.transaction(self._state) as db:
             rows = db.execute(
                 "select note from evidence join rating on rating.id = evidence.rating "

@@ -50,7 +50,7 @@ class Courses:
     def add(
         self, idnumber: str, activities: int = 1, *, after: int = 0, any_of: bool = False, shortname: str = ""
     ) -> int:
-        """Add a course that is complete when its activities are, and ``after`` has passed if there is such a date."""
+        """Add a course whose completion requires its activities and, if set, the date ``after`` to have passed."""
         criteria: Json = {f"activity {number}": 0 for number in range(1, activities + 1)}
         criteria |= {"date": after} if after else {}
         with database.transaction(self._state) as db:

@@ -59,13 +59,13 @@ def access_refused() -> MoodleError:
 
 
 def no_permission(capability: str) -> MoodleError:
-    """A capability for writing is missing."""
+    """Return the error for a missing write capability."""
     text = f"Sorry, but you do not currently have permissions to do that ({capability})."
     return MoodleError("required_capability_exception", "nopermissions", text)
 
 
 def no_record(table: str = "external_functions") -> MoodleError:
-    """No such function, or no such record of another table."""
+    """Return the error for a missing database record (by default, an unknown function)."""
     text = f"Can't find data record in database table {table}."
     return MoodleError("dml_missing_record_exception", "invalidrecord", text)
 
@@ -76,7 +76,7 @@ def invalid_persistent(why: str) -> MoodleError:
 
 
 def refused(code: str) -> MoodleError:
-    """A refusal that has a code of its own."""
+    """Return a generic Moodle error with the given code."""
     return MoodleError("moodle_exception", code, f"error/{code}")
 
 
@@ -87,7 +87,7 @@ def report_refused() -> MoodleError:
 
 
 def no_course_access() -> MoodleError:
-    """The account may not enter the course."""
+    """Return the error for a course that the account cannot access."""
     text = "Course or activity not accessible."
     return MoodleError("require_login_exception", "requireloginerror", text)
 
@@ -98,7 +98,7 @@ def coding_error() -> MoodleError:
 
 
 def key_already_set() -> MoodleError:
-    """The same search key twice."""
+    """Return the error for a duplicate search key."""
     return MoodleError("moodle_exception", "keyalreadyset", "error/keyalreadyset")
 
 
@@ -108,7 +108,7 @@ def account_locked(code: str) -> MoodleError:
 
 
 def maintenance() -> MoodleError:
-    """The administrator's maintenance page is on."""
+    """Return the error for a site in maintenance mode."""
     return MoodleError("moodle_exception", "sitemaintenance", _MAINTENANCE_MESSAGE)
 
 

@@ -23,7 +23,7 @@ def save_values(db: sqlite3.Connection, user: int, values: list[dict[str, str]],
 
 
 def list_values(db: sqlite3.Connection, user: int, zone: ZoneInfo, *, everything: bool) -> list[Json]:
-    """Return the values of one account; empty ones are left out, except checkboxes."""
+    """Return an account's profile field values, omitting empty ones except for checkboxes."""
     rows = db.execute(
         "select field.*, value from field left join field_value on field = shortname and user = ? order by place",
         (user,),

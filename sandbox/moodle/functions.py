@@ -1,4 +1,4 @@
-"""The functions of the web service, by name."""
+"""Registry of the web service functions, keyed by name."""
 
 import sqlite3
 from typing import Any, Final

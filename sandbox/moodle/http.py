@@ -33,7 +33,7 @@ _PAGE: Final = "<!DOCTYPE html><html><body><h1>{}</h1></body></html>"
 
 
 def create_app(moodle: SandboxMoodle) -> FastAPI:
-    """Return the web application of one site."""
+    """Create the web application for a site."""
     app = FastAPI(title="Sandbox Moodle", docs_url=None, redoc_url=None)
 
     @app.api_route("/webservice/rest/server.php", methods=["GET", "POST", "PUT", "DELETE", "HEAD"])
@@ -104,11 +104,11 @@ async def _truncated_body() -> AsyncIterator[bytes]:
     yield b'{"warn'
 
 
-def _json_response(result: Any) -> Response:  # noqa: ANN401 - whatever a function returns
+def _json_response(result: Any) -> Response:  # noqa: ANN401 - any function result
     return Response(json.dumps(result, ensure_ascii=False).encode(), media_type="application/json")
 
 
-def _xml_response(result: Any) -> Response:  # noqa: ANN401 - whatever a function returns
+def _xml_response(result: Any) -> Response:  # noqa: ANN401 - any function result
     """Return a success response as XML. Its content is irrelevant as long as it is not JSON."""
     text = json.dumps(result).replace("&", "&amp;").replace("<", "&lt;")
     head = '<?xml version="1.0" encoding="UTF-8" ?>'

@@ -16,9 +16,10 @@ _KEYS: Final = ("id", "idnumber", "username", "email", "firstname", "lastname", 
 
 
 def get_users_by_field(db: sqlite3.Connection, caller: Caller, field: str, values: list[str]) -> list[Json]:
-    """Return accounts whose field is exactly one of the values, in order of id. Raises MoodleError.
+    """Return the accounts whose field exactly matches one of the values, ordered by ID.
 
-    Deleted ones are found by their id only; without the right to see the field only the caller's own account is.
+    Deleted accounts can only be found by ID. A caller without permission to view the field can only find their own
+    account. Raises MoodleError.
     """
     if field not in ("id", "idnumber", "username", "email"):
         raise coding_error()

@@ -15,7 +15,7 @@ Pairs = list[tuple[str, str]]
 Tree = dict[str, Any]
 
 ENABLED_AUTH: Final = frozenset({"manual", "nologin", "oauth2", "ldap"})
-"""Authentication methods that are installed; that one is switched off does not matter."""
+"""Installed authentication methods, which are accepted even if disabled."""
 
 _TAG = re.compile(r"<(?!\s)")
 _USERNAME = re.compile(r"[a-z0-9._@-]*")
@@ -29,7 +29,10 @@ def read_form(body: bytes, limit: int) -> Pairs:
 
 
 def build_tree(pairs: Sequence[tuple[str, str]]) -> Tree:
-    """Return the variables as nested maps: ``a[0][b]=c`` becomes ``{"a": {"0": {"b": "c"}}}``. The last one wins."""
+    """Parse bracket notation into nested dicts, keeping the last value of any duplicate.
+
+    For example, ``a[0][b]=c`` becomes ``{"a": {"0": {"b": "c"}}}``.
+    """
     root: Tree = {}
     for name, value in pairs:
         matched = _KEY.fullmatch(name)
@@ -48,7 +51,7 @@ def build_tree(pairs: Sequence[tuple[str, str]]) -> Tree:
 
 @dataclass(frozen=True, slots=True)
 class ScalarParam:
-    """A scalar: how it is cleaned, and whether it must be there."""
+    """A scalar parameter, with its type and whether it is required."""
 
     kind: str
     required: bool = False
@@ -56,7 +59,7 @@ class ScalarParam:
 
 @dataclass(frozen=True, slots=True)
 class StructParam:
-    """Named members; any other name is refused."""
+    """A structure with named members. Unknown names are rejected."""
 
     members: Mapping[str, "Node"]
     required: bool = True
@@ -64,7 +67,7 @@ class StructParam:
 
 @dataclass(frozen=True, slots=True)
 class ListParam:
-    """A list; its indexes need not be consecutive, or numbers."""
+    """A list parameter, whose indexes need not be consecutive or numeric."""
 
     of: "Node"
     required: bool = False

@@ -164,7 +164,7 @@ def _get_summary(db: sqlite3.Connection, caller: Caller, args: Json) -> Json:
 
 
 def _delete_evidence(db: sqlite3.Connection, caller: Caller, args: Json) -> bool:
-    """Delete a piece of evidence; the rating stays as it is."""
+    """Delete an evidence record without changing the rating."""
     if not caller.has_capability(access.GRADE):
         raise no_permission("Delete evidence")
     if not db.execute("delete from evidence where id = ?", (args["id"],)).rowcount:

@@ -58,7 +58,7 @@ class Reports:
         filters: Sequence[str] = (TIME,),
         audience: bool = True,
     ) -> int:
-        """Add a report; ``audience``: whether the service account is among those who may see it."""
+        """Add a report, which the service account can view if ``audience`` is true."""
         with database.transaction(self._state) as db:
             cursor = db.execute(
                 "insert into report (name, columns, filters, audience) values (?, ?, ?, ?)",
@@ -67,7 +67,7 @@ class Reports:
             return int(cursor.lastrowid or 0)
 
     def set_filters(self, report: int, filters: Sequence[str]) -> None:
-        """Give a report other filters."""
+        """Replace a report's filters."""
         with database.transaction(self._state) as db:
             db.execute("update report set filters = ? where id = ?", (json.dumps(list(filters)), report))
 
@@ -93,7 +93,7 @@ def _list_reports(db: sqlite3.Connection, caller: Caller, args: Json) -> Json:
 def _retrieve_report(db: sqlite3.Connection, caller: Caller, args: Json) -> Json:
     report = _require_report(db, caller, args["reportid"])
     rows = [row for row in db.execute(_ROWS).fetchall() if _matches_filter(db, caller, report, row)]
-    random.Random(database.next_number(db, "report")).shuffle(rows)  # noqa: S311 - rows of one second have no order
+    random.Random(database.next_number(db, "report")).shuffle(rows)  # noqa: S311 - ties have no defined order
     rows.sort(key=lambda row: row[TIME] or 0)
     page, size = max(args.get("page", 0), 0), args.get("perpage", 10)
     shown = rows[page * size : (page + 1) * size] if size > 0 else rows if page == 0 else []

@@ -10,7 +10,7 @@ from sandbox.moodle.reports import SCHEMA as REPORTS
 
 TOKEN: Final = "invented-moodle-token"  # noqa: S105 - an invented one
 SERVICE_ACCOUNT: Final = 3
-"""Id of the account the token belongs to."""
+"""ID of the account that owns the token."""
 
 _ACCOUNTS: Final = """
 create table if not exists meta (name text primary key, value text not null);

@@ -72,12 +72,12 @@ class SandboxMoodle:
         self.reports = Reports(state)
         self.faults = InjectedFaults()
         self.calls: list[tuple[str, int]] = []
-        """Name and number of variables of each call, for tests."""
+        """The function name and variable count of each call, recorded for tests."""
         database.create_database(state, schema.SCHEMA, {"zone": zone})
         with database.transaction(state) as db:
             schema.seed_site(db)
 
-    def call(self, token: str, form: Tree) -> Any:  # noqa: ANN401 - whatever a function returns
+    def call(self, token: str, form: Tree) -> Any:  # noqa: ANN401 - any function result
         """Run the call in ``form`` (``wsfunction`` and its parameters). Raises MoodleError."""
         if self.faults.state == "dbconnectionfailed":
             raise database_unavailable()
@@ -114,13 +114,13 @@ class SandboxMoodle:
             return int(cursor.lastrowid or 0)
 
     def change(self, user: int, **values: str | int) -> None:
-        """Change an account as an administrator would: any column."""
+        """Update any columns of an account, as an administrator could."""
         with database.transaction(self._state) as db:
             assigned = ", ".join(f"{name} = ?" for name in values)
             db.execute(f'update "user" set {assigned} where id = ?', (*values.values(), user))  # noqa: S608
 
     def delete(self, user: int, second: int = 1795317979) -> None:
-        """Delete an account as Moodle does: its row stays, under another name."""
+        """Soft-delete an account as Moodle does, keeping its row under a different username."""
         with database.transaction(self._state) as db:
             row = db.execute('select email from "user" where id = ?', (user,)).fetchone()
             db.execute(
@@ -137,27 +137,30 @@ class SandboxMoodle:
         years: tuple[int, int] = (1900, 2100),
         visible: bool = True,
     ) -> None:
-        """Add a custom profile field; ``options`` are a menu's, ``years`` the range of a date."""
+        """Add a custom profile field.
+
+        ``options`` lists the choices for a menu, and ``years`` is the allowed range for a date.
+        """
         with database.transaction(self._state) as db:
             position = db.execute("select count(*) from field").fetchone()[0]
             row = (shortname, shortname.title(), datatype, json.dumps(list(options)), *years, visible, position)
             db.execute("insert or replace into field values (?, ?, ?, ?, ?, ?, ?, ?)", row)
 
     def allow(self, *capabilities: str) -> None:
-        """Give the service account these capabilities and no other."""
+        """Replace the service account's capabilities."""
         with database.transaction(self._state) as db:
             db.execute("delete from capability where user = ?", (SERVICE_ACCOUNT,))
             rows = [(SERVICE_ACCOUNT, capability) for capability in set(capabilities)]
             db.executemany("insert into capability values (?, ?)", rows)
 
     def offer(self, *functions: str) -> None:
-        """Let the service offer these functions and no other."""
+        """Replace the functions that the web service exposes."""
         with database.transaction(self._state) as db:
             db.execute("delete from service")
             db.executemany("insert into service values (?)", [(function,) for function in functions])
 
     def expire_token(self) -> None:
-        """Let the token run out."""
+        """Mark the token as expired."""
         with database.transaction(self._state) as db:
             db.execute("update token set state = 'expired'")
 
@@ -169,12 +172,12 @@ class SandboxMoodle:
     # Inspection, for tests
 
     def signed_in(self, user: int) -> bool:
-        """Whether the account has an open web session."""
+        """Return whether the account has an open web session."""
         with database.transaction(self._state) as db:
             return db.execute("select 1 from session where user = ?", (user,)).fetchone() is not None
 
     def accounts(self) -> list[Json]:
-        """Return all accounts that are not deleted, in order of id, each with ``fields`` as they are stored."""
+        """Return all non-deleted accounts ordered by ID, with their raw profile values under ``fields``."""
         with database.transaction(self._state) as db:
             rows = db.execute('select * from "user" where not deleted order by id').fetchall()
             zone = resolve_timezone("99", self._zone)

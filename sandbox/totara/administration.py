@@ -39,7 +39,7 @@ class TotaraSite:
                 )
 
     def define_field(self, name: str, kind: FieldType, options: tuple[str, ...] = (), *, unique: bool = False) -> None:
-        """Add a profile field, or change what it may hold."""
+        """Add or redefine a profile field."""
         with database.transaction(self._path) as db:
             state.define_field(db, name, kind, options, unique=unique)
 
@@ -49,7 +49,7 @@ class TotaraSite:
             db.execute("insert or ignore into framework values (?, ?)", (kind, idnumber))
 
     def add_item(self, kind: str, idnumber: str, framework: str = "") -> None:
-        """Add an organisation or a position by hand."""
+        """Add an organisation or position, as an administrator would."""
         with database.transaction(self._path) as db:
             item = {"kind": kind, "idnumber": idnumber, "fullname": idnumber, "framework": framework}
             state.insert(db, "item", item | {"timemodified": self._now()})
@@ -60,28 +60,28 @@ class TotaraSite:
             return state.insert(db, "user", {"timemodified": self._now()} | values)
 
     def edit_user(self, username: str, /, **values: Any) -> None:  # noqa: ANN401
-        """Change a user by hand, which changes ``timemodified`` as well unless that is given."""
+        """Edit a user as an administrator would, updating ``timemodified`` unless a value is given for it."""
         with database.transaction(self._path) as db:
             row = state.find(db, "user", username=username)[0]
             state.update(db, "user", row["id"], {"timemodified": self._now()} | values)
 
     def put_field(self, username: str, shortname: str, data: str) -> None:
-        """Set a profile field by hand, as it is stored."""
+        """Set the raw value of a profile field."""
         with database.transaction(self._path) as db:
             state.put_field(db, state.find(db, "user", username=username)[0]["id"], shortname, data)
 
     def users(self) -> list[Json]:
-        """Return all users but the site's own, with their profile fields under ``fields``."""
+        """Return all users except the built-in ones, with their profile fields under ``fields``."""
         with database.transaction(self._path) as db:
             rows = [row for row in state.find(db, "user") if row["id"] > len(BUILT_IN_USERS)]
             return [dict(row) | {"fields": state.get_profile_fields(db, row["id"])} for row in rows]
 
     def user(self, idnumber: str) -> Json | None:
-        """Return the user with this idnumber, None where there is none."""
+        """Return the user with this idnumber, or None if there is no match."""
         return next((user for user in self.users() if user["idnumber"] == idnumber and not user["deleted"]), None)
 
     def jobs(self, idnumber: str | None = None) -> list[Json]:
-        """Return job assignments, of one user or of all, with keys in place of ids."""
+        """Return job assignments with idnumbers instead of internal IDs, optionally filtered by user."""
         jobs = self._rows(
             "select job.*, user.idnumber as account, o.idnumber as organisation_key, p.idnumber as position_key, "
             "m.idnumber as manager_job, mu.idnumber as manager from job join user on user.id = job.userid "
@@ -95,7 +95,7 @@ class TotaraSite:
         return [item for item in self._rows("select * from item order by id") if item["kind"] == kind]
 
     def write_log_report(self, path: Path) -> None:
-        """Write the HR Import log as Report Builder exports it to the file system."""
+        """Write the HR Import log in the format of a Report Builder file export."""
         text = io.StringIO(newline="")
         writer = csv.writer(text)
         writer.writerow(["ID", "Time", "Element", "Log type", "Action", "Info", "Run ID"])

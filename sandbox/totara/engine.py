@@ -35,7 +35,7 @@ RULES: Final = tuple(rule for rule in specified_rules if rule is not FieldsOnCor
 
 SCHEMA_WITHOUT_PLUGIN: Final = build_schema(SDL)
 SCHEMA: Final = build_schema(SDL + PLUGIN.read_text("utf-8")) if PLUGIN.exists() else SCHEMA_WITHOUT_PLUGIN
-"""With ESR Bridge's plugin."""
+"""The schema including the ESR Bridge plugin."""
 
 
 class RefusedError(Exception):
@@ -44,7 +44,7 @@ class RefusedError(Exception):
 
 @dataclass(slots=True)
 class ComplexityMeter:
-    """Points used by a request."""
+    """Tracks the complexity points used by a request."""
 
     limit: int
     used: int = 0
@@ -57,7 +57,7 @@ class ComplexityMeter:
 
 
 class GraphQlEngine:
-    """Executes documents against resolvers by the name of their root field."""
+    """Executes GraphQL documents, dispatching to resolvers by root field name."""
 
     def __init__(self, settings: TotaraSettings, resolvers: Mapping[str, Resolver]) -> None:
         self._settings = settings
@@ -82,7 +82,7 @@ class GraphQlEngine:
             )  # fmt: skip
         if result.errors:
             return self._error_response(result.errors)
-        return {"data": _omit_fields(result.data, self._settings.shortened_output) or []}  # PHP's empty object
+        return {"data": _omit_fields(result.data, self._settings.shortened_output) or []}  # PHP encodes {} as []
 
     def failure(self, text: str) -> Json:
         """Return the response of a call that failed as a whole."""

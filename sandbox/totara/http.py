@@ -19,7 +19,7 @@ API_PATH: Final = "/api/graphql.php"
 
 
 def create_app(site: SandboxTotara) -> FastAPI:
-    """Return the web application of one site."""
+    """Create the web application for a site."""
     app = FastAPI(title="Sandbox Totara", docs_url=None, redoc_url=None)
 
     @app.api_route(TOKEN_PATH, methods=["GET", "POST"])
@@ -44,14 +44,14 @@ def create_app(site: SandboxTotara) -> FastAPI:
         result = site.call(request.headers.get("authorization", ""), _parse_json(body))
         if site.settings.lose_replies and b"mutation" in body:
             site.settings.lose_replies -= 1
-            return Response("Gateway Timeout", 504)  # as a proxy in front of the site answers for it
+            return Response("Gateway Timeout", 504)  # simulate a reverse proxy timeout
         return JSONResponse(result)
 
     return app
 
 
 def _refuse_at_gateway(site: SandboxTotara, body: bytes) -> Response | None:
-    """Answer as a web server or gateway in front of the site does, if the settings ask for it."""
+    """Return a simulated web server or gateway error if one is configured, otherwise None."""
     settings = site.settings
     if settings.gateway_responses:
         (status, headers), settings.gateway_responses = settings.gateway_responses[0], settings.gateway_responses[1:]
@@ -66,7 +66,7 @@ def _unavailable_response() -> Response:
 
 
 def _parse_form(request: Request, body: bytes) -> dict[str, str]:
-    """Return a form's fields. Credentials may come as Basic authorization instead; a JSON body is no form."""
+    """Parse the form fields, including any Basic authentication credentials. JSON bodies are not supported."""
     form = {name: values[-1] for name, values in parse_qs(body.decode(errors="replace")).items()}
     scheme, _, text = request.headers.get("authorization", "").partition(" ")
     if scheme == "Basic":

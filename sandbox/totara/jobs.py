@@ -1,4 +1,4 @@
-"""Job assignments as Totara's API creates, changes and removes them."""
+"""Creates, updates and deletes job assignments with the behaviour of Totara's API."""
 
 import sqlite3
 from datetime import date, datetime, time
@@ -15,7 +15,7 @@ NO_JOB: Final = "Job assignment does not exist or you do not have permission to 
 
 
 def create_job(db: sqlite3.Connection, settings: TotaraSettings, values: Json) -> Json:
-    """Create a job assignment, or refuse."""
+    """Create a job assignment. Raises RefusedError if the request is not allowed or is invalid."""
     if not settings.jobs_allowed:
         raise RefusedError("No permission to create job assignments for this user.")
     user = resolve_user(db, settings, values.get("user"))
@@ -43,7 +43,7 @@ def update_job(db: sqlite3.Connection, settings: TotaraSettings, target: Json, v
 
 
 def delete_job(db: sqlite3.Connection, settings: TotaraSettings, target: Json) -> Json:
-    """Remove a job assignment; those it manages lose their manager."""
+    """Delete a job assignment and clear the manager of any assignments that report to it."""
     row = find_job(db, settings, target)
     db.execute("update job set managerjaid = null where managerjaid = ?", (row["id"],))
     db.execute("delete from job where id = ?", (row["id"],))
@@ -101,7 +101,7 @@ def _resolve_manager(
 
 
 def _to_epoch(settings: TotaraSettings, value: int | str | None) -> int | None:
-    """Return seconds since 1970; a day is midnight in the site's zone."""
+    """Convert a value to a Unix timestamp, treating a date as midnight in the site's time zone."""
     if value is None or isinstance(value, int):
         return value
     if value.isdigit():

@@ -41,7 +41,7 @@ USER_COLUMNS: Final = (
     "timezone",
 )  # fmt: skip
 
-#: Longest value of each column that has a limit.
+#: Maximum length of each length-limited column.
 USER_LIMITS: Final = {
     "idnumber": 255, "username": 100, "firstname": 100, "lastname": 100, "middlename": 255, "email": 100,
     "department": 255, "auth": 20,
@@ -58,11 +58,11 @@ class TotaraSettings:
     """The site's settings and injectable faults. A test or demo changes them while the site runs."""
 
     client_id: str = "esr-bridge"
-    client_secret: str = "invented-secret"  # noqa: S105 - of an invented site
+    client_secret: str = "invented-secret"  # noqa: S105 - a dummy secret
     client_disabled: bool = False
     service_suspended: bool = False
     service_zone: str = "Europe/Paris"
-    """Time zone of the service account; ahead of UTC keeps profile dates on their day."""
+    """The service account's time zone. A zone ahead of UTC prevents profile dates from shifting by a day."""
     users_hidden: bool = False
     """The service account may not view other users: lists contain only itself, without an error."""
     jobs_allowed: bool = True
@@ -73,13 +73,13 @@ class TotaraSettings:
     shortened_output: frozenset[str] = frozenset()
     """User fields that this version of the site does not support. They are omitted from responses."""
     plugin: bool = True
-    """Whether ESR Bridge's plugin is installed; ``plugin_refused``: the service account may not use it."""
+    """Whether the ESR Bridge plugin is installed. ``plugin_refused`` denies the service account access to it."""
     plugin_refused: bool = False
     out: bool = False
     gateway_responses: tuple[tuple[int, dict[str, str]], ...] = ()
-    """Status and headers with which a gateway in front of the site answers the next API requests in its place."""
+    """Queued (status, headers) responses that a simulated gateway returns for the next API requests."""
     max_request_bytes: int | None = None
-    """The web server answers 413 to a larger API request."""
+    """API requests larger than this get a 413 response."""
     lose_replies: int = 0
     """The number of upcoming write calls that succeed but lose their response."""
     write_errors: int = 0
@@ -97,11 +97,11 @@ class TotaraSettings:
     update_job_idnumbers: bool = False
     version: int = 17
     import_columns: dict[str, tuple[str, ...]] = field(default_factory=dict)
-    """Optional columns enabled for each element; without an entry those that a file has are taken."""
+    """The optional columns enabled for each element. Elements with no entry accept all of a file's columns."""
 
 
 def insert(db: sqlite3.Connection, table: str, values: Row) -> int:
-    """Add a row and return its id."""
+    """Insert a row and return its ID."""
     names = ", ".join(values)
     placeholders = ", ".join("?" * len(values))
     cursor = db.execute(f"insert into {table} ({names}) values ({placeholders})", tuple(values.values()))  # noqa: S608
@@ -109,26 +109,26 @@ def insert(db: sqlite3.Connection, table: str, values: Row) -> int:
 
 
 def update(db: sqlite3.Connection, table: str, key: int, values: Row) -> None:
-    """Change columns of a row; no columns is no change."""
+    """Update columns of a row. Does nothing if ``values`` is empty."""
     if values:
         names = ", ".join(f"{name} = ?" for name in values)
         db.execute(f"update {table} set {names} where id = ?", (*values.values(), key))  # noqa: S608
 
 
 def find(db: sqlite3.Connection, table: str, **filters: str | int) -> list[sqlite3.Row]:
-    """Return rows of a table by values of columns, compared exactly, in id order."""
+    """Return the rows that exactly match the filters, ordered by ID."""
     condition = " and ".join(f"{name} = ?" for name in filters) or "1"
     return db.execute(f"select * from {table} where {condition} order by id", tuple(filters.values())).fetchall()  # noqa: S608
 
 
 def get_profile_fields(db: sqlite3.Connection, userid: int) -> dict[str, str]:
-    """Return a user's profile fields as stored: dates in seconds since 1970."""
+    """Return a user's raw profile field values, in which dates are Unix timestamps."""
     rows = db.execute("select shortname, data from user_field where userid = ? order by shortname", (userid,))
     return {row["shortname"]: row["data"] for row in rows}
 
 
 def put_field(db: sqlite3.Connection, userid: int, shortname: str, data: str | None) -> None:
-    """Store a profile field as it is; None removes it."""
+    """Store a raw profile field value, or delete it if ``data`` is None."""
     db.execute("delete from user_field where userid = ? and shortname = ?", (userid, shortname))
     if data is not None:
         db.execute("insert into user_field values (?, ?, ?)", (userid, shortname, data))
@@ -137,7 +137,7 @@ def put_field(db: sqlite3.Connection, userid: int, shortname: str, data: str | N
 def define_field(
     db: sqlite3.Connection, shortname: str, kind: FieldType, options: Iterable[str] = (), *, unique: bool = False
 ) -> None:
-    """Add a profile field to the site, or change what it may hold."""
+    """Add or redefine a profile field."""
     db.execute(
         "insert or replace into field values (?, ?, ?, ?)", (shortname, kind, json.dumps(list(options)), int(unique))
     )
@@ -149,7 +149,7 @@ def get_field_definitions(db: sqlite3.Connection) -> dict[str, sqlite3.Row]:
 
 
 def is_field_value_taken(db: sqlite3.Connection, shortname: str, data: str, userid: int) -> bool:
-    """Whether another user has this value in a profile field."""
+    """Return whether another user has this value in the profile field."""
     return bool(
         db.execute(
             "select 1 from user_field where shortname = ? and data = ? and userid != ?", (shortname, data, userid)

@@ -76,7 +76,7 @@ def resolve_user(db: sqlite3.Connection, settings: TotaraSettings, reference: Js
 
 
 def create_user(db: sqlite3.Connection, settings: TotaraSettings, values: Json, now: int) -> sqlite3.Row:
-    """Create a user, or refuse."""
+    """Create a user. Raises RefusedError if the values are invalid."""
     if values.get("password") and values.get("generate_password"):
         raise RefusedError("You cannot set password and generate password at the same time.")
     if not values.get("password") and not values.get("generate_password"):
@@ -110,7 +110,7 @@ def _validate(db: sqlite3.Connection, values: Json, userid: int) -> None:
         value = values.get(name) or ""
         if len(value) > (200 if name == "lastname" else limit):
             raise RefusedError(f"Field {value} should be less than {limit} characters")
-    for name, text in UNIQUE:  # users deleted in part are among them
+    for name, text in UNIQUE:  # includes partially deleted users
         value = values.get(name)
         if value and any(item["id"] != userid for item in state.find(db, "user", **{name: value})):
             raise RefusedError(f"{text}: {value}")
@@ -141,7 +141,10 @@ def _store_fields(db: sqlite3.Connection, settings: TotaraSettings, userid: int,
 
 
 def _date(settings: TotaraSettings, name: str, data: str, _: sqlite3.Row) -> str:
-    """Store noon UTC of a day. The site adds a day before it goes from the service account's zone to UTC."""
+    """Convert a date to a noon UTC timestamp.
+
+    Totara adds one day before converting from the service account's time zone to UTC.
+    """
     try:
         day = date.fromisoformat(data)
     except ValueError:
@@ -175,10 +178,10 @@ _FIELD_CONVERTERS: Final[dict[str, Callable[[TotaraSettings, str, str, sqlite3.R
 
 
 def as_stored(day: str) -> str:
-    """Return an ISO day as a profile date is stored where nothing shifts it: noon UTC in seconds."""
+    """Convert an ISO date to a stored profile date (a noon UTC timestamp), with no time zone shift."""
     return str(int(datetime.combine(date.fromisoformat(day), time(12), UTC).timestamp()))
 
 
 def as_day(data: str) -> str:
-    """Return the ISO day of a stored profile date."""
+    """Convert a stored profile date to an ISO date."""
     return datetime.fromtimestamp(int(data), UTC).date().isoformat()

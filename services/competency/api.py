@@ -1,4 +1,4 @@
-"""The API of ``competency``: its decisions, and the mappings that they follow."""
+"""HTTP API of the ``competency`` service, covering decisions and mappings."""
 
 from fastapi import APIRouter
 
@@ -38,7 +38,7 @@ def _add_decisions(router: APIRouter, reader: TrustReader) -> None:
 
     @handle(router, competency.GET_COMPARISON)
     async def get_comparison(vpd: Vpd, query: competency.SampleQuery) -> Json:
-        """Show where ESR's latest full file differs from what ESR confirmed; see docs/confirmations.md."""
+        """Show differences between ESR's latest full file and its confirmations (see docs/confirmations.md)."""
         async with reader.trust(vpd) as connection:
             return await comparisons.latest_comparison(connection, vpd, query.limit)
 
@@ -68,29 +68,29 @@ def _add_mappings(router: APIRouter, reader: TrustReader, commands: MappingComma
 
     @handle(router, mappings.LIST_UNMAPPED)
     async def list_unmapped(vpd: Vpd) -> list[Json]:
-        """List the training that no mapping covers, most frequent first."""
+        """List unmapped training, most frequent first."""
         async with reader.trust(vpd) as connection:
             return await queue.list_unmapped(connection, vpd)
 
     @handle(router, mappings.LIST_WARNINGS)
     async def list_warnings(vpd: Vpd, query: competency.SampleQuery) -> Json:
-        """List where ESR and the LMS reach different dates. The codes are in docs/renewal.md."""
+        """List date discrepancies between ESR and the LMS. The codes are described in docs/renewal.md."""
         async with reader.trust(vpd) as connection:
             return await views.list_warnings(connection, vpd, query.limit)
 
     @handle(router, mappings.LIST_CERTIFICATIONS)
     async def list_certifications(vpd: Vpd) -> list[Json]:
-        """List the certifications that the LMS reports, with their renewal and what is mapped to each."""
+        """List the LMS's certifications, with their renewal rules and mapped competences."""
         return await commands.list_certifications(vpd)
 
     @handle(router, mappings.GET_PROPOSAL)
     async def get_proposal(vpd: Vpd) -> Json:
-        """Propose a certification for each unmapped competence, and list all that can be chosen."""
+        """Suggest a certification for each unmapped competence, and list all available certifications."""
         return await commands.get_proposal(vpd)
 
     @handle(router, mappings.LIST_DEFINITIONS)
     async def list_definitions(vpd: Vpd) -> list[Json]:
-        """List ESR's competences, with subject and level for those of the CSTF."""
+        """List ESR's competences, including the subject and level of CSTF competences."""
         async with reader.trust(vpd) as connection:
             return await views.list_definitions(connection, vpd)
 
@@ -98,7 +98,7 @@ def _add_mappings(router: APIRouter, reader: TrustReader, commands: MappingComma
 def _add_draft(router: APIRouter, commands: MappingCommands) -> None:
     @handle(router, mappings.SAVE_DRAFT)
     async def save_draft(vpd: Vpd, body: mappings.DraftRequest) -> Json:
-        """Start a draft, or replace its content."""
+        """Create a draft, or replace the existing draft's content."""
         return await commands.save_draft(vpd, mappings_from_json(body.content), body.who, body.why)
 
     @handle(router, mappings.DISCARD_DRAFT)
@@ -118,10 +118,10 @@ def _add_draft(router: APIRouter, commands: MappingCommands) -> None:
 
     @handle(router, mappings.APPLY_DRAFT)
     async def apply_draft(vpd: Vpd, body: mappings.ApplyRequest) -> Json:
-        """Apply the draft. The affected people are then derived again."""
+        """Apply the draft and re-derive the decisions of affected people."""
         return await commands.apply(vpd, body.who, body.why, body.day)
 
     @handle(router, mappings.UNDO_VERSION)
     async def undo_version(vpd: Vpd, body: Reason) -> Json:
-        """Go back to the previous version."""
+        """Revert to the previous version."""
         return await commands.undo(vpd, body.who, body.why)

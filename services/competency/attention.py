@@ -14,7 +14,7 @@ from shared.contracts.issues import Issue, IssueKind
 
 
 async def find_issues(connection: AsyncConnection, trusts: Sequence[TrustConfig], _: datetime) -> list[Issue]:
-    """Return the issues of these trusts."""
+    """Return the issues for the given trusts."""
     parameters = {
         "vpd": [trust.vpd for trust in trusts],
         "configured": [trust.vpd for trust in trusts if trust.mappings],
@@ -24,7 +24,7 @@ async def find_issues(connection: AsyncConnection, trusts: Sequence[TrustConfig]
     return [Issue(row.vpd, IssueKind(row.what), row.number, since=row.since, latest=row.since) for row in rows]
 
 
-# A trust that only carries people needs no mappings, so training has to have arrived.
+# A trust that only syncs people needs no mappings, so report missing ones only once training has arrived.
 _ISSUES: Final = text(f"""
 SELECT v.vpd, '{IssueKind.MAPPING_DRAFT}' AS what, 1 AS number, v.at AS since
 FROM competency.mapping_versions v WHERE v.vpd = ANY(CAST(:vpd AS text[])) AND v.state = 'draft'

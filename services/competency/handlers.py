@@ -94,7 +94,7 @@ class CompetencyHandlers:
             await self.comparer.on_events(uow, messages, received)
 
     async def dead_letter_event(self, message: Message, queue: str, error: Exception) -> None:
-        """Dead-letter an event that can never be handled; no comparison waits for it."""
+        """Dead-letter an event that failed permanently, so that it does not block comparisons."""
         await self.comparer.barrier.dead_letter(self._work, message, queue, error)
 
     async def tick(self, vpd: str = "") -> int:
@@ -103,7 +103,7 @@ class CompetencyHandlers:
         Covers one trust, or all if ``vpd`` is empty. Returns the number of items processed.
         """
         configured = 0
-        if self._to_configure:  # changed settings come with new handlers
+        if self._to_configure:  # handlers are recreated when settings change
             configured = await self.mapping_commands.sync_configured(self._to_configure)
             self._to_configure.clear()
         async with self._work.reading() as connection:

@@ -1,4 +1,4 @@
-"""Wiring of ``competency``: run with ``python -m services.competency.main``."""
+"""Entry point of the ``competency`` service (``python -m services.competency.main``)."""
 
 from fastapi import APIRouter
 

@@ -63,7 +63,7 @@ async def upsert_people(connection: AsyncConnection, people: Mapping[PersonKey, 
 
 
 async def load_definitions(connection: AsyncConnection, vpd: str) -> dict[str, Definition]:
-    """Return the live competence definitions of a trust by id."""
+    """Return a trust's live competence definitions, keyed by ID."""
     rows = await connection.execute(_DEFINITIONS, {"vpd": vpd})
     return {row.key: msgspec.convert(row.data, Definition) for row in rows}
 
@@ -89,7 +89,7 @@ async def load_decisions(
 
 
 async def save_decisions(connection: AsyncConnection, changed: Sequence[tuple[PersonKey, StoredDecision]]) -> None:
-    """Store new and changed decisions; the caller holds the locks on their people."""
+    """Save new and changed decisions. The caller must hold the locks on the affected people."""
     if not changed:
         return
     ordered = sorted(changed, key=lambda pair: (pair[0], pair[1].decision.identity))

@@ -40,9 +40,10 @@ def _add_items(router: APIRouter, reader: TrustReader, config: BridgeConfig) -> 
 
     @handle(router, contract.LIST_ITEMS)
     async def list_items(vpd: Vpd, query: contract.ItemQuery) -> list[Json]:
-        """List the items sent to ESR. For the next page, set ``after`` to ``<file>~<position>`` of the last.
+        """List the items sent to ESR.
 
-        ``overdue`` lists only items that ESR should have confirmed by now, and that have not been sent again.
+        To get the next page, set ``after`` to the last item's ``<file>~<position>``. Set ``overdue`` to list only items
+        that ESR should have confirmed by now and that have not been resent.
         """
         async with _open_connection(reader, vpd) as connection:
             items, _ = await store.page_items(
@@ -52,7 +53,7 @@ def _add_items(router: APIRouter, reader: TrustReader, config: BridgeConfig) -> 
 
     @handle(router, contract.GET_LEDGER)
     async def get_ledger(vpd: Vpd, query: contract.LedgerQuery) -> Json:
-        """List completions from the LMS's report to their current status, with every item and confirmation."""
+        """List completions with their full history, including every item and confirmation."""
         trust = config.last_said_of(vpd)
         async with _open_connection(reader, vpd) as connection:
             return await ledger.load_ledger(connection, vpd, _get_filters(query), trust, query.after, query.limit)
@@ -76,13 +77,13 @@ def _add_totals(router: APIRouter, reader: TrustReader) -> None:
 
     @handle(router, contract.LIST_REFUSALS)
     async def list_refusals(vpd: Vpd) -> list[Json]:
-        """Count refusals by ESR's code, with what each means, what to do and what happens automatically."""
+        """Count rejections by ESR code, with each code's meaning, recommended action and automatic handling."""
         async with _open_connection(reader, vpd) as connection:
             return await stats.summarise_refusals(connection, vpd)
 
     @handle(router, contract.LIST_ANOMALIES)
     async def list_anomalies(vpd: Vpd, query: contract.PageQuery) -> Json:
-        """List the confirmations that still match no item, or contradict another."""
+        """List confirmations that match no item or contradict another confirmation."""
         async with _open_connection(reader, vpd) as connection:
             anomalies, cursor = await stats.list_anomalies(connection, vpd, query.after, query.limit)
         return {"unmatched": anomalies, "next": cursor}

@@ -17,10 +17,10 @@ from shared.facts import Version
 
 ItemState = Literal["open", "confirmed", "rejected"]
 ConfirmationDetail = Literal["every_record", "exceptions_only", "file_only"]
-"""Which records a confirmation lists, by the profile (``control.confirm_detail``)."""
+"""The level of detail in a confirmation, set by ``control.confirm_detail`` in the profile."""
 
 ItemKey = tuple[str, str, int]
-"""An item: (trust, completion file, position)."""
+"""Identifies an item by (trust, completion file, position)."""
 
 WITHDRAWAL: Final = "withdrawal"
 
@@ -76,7 +76,7 @@ class SentItem:
 
     @property
     def record_type(self) -> str:
-        """ESR's type of the record."""
+        """The ESR record type."""
         return "TCD" if self.change == WITHDRAWAL else "TCA"
 
 
@@ -102,7 +102,7 @@ class FileConfirmation:
     counts: tuple[int, int, int] = (0, 0, 0)
     seen: tuple[int, int, int] = (0, 0, 0)
     complete: bool = False
-    """Whether every record of its confirmation file has been handled."""
+    """Whether every record in the confirmation file has been processed."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -22,7 +22,7 @@ from shared.errors import RecordError
 from shared.records import Record
 
 CMC_STREAM: Final = "cmc"
-"""The stream of confirmation files."""
+"""The name of the confirmation file stream."""
 
 Row = dict[str, Any]
 
@@ -120,7 +120,7 @@ async def _insert_items(connection: AsyncConnection, rows: Sequence[Row]) -> lis
 
 
 async def insert_new(connection: AsyncConnection, table: Table, rows: Sequence[Row]) -> None:
-    """Insert rows that are not there yet, in key order."""
+    """Insert rows in primary key order, skipping any that already exist."""
     names = [column.name for column in table.primary_key]
     ordered = sorted({tuple(row[name] for name in names): row for row in rows}.items())
     for start in range(0, len(ordered), _ROWS_PER_STATEMENT):

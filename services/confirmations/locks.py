@@ -1,4 +1,8 @@
-"""Locks, always taken in this order: confirmation files, completion files, then rows. Each kind in key order."""
+"""Locking helpers for confirmation matching.
+
+Locks are always acquired in this order: confirmation files, completion files, then rows. Within each kind, they are
+acquired in key order.
+"""
 
 # ruff: noqa: S608 - statements are made of constants
 

@@ -1,4 +1,4 @@
-"""Wiring of ``confirmations``: run with ``python -m services.confirmations.main``."""
+"""Entry point of the ``confirmations`` service (``python -m services.confirmations.main``)."""
 
 from services.confirmations import handlers, scheduled_tasks
 from services.confirmations.api import make_router
@@ -53,7 +53,7 @@ def build(context: Context) -> Component:
 
 
 def confirmation_details(profiles: dict[str, Profile]) -> dict[str, ConfirmationDetail]:
-    """Return which records the confirmations of completion files list, by trust."""
+    """Return each trust's level of detail for completion file confirmations."""
     return {vpd: profile.control.confirm_detail.get("CMC", "every_record") for vpd, profile in profiles.items()}
 
 

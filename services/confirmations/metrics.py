@@ -11,7 +11,7 @@ _REJECTED: Final = events.NAMES[events.CompletionRejected]
 
 
 def count_refusals(committed: Iterable[Message], metrics: Metrics) -> None:
-    """Count the refusals among messages whose transaction is committed."""
+    """Increment the refusal counter for each rejection among the committed messages."""
     for message in committed:
         if message.type == _REJECTED:
             event = events.decode(message.type, message.body)

@@ -95,7 +95,7 @@ class ConfirmationMonitor:
         return len(rows) + sum(max(result.rowcount, 0) for result in results)
 
     async def _update_metrics(self) -> None:
-        """Set the gauges, once a minute."""
+        """Update the gauges at most once a minute."""
         now = self._work.clock.now().replace(second=0, microsecond=0)
         if self._metrics_updated_at == now:
             return

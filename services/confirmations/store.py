@@ -55,7 +55,7 @@ async def attention_counts(connection: AsyncConnection, vpd: str) -> dict[str, i
 
 
 async def list_items(connection: AsyncConnection, vpd: str, state: str | None = None) -> list[dict[str, Any]]:
-    """Return the first items of a trust, by file and position."""
+    """Return the first page of a trust's items, ordered by file and position."""
     results, _ = await page_items(connection, vpd, {"state": state} if state else {})
     return results
 

@@ -1,4 +1,4 @@
-"""The API of ``console`` for dead letters: reading them, and acting on one or many."""
+"""HTTP API for viewing dead letters and acting on them individually or in bulk."""
 
 from collections.abc import Awaitable, Callable
 from datetime import UTC
@@ -28,7 +28,7 @@ def make_router(
     schemas: RecordValidator | None = None,
     watch: AgeMonitor | None = None,
 ) -> APIRouter:
-    """Return the routes. Those of bulk replays and discards are in ``runs.api``."""
+    """Create the dead letter router. Bulk replay and discard routes are in ``runs.api``."""
     router = APIRouter(tags=["dead letters"], dependencies=[Depends(reject_nul_characters)])
     schemas = schemas or RecordValidator()
     _add_lists(router, reader, work, watch or AgeMonitor(work, ()))
@@ -40,10 +40,10 @@ def make_router(
 def _add_lists(router: APIRouter, reader: TrustReader, work: UnitOfWorkFactory, watch: AgeMonitor) -> None:
     @handle(router, contract.LIST_LETTERS)
     async def list_letters(vpd: Vpd, request: Request, response: Response, query: contract.LetterQuery) -> list[Json]:
-        """List the dead letters that pass every filter, by file and line.
+        """List the dead letters that match all filters, ordered by file and line.
 
-        With ``since`` or ``until`` they are sorted by age, unless a file, staff number, assignee or ticket is given.
-        If there may be more, the ``Link`` header has the URL of the next page.
+        If ``since`` or ``until`` is set, results are ordered by age instead, unless a file, staff number, assignee or
+        ticket is also given. If more results may exist, the ``Link`` header contains the URL of the next page.
         """
         filters = query.model_dump(exclude={"state", "after", "limit"})
         search = Search(state=None if query.state == "any" else query.state, **filters)
@@ -55,7 +55,7 @@ def _add_lists(router: APIRouter, reader: TrustReader, work: UnitOfWorkFactory, 
 
     @handle(router, contract.LIST_GROUPS)
     async def list_groups(vpd: Vpd, query: contract.GroupQuery) -> list[Json]:
-        """Group dead letters by code, queue and type, largest group first, with what to do."""
+        """Group dead letters by code, queue and type, largest first, with a recommended action for each group."""
         async with reader.trust(vpd) as connection:
             return await list_groups_by_cause(connection, vpd, query.state)
 
@@ -67,7 +67,7 @@ def _add_lists(router: APIRouter, reader: TrustReader, work: UnitOfWorkFactory, 
 
     @handle(router, contract.LIST_ACTIONS)
     async def list_actions(vpd: Vpd, query: contract.ActionQuery) -> list[Json]:
-        """List the actions on a trust's dead letters, on one of them or on one run, oldest first."""
+        """List actions on a trust's dead letters, oldest first, optionally filtered by dead letter or run."""
         async with reader.trust(vpd) as connection:
             return await audit.list_actions(connection, vpd, **dict(query))
 
@@ -125,7 +125,7 @@ def _add_letter(router: APIRouter, reader: TrustReader, work: UnitOfWorkFactory,
 
     @handle(router, contract.REPLAY_LETTER)
     async def replay_letter(vpd: Vpd, letter: LetterId, body: Reason) -> Json:
-        """Send the record back to its queue. It is ``resolved`` once its line has a final outcome."""
+        """Republish the record to its queue. It becomes ``resolved`` once its line has a final outcome."""
         await DeadLetterCommands(work, body.who, schemas).replay(vpd, letter, body.why)
         return {"id": letter, "state": "replayed"}
 
@@ -143,7 +143,7 @@ def _add_letter(router: APIRouter, reader: TrustReader, work: UnitOfWorkFactory,
 
     @handle(router, contract.EDIT_LETTER)
     async def edit_letter(vpd: Vpd, letter: LetterId, body: contract.EditRequest) -> Json:
-        """Change the record's columns before a replay. An edit that adds a validation error is refused."""
+        """Edit the record's columns before a replay. Edits that introduce a validation error are rejected."""
         return await DeadLetterCommands(work, body.who, schemas).edit(vpd, letter, body.columns, body.why, body.edits)
 
     @handle(router, contract.EDIT_AND_REPLAY_LETTER)
@@ -156,7 +156,7 @@ def _add_letter(router: APIRouter, reader: TrustReader, work: UnitOfWorkFactory,
 
 def _create_id_resolver(reader: TrustReader) -> Callable[[str, str], Awaitable[str]]:
     async def resolve_id(vpd: Vpd, letter: str) -> str:
-        """Expand an unambiguous prefix, as commands print it, to the full ID."""
+        """Expand an unambiguous ID prefix, as printed by the CLI, to the full ID."""
         async with reader.trust(vpd) as connection:
             rows = await store.find_by_prefix(connection, vpd, letter)
         return str(rows[0].id) if len(rows) == 1 else letter
@@ -165,12 +165,12 @@ def _create_id_resolver(reader: TrustReader) -> Callable[[str, str], Awaitable[s
 
 
 def to_selection(body: contract.LetterSelection) -> Selection:
-    """Return the dead letters that a request selects."""
+    """Convert a request body to a dead letter selection."""
     return Selection(ids=tuple(body.ids), search=Search(**dict(body.match)) if body.match else None)
 
 
 async def reject_nul_characters(request: Request) -> None:
-    """Refuse a URL with a NUL in it, which PostgreSQL cannot store."""
+    """Reject URLs containing NUL characters, which PostgreSQL cannot store."""
     values = (*request.path_params.values(), *request.query_params.values())
     if any("\0" in str(value) for value in values):
         raise HTTPException(422, "a value contains a character that cannot be stored")

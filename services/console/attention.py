@@ -37,7 +37,10 @@ def create_issue_check(get_errors: SettingsErrors, unserved: Callable[[], Sequen
 
 
 def list_unserved_issues(context: Context) -> list[Issue]:
-    """Return the issues of no served trust: trusts that were removed, new ones with errors, errors of no trust."""
+    """Return issues that do not belong to a served trust.
+
+    These are removed trusts, new trusts with invalid settings, and settings errors outside any trust.
+    """
     errors = context.faults()
     by_trust = {vpd: texts for vpd, texts in errors.items() if vpd.isdecimal()}
     attributed = {error for texts in by_trust.values() for error in texts}
@@ -51,7 +54,7 @@ def list_unserved_issues(context: Context) -> list[Issue]:
 
 
 async def list_issues(connection: AsyncConnection, trusts: Sequence[TrustConfig], now: datetime) -> list[Issue]:
-    """Return open dead letters that are not on hold, replays that wait or were halted, and failing channels."""
+    """Return issues for open dead letters not on hold, pending or halted replays, and failing channels."""
     rows = await connection.execute(_ISSUES, {"vpd": [trust.vpd for trust in trusts], "now": now})
     issues = [Issue(row.vpd, IssueKind(row.what), row.number, row.code, row.since, row.latest) for row in rows]
     return [*issues, *await failing_channels(connection, trusts, now)]

@@ -1,4 +1,4 @@
-"""Stores the audit entries of API calls: the console's own, and those that other services send."""
+"""Stores audit entries for API calls made to the console and to other services."""
 
 from collections.abc import Sequence
 
@@ -21,12 +21,12 @@ class AuditStore:
         self._work = work
 
     async def record(self, entry: AuditEntry) -> None:
-        """Store an entry of the console's own API."""
+        """Store an audit entry for a call to the console's API."""
         async with self._work.engine.begin() as connection:
             await _insert_entry(connection, entry, service="")
 
     async def handle_messages(self, messages: Sequence[Message]) -> None:
-        """Store the entries of other services. One that is delivered again is ignored."""
+        """Store audit entries from other services, ignoring redelivered messages."""
         async with self._work.engine.begin() as connection:
             for message in messages:
                 entry = msgspec.json.decode(message.body, type=AuditEntry)

@@ -20,7 +20,7 @@ from shared.messaging.audit import parse_outcome
 Source = Literal["letters", "pages"]
 
 DOWNLOAD_PAGE_ROWS: Final = 1_000
-"""Rows that are read at once for a download."""
+"""The number of rows fetched per batch for a download."""
 
 _ACTION_LABELS: Final = {
     "tell again": "resync",
@@ -75,11 +75,11 @@ class AuditCursor:
 async def list_entries(
     connection: AsyncConnection, vpd: str, filters: AuditFilter, *, before: AuditCursor | None = None, limit: int = 50
 ) -> list[dict[str, Any]]:
-    """Return what was done, the newest first, from ``before`` on.
+    """Return audit entries, newest first, starting from the cursor ``before``.
 
-    Keys: ``at``, ``source``, ``number``, ``who``, ``deed``, ``about`` (a letter or whatever else it was done to),
-    ``plan`` (0: none), ``columns`` (names, never values), ``why``, ``before``, ``after``, ``credential``,
-    ``self_declared``, ``display_name``, ``outcome``.
+    Each entry has the keys ``at``, ``source``, ``number``, ``who``, ``deed``, ``about`` (the dead letter or other
+    subject of the action), ``plan`` (0 if there is none), ``columns`` (names only, never values), ``why``, ``before``,
+    ``after``, ``credential``, ``self_declared``, ``display_name`` and ``outcome``.
     """
     queries = [
         _build_source_query(source, vpd, filters, before, limit)
@@ -121,7 +121,10 @@ _HAS_CONSOLE_ENTRY: Final = exists().where(
     _OWN.c.request_id != "",
     _OWN.c.service == "",
 )
-"""The console recorded the request that caused a service's entry. Its entry is shown, because it verified the name."""
+"""Matches service entries that the console also recorded.
+
+Only the console's entry is shown, because the console verified the user's name.
+"""
 
 _SOURCES: Final[dict[Source, tuple[Any, Any]]] = {
     "letters": (

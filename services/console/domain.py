@@ -42,7 +42,7 @@ class DeadLetter:
 
 
 def check_replay(letter: DeadLetter, now: datetime | None = None) -> None:
-    """Raise DeadLetterError unless the letter can be replayed; ``now`` decides whether it is still held."""
+    """Raise DeadLetterError unless the dead letter is open and not on hold at ``now``."""
     if letter.state != "open":
         raise DeadLetterError(f"dead letter {letter.id} is {letter.state}. Only open dead letters can be replayed")
     if now and letter.hold_until and now < letter.hold_until:
@@ -112,12 +112,12 @@ def check_pause(operation: BulkOperation) -> None:
 
 
 def check_resume(operation: BulkOperation) -> None:
-    """Raise DeadLetterError unless the operation was paused or halted by itself."""
+    """Raise DeadLetterError unless the operation was paused or automatically halted."""
     _require_state(operation, "resumed", "paused", "halted")
 
 
 def check_stop(operation: BulkOperation) -> None:
-    """Raise DeadLetterError when the operation has ended."""
+    """Raise DeadLetterError if the operation has already ended."""
     _require_state(operation, "stopped", *ACTIVE_STATES)
 
 

@@ -5,14 +5,14 @@ from pydantic_settings import BaseSettings, SettingsConfigDict
 
 
 class DeadLetterLimits(BaseSettings):
-    """Settings for dead letters; docs/dead-letters.md explains them."""
+    """Dead letter settings, documented in docs/dead-letters.md."""
 
     model_config = SettingsConfigDict(env_prefix="ESRBRIDGE_DEAD_", extra="ignore", frozen=True)
 
     replays_alone: int = Field(default=500, ge=1)
-    """A replay of more letters than this needs a second person."""
+    """Replaying more dead letters than this requires a second person's approval."""
     discards_alone: int = Field(default=10, ge=1)
-    """A discard of more letters than this needs a second person."""
+    """Discarding more dead letters than this requires a second person's approval."""
     canary: int = Field(default=5, ge=1, le=100)
     """How many records are sent first, before waiting for their outcomes."""
     per_second: int = Field(default=50, ge=1, le=10_000)
@@ -24,4 +24,4 @@ class DeadLetterLimits(BaseSettings):
     quiet_seconds: int = Field(default=60, ge=1)
     """A message without a source line counts as successful if it has not failed again after this long."""
     alarm_hours: float = Field(default=24, gt=0)
-    """An open letter that is older than this, and not held, raises the alarm."""
+    """An open dead letter older than this raises the alarm unless it is on hold."""

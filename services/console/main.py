@@ -1,4 +1,4 @@
-"""Wiring of ``console``: run with ``python -m services.console.main``."""
+"""Entry point of the ``console`` service (``python -m services.console.main``)."""
 
 from collections.abc import Awaitable, Callable
 from functools import partial

@@ -1,4 +1,4 @@
-"""How the console reaches the other services."""
+"""Creates the client that the console uses to call other services."""
 
 from typing import Final
 
@@ -6,11 +6,11 @@ from shared.network.service_client import ServiceClient
 from shared.platform.service.component import Context
 
 SERVICES: Final = ("ingest", "people", "competency", "outbound", "confirmations")
-"""The other services, in the order in which data passes through them."""
+"""The other services, in pipeline order."""
 
 
 def create_peer_client(context: Context) -> ServiceClient:
-    """Return a client that calls the services in this process if they run here, and otherwise over HTTP."""
+    """Create a client that calls the services in-process if they are embedded, or over HTTP otherwise."""
     if context.peers is not None:
         return ServiceClient(context.peers)
     return ServiceClient.over_http(context.config.console.services.model_dump(), context.api_token)

@@ -208,7 +208,7 @@ KEYS: Final = Table(
 
 ISSUES: Final = notices.issues(METADATA)
 NIGHTS: Final = notices.nights(METADATA)
-"""Only earlier releases use it."""
+"""Legacy table, used only by earlier releases."""
 NIGHT_ISSUES: Final = needs.night_issues(METADATA)
 ACKNOWLEDGEMENTS: Final = needs.acknowledgements(METADATA)
 NOTIFIED: Final = notices.notified(METADATA)

@@ -15,7 +15,7 @@ import msgspec
 from shared.messaging.message import Message
 
 STAFF_NUMBER_FIELDS: Final = ("person_id", "employee_number", "applicant_number", "assignment_number", "user_idnumber")
-"""Columns, and fields of events, that name a member of staff."""
+"""Record columns and event fields that identify a member of staff."""
 
 KEY_BYTES: Final = 32
 _MAX_DEPTH: Final = 6

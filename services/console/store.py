@@ -74,7 +74,10 @@ async def find_by_prefix(connection: AsyncConnection, vpd: str, letter: str) -> 
 async def list_letters(
     connection: AsyncConnection, vpd: str, *, state: str = "open", code: str = ""
 ) -> Sequence[AnyRow]:
-    """Return all of a trust's dead letters in one state, oldest file and line first; for pages see ``search``."""
+    """Return all of a trust's dead letters in a state, ordered by file and line.
+
+    See ``search`` for paginated queries.
+    """
     query = select(LETTERS).where(LETTERS.c.vpd == vpd, LETTERS.c.state == state)
     if code:
         query = query.where(LETTERS.c.code == code)
@@ -82,7 +85,7 @@ async def list_letters(
 
 
 async def count_by_code(connection: AsyncConnection, vpd: str) -> dict[str, int]:
-    """Return how many open dead letters a trust has, by code."""
+    """Count a trust's open dead letters by code."""
     number = func.count().label("number")
     query = select(LETTERS.c.code, number).where(LETTERS.c.vpd == vpd, LETTERS.c.state == "open")
     return {row.code: row.number for row in await connection.execute(query.group_by(LETTERS.c.code))}
@@ -96,7 +99,7 @@ def match_ids(vpd: str, letters: Iterable[str]) -> TextClause:
 async def update_letters(
     connection: AsyncConnection, vpd: str, letters: Sequence[str], values: Mapping[str, Any]
 ) -> None:
-    """Change letters; the caller holds their locks."""
+    """Update dead letters. The caller must hold their locks."""
     await connection.execute(update(LETTERS).where(match_ids(vpd, letters)).values(values))
 
 
@@ -119,7 +122,7 @@ async def save_edit(
 
 
 async def list_edits(connection: AsyncConnection, vpd: str, letter: str) -> Sequence[AnyRow]:
-    """Return every edit of a letter, oldest first."""
+    """Return a dead letter's edits, oldest first."""
     query = select(EDITS).where(EDITS.c.vpd == vpd, EDITS.c.letter == letter).order_by(EDITS.c.number)
     return (await connection.execute(query)).all()
 
@@ -186,7 +189,7 @@ async def add_staff_hashes(connection: AsyncConnection, hashes: Sequence[tuple[s
 
 
 def decode_original(row: AnyRow) -> Message:
-    """Return the message of a letter as it was first received."""
+    """Return a dead letter's original, unedited message."""
     return _UNPACK.decode(row.message)
 
 

@@ -92,7 +92,7 @@ class FileCommands:
         elif action == "discard":
             values = {"status": "discarded"}
             if row.status == "quarantined":
-                values |= {"previous_run": None, "current_run": None}  # a faulty file's window must not count
+                values |= {"previous_run": None, "current_run": None}  # ignore an invalid file's time window
             await roster.delete_mentions(uow.connection, row.vpd, row.sha256)
             cause = events.Cause(row.stream, row.name, row.number)
             event = events.FileQuarantined(vpd=row.vpd, cause=cause, status="discarded", code=row.code)

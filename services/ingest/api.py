@@ -1,4 +1,4 @@
-"""The API of ``ingest``: files and their status, and operators' actions on files that were not applied."""
+"""HTTP API of the ``ingest`` service, covering file status and operator actions on unapplied files."""
 
 from collections.abc import Callable
 from pathlib import Path as FilePath
@@ -39,9 +39,9 @@ def _add_files(router: APIRouter, reader: TrustReader, work: UnitOfWorkFactory) 
     async def list_files(vpd: Vpd, query: contract.FileQuery) -> list[Json]:
         """List files with their status and outcomes, newest first.
 
-        For the next page, set ``after`` to ``<received_at>~<name>~<sha256>`` of the last file; for the previous page,
-        set ``before`` to that of the first. ``unsettled`` lists only files that are waiting or in progress.
-        ``requests=false`` leaves out batches sent by HTTP.
+        To get the next page, set ``after`` to the last file's ``<received_at>~<name>~<sha256>``. To get the previous
+        page, set ``before`` to the same value for the first file. Set ``unsettled`` to list only files that are waiting
+        or in progress, and ``requests=false`` to exclude batches sent over HTTP.
         """
         async with reader.trust(vpd) as connection:
             try:
@@ -51,7 +51,7 @@ def _add_files(router: APIRouter, reader: TrustReader, work: UnitOfWorkFactory) 
 
     @handle(router, contract.GET_FILE)
     async def get_file(vpd: Vpd, name: str) -> list[Json]:
-        """List every arrival of a file name, with its outcomes, its confirmations and the possible actions."""
+        """List every file received under this name, with its outcomes, confirmations and available actions."""
         async with reader.trust(vpd) as connection:
             arrivals = await get_file_detail(connection, vpd, name)
         if not arrivals:
@@ -74,7 +74,7 @@ def _add_file_actions(router: APIRouter, work: UnitOfWorkFactory, archive_path: 
 
     @handle(router, contract.RELEASE_FILE)
     async def release_file(vpd: Vpd, name: str, body: contract.FileDecision) -> Json:
-        """Apply a held file despite the reason for the hold."""
+        """Release a held file so that it is applied anyway."""
         return await act("release", vpd, name, body)
 
     @handle(router, contract.DISCARD_FILE)
@@ -91,13 +91,13 @@ def _add_file_actions(router: APIRouter, work: UnitOfWorkFactory, archive_path: 
 def _add_feed(router: APIRouter, reader: TrustReader, requests: FullFileRequester) -> None:
     @handle(router, contract.LIST_ABSENT_PEOPLE)
     async def list_absent_people(vpd: Vpd) -> list[Json]:
-        """List the people whom a full file left out, and no later file has brought back."""
+        """List people who were missing from a full file and have not appeared in a later file."""
         async with reader.trust(vpd) as connection:
             return await roster.list_absent(connection, vpd)
 
     @handle(router, contract.LIST_ALARMS)
     async def list_alarms(vpd: Vpd) -> list[Json]:
-        """List the alarms of the file calendar."""
+        """List file calendar alarms."""
         async with reader.trust(vpd) as connection:
             return await calendar_monitor.list_alarms(connection, vpd)
 
@@ -109,5 +109,5 @@ def _add_feed(router: APIRouter, reader: TrustReader, requests: FullFileRequeste
 
     @handle(router, contract.REQUEST_FULL_FILE)
     async def request_full_file(vpd: Vpd, body: Reason) -> Json:
-        """Request a full file from ESR, timed to leave neither a gap nor an overlap."""
+        """Request a full file from ESR, timed to avoid gaps and overlaps in the feed."""
         return await requests.request(vpd, body.who, body.why)

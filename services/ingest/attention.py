@@ -25,7 +25,7 @@ CORRECTED_WITHIN: Final = "12 hours"
 """A completion file that arrives later under the same name is the next export, not a correction."""
 
 MAX_PARKED_AGE: Final = "7 days"
-"""ESR may send a new starter some days after their first training."""
+"""ESR may send a new starter's record several days after their first training."""
 
 
 async def find_issues(connection: AsyncConnection, trusts: Sequence[TrustConfig], now: datetime) -> list[Issue]:

@@ -21,7 +21,7 @@ HTTP_BATCH_PREFIX: Final = "api-"
 _VERSION_SUFFIX: Final = re.compile(r" \([0-9]+\)(?=(?:\.[^.]*)?$)")
 
 ACCEPTED_STATUSES: Final = frozenset({"ready", "splitting", "split", "complete"})
-"""Statuses of files that are being applied or have been."""
+"""Statuses of files that are being applied or have been applied."""
 
 WAITING_STATUSES: Final = frozenset({"checked", "held"})
 """Statuses of valid files that have not been admitted yet."""
@@ -82,7 +82,7 @@ class StreamFile:
     name: str
     sha256: str
     number: int
-    """Date and sequence as one sortable number: the version of every fact in the file."""
+    """The date and sequence combined into a sortable number, used as the version of every fact in the file."""
     seq: int
     mode: str
     status: FileStatus
@@ -94,7 +94,7 @@ class StreamFile:
     absence: AbsenceCount | None = None
     """Set for a full file that is waiting for admission."""
     name_taken: bool = False
-    """A file of another stream was applied under its name."""
+    """Whether a file with the same name was already applied in another stream."""
 
     @property
     def day(self) -> date:

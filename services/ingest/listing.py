@@ -54,7 +54,7 @@ async def page(
 
 
 async def list_arrivals(connection: AsyncConnection, vpd: str, name: str) -> list[dict[str, Any]]:
-    """Return every arrival of a name, in order of arrival."""
+    """Return every file received under this name, in arrival order."""
     query = select(FILES).where(FILES.c.vpd == vpd, FILES.c.name == name)
     rows = await connection.execute(query.order_by(FILES.c.received_at, FILES.c.number, FILES.c.sha256))
     return [describe(row) for row in rows]

@@ -1,4 +1,4 @@
-"""Wiring of ``ingest``: run with ``python -m services.ingest.main``."""
+"""Entry point of the ``ingest`` service (``python -m services.ingest.main``)."""
 
 from typing import Final
 

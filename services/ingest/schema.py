@@ -42,7 +42,7 @@ OF_FOLDERS: Final = " AND ".join(f"name NOT LIKE '{prefix}%'" for prefix in OWN_
 WITH_PARKED_COMPLETIONS: Final = (
     f"origin = 'lms' AND status = 'complete' AND purged_at IS NULL AND fates ? '{Fate.PARKED_PERSON_UNKNOWN.value}'"
 )
-"""SQL condition: some completions of a file wait for their person."""
+"""SQL condition matching files with completions that are parked until their person arrives."""
 
 FILES: Final = Table(
     "files",

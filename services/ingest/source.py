@@ -110,7 +110,7 @@ class FileSource(Protocol):
 
 @runtime_checkable
 class ReportSource(Protocol):
-    """A file format that has reports."""
+    """A record source that supports snapshot reports."""
 
     def report_for(self, name: str) -> SnapshotReport | None:
         """Return the snapshot report for this file name, or None if the file contains only changes."""

@@ -27,7 +27,7 @@ AnyRow = Row[*tuple[Any, ...]]
 
 @dataclass(frozen=True, slots=True)
 class Arrival:
-    """A file as it was found in a folder."""
+    """Metadata of a received file."""
 
     vpd: str
     name: str
@@ -183,7 +183,7 @@ async def save_admission(connection: AsyncConnection, vpd: str, decision: Admiss
 
 
 async def lock_accepted(connection: AsyncConnection, files: Sequence[tuple[str, str]]) -> dict[tuple[str, str], AnyRow]:
-    """Lock the accepted files of these names in key order."""
+    """Lock the accepted files with these names, in primary key order."""
     ordered = sorted(files)
     rows = await connection.execute(_LOCK, {"vpd": [vpd for vpd, _ in ordered], "name": [name for _, name in ordered]})
     return {(row.vpd, row.name): row for row in rows}
@@ -218,7 +218,7 @@ def stored_event_counts(row: AnyRow) -> list[Told]:
 
 
 async def previous_file_number(connection: AsyncConnection, row: AnyRow) -> int:
-    """Return the number of the complete file before this one in its stream, 0 when there is none."""
+    """Return the number of the previous complete file in the same stream, or 0 if there is none."""
     condition = (FILES.c.vpd == row.vpd) & (FILES.c.stream == row.stream) & (FILES.c.number < row.number)
     return await connection.scalar(select(func.max(FILES.c.number)).where(condition, FILES.c.status == "complete")) or 0
 
@@ -234,7 +234,7 @@ async def list_all(connection: AsyncConnection, vpd: str) -> list[dict[str, Any]
 
 
 def describe(row: AnyRow) -> dict[str, Any]:
-    """Return one arrival as APIs and the command line show it."""
+    """Return the JSON representation of a received file, for the API and CLI."""
     fates = outcome_counts(row)
     accounted = summary(fates) if row.status in ACCEPTED_STATUSES else {}
     reasons = {fate.reason: number for fate, number in fates.items() if fate.group in ("parked", "ignored")}
@@ -260,7 +260,7 @@ def describe(row: AnyRow) -> dict[str, Any]:
 
 
 def is_arrival(vpd: str, name: str, sha256: str) -> Any:  # noqa: ANN401 - a SQL condition
-    """Return the condition that names one arrival."""
+    """Build the SQL condition that selects one received file."""
     return (FILES.c.vpd == vpd) & (FILES.c.name == name) & (FILES.c.sha256 == sha256)
 
 

@@ -1,4 +1,4 @@
-"""The API of ``outbound`` for its summary, completion files and decisions on completions."""
+"""HTTP API of the ``outbound`` service, covering its summary, completion files and completion decisions."""
 
 from fastapi import APIRouter, HTTPException
 
@@ -29,7 +29,7 @@ def make_router(
 
     @handle(router, contract.WRITE_COMPLETION_FILE, refusal_code=False)
     async def write_completion_file(vpd: Vpd, body: contract.FileOrder | None = None) -> Json:
-        """Write and deliver a completion file now, or what a day's cut-off missed. An empty file is not written."""
+        """Write and deliver a completion file now, or rerun a given day's cut-off. Empty files are skipped."""
         if config.trust(vpd) is None:
             raise HTTPException(404, "trust not found on this bridge")
         day = int(body.day.strftime("%Y%m%d")) if body and body.day else 0
@@ -41,7 +41,7 @@ def make_router(
 
     @handle(router, contract.LIST_CASES)
     async def list_cases(vpd: Vpd, query: contract.CaseQuery) -> list[Json]:
-        """List the completions that need an operator. For the next page, give the last person and key."""
+        """List completions awaiting an operator. To get the next page, pass the last person ID and key."""
         async with reader.trust(vpd) as connection:
             return await commands.list_open_cases(
                 connection, vpd, person_id=query.person_id, key=query.key, limit=query.limit
@@ -49,12 +49,12 @@ def make_router(
 
     @handle(router, contract.SET_LAST_FILE, refusal_code=False)
     async def set_last_file(vpd: Vpd, body: contract.LastFile) -> Json:
-        """Continue numbering after the last file that ESR received. Lowering the number is refused with 409."""
+        """Continue numbering from the last file that ESR received. Returns 409 if that would lower the number."""
         return await completions.numbers.continue_after(vpd, body.last_file, body.until, body.who, body.why)
 
     @handle(router, contract.DECIDE_COMPLETION, refusal_code=False)
     async def decide_completion(vpd: Vpd, body: contract.CompletionDecision) -> Json:
-        """Resend, withdraw or abandon a completion with the next file. 409 if its state does not allow that."""
+        """Resend, withdraw or abandon a completion in the next file. Returns 409 if its state does not allow it."""
         return await apply_decision(CompletionCommands(work, body.who), vpd, body)
 
     return router

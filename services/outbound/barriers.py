@@ -26,7 +26,7 @@ class BarrierOpener:
     """Opens a file's barrier when any replica has received the last of its events."""
 
     def __init__(self, work: UnitOfWorkFactory, vpds: Iterable[str]) -> None:
-        """``vpds``: the trusts whose waiting files are counted."""
+        """Create the barrier. Waiting files are counted for the trusts in ``vpds``."""
         self.barrier = BarrierStore(SCHEMA, SEQUENCED_SERVICES)
         self._work = work
         self._vpds = tuple(vpds)

@@ -1,4 +1,4 @@
-"""The account, the job assignments and the hierarchy items a person or a trust should have. No I/O here."""
+"""Computes the desired LMS accounts, job assignments and hierarchy items, without performing I/O."""
 
 from collections.abc import Mapping
 from dataclasses import replace
@@ -16,13 +16,13 @@ NO_MAIL_DOMAIN: Final = "no-mail.invalid"
 IMMEDIATELY: Final = date.min
 
 _POSITION_NAME_PARTS: Final = 4
-"""ESR names a position ``number|title|staff group|role``."""
+"""ESR position names have the form ``number|title|staff group|role``."""
 
 
 def make_idnumber(vpd: str, key: str) -> str:
-    """Return the LMS's key of a person, an assignment, an organisation or a position.
+    """Build the LMS idnumber for a person, assignment, organisation or position.
 
-    The trust is part of it: ESR's ids repeat between trusts, and several trusts may share a site.
+    It includes the VPD because ESR IDs are not unique across trusts, and several trusts may share a site.
     """
     return f"{vpd}-{key}"
 
@@ -84,13 +84,13 @@ def preserve_ownership(desired: Account, current: Account | None, matched: str) 
 
 
 def needs_directory_lookup(person: Person, policy: AccountPolicy) -> bool:
-    """Whether the person's user name is to be looked up in the trust's directory."""
+    """Return whether the person's username must be looked up in the trust's directory."""
     uses_directory = policy.username == "directory" or policy.link.by == "directory"
     return uses_directory and person.state in ("employee", "leaver") and bool(person.employee_number)
 
 
 def desired_jobs(vpd: str, person: Person, policy: AccountPolicy) -> dict[str, JobAssignment]:
-    """Return the job assignments a person should have, by idnumber."""
+    """Return a person's desired job assignments, keyed by idnumber."""
     if not policy.jobs or person.same_as:
         return {}
     return {job.idnumber: job for job in (_job_assignment(vpd, person, assignment) for assignment in person.jobs)}
@@ -129,7 +129,7 @@ def desired_hierarchy_item(vpd: str, event: HierarchyChanged) -> HierarchyItem |
 
 
 def position_title(position_name: str) -> str:
-    """Return the title in a position's name as ESR writes it."""
+    """Extract the title from an ESR position name."""
     parts = position_name.split("|")
     return parts[1].strip() or position_name if len(parts) >= _POSITION_NAME_PARTS else position_name
 
@@ -150,7 +150,7 @@ def _job_assignment(vpd: str, person: Person, job: Job) -> JobAssignment:
 
 
 def _profile_field(vpd: str, person: Person, mapping: FieldMapping) -> ProfileField | None:
-    """Return a profile field, or None where the menu has no such option."""
+    """Build a profile field, or return None if it is a menu that has no option for the value."""
     value = _field_value(vpd, person, mapping)
     value = mapping.values.get(value, value)
     if mapping.kind == "menu" and value not in mapping.options:

@@ -126,7 +126,7 @@ async def upsert(
     rows: Mapping[tuple[str, ...], Mapping[str, Any]],
     keys: Sequence[str],
 ) -> None:
-    """Run an array upsert, rows in key order so that replicas do not deadlock."""
+    """Run an array upsert with rows sorted by key, to prevent deadlocks between replicas."""
     if not rows:
         return
     ordered = sorted(rows)

@@ -15,7 +15,7 @@ AccountOperation = Literal["ensure_account", "update_account", "suspend", "react
 
 @dataclass(frozen=True, slots=True)
 class AccountStep:
-    """The next operation for one account, and the account as it is once that is done."""
+    """The next operation for an account, and the account's resulting state."""
 
     operation: AccountOperation
     account: Account

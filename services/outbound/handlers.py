@@ -39,7 +39,7 @@ class OutboundHandlers:
         self.barrier_opener = BarrierOpener(work, policies)
 
     async def on_events(self, messages: Sequence[Message]) -> None:
-        """Fold a batch of events into desired state."""
+        """Apply a batch of events to the desired state."""
         received = [events.decode(message.type, message.body) for message in messages if message.type in events.TYPES]
         completed = _of_type(received, events.FileCompleted)
         for write, kinds in _SEPARATE_WRITERS:

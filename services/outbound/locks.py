@@ -51,7 +51,7 @@ class TrustLocks:
 
     async def _release(self, session: "_LockSession", key: locks.LockKey) -> None:
         async with self._mutex:
-            if session is self._session:  # else the connection was lost, and the lock with it
+            if session is self._session:  # otherwise the lock was lost with its connection
                 await self._call(session, locks.unlock_for_session, key)
                 session.lock_count -= 1
                 await self._close_idle(session)

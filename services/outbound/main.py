@@ -1,4 +1,4 @@
-"""Wiring of ``outbound``: run with ``python -m services.outbound.main``."""
+"""Entry point of the ``outbound`` service (``python -m services.outbound.main``)."""
 
 from functools import partial
 
@@ -34,7 +34,7 @@ NAME = "outbound"
 
 
 def make_directory(trust: TrustConfig) -> Directory | None:
-    """Return the directory of a trust that looks user names up. Raises ConfigurationError."""
+    """Create a trust's LDAP directory client, or return None if it has none. Raises ConfigurationError."""
     settings = trust.accounts.directory
     if not settings.url:
         return None

@@ -93,7 +93,7 @@ DELIVERIES: Final = Table(
     Column("file_no", BigInteger, nullable=False),
     Column("kind", Text, nullable=False, comment="certification or evidence"),
     Column("content", JSONB, nullable=False),
-    # withdrawing: delivered, and to be taken back by the trust's rule
+    # The state can also be "withdrawing": the item was delivered, but the trust's policy requires its removal.
     Column("state", Text, nullable=False, comment="wanted, delivered, refused or withdrawn"),
     Column("code", Text, nullable=False, server_default=""),
     Column(
@@ -123,7 +123,8 @@ COMPLETIONS: Final = Table(
     Column("revision", BigInteger, nullable=False),
     Column("file_no", BigInteger, nullable=False),
     Column("content", JSONB, nullable=False),
-    # written, sent, confirmed, rejected, overdue: as its newest item; held_by_esr: ESR came to hold it by itself
+    # The states written, sent, confirmed, rejected and overdue mirror the latest item. held_by_esr means that ESR
+    # obtained the completion from another source.
     Column("state", Text, nullable=False, comment="where it stands; see services.outbound.towards_esr.terms"),
     Column("code", Text, nullable=False, server_default=""),
     Column("content_revision", BigInteger, nullable=False, server_default="0", comment="of the content"),

@@ -11,7 +11,7 @@ __all__ = ["METADATA", "SCHEMA", "count_account_warnings", "count_by_state"]
 
 
 async def count_by_state(connection: AsyncConnection, vpd: str) -> dict[str, dict[str, int]]:
-    """Return how many accounts, deliveries and completions of a trust are in which state."""
+    """Count a trust's accounts, deliveries and completions by state."""
     number = func.count().label("number")
     accounts = await connection.execute(_ACCOUNT_STATES, {"vpd": vpd})
     deliveries = await connection.execute(
@@ -34,7 +34,7 @@ async def count_by_state(connection: AsyncConnection, vpd: str) -> dict[str, dic
 
 
 async def count_account_warnings(connection: AsyncConnection, vpd: str) -> dict[str, int]:
-    """Return how many open accounts have a substituted value, by the warning's code."""
+    """Count open accounts with substituted values, by warning code."""
     return {row.code: row.number for row in await connection.execute(_ACCOUNT_WARNINGS, {"vpd": vpd})}
 
 

@@ -18,7 +18,7 @@ PERSONAL_DATA: Final = (
     PersonalDataTable(
         MIRRORS, "completions that ESR already has from another source", KEPT_INDEFINITELY, by_person(MIRRORS)
     ),
-    # The candidates are other accounts of the LMS, perhaps of other people.
+    # The candidates are other LMS accounts, which may belong to other people.
     PersonalDataTable(
         MATCHES,
         "how the person's account was matched",

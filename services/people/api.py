@@ -1,4 +1,4 @@
-"""The API of ``people``: derived people, suspected duplicates and the restriction."""
+"""HTTP API of the ``people`` service: derived people, suspected duplicates and the scope restriction."""
 
 from fastapi import APIRouter, HTTPException
 
@@ -33,7 +33,7 @@ def _add_people(router: APIRouter, reader: TrustReader) -> None:
 
     @handle(router, contract.LIST_DUE_PEOPLE)
     async def list_due_people(vpd: Vpd, query: contract.LimitQuery) -> list[Json]:
-        """List the next people whose state may change without a file, and the day."""
+        """List the people whose state is next due to change without a new file, with the date of each change."""
         async with reader.trust(vpd) as connection:
             return await store.list_upcoming_changes(connection, vpd, query.limit)
 
@@ -45,7 +45,7 @@ def _add_people(router: APIRouter, reader: TrustReader) -> None:
 
     @handle(router, contract.GET_PERSON)
     async def get_person(vpd: Vpd, person_id: str, query: RevealQuery) -> Json:
-        """Show a person as derived for today, with the source records. Personal values need ``reveal``."""
+        """Show a person's state for today and its source records. Set ``reveal`` to see personal values."""
         async with reader.trust(vpd) as connection:
             person = await views.get_person(connection, facts, vpd, person_id, reveal=query.reveal)
         if person is None:
@@ -69,7 +69,7 @@ def _add_duplicates(router: APIRouter, reader: TrustReader, commands: PeopleComm
 
     @handle(router, contract.GET_DUPLICATE)
     async def get_duplicate(vpd: Vpd, one: str, other: str, query: RevealQuery) -> Json:
-        """Show a pair of records, named in either order. Personal values need ``reveal``."""
+        """Show a pair of records; the IDs can be in either order. Set ``reveal`` to see personal values."""
         async with reader.trust(vpd) as connection:
             pair = await views.get_duplicate(connection, facts, vpd, one, other, reveal=query.reveal)
         if pair is None:
@@ -85,10 +85,10 @@ def _add_duplicates(router: APIRouter, reader: TrustReader, commands: PeopleComm
 def _add_restriction(router: APIRouter, commands: PeopleCommands) -> None:
     @handle(router, contract.GET_RESTRICTION)
     async def get_restriction(vpd: Vpd, query: contract.LimitQuery) -> Json:
-        """Show which people are in scope, and what applying a changed restriction would do."""
+        """Show which people are in scope, and preview the effect of any pending change to the restriction."""
         return await commands.show_restriction(vpd, query.limit)
 
     @handle(router, contract.APPLY_RESTRICTION)
     async def apply_restriction(vpd: Vpd, body: Reason) -> Json:
-        """Apply the changed restriction in ``bridge.yaml``. Every person is then derived again."""
+        """Apply the restriction from ``bridge.yaml`` and re-derive every person."""
         return await commands.apply_restriction(vpd, body.who, body.why)

@@ -14,7 +14,7 @@ from shared.contracts.issues import Issue, IssueKind
 
 
 async def find_issues(connection: AsyncConnection, trusts: Sequence[TrustConfig], _: datetime) -> list[Issue]:
-    """Return suspected duplicates, and restrictions that were changed in ``bridge.yaml`` and not applied."""
+    """Return issues for suspected duplicates and for unapplied restriction changes in ``bridge.yaml``."""
     configured = {trust.vpd: trust.people for trust in trusts}
     issues = [
         Issue(row.vpd, IssueKind.DUPLICATES, row.number)

@@ -54,7 +54,7 @@ class PersonDeriver:
         return trust.people if trust else PeopleSettings()
 
     def build_rules(self, vpd: str, settings: PeopleSettings) -> DerivationRules:
-        """Return the rules of a trust under a restriction."""
+        """Build a trust's derivation rules from the given restriction settings."""
         return DerivationRules(Restriction(settings), self._needs_ni_numbers(vpd))
 
     async def sync_ni_number_setting(self, vpds: Iterable[str]) -> int:
@@ -143,7 +143,7 @@ class PersonDeriver:
         await org_units.enqueue_members(uow.connection, changed)
 
     def _needs_ni_numbers(self, vpd: str) -> bool:
-        """Whether the LMS needs NI numbers: to link accounts, or because the trust sends them to a profile field."""
+        """Return whether NI numbers are needed to link accounts or to fill an LMS profile field."""
         trust = self._config.last_said_of(vpd)
         if trust is None:
             return False

@@ -71,7 +71,7 @@ class PeopleHandlers:
 
     async def tick(self, vpd: str = "") -> int:
         """Re-derive a batch of due and queued items for one trust or all. Return their number."""
-        if self._trusts_to_sync:  # changed settings come with new handlers
+        if self._trusts_to_sync:  # the handlers are rebuilt whenever the settings change
             await self.deriver.sync_ni_number_setting(self._trusts_to_sync)
             self._trusts_to_sync.clear()
         day = self._work.clock.today()

@@ -1,4 +1,4 @@
-"""Wiring of ``people``: run with ``python -m services.people.main``."""
+"""Entry point of the ``people`` service. Run it with ``python -m services.people.main``."""
 
 from services.people import attention, handlers
 from services.people.api import make_router

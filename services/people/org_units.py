@@ -52,7 +52,7 @@ async def lock_items(connection: AsyncConnection, keys: Iterable[OrgUnitKey]) ->
 
 
 async def save_items(connection: AsyncConnection, rows: Sequence[tuple[OrgUnitKey, StoredItem, date | None]]) -> None:
-    """Store items; the caller holds the locks."""
+    """Save org units. The caller must hold their locks."""
     params = _columns([key for key, _, _ in rows])
     params["revision"] = [stored.revision for _, stored, _ in rows]
     params["item"] = [msgspec.json.encode(stored.item).decode() for _, stored, _ in rows]

@@ -30,10 +30,10 @@ def parse_deletion(record: Record) -> Deletion:
 
 
 def parse_fact(record: Record) -> Fact:
-    """Return the fact a record states. Raises RecordError naming the column that is missing or malformed."""
+    """Convert a record to a fact. Raises RecordError naming any missing or malformed column."""
     key = _key(record)
     if record.entity in ("person", "non_staff") and "first_name" not in record.fields:
-        # Stored as an empty text: the previous release cannot read a fact that lacks it.
+        # Default to an empty string, because the previous release cannot read a fact without a first name.
         record = replace(record, fields=record.fields | {"first_name": ""})
     owner, start = _PARSERS.get(record.entity, _parse_unowned)(record)
     return Fact(record.message.vpd, record.entity, key, start, owner, record.version, dict(record.fields))

@@ -33,7 +33,7 @@ class StoredPerson(msgspec.Struct, frozen=True, gc=False):
 
 
 class PersonRow(msgspec.Struct, frozen=True, gc=False):
-    """A derived person as stored."""
+    """The database row of a derived person."""
 
     key: PersonKey
     person: Person
@@ -59,7 +59,7 @@ async def lock_people(connection: AsyncConnection, keys: Iterable[PersonKey]) ->
 
 
 async def save_people(connection: AsyncConnection, rows: Sequence[PersonRow]) -> None:
-    """Store derivations; the caller holds the locks."""
+    """Save derived people. The caller must hold their locks."""
     if not rows:
         return
     await connection.execute(
@@ -147,14 +147,14 @@ async def list_upcoming_changes(connection: AsyncConnection, vpd: str, limit: in
 
 
 async def page_states(connection: AsyncConnection, vpd: str, after: str, limit: int) -> dict[PersonKey, str]:
-    """Return the next people of a trust by person ID, each with their state."""
+    """Return the states of the next page of a trust's people, ordered by person ID."""
     query = select(PEOPLE.c.person_id, PEOPLE.c.state).where(PEOPLE.c.vpd == vpd, PEOPLE.c.person_id > after)
     rows = await connection.execute(query.order_by(PEOPLE.c.person_id).limit(limit))
     return {(vpd, row.person_id): row.state for row in rows}
 
 
 def key_columns(keys: Iterable[PersonKey]) -> dict[str, list[Any]]:
-    """Return keys as two arrays, in key order: rows are locked in key order everywhere."""
+    """Split keys into two parallel arrays, sorted so that rows are always locked in the same order."""
     ordered = sorted(set(keys))
     return {"vpd": [vpd for vpd, _ in ordered], "person_id": [person_id for _, person_id in ordered]}
 

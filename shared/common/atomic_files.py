@@ -15,15 +15,18 @@ MOST_BYTES: Final = 4 * 1024**3
 
 
 def create_private_file(path: Path) -> BinaryIO:
-    """Open a file for writing personal data: others get no access, and the umask decides what the group gets."""
+    """Open a file for writing personal data.
+
+    Other users get no access. Group permissions follow the umask.
+    """
     return open(path, "wb", opener=_open_private)
 
 
 def _open_private(path: str, flags: int) -> int:
     descriptor = os.open(path, flags, 0o660)
-    with suppress(OSError):  # a share may not have modes, or the file may be another user's
+    with suppress(OSError):  # a network share may not support modes, or another user may own the file
         mode = os.fstat(descriptor).st_mode
-        if stat.S_ISREG(mode) and mode & stat.S_IRWXO:  # it existed already
+        if stat.S_ISREG(mode) and mode & stat.S_IRWXO:  # a pre-existing file with looser permissions
             os.fchmod(descriptor, stat.S_IMODE(mode) & ~stat.S_IRWXO)
     return descriptor
 

@@ -24,7 +24,7 @@ class Clock(Protocol):
 
 
 class SystemClock:
-    """The machine's clock."""
+    """A clock that reads the system time."""
 
     def now(self) -> datetime:
         """Return the current time in Europe/London."""
@@ -54,5 +54,5 @@ class FixedClock:
         return self.moment.date()
 
     def set(self, moment: datetime) -> None:
-        """Move to ``moment``; a naive value is UK local time."""
+        """Set the current time. A naive datetime is interpreted as UK local time."""
         self.moment = moment.replace(tzinfo=LONDON) if moment.tzinfo is None else moment.astimezone(LONDON)

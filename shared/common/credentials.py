@@ -1,7 +1,7 @@
-"""The credential behind the action in progress, which audits record beside the actor's name.
+"""Tracks the credential used for the current action, which audit entries record with the actor's name.
 
-It is set where a request is authenticated and read where an audit row is written, so no code in between can leave it
-out. Background work has none.
+The credential is set during authentication and read when an audit row is written, so intermediate code cannot forget to
+pass it on. Background tasks have no credential.
 """
 
 from collections.abc import Iterator
@@ -15,13 +15,13 @@ from shared.common.request_context import REQUEST_HEADER, get_request
 SIGN_IN: Final = "sign-in"
 SHARED_TOKEN: Final = "shared-token"  # noqa: S105 - a label
 VIA_CONSOLE: Final = "shared-token-via-console"
-"""The shared token, from a caller that says it is the console. The console's own audit has the verified entry."""
+"""The shared token, used by a caller claiming to be the console. The console's audit holds the verified entry."""
 FOLDER: Final = "folder"
-"""Access to a one-shot folder; the name is the login of the process, which ``LOGNAME`` overrides."""
+"""Direct access to a one-shot folder. The actor is the process's login name, which ``LOGNAME`` overrides."""
 
 RELAY_HEADER: Final = "Esrbridge-Via"
 WHO_HEADER: Final = "Esrbridge-Who"
-"""The caller's name, percent-encoded, for a request that has no ``who`` in its body."""
+"""Carries the caller's percent-encoded name when the request body has no ``who``."""
 
 _SELF_DECLARED: Final = frozenset({SHARED_TOKEN, VIA_CONSOLE, FOLDER})
 _CURRENT: Final[ContextVar[str]] = ContextVar("credential", default="")
@@ -29,7 +29,7 @@ _CURRENT: Final[ContextVar[str]] = ContextVar("credential", default="")
 
 @contextmanager
 def use_credential(credential: str) -> Iterator[None]:
-    """Attribute what is done inside the block to a credential."""
+    """Set the current credential for the duration of the block."""
     reset = _CURRENT.set(credential)
     try:
         yield
@@ -38,12 +38,12 @@ def use_credential(credential: str) -> Iterator[None]:
 
 
 def get_credential() -> str:
-    """Return the label of the credential in use; empty in background work."""
+    """Return the current credential's label, or an empty string in a background task."""
     return _CURRENT.get()
 
 
 def get_relay_headers() -> dict[str, str]:
-    """Return the headers that pass the request in progress on to another service."""
+    """Return the headers that propagate the current request's context to another service."""
     credential, request = get_credential(), get_request()
     headers = {
         RELAY_HEADER: "console" if credential and credential not in _SELF_DECLARED else "",
@@ -54,5 +54,5 @@ def get_relay_headers() -> dict[str, str]:
 
 
 def describe_credential(credential: str) -> dict[str, str | bool]:
-    """Return the JSON keys that go with ``who`` in an audit entry."""
+    """Return the credential fields that accompany ``who`` in an audit entry."""
     return {"credential": credential, "self_declared": credential in _SELF_DECLARED}

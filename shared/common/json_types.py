@@ -1,4 +1,4 @@
-"""Type aliases for JSON whose shape is not ours to declare, such as an LMS's responses."""
+"""Type aliases for JSON with an externally defined structure, such as LMS responses."""
 
 from typing import Any, TypeAlias
 

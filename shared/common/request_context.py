@@ -1,4 +1,4 @@
-"""The request in progress: its ID and who made it. Audit rows and calls to other services take these from here."""
+"""Tracks the current request's ID and caller, for audit rows and for calls to other services."""
 
 from collections.abc import Iterator
 from contextlib import contextmanager
@@ -8,12 +8,15 @@ from typing import Final
 from uuid import uuid4
 
 REQUEST_HEADER: Final = "Esrbridge-Request"
-"""The ID of the console request that caused a call, by which the audit trail shows the two as one entry."""
+"""Carries the ID of the originating console request, so that the audit trail can merge both into one entry."""
 
 
 @dataclass(frozen=True, slots=True)
 class RequestContext:
-    """All fields are empty in background work. Only a signed-in user has a display name."""
+    """The ID and caller of a request.
+
+    All fields are empty in background tasks. Only signed-in users have a display name.
+    """
 
     id: str = ""
     who: str = ""
@@ -26,7 +29,7 @@ _CURRENT: Final = ContextVar("request", default=_BACKGROUND)
 
 @contextmanager
 def use_request(who: str, display_name: str = "", request_id: str = "") -> Iterator[None]:
-    """Attribute what is done inside the block to one request. Without an ID it gets a random one."""
+    """Set the current request for the duration of the block, generating an ID if none is given."""
     reset = _CURRENT.set(RequestContext(request_id or uuid4().hex, who, display_name))
     try:
         yield
@@ -35,11 +38,11 @@ def use_request(who: str, display_name: str = "", request_id: str = "") -> Itera
 
 
 def get_request() -> RequestContext:
-    """Return the request in progress."""
+    """Return the current request context."""
     return _CURRENT.get()
 
 
 def get_display_name(who: str) -> str:
-    """Return the display name of ``who`` if that user made the request in progress, or else an empty string."""
+    """Return the display name of ``who`` if they made the current request, otherwise an empty string."""
     request = get_request()
     return request.display_name if request.who == who else ""

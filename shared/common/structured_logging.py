@@ -51,11 +51,11 @@ ALLOWED_KEYS: Final = frozenset(
         "vpd",
     }
 )
-"""Keys a log line may have."""
+"""The keys allowed in a log entry."""
 
 
 def configure_logging(service: str, level: str = "INFO", *, to: TextIO | None = None) -> None:
-    """Send this process's logs, those of libraries included, to standard error (or ``to``) as JSON."""
+    """Write all logs, including library logs, as JSON to ``to`` (standard error by default)."""
     shared: list[structlog.typing.Processor] = [
         structlog.contextvars.merge_contextvars,
         structlog.processors.add_log_level,

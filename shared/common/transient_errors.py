@@ -28,14 +28,14 @@ exceeds an index page, or JSON nested too deeply).
 _ERROR_BY_SQLSTATE: Final[tuple[tuple[str, type[TransientError]], ...]] = (
     ("25006", errors.DatabaseReadOnlyError),
     ("26", errors.DatabasePoolingError),  # no such prepared statement
-    ("42P05", errors.DatabasePoolingError),  # a prepared statement of that name exists
+    ("42P05", errors.DatabasePoolingError),  # duplicate prepared statement
     ("42501", errors.DatabaseRefusedError),
     ("28", errors.DatabaseRefusedError),
     ("3D", errors.DatabaseRefusedError),
     ("42", errors.DatabaseNotMigratedError),
     ("3F", errors.DatabaseNotMigratedError),
     ("53", errors.DatabaseFullError),
-    ("0A", errors.DatabaseBusyError),  # a statement that was prepared before a migration changed its table
+    ("0A", errors.DatabaseBusyError),  # a migration invalidated a prepared statement
     ("25", errors.DatabaseBusyError),
     ("40", errors.DatabaseBusyError),
     ("55", errors.DatabaseBusyError),

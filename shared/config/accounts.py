@@ -14,10 +14,10 @@ class _Section(BaseModel):
 
 
 class DirectorySettings(_Section):
-    """The trust's directory (LDAP), where user names are looked up by employee number."""
+    """The trust's LDAP directory, used to look up usernames by employee number."""
 
     url: str = ""
-    """``ldaps://host`` or ``ldap://host`` (then with StartTLS, unless it is this machine)."""
+    """``ldaps://host`` or ``ldap://host``. The latter uses StartTLS unless the host is the local machine."""
     base: str = ""
     """The distinguished name under which people are searched."""
     bind: str = ""
@@ -28,15 +28,15 @@ class DirectorySettings(_Section):
     search: str = "employeeNumber"
     """Attribute that holds the employee number."""
     attribute: str = "uid"
-    """Attribute that is the user name, such as ``uid``, ``sAMAccountName`` or ``mail``."""
+    """Attribute that holds the username, such as ``uid``, ``sAMAccountName`` or ``mail``."""
     filter: str | None = None
-    """LDAP filter that entries must match as well. Unset: entries that Active Directory has not disabled."""
+    """An additional LDAP filter. By default, entries disabled in Active Directory are excluded."""
     timeout_seconds: float = Field(default=10.0, gt=0, le=60)
 
     @field_validator("filter")
     @classmethod
     def _check_single_expression(cls, text: str | None) -> str | None:
-        """Anything else would change the meaning of the search that it is joined to."""
+        """Require a single bracketed filter, since anything else would alter the search it is combined with."""
         if text := text and text.strip():
             depths = list(accumulate((character == "(") - (character == ")") for character in text))
             if depths[-1] != 0 or min(depths[:-1], default=0) < 1:
@@ -52,12 +52,12 @@ class AccountPolicy(_Section):
     auth: str = Field(default="manual", pattern=r"^[a-z][a-z0-9_]{0,19}$")
     """The LMS's authentication method for staff."""
     applicant_auth: str = Field(default="", pattern=r"^([a-z][a-z0-9_]{0,19})?$")
-    """The method for applicants, who are not in the trust's directory yet; empty: the same."""
+    """The authentication method for applicants, who are not yet in the trust's directory. Defaults to ``auth``."""
     fields: tuple[FieldMapping, ...] = ()
     jobs: bool = False
-    """Whether job assignments, with managers, follow ESR."""
+    """Whether to sync job assignments and managers from ESR."""
     hierarchies: bool = False
-    """Whether organisations and positions follow ESR."""
+    """Whether to sync organisations and positions from ESR."""
     suspend_on_termination: bool = True
     suspend_after_days: int = Field(default=0, ge=0, le=3650)
     """Days that an account stays open after the last day of employment; with 0 it is suspended the day after."""

@@ -27,7 +27,7 @@ from shared.config.secret_file import Sender
 from shared.config.validation_errors import describe_error
 
 Vpd = Annotated[str, StringConstraints(pattern=r"^[0-9]{3,4}$")]
-"""Virtual Private Database number of an employer: three digits in Generic Outbound files, up to four elsewhere."""
+"""An employer's Virtual Private Database number: three digits in Generic Outbound files, up to four elsewhere."""
 
 
 Weekday = Literal["mon", "tue", "wed", "thu", "fri", "sat", "sun"]
@@ -40,16 +40,16 @@ class _Section(BaseModel):
 
 
 Direction = Literal["both", "to-lms", "to-esr"]
-"""``to-lms``: ESR's achievements become certifications; ``to-esr``: the LMS's completions become ESR competences."""
+"""``to-lms`` turns ESR achievements into certifications; ``to-esr`` turns LMS completions into ESR competences."""
 
 
 class Mapping(_Section):
     """Maps one ESR competence to one LMS certification."""
 
     competence: str = ""
-    """National or local name as ESR writes it, trailing ``|`` included."""
+    """The national or local name exactly as it appears in ESR, including the trailing ``|``."""
     competence_id: str = ""
-    """ESR's id in this trust; takes precedence over the name."""
+    """The competence's ESR ID in this trust. Takes precedence over the name."""
     certification: str = Field(min_length=1)
     """The certification's id number in the LMS."""
     direction: Direction = "both"
@@ -69,7 +69,7 @@ class CompletionPolicy(_Section):
     hold_days: int = Field(default=0, ge=0, le=31)
     """Days to wait before sending a completion. It is not sent if ESR gets the same training another way meanwhile."""
     first_sequence: int = Field(default=1, ge=1)
-    """Number of the first completion file, where a trust moves over from another interface."""
+    """Sequence number of the first completion file. Set it when migrating from another interface."""
     rows_per_file: int = Field(default=50_000, ge=1, le=999_999)
     """Maximum records in one file; the rest go into the next."""
     rows_per_achievement: int = Field(default=40, ge=1)
@@ -85,16 +85,16 @@ class CompletionPolicy(_Section):
 
 
 class FileCalendar(_Section):
-    """When ESR's files are expected, and how many."""
+    """The expected schedule and number of files from ESR."""
 
     days: tuple[Weekday, ...] = WEEKDAYS
-    """Days that have a file of their own; by default all seven, as Generic Outbound sends them."""
+    """The days on which a file is expected. Defaults to all seven, matching Generic Outbound."""
     earliest: TimeOfDay = "00:00"
-    """Local time of the file's day before which it is early."""
+    """A file that arrives before this local time on its day is early."""
     latest: TimeOfDay = "10:00"
-    """Local time of the file's day after which it is late."""
+    """A file that arrives after this local time on its day is late."""
     silent_after_days: int = Field(default=3, ge=1)
-    """Days without any file after which the feed counts as silent."""
+    """The number of days without a file before the feed is reported as silent."""
     full_files_a_week: int = Field(default=3, ge=0)
     """Further full files within seven days wait for an operator; 0 means no limit."""
     absent_percent: float = Field(default=5.0, ge=0, le=100)
@@ -109,7 +109,7 @@ class TrustConfig(_Section):
     profile: str = "esr-cstf"
     """A built-in profile, or the path of a profile file relative to ``bridge.yaml``."""
     esr: Connection = Connection()
-    """Where ESR's files are collected from, and files for ESR delivered to."""
+    """The connection used to collect files from ESR and deliver files to it."""
     lms: LmsSettings = LmsSettings()
     mappings: tuple[Mapping, ...] = ()
     people: PeopleSettings = PeopleSettings()
@@ -122,7 +122,7 @@ class TrustConfig(_Section):
     senders: tuple[Sender, ...] = ()
     """Tokens for posting this trust's completions and non-staff over HTTP."""
     archive_days: int = Field(default=400, ge=1)
-    """How long raw files are kept; their names and checksums are kept for ever."""
+    """Days to retain raw files. Their names and checksums are kept indefinitely."""
 
     def beside(self, folder: Path) -> Self:
         """Return the settings with relative paths resolved against ``folder``, not the working directory."""
@@ -166,7 +166,7 @@ class BridgeConfig(_Section):
 
     trusts: tuple[TrustConfig, ...] = ()
     trusts_from: str = ""
-    """A folder beside ``bridge.yaml`` with a file for each further trust."""
+    """A folder next to ``bridge.yaml`` that holds additional trusts, one per file."""
     console: ConsoleSettings = ConsoleSettings()
 
     @model_validator(mode="after")
@@ -177,7 +177,7 @@ class BridgeConfig(_Section):
         return self
 
     def trust(self, vpd: str) -> TrustConfig | None:
-        """Return the trust with this VPD, or None when the bridge does not serve it."""
+        """Return the trust with this VPD, or None if it is not configured."""
         return next((trust for trust in self.trusts if trust.vpd == vpd), None)
 
     @property

@@ -31,15 +31,15 @@ class ComplianceRule(_Section):
     subject: str = ""
     """A key of ``shared.formats.cstf.SUBJECTS``."""
     level: str = Field(default="", max_length=20)
-    """A level of the subject; empty: any will do."""
+    """The required level of the subject. If empty, any level is accepted."""
     competence: str = Field(default="", max_length=700)
-    """A competence by its name as ESR writes it, trailing ``|`` included."""
+    """The competence name exactly as it appears in ESR, including the trailing ``|``."""
     competence_id: str = Field(default="", max_length=30)
-    """A competence by ESR's id in this trust."""
+    """The competence's ESR ID in this trust."""
     positions: tuple[FilterValue, ...] = ()
-    """ESR's position ids, or names."""
+    """ESR position IDs or names."""
     organisations: tuple[FilterValue, ...] = ()
-    """ESR's organisation ids."""
+    """ESR organisation IDs."""
     staff_groups: tuple[FilterValue, ...] = ()
     assignment_categories: tuple[FilterValue, ...] = ()
     non_staff: tuple[NonStaffKind, ...] = ()
@@ -61,8 +61,8 @@ class ComplianceSettings(_Section):
 
     esr_requirements: EsrRequirements = "first"
     rules: tuple[ComplianceRule, ...] = ()
-    """Without any, each employee needs the eleven subjects of the CSTF, at any level."""
+    """If there are no rules, every employee needs all 11 CSTF subjects, at any level."""
     higher_levels: bool = False
-    """Whether a higher level of a subject meets a requirement of a lower one."""
+    """Whether a higher level of a subject satisfies a requirement for a lower level."""
     target_percent: float = Field(default=85, ge=0, le=100)
     """The target share of valid requirements, shown as a line in charts."""

@@ -54,7 +54,7 @@ class Grant(_Section):
 
 
 class SignIn(_Section):
-    """The identity provider that signs people in (OpenID Connect, authorization code with PKCE)."""
+    """Identity provider settings for sign-in (OpenID Connect authorization code flow with PKCE)."""
 
     issuer: Issuer
     """Must exactly match the issuer that the provider reports."""
@@ -68,7 +68,7 @@ class SignIn(_Section):
     name_claim: str = "name"
     clock_skew_seconds: int = Field(default=60, ge=0, le=300)
     sign_out_everywhere: bool = True
-    """Signing out of the console also asks the provider to end its session, where it offers that."""
+    """Whether signing out of the console also ends the provider's session, if the provider supports it."""
 
 
 class TokenGrant(_Section):
@@ -79,7 +79,7 @@ class TokenGrant(_Section):
 
 
 class ServiceToken(_Section):
-    """A bearer token for a machine that uses the console's API."""
+    """A bearer token for automated clients of the console's API."""
 
     name: Annotated[str, StringConstraints(pattern=r"^[a-z0-9][a-z0-9-]{0,60}$")]
     """The machine's name in the audit trail."""
@@ -108,7 +108,7 @@ class ConsoleSettings(_Section):
     """The whole section. Without ``sign_in`` nobody can sign in, but the API still accepts tokens."""
 
     address: SecureUrl | None = None
-    """Where browsers reach the console, for example ``https://bridge.trust.example``."""
+    """The console's public URL, for example ``https://bridge.trust.example``."""
     sign_in: SignIn | None = None
     grants: tuple[Grant, ...] = ()
     tokens: tuple[ServiceToken, ...] = ()
@@ -117,7 +117,7 @@ class ConsoleSettings(_Section):
     mail: MailServer | None = None
     """The mail server for the e-mails that ``notify`` asks for."""
     notify: tuple[NotificationChannel, ...] = ()
-    """The hosting team's channels: alerts and one summary for all trusts."""
+    """The hosting team's notification channels, which receive alerts and a combined summary of all trusts."""
 
     @model_validator(mode="after")
     def _require_address(self) -> Self:

@@ -1,6 +1,6 @@
-"""The section ``lms`` of a trust in ``bridge.yaml``: how its LMS is reached, and which driver does what.
+"""The ``lms`` section of a trust in ``bridge.yaml``: LMS connection details and driver selection.
 
-The driver names and the products' own sections come from ``shared.lms.registry``.
+Driver names and product-specific sections come from ``shared.lms.registry``.
 """
 
 from collections.abc import Iterator
@@ -18,7 +18,7 @@ ModelT = TypeVar("ModelT", bound=BaseModel)
 
 if TYPE_CHECKING:
     DriverName = str
-    _ProductSettings = SiteSettings  # so that only a product's own code can use its sections
+    _ProductSettings = SiteSettings  # hides product-specific sections from generic code
 else:
     DriverName = Literal[tuple(driver.name for driver in list_drivers())]
     _ProductSettings = create_model(
@@ -29,11 +29,11 @@ else:
 
 
 class Routes(Section):
-    """Which driver does what, where it is not ``lms.driver``."""
+    """Overrides ``lms.driver`` for individual kinds of data."""
 
     accounts: DriverName | None = None
     jobs: DriverName | None = None
-    """Job assignments, organisations and positions."""
+    """The driver for job assignments, organisations and positions."""
     learning: DriverName | None = None
 
 
@@ -43,14 +43,14 @@ class _DriverChoice(Section):
 
 
 class LmsSettings(_ProductSettings, _DriverChoice):
-    """Which learning management system a trust has, and how to reach it."""
+    """A trust's learning management system and its connection details."""
 
     connection: Connection = Connection()
-    """Where completion files are collected from, and files for the LMS delivered to."""
+    """The connection used to collect completion files and deliver files to the LMS."""
     completions_profile: str = "esrbridge-completions"
-    """The form of its completion files: a built-in profile, or the path of one relative to ``bridge.yaml``."""
+    """The completion file format: a built-in profile name, or a profile path relative to ``bridge.yaml``."""
     file_profiles: dict[str, str] = Field(default={})
-    """Profiles of files whose name is like a pattern (``*`` for anything); the first that fits."""
+    """Maps file name patterns (``*`` is a wildcard) to profiles. The first match is used."""
 
     @model_validator(mode="after")
     def _validate_drivers(self) -> Self:
@@ -80,24 +80,27 @@ class LmsSettings(_ProductSettings, _DriverChoice):
 
     @property
     def accounts_driver(self) -> str:
-        """The driver of accounts."""
+        """The name of the driver that handles accounts."""
         return self.routes.accounts or get_driver(self.driver).companion or self.driver
 
     @property
     def jobs_driver(self) -> str | None:
-        """The driver of job assignments and hierarchies, or None where the LMS has none."""
+        """The name of the driver for job assignments and hierarchies, or None if the LMS does not support them."""
         default = self.accounts_driver if get_driver(self.driver).companion else self.driver
         return self.routes.jobs or (default if _can(default, Capability.JOBS) else None)
 
     @property
     def learning_driver(self) -> str:
-        """The driver of completions and evidence. They go to files where ``driver`` does not take them."""
+        """The name of the driver for completions and evidence.
+
+        Falls back to files if ``driver`` is not set up to handle them.
+        """
         is_set_up = get_driver(self.driver).is_set_up_for_learning(self)
         return self.routes.learning or (self.driver if is_set_up else DEFAULT_DRIVER)
 
     @property
     def routing(self) -> Routing:
-        """The driver of each part of the work."""
+        """The drivers selected for accounts, jobs and learning."""
         return Routing(self.accounts_driver, self.jobs_driver, self.learning_driver)
 
     @property
@@ -107,42 +110,42 @@ class LmsSettings(_ProductSettings, _DriverChoice):
 
     @property
     def accounts_capabilities(self) -> Capability:
-        """The capabilities of the driver of accounts."""
+        """The capabilities of the accounts driver."""
         return get_driver(self.accounts_driver).capabilities
 
     @property
     def learning_capabilities(self) -> Capability:
-        """The capabilities of the driver of completions and evidence."""
+        """The capabilities of the learning driver."""
         return get_driver(self.learning_driver).capabilities
 
     @property
     def imports_accounts(self) -> bool:
-        """Whether accounts are created by an import whose log reports when they exist."""
+        """Whether accounts are created by an import and confirmed later by its log."""
         return get_driver(self.accounts_driver).reports_accounts_later(self)
 
     @property
     def rows(self) -> int:
-        """Accounts or jobs in one sync pass."""
+        """The number of accounts or jobs to process per sync pass."""
         return self.batch or get_driver(self.accounts_driver).get_batch_size(self)
 
     @property
     def learning_rows(self) -> int:
-        """Completions and evidence in one sync pass."""
+        """The number of completions and evidence items to process per sync pass."""
         return self.batch or get_driver(self.learning_driver).get_batch_size(self)
 
     @property
     def named_secret_files(self) -> list[Path]:
-        """The secret files that the settings name for the site's API, whether or not a driver uses them."""
+        """All secret files configured for the site's API, including any that no driver uses."""
         return list(_find_paths(self))
 
     def list_secret_files(self) -> dict[str, Path | None]:
-        """Return the secret files that the trust's drivers and feeds read, by their key under ``lms``."""
+        """Return the secret files used by the trust's drivers and feeds, keyed by setting name under ``lms``."""
         files = [driver.list_secret_files(self) for driver in self._list_drivers()]
         files += [feed.list_secret_files(self) for feed in list_feeds() if feed.is_enabled(self, self.routing)]
         return {key: path for by_key in files for key, path in by_key.items()}
 
     def list_connections(self) -> dict[str, Connection]:
-        """Return the file connections in use, by their key under ``lms``."""
+        """Return the file connections in use, keyed by setting name under ``lms``."""
         connections = {"connection": self.connection}
         for driver in self._list_drivers():
             connections |= driver.list_connections(self)
@@ -174,7 +177,7 @@ def _find_paths(section: BaseModel) -> Iterator[Path]:
 
 
 def _resolve_paths(section: ModelT, folder: Path) -> ModelT:
-    """Return a section with every path in it, at any depth, read from ``folder``."""
+    """Return a copy of ``section`` with all paths recursively resolved against ``folder``."""
     resolved: dict[str, object] = {}
     for name, value in section:
         if isinstance(value, Path):
@@ -185,5 +188,5 @@ def _resolve_paths(section: ModelT, folder: Path) -> ModelT:
 
 
 def _resolve_profile(folder: Path, profile: str) -> str:
-    """Return a built-in profile's name unchanged, and a path as one from ``folder``."""
+    """Resolve a profile path against ``folder``. Built-in profile names are returned unchanged."""
     return str(folder / profile) if profile.endswith((".yaml", ".yml")) else profile

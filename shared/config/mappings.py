@@ -26,7 +26,7 @@ TrainingSource = Literal["own", "brought_before_hire", "brought_after_hire"]
 SOURCES: Final[tuple[TrainingSource, ...]] = ("own", "brought_before_hire", "brought_after_hire")
 
 Name = Annotated[str, StringConstraints(min_length=1, max_length=700, pattern=r"^[^\x00-\x1f\x7f-\x9f\u2028\u2029]+$")]
-"""A name or id as ESR or the LMS writes it: without control characters and line breaks, which YAML would change."""
+"""A name or ID from ESR or the LMS. Control characters and line breaks are rejected, as YAML would alter them."""
 
 
 class _Section(BaseModel):
@@ -42,12 +42,12 @@ class Acceptance(_Section):
 
 
 class AcceptanceRule(Acceptance):
-    """An acceptance for a subject, for one level of it, or, with neither, for everything."""
+    """Acceptance settings for a subject or one of its levels. If neither is set, the rule matches everything."""
 
     subject: str = ""
-    """A key of ``shared.formats.cstf.SUBJECTS``; empty: any competence."""
+    """A key of ``shared.formats.cstf.SUBJECTS``. If empty, any competence matches."""
     level: str = ""
-    """A level of the subject; empty: each."""
+    """A level of the subject. If empty, any level matches."""
 
     @model_validator(mode="after")
     def _check_subject(self) -> Self:
@@ -74,7 +74,7 @@ class DateRules(_Section):
     months: Literal["last-day-stays", "shorten", "overflow"] = "last-day-stays"
     """How to handle a day of the month that the target month does not have."""
     day: Literal["same-day", "day-before"] = "same-day"
-    """Whether the anniversary is the expiry, or the day before."""
+    """Whether training expires on its anniversary or the day before."""
 
 
 class Renewal(_Section):
@@ -92,9 +92,9 @@ class MappingRow(_Section):
     """Maps one ESR competence to one LMS certification. Several rows give one-to-many and many-to-one."""
 
     competence: Name | Literal[""] = ""
-    """Name as ESR writes it, trailing ``|`` included."""
+    """The competence name exactly as it appears in ESR, including the trailing ``|``."""
     competence_id: Annotated[Name, StringConstraints(max_length=30)] | Literal[""] = ""
-    """ESR's id in this trust; takes precedence over the name."""
+    """The competence's ESR ID in this trust. Takes precedence over the name."""
     certification: Name
     """The certification's id number in the LMS."""
     direction: Direction = "both"
@@ -107,7 +107,7 @@ class MappingRow(_Section):
     expiry: ExpirySource = "lms"
     """Which expiry is sent to ESR."""
     period: str = Field(default="", pattern=rf"{PERIOD}|^$")
-    """The trust's own renewal period; empty with ``expiry: local``: it does not expire."""
+    """The trust's own renewal period. If it is empty and ``expiry`` is ``local``, the training never expires."""
 
     @model_validator(mode="after")
     def _check_consistency(self) -> Self:
@@ -121,17 +121,17 @@ class MappingRow(_Section):
 
     @property
     def competence_reference(self) -> str:
-        """The competence as the row names it."""
+        """The competence ID if set, otherwise the competence name."""
         return self.competence_id or self.competence
 
     @property
     def to_lms(self) -> bool:
-        """Whether ESR's achievements go to the LMS by this row."""
+        """Whether this mapping sends ESR achievements to the LMS."""
         return self.direction != "to-esr"
 
     @property
     def to_esr(self) -> bool:
-        """Whether completions in the LMS go to ESR by this row."""
+        """Whether this mapping sends LMS completions to ESR."""
         return self.direction != "to-lms"
 
     def covers(self, day: date) -> bool:
@@ -146,7 +146,7 @@ class MappingSet(_Section):
     accept: tuple[AcceptanceRule, ...] = ()
     """The first matching rule applies. Without one, everything is accepted."""
     for_esr: tuple[Name, ...] = ()
-    """The trust's own list: ids or names of competences that go to ESR besides the subjects of the CSTF."""
+    """IDs or names of competences that the trust sends to ESR in addition to the CSTF subjects."""
     dates: DateRules = DateRules()
     renewals: tuple[Renewal, ...] = ()
     """How the LMS renews certifications. Dates are predicted only for those listed."""

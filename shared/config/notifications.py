@@ -1,4 +1,4 @@
-"""Notification settings in ``bridge.yaml``: ``notify`` of a trust or of the console, and ``console.mail``."""
+"""Notification settings in ``bridge.yaml``: the ``notify`` sections and ``console.mail``."""
 
 import hashlib
 import os
@@ -57,8 +57,8 @@ class NotificationChannel(_Section):
     @property
     def key(self) -> str:
         """A stable identifier that prevents duplicate notifications, even if the settings are reordered."""
-        # A folder may be named by a relative path in one run and an absolute one in the next. Links stay unresolved:
-        # Kubernetes points them elsewhere whenever a Secret changes.
+        # Make the path absolute, since it may be relative in one run and absolute in the next. Do not resolve symlinks,
+        # because Kubernetes retargets them whenever a Secret changes.
         address_file = os.path.abspath(self.address_file) if self.address_file else ""  # noqa: PTH100
         identity = "\n".join([*sorted(self.mail), address_file, self.webhook or ""])
         return hashlib.sha256(identity.encode()).hexdigest()[:16]
@@ -70,10 +70,10 @@ class NotificationChannel(_Section):
 
 
 class MailOAuth(_Section):
-    """The OAuth2 client that logs in to the mail server: ``console.mail.oauth``."""
+    """OAuth2 client settings for authenticating with the mail server (``console.mail.oauth``)."""
 
     token_url: Annotated[str, StringConstraints(pattern=r"^(https://|http://(127\.0\.0\.1|localhost)[:/])[^\s@]+$")]
-    """The client secret is sent there, so plain HTTP is for this machine only."""
+    """The token endpoint. It receives the client secret, so plain HTTP is allowed only for localhost."""
     client_id: str = Field(min_length=1)
     client_secret_file: Path
     scope: str = Field(default="https://outlook.office365.com/.default", min_length=1)
@@ -86,7 +86,7 @@ class MailServer(_Section):
     port: int = Field(default=587, ge=1, le=65535)
     security: Literal["starttls", "tls", "none"] = "starttls"
     user: str = ""
-    """With ``oauth``, the mailbox to log in to; by default the sender's."""
+    """The login name. With ``oauth``, this is the mailbox and defaults to the sender's address."""
     password_file: Path | None = None
     oauth: MailOAuth | None = None
     sender: EmailAddress

@@ -19,9 +19,9 @@ class AssignmentFilter(_Section):
 
     payrolls: tuple[FilterValue, ...] = ()
     positions: tuple[FilterValue, ...] = ()
-    """ESR's position ids, or names."""
+    """ESR position IDs or names."""
     organisations: tuple[FilterValue, ...] = ()
-    """ESR's organisation ids."""
+    """ESR organisation IDs."""
     staff_groups: tuple[FilterValue, ...] = ()
     assignment_categories: tuple[FilterValue, ...] = ()
     assignment_numbers: tuple[FilterValue, ...] = ()

@@ -28,7 +28,7 @@ def create_secret_reader(vpd: str, path: Path | None) -> Callable[[], str]:
 
 
 class Sender(BaseModel):
-    """A sender token. To rotate it, list the new one beside it until the sender has changed over."""
+    """A sender's token. To rotate it, list both the old and new tokens until the sender has switched."""
 
     model_config = ConfigDict(extra="forbid", frozen=True)
 
@@ -41,7 +41,7 @@ class Sender(BaseModel):
         return self.model_copy(update={"token_file": folder / self.token_file})
 
     def read_token(self) -> str:
-        """Return the token. Raises ConfigurationError when it cannot be read or is unfit."""
+        """Read the token from its file. Raises ConfigurationError if it is unreadable or invalid."""
         token = read_secret(self.token_file)
         if len(token) < MIN_TOKEN_CHARACTERS:
             raise ConfigurationError(f"{self.token_file} must contain at least {MIN_TOKEN_CHARACTERS} characters")
@@ -55,9 +55,10 @@ class Sender(BaseModel):
 def read_sender_tokens(
     senders: Iterable[tuple[str, Sender]], shared_token: str = ""
 ) -> tuple[dict[str, tuple[str, Sender]], list[tuple[str, Sender, str]]]:
-    """Return the usable tokens, each with its VPD and sender, and the other senders, each with its VPD and problem.
+    """Read the senders' tokens and return the valid ones and the problems.
 
-    A token that two trusts list is usable for neither: a copied trust file must not open one trust to another.
+    The first result maps each token to (VPD, sender). The second lists (VPD, sender, problem) for the rest. A token
+    listed by two trusts is rejected for both, so that copying a trust's file cannot give one trust access to another.
     """
     owners: dict[str, list[tuple[str, Sender]]] = defaultdict(list)
     problems = []

@@ -9,9 +9,9 @@ from shared.esr.profile import Profile, load_profile
 
 
 def load_profiles(trusts: Iterable[TrustConfig]) -> dict[str, Profile]:
-    """Return the profiles by VPD; trusts that name the same one share it.
+    """Return the profiles keyed by VPD, loading each distinct profile only once.
 
-    Raises ConfigurationError for a profile that is wrong or does not fit its trust.
+    Raises ConfigurationError if a profile is invalid or does not match its trust.
     """
     profiles: dict[str, Profile] = {}
     loaded: dict[str, Profile] = {}

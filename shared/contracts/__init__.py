@@ -1,5 +1,5 @@
 """The services' HTTP contracts: an ``Operation`` for each route, with its request and response models.
 
-Contracts do no I/O and import no service. Import the module that you need: this package imports none of them, so that
-commands start quickly.
+Contracts do no I/O and never import a service. Import submodules directly; this package does not import them, which
+keeps CLI start-up fast.
 """

@@ -1,4 +1,4 @@
-"""The contract of ``outbound`` for LMS accounts: matches, held suspensions and the connection to the LMS."""
+"""HTTP contract of ``outbound`` for LMS accounts: matches, held suspensions and LMS connection status."""
 
 from datetime import date
 from typing import Any, Final, Literal
@@ -24,32 +24,35 @@ from shared.contracts.operation import Audit, Operation
 
 
 class StrictReason(Reason):
-    """Who asks for an action, and why. Unknown keys are refused."""
+    """The actor and reason for an action. Unknown keys are rejected."""
 
     model_config = ConfigDict(extra="forbid")
 
 
 class MatchDecision(StrictReason):
-    """Link the account ``lms_id``, create a new one, or undo a link."""
+    """A decision to link the account ``lms_id``, create a new account or undo a link."""
 
     decision: Literal["link", "new", "undo"]
     lms_id: str = ""
 
 
 class SuspensionDecision(StrictReason):
-    """``expected`` is the number of held suspensions that the operator saw."""
+    """A decision on held suspensions. ``expected`` is the number that the operator reviewed."""
 
     expected: int = Field(ge=1)
 
 
 class SuspensionQuery(RequestModel):
-    """How many people to list."""
+    """Query parameters for listing pending suspensions."""
 
     limit: SampleLimit = 20
 
 
 class DecisionQuery(RequestModel):
-    """A page of decisions, after the previous page's last ``number``. ``accounts`` lists only matches."""
+    """Query parameters for a page of decisions.
+
+    The cursor is the last ``number`` on the previous page. Set ``accounts`` to list only account matches.
+    """
 
     subject: Identifier = ""
     accounts: bool = False
@@ -58,9 +61,10 @@ class DecisionQuery(RequestModel):
 
 
 class AccountQuery(RequestModel):
-    """A page of accounts, after the previous page's last ``person_id``.
+    """Query parameters for a page of accounts.
 
-    ``warnings`` lists instead the accounts that have a substitute for a value that the LMS would refuse.
+    The cursor is the last ``person_id`` on the previous page. Set ``warnings`` to list accounts in which a value was
+    replaced because the LMS would reject it.
     """
 
     after: Identifier = ""
@@ -69,7 +73,7 @@ class AccountQuery(RequestModel):
 
 
 class CandidateAccount(ResponseModel):
-    """An LMS account that may be the person's. ``account`` has its fields, including the LMS's custom ones."""
+    """An LMS account that may belong to the person. ``account`` holds its standard and custom fields."""
 
     lms_id: str
     idnumber: str
@@ -79,7 +83,7 @@ class CandidateAccount(ResponseModel):
 
 
 class OpenMatch(ResponseModel):
-    """A person whose account is uncertain. ``person`` has the fields to compare with each candidate's."""
+    """An unresolved account match. ``person`` holds the fields to compare with each candidate."""
 
     person_id: str
     reason: str
@@ -97,7 +101,10 @@ class MatchResult(ResponseModel):
 
 
 class StoredDecision(Attributed):
-    """A decision by a rule or an operator. ``stands`` marks a person's latest match; ``details`` vary by decision."""
+    """A decision made by a rule or an operator.
+
+    ``stands`` is true for a person's latest match. The content of ``details`` depends on the decision.
+    """
 
     number: int
     subject: str
@@ -127,7 +134,7 @@ class PendingSuspension(ResponseModel):
 
 
 class PendingSuspensions(ResponseModel):
-    """The suspensions that are due, beside the number of active accounts and the daily limit."""
+    """Pending suspensions, with the number of active accounts and the daily limit."""
 
     suspensions: int
     closed_today: int
@@ -138,19 +145,19 @@ class PendingSuspensions(ResponseModel):
 
 
 class ReleasedSuspensions(ResponseModel):
-    """How many suspensions were released."""
+    """The number of suspensions released."""
 
     released: int
 
 
 class RefusedSuspensions(ResponseModel):
-    """How many suspensions stay held."""
+    """The number of suspensions that remain held."""
 
     refused: int
 
 
 class Account(ResponseModel):
-    """The status of a person's account. The LMS's values are null until it has been created."""
+    """The status of a person's account. Values from the LMS are null until the account is created."""
 
     person_id: str
     state: str
@@ -168,7 +175,7 @@ class Account(ResponseModel):
 
 
 class LmsFinding(ResponseModel):
-    """Something to fix in the LMS's set-up."""
+    """A problem found in the LMS configuration."""
 
     code: str
     sentence: str
@@ -184,7 +191,7 @@ class LmsStatus(ResponseModel):
 
 
 class LmsRetry(ResponseModel):
-    """The trust whose LMS will be tried again."""
+    """Identifies the trust whose LMS connection will be retried."""
 
     vpd: str
 

@@ -8,16 +8,16 @@ from pydantic import BaseModel, ConfigDict, Field, PlainSerializer, WithJsonSche
 from shared.contracts.choices import MAX_ROWS
 
 TRUST: Final = "/v1/trusts/{vpd}"
-"""The path under which a trust's routes are served."""
+"""The path prefix of all per-trust routes."""
 
 STORABLE: Final = r"^[^\x00]*$"
-"""Text without NUL, which PostgreSQL cannot store."""
+"""Matches text without NUL characters, which PostgreSQL cannot store."""
 
 MAX_BIGINT: Final = 2**63 - 1
 
 Limit = Annotated[int, Field(ge=1, le=MAX_ROWS)]
 SampleLimit = Annotated[int, Field(ge=0, le=MAX_ROWS)]
-"""How many examples to list beside a count."""
+"""The number of examples to return with a count."""
 
 Identifier = Annotated[str, Field(max_length=255, pattern=STORABLE)]
 Cursor = Annotated[
@@ -40,11 +40,11 @@ class RequestModel(BaseModel):
 
 
 class NoParameters(RequestModel):
-    """The request of an operation that takes only its path."""
+    """The request model for operations that have only path parameters."""
 
 
 class Reason(RequestModel):
-    """Who asks for an action, and why."""
+    """The actor and reason for an action."""
 
     who: str = Field(min_length=1, max_length=100)
     why: str = Field(min_length=1, max_length=1000)
@@ -57,10 +57,11 @@ class RevealQuery(RequestModel):
 
 
 class ResponseModel(BaseModel):
-    """A JSON object in a response.
+    """Base class for JSON objects in responses.
 
-    Unknown keys are kept, so a client works with a newer service. A field with a default may be absent from the JSON,
-    and stays absent when the model is serialised. Give every new field a default: an older service does not send it.
+    Unknown keys are preserved, so that clients work with newer services. A field with a default may be missing from the
+    JSON and is then omitted on serialisation too. Give every new field a default, because older services will not send
+    it.
     """
 
     model_config = ConfigDict(extra="allow", defer_build=True, serialize_by_alias=True, hide_input_in_errors=True)

@@ -1,4 +1,4 @@
-"""Routes that several services have: health, attention, scheduled steps, resync and the subject access export."""
+"""Routes shared by several services: health, attention, scheduled steps, resync and subject access export."""
 
 from datetime import date
 from typing import Any, Final
@@ -16,11 +16,11 @@ from shared.contracts.base import (
 from shared.contracts.operation import Audit, Operation
 
 PIPELINE_SERVICES: Final = ("ingest", "people", "competency", "outbound", "confirmations")
-"""The services that have these routes. The console has only health."""
+"""The services that expose these routes. The console exposes only the health routes."""
 
 
 class Liveness(ResponseModel):
-    """The loops that make no progress, and those that have ended."""
+    """Lists the loops that are stuck or have exited."""
 
     stuck: list[str]
     ended: list[str]
@@ -33,7 +33,7 @@ class Readiness(ResponseModel):
 
 
 class Issue(ResponseModel):
-    """A number of things of one kind that need attention. ``vpd`` is empty if they concern no trust."""
+    """A count of items of one kind that need attention. ``vpd`` is empty if no specific trust is affected."""
 
     vpd: str
     what: str
@@ -53,7 +53,7 @@ class ManualRun(Attributed):
 
 
 class ScheduledStep(ResponseModel):
-    """One step on one day. Times are UK local time with their offset."""
+    """The status of a scheduled step on one day. Times are UK local time with a UTC offset."""
 
     service: str
     step: str
@@ -71,7 +71,7 @@ class ScheduledStep(ResponseModel):
 
 
 class Night(ResponseModel):
-    """The steps of a day, and the late steps of any day."""
+    """One day's scheduled steps, plus overdue steps from any day."""
 
     day: date
     steps: list[ScheduledStep]
@@ -79,7 +79,7 @@ class Night(ResponseModel):
 
 
 class NightQuery(RequestModel):
-    """The day to show; today by default."""
+    """Selects the day to show. Defaults to today."""
 
     day: date | None = None
 
@@ -93,7 +93,7 @@ class StepResult(ResponseModel):
 
 
 class PendingResync(ResponseModel):
-    """A part of a trust's state that is still to be republished."""
+    """A part of a trust's state that has not been republished yet."""
 
     part: str
     asked_at: Timestamp
@@ -102,7 +102,7 @@ class PendingResync(ResponseModel):
 
 
 class PersonalDataSection(ResponseModel):
-    """A person's rows in one table, with what the table is for and how long it is retained."""
+    """A person's rows in one table, with the table's purpose and retention period."""
 
     name: str
     about: str

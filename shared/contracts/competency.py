@@ -1,4 +1,4 @@
-"""The contract of ``competency`` for its decisions on training. See also ``mappings`` and ``compliance``."""
+"""HTTP contract of ``competency`` for training decisions. See also ``mappings`` and ``compliance``."""
 
 from typing import Final
 
@@ -9,13 +9,13 @@ from shared.contracts.operation import Operation
 
 
 class SampleQuery(RequestModel):
-    """How many examples to list."""
+    """Limits the number of examples returned."""
 
     limit: SampleLimit = 100
 
 
 class TrainingDecision(ResponseModel):
-    """The decision on one achievement or completion, and the line that caused it. Empty values are absent."""
+    """The decision on an achievement or completion, with its source line. Empty values are omitted."""
 
     source: str
     verdict: str
@@ -35,7 +35,7 @@ class TrainingDecision(ResponseModel):
 
 
 class Difference(ResponseModel):
-    """A confirmed completion that ESR's full file shows differently. ``held`` is what the file shows."""
+    """A mismatch between a confirmed completion and ESR's full file. ``held`` is the value in the file."""
 
     person_id: str
     key: str
@@ -51,7 +51,7 @@ _Differences = list[Difference]
 
 
 class Comparison(ResponseModel):
-    """The latest full file compared with ESR's confirmations. ``file`` is empty if there has been none."""
+    """A comparison of the latest full file with ESR's confirmations. ``file`` is empty if none has arrived."""
 
     file: str
     shows: str

@@ -1,4 +1,4 @@
-"""The contract of ``competency`` for compliance: statistics, their trend, and the people behind them."""
+"""HTTP contract of ``competency`` for compliance statistics, trends and per-person detail."""
 
 from datetime import date
 from typing import Final, Literal
@@ -24,25 +24,25 @@ class ComplianceFilter(RequestModel):
 
 
 class ExportQuery(ComplianceFilter):
-    """A report that can also be downloaded as a spreadsheet."""
+    """Query parameters for a report that can also be downloaded as a spreadsheet."""
 
     format: Literal["json", "csv", "xlsx"] | None = Field(default=None, description="Overrides the Accept header.")
 
 
 class StatisticsQuery(ExportQuery):
-    """How to group the statistics."""
+    """Query parameters for grouped compliance statistics."""
 
     by: ComplianceGrouping = "trust"
 
 
 class TrendQuery(ComplianceFilter):
-    """How many months to go back."""
+    """Query parameters for the trend over the last ``months`` months."""
 
     months: int = Field(default=12, ge=1, le=60)
 
 
 class PeopleQuery(ExportQuery):
-    """Which requirements to list. Revealing names is audited."""
+    """Query parameters for listing people's requirements. Revealing names is audited."""
 
     status: ComplianceStatus = "lacking"
     limit: int | None = Field(
@@ -82,7 +82,7 @@ class ComplianceStatistics(ResponseModel):
 
 
 class ComplianceMonth(ResponseModel):
-    """The share of valid requirements on a day. ``ahead`` marks a forecast with no further training."""
+    """The proportion of requirements met on a day. ``ahead`` marks a forecast that assumes no further training."""
 
     day: date
     required: int
@@ -92,7 +92,7 @@ class ComplianceMonth(ResponseModel):
 
 
 class ComplianceTrend(ResponseModel):
-    """Compliance by month, for today's staff."""
+    """Monthly compliance figures for current staff."""
 
     day: date
     target_percent: int | float
@@ -100,7 +100,7 @@ class ComplianceTrend(ResponseModel):
 
 
 class PersonRequirement(ResponseModel):
-    """One requirement of one person. ``name`` is absent unless revealed."""
+    """A person's training requirement. ``name`` is omitted unless revealed."""
 
     person_id: str
     name: str = ""

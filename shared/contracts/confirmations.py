@@ -1,4 +1,4 @@
-"""The contract of ``confirmations``: what was sent to ESR, and what ESR confirmed. It holds no names."""
+"""HTTP contract of ``confirmations``: records sent to ESR and their confirmations. No names are included."""
 
 from datetime import date
 from typing import Final, Literal
@@ -32,9 +32,10 @@ class CompletionFilter(RequestModel):
 
 
 class ItemQuery(CompletionFilter):
-    """A page of items. ``after`` is ``<file>~<position>`` of the previous page's last item.
+    """Query parameters for a page of items.
 
-    ``overdue`` lists only items that ESR should have confirmed by now, and that have not been sent again.
+    ``after`` is ``<file>~<position>`` of the last item on the previous page. Set ``overdue`` to list only items that
+    ESR should have confirmed by now and that have not been resent.
     """
 
     state: Literal["open", "confirmed", "rejected"] | None = None
@@ -44,26 +45,26 @@ class ItemQuery(CompletionFilter):
 
 
 class LedgerQuery(CompletionFilter):
-    """A page of the ledger. ``after`` is the previous page's ``next``."""
+    """Query parameters for a ledger page. Set ``after`` to the previous page's ``next`` cursor."""
 
     limit: int = Field(default=50, ge=1, le=MAX_COMPLETION_HISTORIES)
 
 
 class PageQuery(RequestModel):
-    """A page of a list. ``after`` is the previous page's ``next``."""
+    """Pagination parameters. Set ``after`` to the previous page's ``next`` cursor."""
 
     after: Cursor = ""
     limit: Limit = 100
 
 
 class SentFileQuery(PageQuery):
-    """A page of completion files, or the one called ``file``."""
+    """Query parameters for a page of completion files. Set ``file`` to select one by name."""
 
     file: Identifier | None = None
 
 
 class DayRange(RequestModel):
-    """The first and last day to list."""
+    """An inclusive date range."""
 
     since: date | None = None
     until: date | None = None
@@ -86,7 +87,7 @@ class SentRecord(ResponseModel):
 
 
 class FileLine(ResponseModel):
-    """A line of one of ESR's confirmation files."""
+    """A line in an ESR confirmation file."""
 
     file: str
     line: int
@@ -108,7 +109,7 @@ class Item(ResponseModel):
 
 
 class RecordConfirmation(FileLine):
-    """ESR's confirmation of an item. ``odd`` lists the codes of its anomalies."""
+    """ESR's confirmation of an item. ``odd`` lists any anomaly codes."""
 
     position: int
     type: str
@@ -130,7 +131,7 @@ class CodeExplanation(ResponseModel):
 
 
 class LedgerItem(Item):
-    """An item with all its confirmations. ``words`` is present if it has a code."""
+    """An item with all its confirmations. ``words`` is present only if the item has a code."""
 
     due_at: Timestamp | None
     answers: list[RecordConfirmation]
@@ -152,13 +153,13 @@ class LmsCompletion(ResponseModel):
 
 
 class Withdrawal(ResponseModel):
-    """Why a completion was withdrawn."""
+    """The reason a completion was withdrawn."""
 
     reason: str
 
 
 class Withholding(ResponseModel):
-    """Why a completion was not sent."""
+    """The reason a completion was not sent."""
 
     code: str
 
@@ -181,7 +182,7 @@ class CompletionStatus(ResponseModel):
 
 
 class CompletionHistory(ResponseModel):
-    """A completion from the LMS's report to its current status."""
+    """A completion's history, from the LMS's report to its current status."""
 
     person_id: str
     key: str
@@ -201,7 +202,7 @@ class LedgerPage(ResponseModel):
 
 
 class SentTotals(ResponseModel):
-    """sent = confirmed + refused + open. ``named`` has the first references that are open."""
+    """Record counts, where sent = confirmed + refused + open. ``named`` lists the first few open references."""
 
     day: date
     sent: int
@@ -241,7 +242,7 @@ class SentFilePage(ResponseModel):
 
 
 class RefusalGroup(CodeExplanation):
-    """The items refused with one code. ``standing`` counts the recent ones that nothing has followed."""
+    """The items that ESR rejected with one code. ``standing`` counts recent rejections with no follow-up."""
 
     number: int
     standing: int
@@ -249,7 +250,7 @@ class RefusalGroup(CodeExplanation):
 
 
 class Anomaly(CodeExplanation):
-    """A confirmation that matches no item, or contradicts another."""
+    """A confirmation that matches no item or contradicts another confirmation."""
 
     file: str
     line: int

@@ -1,4 +1,4 @@
-"""The contract of ``console`` for what spans all services. See also ``dead_letters`` and ``dead_letter_runs``."""
+"""HTTP contract of ``console`` for cross-service routes. See also ``dead_letters`` and ``dead_letter_runs``."""
 
 from typing import Annotated, Final
 
@@ -11,20 +11,20 @@ from shared.contracts.operation import Audit, Operation
 
 
 class IssueDecision(Reason):
-    """A decision about the issues of one kind. Without ``code`` it is about all of them."""
+    """A decision on issues of one kind. If ``code`` is omitted, it applies to all issues of that kind."""
 
     what: IssueKind
     code: Annotated[str, Field(max_length=100)] | None = None
 
 
 class ExportRequest(Reason):
-    """The person whose data is exported."""
+    """A request to export one person's data."""
 
     person_id: str = Field(min_length=1, max_length=60, pattern=r"^[^\x00]+$")
 
 
 class ExplainedIssue(ResponseModel):
-    """An issue, with what it means and what to do."""
+    """An issue with an explanation and advice."""
 
     what: str
     meaning: str
@@ -34,7 +34,7 @@ class ExplainedIssue(ResponseModel):
 
 
 class AcknowledgedIssue(ExplainedIssue):
-    """An issue that an operator has accepted as it is."""
+    """An issue that an operator has acknowledged."""
 
     who: str
     why: str
@@ -63,7 +63,7 @@ class Unacknowledged(ResponseModel):
 
 
 class ChannelTest(ResponseModel):
-    """The result of a test notification. ``place`` names the channel."""
+    """The result of a test notification. ``place`` is the channel name."""
 
     place: str
     sent: bool

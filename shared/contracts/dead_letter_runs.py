@@ -1,4 +1,4 @@
-"""The contract of ``console`` for planning and running a replay or discard of many dead letters."""
+"""HTTP contract of ``console`` for planning and running bulk replays and discards of dead letters."""
 
 from typing import Final, Literal
 
@@ -21,13 +21,13 @@ class PlanRequest(LetterSelection):
 
 
 class RunQuery(RequestModel):
-    """How many runs to list."""
+    """Limits the number of runs returned."""
 
     limit: Limit = DEFAULT_PAGE_SIZE
 
 
 class RunItemQuery(RequestModel):
-    """A page of a run's dead letters. ``after`` is the previous page's last ``place``."""
+    """Query parameters for a page of a run's dead letters. ``after`` is the previous page's last ``place``."""
 
     state: SearchTerm = ""
     after: int = Field(default=0, ge=0)
@@ -35,7 +35,7 @@ class RunItemQuery(RequestModel):
 
 
 class RunSummary(ResponseModel):
-    """A plan or run. ``operation`` is its number, and ``place`` how many dead letters it has processed."""
+    """A plan or run. ``operation`` is its number, and ``place`` is the count of dead letters processed so far."""
 
     operation: int
     vpd: str

@@ -1,4 +1,4 @@
-"""The contract of ``console`` for dead letters. Bulk replays and discards are in ``dead_letter_runs``."""
+"""HTTP contract of ``console`` for dead letters. See ``dead_letter_runs`` for bulk replays and discards."""
 
 from typing import Annotated, Any, Final, Literal
 
@@ -13,7 +13,7 @@ LineNumber = Annotated[int, Field(ge=0, le=2**31 - 1)]
 
 
 class LetterFilter(RequestModel):
-    """Which dead letters to act on. ``staff`` is a person ID, or an employee, applicant or assignment number."""
+    """A dead letter filter. ``staff`` is a person ID or an employee, applicant or assignment number."""
 
     state: DeadLetterState | None = "open"
     code: str = ""
@@ -32,7 +32,7 @@ class LetterFilter(RequestModel):
 
 
 class LetterQuery(RequestModel):
-    """A page of dead letters. ``after`` is the ID of the previous page's last one."""
+    """Query parameters for a page of dead letters. ``after`` is the last ID on the previous page."""
 
     state: DeadLetterState | Literal["any"] = "open"
     code: SearchTerm = ""
@@ -53,13 +53,13 @@ class LetterQuery(RequestModel):
 
 
 class GroupQuery(RequestModel):
-    """The state of the dead letters to group."""
+    """Selects the dead letters to group, by state."""
 
     state: DeadLetterState = "open"
 
 
 class ActionQuery(RequestModel):
-    """A page of actions: on the whole trust, one dead letter or one run. ``after`` is an action's number."""
+    """Query parameters for a page of actions on a trust, dead letter or run. ``after`` is an action number."""
 
     letter: SearchTerm = ""
     operation: int = Field(default=0, ge=0)
@@ -68,14 +68,17 @@ class ActionQuery(RequestModel):
 
 
 class EditRequest(Reason):
-    """New values by column; an empty one removes the column. ``edits`` is the number of edits that you saw."""
+    """A request to edit a record's columns.
+
+    An empty value removes the column. ``edits`` is the record's edit count when the caller last read it.
+    """
 
     columns: dict[str, str]
     edits: int | None = None
 
 
 class LetterSelection(Reason):
-    """The dead letters named in ``ids``, or all that ``match``."""
+    """Selects dead letters either by ``ids`` or by the ``match`` filter."""
 
     ids: list[str] = Field(default_factory=list, max_length=10_000)
     match: LetterFilter | None = None
@@ -94,7 +97,7 @@ class HoldRequest(LetterSelection):
 
 
 class LinkRequest(LetterSelection):
-    """The ticket; empty for none."""
+    """A request to link dead letters to a ticket. An empty ticket removes the link."""
 
     ticket: str = Field(default="", max_length=500)
 
@@ -163,7 +166,7 @@ class LetterEdit(ResponseModel):
 
 
 class LetterGroup(ResponseModel):
-    """The dead letters with one cause. ``more`` is whether there are more than were counted."""
+    """A group of dead letters with the same cause. ``more`` is true if the count was truncated."""
 
     cause: str
     code: str
@@ -178,7 +181,7 @@ class LetterGroup(ResponseModel):
 
 
 class AgeAlarm(ResponseModel):
-    """The oldest open dead letter that is not on hold, and whether it is too old."""
+    """The oldest open dead letter that is not on hold, and whether it exceeds the age limit."""
 
     oldest: str | None
     oldest_seconds: int
@@ -200,7 +203,7 @@ class LetterAction(Attributed):
 
 
 class LetterCount(ResponseModel):
-    """How many dead letters were changed."""
+    """The number of dead letters changed."""
 
     letters: int
 

@@ -1,4 +1,4 @@
-"""The contract of ``ingest``: files and their lines, requests for a full file, and batches sent by HTTP."""
+"""HTTP contract of ``ingest``: files and their lines, full file requests, and batches posted over HTTP."""
 
 from datetime import date
 from typing import Final, Literal
@@ -25,10 +25,11 @@ MAX_BATCH_RECORDS: Final = 5000
 
 
 class FileQuery(RequestModel):
-    """A page of files, newest first.
+    """Query parameters for a page of files, newest first.
 
-    ``after`` and ``before`` are ``<received_at>~<name>~<sha256>`` of a neighbouring page's last or first file.
-    ``unsettled`` lists only files that are waiting or in progress. ``requests=false`` leaves out HTTP batches.
+    ``after`` and ``before`` are ``<received_at>~<name>~<sha256>`` of the adjacent page's last and first file
+    respectively. Set ``unsettled`` to list only files that are waiting or in progress. Set ``requests=false`` to
+    exclude HTTP batches.
     """
 
     status: FileStatus | None = None
@@ -40,26 +41,26 @@ class FileQuery(RequestModel):
 
 
 class FileDecision(Reason):
-    """``sha256``, or a prefix of it, chooses between files of the same name."""
+    """A decision on a file. Use ``sha256``, or a prefix of it, to distinguish files with the same name."""
 
     sha256: str = Field(default="", pattern=r"^[0-9a-f]{0,64}$")
 
 
 class UploadQuery(RequestModel):
-    """The name of an uploaded file, and the folder that it would have arrived in."""
+    """The name of an uploaded file and its destination folder."""
 
     name: str = Field(pattern=r"^[^/\\\x00-\x1f]{1,200}$")
     origin: Literal["esr", "lms", "trust"] = "esr"
 
 
 class FeedDayQuery(RequestModel):
-    """How many days to list, back from today."""
+    """Selects the number of days to list, counting back from today."""
 
     days: int = Field(default=14, ge=1, le=MAX_FEED_DAYS)
 
 
 class ReceiptQuery(RequestModel):
-    """A page of a batch's records."""
+    """Pagination parameters for a batch's records."""
 
     offset: int = Field(default=0, ge=0, le=MAX_BATCH_RECORDS)
     limit: Limit = 100
@@ -75,7 +76,10 @@ class FileFault(ResponseModel):
 
 
 class FileSummary(ResponseModel):
-    """A file's status. ``accounted`` counts its records by outcome, ``reasons`` the parked and ignored by reason."""
+    """A file's status.
+
+    ``accounted`` counts records by outcome. ``reasons`` counts parked and ignored records by reason.
+    """
 
     vpd: str
     name: str
@@ -105,7 +109,7 @@ class FileConfirmation(ResponseModel):
 
 
 class FileDetail(FileSummary):
-    """One arrival of a file. ``offers`` names the actions that an operator can take."""
+    """Details of a received file. ``offers`` lists the actions available to an operator."""
 
     confirmations: list[FileConfirmation]
     offers: list[str]
@@ -140,7 +144,7 @@ class UploadedFile(ResponseModel):
 
 
 class AbsentPerson(ResponseModel):
-    """A person whom a full file left out."""
+    """A person missing from a full file."""
 
     person_id: str
     absent_from: str
@@ -172,7 +176,7 @@ class RequestedFullFile(ResponseModel):
 
 
 class FeedDay(ResponseModel):
-    """Whether a day's file from ESR was applied in its night, and its issues by kind."""
+    """Whether a day's ESR file was applied overnight, and its issues by kind."""
 
     vpd: str
     day: date
@@ -189,7 +193,7 @@ class AcceptedBatch(ResponseModel):
 
 
 class BatchError(ResponseModel):
-    """A validation error in a batch. ``index`` counts from 0, and is null if it concerns the whole batch."""
+    """A validation error in a batch. ``index`` is zero-based, or null if the error concerns the whole batch."""
 
     index: int | None
     field: str
@@ -198,7 +202,7 @@ class BatchError(ResponseModel):
 
 
 class RejectedBatch(ResponseModel):
-    """Every validation error of a batch. None of it was stored."""
+    """The validation errors of a rejected batch. No records were stored."""
 
     detail: str
     faults: list[BatchError]
@@ -216,7 +220,7 @@ class RecordOutcome(ResponseModel):
 
 
 class Receipt(ResponseModel):
-    """The outcome of a batch. It has either ``completions`` or ``people``."""
+    """The outcome of a batch. Either ``completions`` or ``people`` is present."""
 
     receipt: str
     status: str
@@ -262,8 +266,8 @@ REQUEST_FULL_FILE: Final = Operation(
     "ingest", "POST", f"{TRUST}/snapshot-requests", Reason, RequestedFullFile, Audit("files: request", "full file"), 202
 )
 
-# A batch is a data feed, not an operator's action: its sender is stored with its file, not in the audit trail.
-# The handlers validate the body themselves, so that every error is listed with its code.
+# A batch is a data feed rather than an operator action, so its sender is stored with the file instead of in the audit
+# trail. The handlers validate the body themselves in order to report every error with its code.
 SEND_COMPLETIONS: Final = Operation("ingest", "POST", f"{TRUST}/completions", NoParameters, AcceptedBatch, status=202)
 SEND_NON_STAFF: Final = Operation("ingest", "POST", f"{TRUST}/non-staff", NoParameters, AcceptedBatch, status=202)
 GET_RECEIPT: Final = Operation("ingest", "GET", f"{TRUST}/receipts/{{receipt}}", ReceiptQuery, Receipt)

@@ -224,7 +224,7 @@ URGENT_KINDS: Final = (
 """Kinds that cannot wait until the next morning."""
 
 OPERATOR_DECISION_CODES: Final = frozenset({FileCode.F017.value, FileCode.F018.value})
-"""Codes of held files that wait for an operator; the others wait for another file."""
+"""Codes of held files that need an operator's decision. Other held files are waiting for another file."""
 
 GRACE_PERIOD: Final = timedelta(hours=1)
 """An issue that usually resolves itself needs attention once it has lasted this long."""
@@ -236,10 +236,10 @@ IssueCause = tuple[str, IssueKind, str]
 
 @dataclass(frozen=True, slots=True)
 class Issue:
-    """A number of things of one kind that need attention in one trust."""
+    """A count of items of one kind that need attention in a trust."""
 
     vpd: str
-    """Empty for an issue of the whole installation."""
+    """Empty if the issue affects the whole installation."""
     what: IssueKind
     number: int
     code: str = ""
@@ -251,7 +251,7 @@ class Issue:
 
     @property
     def cause(self) -> IssueCause:
-        """Trust, kind and code."""
+        """The (VPD, kind, code) tuple that identifies the issue."""
         return (self.vpd, self.what, self.code)
 
     @property
@@ -271,7 +271,10 @@ class Issue:
 
 
 def merge_issues(issues: Iterable[Issue]) -> list[Issue]:
-    """Add up issues of the same cause: several services may report a late step of the same name."""
+    """Merge issues that have the same cause, summing their counts.
+
+    For example, several services may each report a late step with the same name.
+    """
     merged: dict[IssueCause, Issue] = {}
     for issue in issues:
         other = merged.get(issue.cause)

@@ -1,4 +1,4 @@
-"""The contract of ``competency`` for mappings between competences and certifications."""
+"""HTTP contract of ``competency`` for mappings between competences and certifications."""
 
 from datetime import date
 from typing import Annotated, Any, Final
@@ -20,25 +20,25 @@ from shared.contracts.competency import SampleQuery, TrainingDecision
 from shared.contracts.operation import Audit, Operation
 
 MappingDocument = dict[str, Any]
-"""A set of mappings. ``shared.config.mappings`` owns this format and explains its errors; see docs/mapping.md."""
+"""A set of mappings. ``shared.config.mappings`` defines and validates the format; see docs/mapping.md."""
 
 _Document = Annotated[MappingDocument, Field(description="A set of mappings, as described in docs/mapping.md.")]
 
 
 class DraftRequest(Reason):
-    """The complete content of the draft."""
+    """A request to replace the draft's entire content."""
 
     content: _Document
 
 
 class ApplyRequest(Reason):
-    """The day on which the draft takes effect; today by default."""
+    """A request to apply the draft. ``day`` is the effective date and defaults to today."""
 
     day: date | None = None
 
 
 class PreviewQuery(RequestModel):
-    """How many person IDs to list for each change."""
+    """Limits the number of person IDs listed for each change."""
 
     limit: SampleLimit = 10
 
@@ -78,7 +78,7 @@ class MappingAction(Attributed):
 
 
 class UnmappedTraining(ResponseModel):
-    """A competence or certification that has records and no mapping."""
+    """A competence or certification that has records but no mapping."""
 
     kind: str
     name: str
@@ -88,7 +88,7 @@ class UnmappedTraining(ResponseModel):
 
 
 class RenewalWarning(TrainingDecision):
-    """A decision on which ESR and the LMS reach different dates."""
+    """A training decision for which ESR and the LMS calculate different dates."""
 
     person_id: str
     warning: str
@@ -122,7 +122,7 @@ class CertificationChoice(ResponseModel):
 
 
 class ProposedMapping(ResponseModel):
-    """An unmapped competence, and the certification that fits it best."""
+    """An unmapped competence and its best-matching certification."""
 
     competence_id: str
     competence: str
@@ -138,7 +138,7 @@ class ProposedMapping(ResponseModel):
 
 
 class Proposal(ResponseModel):
-    """Proposed mappings. ``listed`` is whether the certifications come from the LMS's own list."""
+    """Proposed mappings. ``listed`` is true if the certifications come from the LMS's own list."""
 
     version: int
     listed: bool
@@ -173,7 +173,7 @@ class DiscardedDraft(ResponseModel):
 
 
 class MappingFinding(ResponseModel):
-    """An error or warning. ``mappings`` are the rows that it concerns, counted from 1."""
+    """An error or warning. ``mappings`` lists the affected row numbers, starting at 1."""
 
     code: str
     level: str
@@ -190,21 +190,21 @@ class MappingCheck(ResponseModel):
 
 
 class AffectedPeople(ResponseModel):
-    """A number of people, with examples."""
+    """A count of affected people, with examples."""
 
     people: int
     person_ids: list[str]
 
 
 class PreviewTotals(ResponseModel):
-    """How many people gain and lose training in one direction."""
+    """The number of people who gain or lose training in one direction."""
 
     gain: int
     lose: int
 
 
 class PreviewChange(ResponseModel):
-    """Who gains and who loses through one mapping."""
+    """The people who gain or lose training because of one mapping."""
 
     direction: str
     competence_id: str
@@ -225,7 +225,7 @@ class Preview(ResponseModel):
 
 
 class AppliedVersion(ScheduledVersion):
-    """The version that was applied, and how many people will be derived again."""
+    """The applied version and the number of people to be re-derived."""
 
     people: int
 

@@ -1,4 +1,4 @@
-"""The declaration of a route, from which the server, the client, OpenAPI and the audit trail all work."""
+"""Route declarations shared by the server, the client, the OpenAPI schema and the audit trail."""
 
 import re
 from collections.abc import Callable, Mapping
@@ -16,16 +16,17 @@ Result_co = TypeVar("Result_co", covariant=True)
 
 READ_TIMEOUT_SECONDS: Final = 10.0
 SLOW_TIMEOUT_SECONDS: Final = 200.0
-"""For actions and long reads. It exceeds the 150 seconds for which a scheduled step may run."""
+"""The timeout for actions and slow reads. It exceeds the 150-second limit on a scheduled step."""
 
 _PATH_PARAMETER: Final = re.compile(r"\{(\w+)(?::path)?\}")
 
 
 @dataclass(frozen=True, slots=True)
 class Audit:
-    """How an operation appears in the audit trail. Templates name path parameters and request fields.
+    """Describes how an operation is recorded in the audit trail.
 
-    A subject holds IDs only. If it comes out empty, the keyed hashes of ``people`` are used, or else ``default``.
+    Templates can refer to path parameters and request fields. The subject contains only IDs. If it renders as empty,
+    the keyed hashes of ``people`` are used instead, with ``default`` as the final fallback.
     """
 
     action: str
@@ -34,9 +35,9 @@ class Audit:
     """The parameters that hold person IDs."""
     default: str = ""
     only_if: str = ""
-    """The flag that makes a read a view of personal data."""
+    """The name of a flag that exposes personal data. If given, only requests with that flag set are audited."""
     stored_by_handler: bool = False
-    """The handler stores the entry in the action's own transaction, so only failures are left to record."""
+    """Whether the handler writes the entry in the action's transaction, leaving only failures to be recorded."""
 
     def applies_to(self, values: Mapping[str, Any]) -> bool:
         """Whether a request with these parameters is audited."""
@@ -45,7 +46,7 @@ class Audit:
 
 @dataclass(frozen=True, slots=True)
 class Operation(Generic[Fields, Result_co]):
-    """A route of a service. ``service`` is empty where several services have the route; see ``on``."""
+    """A service route. ``service`` is empty for routes shared by several services; use ``on`` to select one."""
 
     service: str
     method: Literal["GET", "POST"]
@@ -59,12 +60,12 @@ class Operation(Generic[Fields, Result_co]):
 
     @property
     def timeout_seconds(self) -> float:
-        """How long a client waits for the response."""
+        """The client's timeout for this operation."""
         return SLOW_TIMEOUT_SECONDS if self.slow or self.method != "GET" else READ_TIMEOUT_SECONDS
 
     @property
     def path_parameters(self) -> dict[str, str]:
-        """The values given to ``at``, by name. Raises ValueError if there are too many or too few."""
+        """The values passed to ``at``, keyed by name. Raises ValueError if there are too many or too few."""
         return dict(zip(_PATH_PARAMETER.findall(self.path), self.path_values, strict=True))
 
     @property
@@ -74,20 +75,20 @@ class Operation(Generic[Fields, Result_co]):
         return _PATH_PARAMETER.sub(lambda match: _quote_segment(values[match[1]]), self.path)
 
     def at(self, *values: object) -> Self:
-        """Return the operation with further path parameters filled in, in the path's order."""
+        """Return a copy with additional path parameters filled in, in path order."""
         return replace(self, path_values=(*self.path_values, *map(str, values)))
 
     def on(self, service: str) -> Self:
-        """Return a common operation addressed to one service."""
+        """Return a copy of a shared operation that targets the given service."""
         return replace(self, service=service)
 
     def parse(self, data: object) -> Result_co:
-        """Return JSON as the response model. Raises pydantic's ValidationError."""
+        """Parse JSON data into the response model. Raises pydantic's ValidationError."""
         result: Result_co = _get_adapter(self.response).validate_python(data)  # type: ignore[arg-type]
         return result
 
     def to_json(self, result: object) -> Any:  # noqa: ANN401 - JSON
-        """Return a response as the service sent it."""
+        """Convert a response model back to the JSON that the service sent."""
         return _get_adapter(self.response).dump_python(result, mode="json", exclude_unset=True)  # type: ignore[arg-type]
 
 
@@ -100,5 +101,5 @@ def _get_adapter(response: type[Any]) -> TypeAdapter[Any]:
 
 
 def _quote_segment(value: str) -> str:
-    """Escape a value, dots included where a client would otherwise resolve them as a relative path."""
+    """Percent-encode a path segment, including ``.`` and ``..``, which clients would treat as relative paths."""
     return value.replace(".", "%2E") if value in (".", "..") else quote(value, safe="")

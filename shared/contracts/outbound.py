@@ -1,4 +1,4 @@
-"""The contract of ``outbound`` for its summary and for completions on their way to ESR. See also ``accounts``."""
+"""HTTP contract of ``outbound`` for its summary and for completions sent to ESR. See also ``accounts``."""
 
 from datetime import date
 from typing import Final, Literal, Self
@@ -10,7 +10,7 @@ from shared.contracts.operation import Audit, Operation
 
 
 class CompletionReason(RequestModel):
-    """Who asks for an action on completions, and why. Unknown keys are refused."""
+    """The actor and reason for an action on completions. Unknown keys are rejected."""
 
     model_config = ConfigDict(extra="forbid")
     who: Identifier = Field(min_length=1)
@@ -18,7 +18,10 @@ class CompletionReason(RequestModel):
 
 
 class FileOrder(CompletionReason):
-    """Write a file now. With ``day``, write what that day's cut-off missed, and nothing twice."""
+    """A request to write a completion file now.
+
+    If ``day`` is set, the file contains the completions that missed that day's cut-off. Nothing is sent twice.
+    """
 
     day: date | None = None
 
@@ -26,7 +29,7 @@ class FileOrder(CompletionReason):
 class LastFile(CompletionReason):
     """The last completion file or confirmation that ESR received.
 
-    ``until`` is the end of its window in UK local time, as in its header.
+    ``until`` is the end of the file's window in UK local time, as given in its header.
     """
 
     last_file: Identifier = Field(min_length=1)
@@ -34,10 +37,10 @@ class LastFile(CompletionReason):
 
 
 class CompletionDecision(CompletionReason):
-    """A decision on one completion. ``resend`` can also apply to a whole file, or to all refused with a code.
+    """A decision on a completion.
 
-    A completion is named by one of its references, or by person and key. ``restore`` undoes ``withdraw``, and
-    ``reopen`` undoes ``settle``.
+    Identify the completion by one of its references, or by person and key. ``resend`` can also apply to a whole file,
+    or to all completions rejected with a given code. ``restore`` undoes ``withdraw``, and ``reopen`` undoes ``settle``.
     """
 
     decision: Literal["resend", "withdraw", "restore", "settle", "reopen"]
@@ -62,7 +65,7 @@ class CompletionDecision(CompletionReason):
 
 
 class CaseQuery(RequestModel):
-    """A page of cases, after the previous page's last person and key."""
+    """Query parameters for a page of cases. The cursor is the last person and key on the previous page."""
 
     person_id: Identifier = ""
     key: Identifier = ""
@@ -79,13 +82,13 @@ class OutboundSummary(ResponseModel):
 
 
 class WrittenFile(ResponseModel):
-    """How many completions were written."""
+    """The number of completions written."""
 
     completions: int
 
 
 class CompletionCase(ResponseModel):
-    """A completion that needs an operator. The latest item's values are null if it was never sent."""
+    """A completion that needs an operator's attention. The latest item's fields are null if it was never sent."""
 
     person_id: str
     key: str
@@ -101,7 +104,7 @@ class CompletionCase(ResponseModel):
 
 
 class FileNumbering(ResponseModel):
-    """The number that the next file will have."""
+    """The sequence number of the next file."""
 
     last_file: str
     next_number: int

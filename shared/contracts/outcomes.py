@@ -44,10 +44,10 @@ _DECODER: Final = msgspec.json.Decoder(Outcomes)
 
 
 def encode_outcomes(outcomes: Outcomes) -> bytes:
-    """Return the message body."""
+    """Encode outcomes as a message body."""
     return msgspec.json.encode(outcomes)
 
 
 def decode_outcomes(body: bytes) -> Outcomes:
-    """Read a message body. Raises msgspec.ValidationError."""
+    """Decode a message body. Raises msgspec.ValidationError if it is invalid."""
     return _DECODER.decode(body)

@@ -1,4 +1,4 @@
-"""The contract of ``people``: derived people, suspected duplicates and the restriction."""
+"""HTTP contract of ``people``: derived people, suspected duplicates and the scope restriction."""
 
 from datetime import date
 from typing import Any, Final, Literal
@@ -23,19 +23,22 @@ from shared.contracts.operation import Audit, Operation
 
 
 class LimitQuery(RequestModel):
-    """How many people to list."""
+    """Limits the number of people returned."""
 
     limit: Limit = 100
 
 
 class PersonSearch(RequestModel):
-    """A person ID or an employee number."""
+    """A search by person ID or employee number."""
 
     q: str = Field(min_length=1, max_length=60)
 
 
 class DuplicateQuery(RevealQuery):
-    """A page of pairs. ``after`` is ``<person ID>~<other person ID>`` of the previous page's last pair."""
+    """Query parameters for a page of suspected duplicates.
+
+    ``after`` is ``<person ID>~<other person ID>`` of the last pair on the previous page.
+    """
 
     state: Literal["open", "gone", "same", "different", ""] = "open"
     limit: Limit = 100
@@ -43,13 +46,13 @@ class DuplicateQuery(RevealQuery):
 
 
 class PairDecision(Reason):
-    """Whether two records are the same person."""
+    """A decision on whether two records are the same person."""
 
     decision: Literal["same", "different", "undo"]
 
 
 class DuePerson(ResponseModel):
-    """A person whose state may change on a day without any file."""
+    """A person whose state may change on a given day without a new file."""
 
     person_id: str
     state: str
@@ -57,7 +60,7 @@ class DuePerson(ResponseModel):
 
 
 class PersonSummary(ResponseModel):
-    """A search result. Empty values are absent."""
+    """A search result. Empty values are omitted."""
 
     person_id: str
     state: str
@@ -68,7 +71,7 @@ class PersonSummary(ResponseModel):
 
 
 class JobAssignment(ResponseModel):
-    """An active assignment. Empty values are absent."""
+    """An active assignment. Empty values are omitted."""
 
     assignment_id: str
     assignment_number: str = ""
@@ -84,7 +87,7 @@ class JobAssignment(ResponseModel):
 
 
 class SourceFact(ResponseModel):
-    """A record that a person is derived from. ``columns`` are those of the file's profile."""
+    """A source record for a derived person. ``columns`` follows the file's profile."""
 
     entity: str
     key: str
@@ -95,7 +98,7 @@ class SourceFact(ResponseModel):
 
 
 class PersonDetail(PersonSummary):
-    """A person as derived for today. Empty values are absent, and masked ones are ``***``."""
+    """A person's derived state for today. Empty values are omitted, and masked values appear as ``***``."""
 
     revision: int = 0
     applicant_number: str = ""
@@ -128,7 +131,7 @@ class PersonDetail(PersonSummary):
 
 
 class DuplicateCandidate(ResponseModel):
-    """One record of a pair. Personal values are absent unless revealed."""
+    """One record of a pair. Personal values are omitted unless revealed."""
 
     person_id: str
     state: str
@@ -139,7 +142,7 @@ class DuplicateCandidate(ResponseModel):
 
 
 class DuplicatePair(ResponseModel):
-    """Two records that may be the same person. ``agree`` names the columns that they have in common."""
+    """Two records that may be the same person. ``agree`` lists the columns whose values match."""
 
     person_id: str
     other_person_id: str
@@ -160,7 +163,7 @@ class PairState(ResponseModel):
 
 
 class Selection(ResponseModel):
-    """Values that select assignments, as in ``bridge.yaml``."""
+    """An assignment filter, as configured in ``bridge.yaml``."""
 
     payrolls: list[str] = Field(default_factory=list)
     positions: list[str] = Field(default_factory=list)
@@ -171,7 +174,7 @@ class Selection(ResponseModel):
 
 
 class RestrictionSettings(ResponseModel):
-    """Which people are in scope, as in ``bridge.yaml``."""
+    """The settings from ``bridge.yaml`` that determine which people are in scope."""
 
     include: Selection | None = None
     exclude: Selection | None = None
@@ -202,7 +205,7 @@ class RestrictionChange(Attributed):
 
 
 class Restriction(ResponseModel):
-    """The active restriction, a changed one that is not applied yet, and its effect by ``<state> to <state>``."""
+    """The active restriction, any pending change, and that change's effect keyed by ``<state> to <state>``."""
 
     applied: ActiveRestriction
     waiting: RestrictionSettings | None
@@ -211,7 +214,7 @@ class Restriction(ResponseModel):
 
 
 class RestrictionResult(ResponseModel):
-    """The restriction that was applied, and how many people will be derived again."""
+    """The applied restriction and the number of people to be re-derived."""
 
     applied: RestrictionSettings
     people: int

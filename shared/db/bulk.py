@@ -1,7 +1,7 @@
-"""Statements that write many rows at once, derived from a table's definition.
+"""Builds bulk write statements from table definitions.
 
-Each column is sent as one array and expanded with ``unnest``. The SQL is therefore the same for any number of rows,
-and PostgreSQL prepares it once. Build a statement once, at import or in a constructor, not for each call.
+Each column is sent as one array and expanded with ``unnest``, so the SQL is the same for any number of rows and
+PostgreSQL prepares it only once. Build each statement once, at import time or in a constructor, rather than per call.
 """
 
 from collections.abc import Mapping, Sequence
@@ -67,7 +67,7 @@ def build_bulk_insert(
 
 
 def _get_sql_type(table: Table, column: str) -> str:
-    # A collation belongs to the column, and is not allowed inside a cast.
+    # Strip the collation, which is not allowed inside a cast.
     return table.c[column].type.compile(_DIALECT).partition(" COLLATE ")[0]
 
 

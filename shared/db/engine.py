@@ -63,7 +63,7 @@ def make_engine(
         max_overflow=0,
         pool_timeout=STATEMENT_TIMEOUT_SECONDS,
         json_deserializer=msgspec.json.decode,
-        hide_parameters=True,  # an error's text must not hold the row it failed on
+        hide_parameters=True,  # keep row data out of error messages
         connect_args={
             **address.options,
             "timeout": 10,
@@ -80,7 +80,7 @@ def make_engine(
     return engine
 
 
-async def _connect(settings: str, **arguments: Any) -> TypeCachingConnection:  # noqa: ANN401 - the driver's own
+async def _connect(settings: str, **arguments: Any) -> TypeCachingConnection:  # noqa: ANN401 - passed to asyncpg
     """Open a session. Settings that PgBouncer refuses as startup parameters are set afterwards."""
     connection: TypeCachingConnection = await asyncpg.connect(**arguments, connection_class=TypeCachingConnection)  # type: ignore[no-untyped-call]
     try:

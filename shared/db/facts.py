@@ -42,7 +42,7 @@ _APPLIED: Final = StoreResult(Fate.APPLIED)
 
 
 class FactStore:
-    """SQL on the ``facts`` and ``deletions`` tables of one schema. Batches only: one statement whatever the size."""
+    """Queries for one schema's ``facts`` and ``deletions`` tables, using one statement per batch of any size."""
 
     def __init__(self, schema: str) -> None:
         self._upsert = _for_schema(_UPSERT, schema)
@@ -140,7 +140,10 @@ class FactStore:
     async def load_live(
         self, connection: AsyncConnection, owners: Iterable[tuple[str, str]]
     ) -> dict[tuple[str, str], list[Fact]]:
-        """Return the facts of each (trust, owner) that no newer deletion and no newer owner of the key has removed."""
+        """Return the live facts of each (VPD, owner).
+
+        A fact is excluded if a newer deletion exists or its key has since moved to another owner.
+        """
         keys = list(owners)
         facts: dict[tuple[str, str], list[Fact]] = defaultdict(list)
         rows = await connection.execute(

@@ -27,7 +27,7 @@ class OutcomeChange:
 
 
 class OutcomeLedger:
-    """The ``line_fates`` table of one schema."""
+    """Reads and writes line outcomes in one schema's ``line_fates`` table."""
 
     def __init__(self, schema: str) -> None:
         self._create = text(_CREATE.format(schema=schema))

@@ -1,7 +1,7 @@
-"""PostgreSQL advisory locks, and the key of each one.
+"""PostgreSQL advisory locks and their keys.
 
-Never change a key. During an upgrade the previous release runs beside this one, and the two exclude each other only
-if they use the same keys. That is also why keys are derived in three different ways.
+Never change a key. During an upgrade the previous release runs alongside this one, and mutual exclusion works only if
+both use the same keys. This is also why there are three different ways of deriving keys.
 """
 
 import hashlib
@@ -23,13 +23,13 @@ class NamedKey:
 LockKey = int | NamedKey
 
 MIGRATIONS: Final = 0x6573726272
-"""Two hosts that migrate at once take turns."""
+"""Serialises migrations started from different hosts."""
 SETTINGS: Final = 0x7365747469
-"""Processes that see a change of settings at the same time store it once."""
+"""Ensures that a settings change is stored once, even if several processes detect it together."""
 NOTICE_PLANNING: Final = 0x6E6F74696365
-"""One replica at a time decides which notifications are due."""
+"""Ensures that only one replica at a time plans notifications."""
 NOTICE_CLAIMS: Final = 0x6E6F74696366
-"""One replica at a time claims notifications to send."""
+"""Ensures that only one replica at a time claims notifications to send."""
 
 
 def make_admission_key(vpd: str) -> LockKey:
@@ -58,12 +58,12 @@ def make_night_step_key(service: str, step: str, vpd: str) -> LockKey:
 
 
 def make_outbound_key(purpose: str, vpd: str) -> LockKey:
-    """Return the key for one kind of ``outbound``'s work for a trust."""
+    """Return the key for one kind of ``outbound`` task in a trust."""
     return int.from_bytes(hashlib.blake2b(f"{purpose}/{vpd}".encode(), digest_size=8).digest(), signed=True)
 
 
 class _LockFunction:
-    """One of PostgreSQL's lock functions, prepared for both kinds of key."""
+    """A PostgreSQL advisory lock function that accepts both named and numeric keys."""
 
     def __init__(self, name: str) -> None:
         self._by_number = text(f"SELECT {name}(:number)")
@@ -88,12 +88,15 @@ async def lock_for_transaction(connection: AsyncConnection, key: LockKey) -> Non
 
 
 async def try_lock_for_transaction(connection: AsyncConnection, key: LockKey) -> bool:
-    """Take a lock until the transaction ends, without waiting. Return whether it was free."""
+    """Try to acquire a transaction-level lock without waiting. Return whether it was acquired."""
     return await _TRY_TRANSACTION.call(connection, key)
 
 
 async def try_lock_for_session(connection: AsyncConnection, key: LockKey) -> bool:
-    """Take a lock until it is released or the connection closes, without waiting. Return whether it was free."""
+    """Try to acquire a lock without waiting. Return whether it was acquired.
+
+    The lock is held until it is released or the connection closes.
+    """
     return await _TRY_SESSION.call(connection, key)
 
 

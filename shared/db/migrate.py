@@ -49,7 +49,7 @@ async def migrate(engine: AsyncEngine, passwords: Mapping[str, str], services: S
 
 
 def login(service: str) -> str:
-    """Return the role that a service logs in with under the default prefix."""
+    """Return a service's login role name, using the default prefix."""
     return DEFAULT_ROLES.login(service)
 
 
@@ -155,7 +155,10 @@ async def _set_lock_timeout(connection: AsyncConnection, milliseconds: int) -> N
 
 
 def run_environment(metadata: MetaData) -> None:
-    """Run by each service's ``migrations/env.py``: migrate on the connection that ``migrate`` hands over."""
+    """Run migrations on the connection supplied by ``migrate``.
+
+    Called from each service's ``migrations/env.py``.
+    """
     connection: Connection = context.config.attributes["connection"]
     context.configure(
         connection=connection,
@@ -170,7 +173,7 @@ def run_environment(metadata: MetaData) -> None:
 
 
 def build_alembic_config(schema: str, connection: Connection | None = None) -> Config:
-    """Return the Alembic configuration of a schema's history."""
+    """Build the Alembic configuration for a schema's migrations."""
     config = Config()
     package, _, folder = MIGRATION_PACKAGES[schema].rpartition(".")
     config.set_main_option("script_location", f"{package}:{folder}")
@@ -187,10 +190,10 @@ def _upgrade(connection: Connection, schema: str) -> None:
 async def migrate_at(
     url: str, passwords: Mapping[str, str], roles: Roles | None = None, *, take_over: bool = False
 ) -> None:
-    """Migrate an installation with an administrator's login. Without ``roles`` it keeps those it has.
+    """Migrate the database at ``url`` as an administrator. If ``roles`` is None, keep the existing roles.
 
-    Raises ConfigurationError if the roles belong to another database, unless ``take_over``, or if the login lacks a
-    right; and DatabaseBusyError as ``migrate`` does.
+    Raises ConfigurationError if the login lacks a required privilege, or if the roles belong to another database and
+    ``take_over`` is false. Raises DatabaseBusyError in the same cases as ``migrate``.
     """
     engine = make_engine(url, name="esrbridge-migrate", statement_seconds=None)
     try:

@@ -41,7 +41,7 @@ log = structlog.get_logger(__name__)
 
 
 class Outbox:
-    """The ``outbox`` table of one schema, and the broker its rows go to."""
+    """Stores messages in one schema's ``outbox`` table and publishes them to the broker."""
 
     def __init__(self, schema: str, engine: AsyncEngine, broker: Broker) -> None:
         self._engine = engine
@@ -80,7 +80,7 @@ class Outbox:
         self._age = text(f"SELECT EXTRACT(epoch FROM now() - min(written_at)) FROM {table} WHERE published_at IS NULL")
 
     async def add(self, connection: AsyncConnection, messages: Sequence[Message]) -> list[tuple[str, int]]:
-        """Write messages within the caller's transaction; return the keys of the rows."""
+        """Insert messages in the caller's transaction and return the row keys."""
         by_trust = [
             (vpd, _ENCODER.encode(list(group)))
             for vpd, group in itertools.groupby(
@@ -110,9 +110,10 @@ class Outbox:
             await self._finish_rows(connection, keys)
 
     async def sweep(self, age: float = SWEEP_AFTER_SECONDS) -> int:
-        """Publish rows that were left behind; return how many. Replicas share the work by skipping locked rows.
+        """Publish rows that were left unpublished and return the count.
 
-        Raises BrokerRefusedError when a queue is full, once all rows were tried.
+        Replicas share the work by skipping locked rows. If a queue is full, BrokerRefusedError is raised after all rows
+        have been attempted.
         """
         self.stuck.clear()
         if time.monotonic() < self._retry_at:
@@ -149,7 +150,7 @@ class Outbox:
             await connection.execute(self._delete_published)
 
     async def count_unpublished(self) -> int:
-        """Return how many rows are not published yet."""
+        """Return the number of unpublished rows."""
         async with self._engine.connect() as connection:
             return int(await connection.scalar(self._count_unpublished) or 0)
 

@@ -31,7 +31,7 @@ async def purge_trust(engine: AsyncEngine, vpd: str) -> RowCounts:
                 "again"
             )
     removed = await _apply_to_tables(engine, vpd, _delete_rows)
-    async with engine.begin() as connection:  # purging confirms that the trust was meant to leave
+    async with engine.begin() as connection:  # purging confirms that the trust's removal was intentional
         await connection.execute(text("DELETE FROM settings.removals WHERE part = :vpd"), {"vpd": vpd})
     return removed
 

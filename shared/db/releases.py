@@ -25,7 +25,7 @@ def get_head_revision(schema: str) -> str:
 
 
 async def is_current(engine: AsyncEngine) -> bool:
-    """Whether all tables are those of this release."""
+    """Return whether every schema is at this release's latest migration."""
     async with engine.connect() as connection:
         for schema in MIGRATION_PACKAGES:
             table = f"{schema}.alembic_version"

@@ -112,7 +112,7 @@ def nights(metadata: MetaData) -> Table:
 
 
 def credential_column() -> Column[str]:
-    """The column that goes with ``who`` in an audit table. Inserts fill it with the credential in use."""
+    """Return the column that accompanies ``who`` in audit tables. It defaults to the current credential."""
     return Column("credential", Text, nullable=False, server_default="", default=get_credential)
 
 

@@ -33,10 +33,10 @@ _DSN_OPTIONS: Final = frozenset(
 
 _IGNORED_OPTIONS: Final = frozenset(
     {
-        "application_name",  # each pool has a name of its own
+        "application_name",  # each pool sets its own name
         "fallback_application_name",
         "client_encoding",
-        "connect_timeout",  # ours is ten seconds
+        "connect_timeout",  # fixed at 10 seconds
         "gssencmode",
         "keepalives",
         "keepalives_count",
@@ -98,7 +98,7 @@ def parse_database_url(url: str) -> DatabaseUrl:
 
 
 def _split_hosts(url: str) -> str:
-    """Write several hosts (``one:5432,other:5432``) as SQLAlchemy reads them."""
+    """Convert a multi-host URL (``one:5432,other:5432``) to the query string form that SQLAlchemy expects."""
     match = _SEVERAL_HOSTS.match(url)
     if match is None:
         return url

@@ -14,7 +14,7 @@ from shared.esr.profile import Profile
 from shared.esr.reader import read_records
 from shared.esr.structure import check_structure
 
-#: Any day will do to see whether a name can be spelt.
+#: An arbitrary date, used only to check that a file name can be formatted.
 _SAMPLE_DATE = date(2026, 3, 2)
 
 

@@ -16,7 +16,7 @@ from shared.esr.lines import MAX_LINE_BYTES, Readable, read_blocks
 from shared.esr.profile import Profile
 from shared.esr.specification.layout import Kind
 
-#: Lines one record may be broken into. More is not a value with a line break in it, but a damaged file.
+#: Maximum lines per record. Anything longer indicates a damaged file rather than a value with line breaks.
 MAX_PARTS = 8
 
 
@@ -49,11 +49,11 @@ class Form(Enum):
     TOO_LONG = auto()
 
 
-#: Forms that count as data records, for positions and for the trailer.
+#: Row forms that count as data records, both for record positions and for the trailer count.
 DATA = frozenset(Form) - {Form.HEADER, Form.TRAILER}
 
-#: Form, record type, the whole row (line breaks as LF), number of its first line, of its last, offset after its end.
-#: A plain tuple: there is one for every record, twice.
+#: (form, record type, row content with LF line breaks, first line number, last line number, end offset). This is a
+#: plain tuple for speed, because two are created for every record.
 Row = tuple[Form, bytes, bytes, int, int, int]
 
 
@@ -87,12 +87,12 @@ class Frame:
         return self._type.fullmatch(code) is not None
 
     def starts_record(self, code: bytes) -> bool:
-        """Whether a line with this first column begins a data record."""
+        """Return whether a line whose first column is ``code`` starts a data record."""
         return self.typed(code) and code not in self.controls
 
 
 def _type_pattern(known: set[str]) -> re.Pattern[bytes]:
-    """Capitals and digits, as long as the profile's own types."""
+    """Build a pattern for record types: upper-case letters and digits, with the lengths used in the profile."""
     lengths = sorted({len(code) for code in known})
     return re.compile("|".join(rf"[A-Z][A-Z0-9]{{{length - 1}}}" for length in lengths).encode("ascii"))
 

@@ -11,11 +11,11 @@ from pathlib import Path
 from types import TracebackType
 from typing import BinaryIO, Protocol, Self
 
-#: Far above the longest record a profile declares (about 10 KB); longer lines are damage, not data.
+#: Well above the longest record in any profile (about 10 KB). A longer line indicates a damaged file.
 MAX_LINE_BYTES = 64 * 1024
-# : A line of only these characters is blank and is skipped.
+# A line containing only these characters is blank and is skipped.
 BLANKS = " \t\n\r\v\f"
-#: One read from disk: large enough to keep system calls few, small enough to keep its lines in the processor's cache.
+#: Read size: large enough to minimise system calls, small enough for the lines to stay in the CPU cache.
 READ_BYTES = 128 * 1024
 
 
@@ -23,7 +23,7 @@ class Readable(Protocol):
     """A source of bytes: an open file or ``Content``."""
 
     def read(self, size: int, /) -> bytes:
-        """At most ``size`` bytes; none at the end."""
+        """Read up to ``size`` bytes. Return empty bytes at end of file."""
         ...
 
 
@@ -82,11 +82,11 @@ class Content:
 
     @property
     def sha256(self) -> str:
-        """Hexadecimal SHA-256 of what has been read."""
+        """The SHA-256 hex digest of the bytes read so far."""
         return self._digest.hexdigest()
 
     def read(self, size: int, /) -> bytes:
-        """The next bytes; none at the end."""
+        """Read up to ``size`` bytes. Return empty bytes at end of file."""
         block = self._file.read(size)
         self._digest.update(block)
         self.size += len(block)
@@ -96,5 +96,5 @@ class Content:
 
 
 def open_content(content: Path | bytes) -> BinaryIO:
-    """A file, or its bytes, open for reading. Raises OSError."""
+    """Open a path or in-memory bytes as a binary stream. Raises OSError."""
     return io.BytesIO(content) if isinstance(content, bytes) else content.open("rb", buffering=0)

@@ -60,7 +60,7 @@ class Profile:
 
     @property
     def delimiter(self) -> str:
-        """The one character between columns."""
+        """The single-character column delimiter."""
         return self.syntax.delimiter
 
     @property
@@ -70,7 +70,7 @@ class Profile:
 
     @property
     def interface_versions(self) -> tuple[str, ...]:
-        """The versions of the interface that are read; the first is the one that is written."""
+        """The accepted interface versions. The first is used for writing."""
         return self.control.interface_versions
 
     def parse_file_name(self, name: str) -> FileName:
@@ -100,7 +100,10 @@ def load_profile(name_or_path: str | Path) -> Profile:
 
 @lru_cache(maxsize=16)
 def _parse_profile(text: str, location: str) -> Profile:
-    """Cached by content, so an edited file is parsed again. Several parts of each service load the same profile."""
+    """Parse a profile, caching the result because several components of each service load the same one.
+
+    The cache is keyed by content, so an edited file is parsed again.
+    """
     return _build_profile(parse_yaml(text, location))
 
 
@@ -120,7 +123,7 @@ def _build_profile(source: Section) -> Profile:
     records = read_records(source.section("records"), routing, lists)
     kinds, ignored = read_kinds(source.section("kinds"), source.section("kinds_records"), routing, records)
     control = read_control(source.section("control"), kinds)
-    # Requests are not counted: they all have the same number.
+    # Request files have no sequence; they all use the same number.
     lowest = {code: 1 if kind.mode == "request" else control.sequence.start for code, kind in kinds.items()}
     origins = source.section("borrowed_from") if "borrowed_from" in source else Section("borrowed_from", {})
     vpd_digits = [column.length for layout in records.values() for column in layout.columns if column.name == "vpd"]

@@ -58,7 +58,7 @@ class Record(msgspec.Struct, gc=False):
 
     @property
     def sound(self) -> bool:
-        """Whether the record may be loaded: it has no faults but warnings, and is not ignored."""
+        """Whether the record can be loaded: it is not ignored and has no errors other than warnings."""
         return not self.ignored and all(fault.warning for fault in self.faults)
 
 

@@ -9,13 +9,15 @@ import re
 from shared.esr.specification.layout import Column, RecordLayout
 from shared.esr.values import fixed_number_pattern, number_pattern
 
-#: Characters that must not be kept: NUL, a carriage return or line feed, invisible ones that no name holds, and what
-#: stands for undecodable bytes.
+#: Characters that must never be stored: NUL, CR, LF, C1 control characters and the Unicode replacement character.
 FORBIDDEN = "\0\r\n\x80-\x9f\ufffd"
 
 
 def row_pattern(layout: RecordLayout, delimiter: str) -> re.Pattern[str]:
-    """An expression that matches only rows without any fault, dates apart. Its groups are the kept columns in order."""
+    """Compile a pattern that matches only valid rows, although it does not validate dates.
+
+    Its groups capture the retained columns, in order.
+    """
     dropped = rf"[^{re.escape(delimiter)}\n]*+"
     cells = [f"({_cell_pattern(column, delimiter)})" if column.kept else dropped for column in layout.columns[1:]]
     cells.insert(0, re.escape(layout.code))

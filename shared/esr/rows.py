@@ -16,7 +16,7 @@ from shared.esr.row_pattern import FORBIDDEN, form_pattern, row_pattern
 from shared.esr.specification.layout import Column, RecordLayout
 from shared.esr.specification.syntax import Syntax
 
-#: Stands for a character that must not be kept (NUL, a line end, bytes the encoding cannot decode).
+#: Substituted for forbidden characters (NUL, line endings and undecodable bytes).
 REPLACEMENT = "\ufffd"
 _FORBIDDEN = re.compile(f"[{FORBIDDEN}]")
 _FIELD_NAME = re.compile(r"[a-z][a-z0-9_]{0,59}")
@@ -67,7 +67,7 @@ class RowFormat:
                     values[value_index] = iso
             else:
                 if not (self._plausibility.any and self._plausibility.about(values)):
-                    return dict(compress(zip(self._names, values), values)), ()  # noqa: B905 - of one length, and hot
+                    return dict(compress(zip(self._names, values), values)), ()  # noqa: B905 - equal lengths; hot path
         return self._read_by_column(row.split(self._delimiter), line)
 
     def _read_by_column(self, parts: list[str], line: int) -> tuple[dict[str, str], tuple[Fault, ...]]:
@@ -194,7 +194,7 @@ class RowFormat:
         return True
 
     def _undeclared_field_error(self, name: str) -> Fault:
-        # The name came with an edited record, so it is only repeated when it has the shape of a field name.
+        # The name comes from an edited record, so echo it only if it looks like a field name.
         shown = name if _FIELD_NAME.fullmatch(name) else None
         suggestions = get_close_matches(name.lower(), list(self._index_of), 1)
         message = f"{shown or 'A field'} is not a field of {self.layout.code} records"

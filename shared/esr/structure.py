@@ -124,7 +124,7 @@ class _StructureScanner:
         self._trailer_line = 0
         self._trailer_count: int | None = None
         self._counts: dict[bytes, int] = {}
-        self._uncounted = 0  # rows that count as data records but have no type
+        self._uncounted = 0  # data rows with no record type
         self.header: Header | None = None
 
     @property

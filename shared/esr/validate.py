@@ -1,4 +1,4 @@
-"""Checks one file from end to end and changes nothing: for the command ``esrbridge validate``."""
+"""Validates a whole file without side effects, for ``esrbridge validate``."""
 
 from collections import Counter
 from collections.abc import Callable, Mapping

@@ -1,4 +1,4 @@
-"""Dates and numbers: from the text of a file to the ISO form the services use, and back."""
+"""Converts dates and numbers between ESR's file formats and the ISO forms that the services use."""
 
 import re
 from collections.abc import Iterable, MutableMapping, Sequence
@@ -14,10 +14,10 @@ _ISO_TIMESTAMP_LENGTH = 19
 
 
 class TimeFormat:
-    """One written form of a date or timestamp, for example ``YYYYMMDD`` or ``YYYYMMDD HHMMSS``.
+    """A date or timestamp format, such as ``YYYYMMDD`` or ``YYYYMMDD HHMMSS``.
 
-    ``MM`` is the month before ``HH`` and the minute after it. Raises ValueError for a pattern that is neither a whole
-    date nor a whole date and time.
+    ``MM`` means the month before ``HH`` and the minute after it. Raises ValueError unless the pattern describes a
+    complete date or a complete date and time.
     """
 
     def __init__(self, pattern: str) -> None:
@@ -45,7 +45,7 @@ class TimeFormat:
         self._iso = "{}-{}-{}T{}:{}:{}" if self.has_time else "{}-{}-{}"
 
     def to_iso(self, text: str) -> str | None:
-        """``YYYY-MM-DD`` or ``YYYY-MM-DDTHH:MM:SS``; None if the text is not a real date of this form."""
+        """Convert to ``YYYY-MM-DD`` or ``YYYY-MM-DDTHH:MM:SS``. Return None if the text is invalid in this format."""
         match = self._expression.fullmatch(text)
         if match is None:
             return None
@@ -54,23 +54,23 @@ class TimeFormat:
             parsed = datetime.fromisoformat(iso)
         except ValueError:
             return None
-        return iso if parsed.isoformat().startswith(iso) else None  # no 24:00, which a later Python reads as tomorrow
+        return iso if parsed.isoformat().startswith(iso) else None  # reject 24:00, which newer Pythons accept
 
     def from_iso(self, iso: str) -> str | None:
-        """The text for a file; None if ``iso`` is not a strict ISO value of this format's kind."""
+        """Convert an ISO value to this format. Return None unless it is a strict ISO value of the right kind."""
         if len(iso) != (_ISO_TIMESTAMP_LENGTH if self.has_time else _ISO_DATE_LENGTH):
             return None
         try:
             parsed = datetime.fromisoformat(iso)
         except ValueError:
             return None
-        # fromisoformat is lenient (2026-W10-2); only the one spelling the reader gives is accepted.
+        # fromisoformat also accepts forms such as 2026-W10-2. Allow only the form that the reader produces.
         if parsed.tzinfo is not None or not parsed.isoformat().startswith(iso):
             return None
         return self.write(parsed)
 
     def write(self, moment: datetime | date) -> str:
-        """A date or a naive local datetime as text; fractions of a second are cut off."""
+        """Format a date or naive local datetime, truncating fractional seconds."""
         clock = moment if isinstance(moment, datetime) else datetime.combine(moment, time())
         if clock.tzinfo is not None:
             raise ValueError("times in files must be naive local times")
@@ -136,7 +136,7 @@ class IsoTable(dict[str, str | None]):
             self._seconds[text[second:]] = iso[_ISO_MINUTE_LENGTH:]
 
     def text_of(self, iso: str) -> str | None:
-        """The text for a file that reads back as ``iso``; None if there is none."""
+        """Return the file text that parses back to ``iso``, or None if no format can represent it."""
         cached = self._texts.get(iso)
         if cached is not None:
             return cached
@@ -149,9 +149,9 @@ class IsoTable(dict[str, str | None]):
 
 
 def number_pattern(length: int, scale: int) -> re.Pattern[str]:
-    """``N(length, scale)``: at most ``length`` digits, ``scale`` of them after the point.
+    """Compile the pattern for ``N(length, scale)``: up to ``length`` digits, with ``scale`` decimal places.
 
-    A missing zero before the point is accepted, since Oracle writes ``.5``.
+    The leading zero is optional, because Oracle writes ``.5``.
     """
     whole = length - scale
     if scale == 0:
@@ -162,5 +162,5 @@ def number_pattern(length: int, scale: int) -> re.Pattern[str]:
 
 
 def fixed_number_pattern(length: int) -> re.Pattern[str]:
-    """``L(length)``: exactly ``length`` digits, padded with zeros."""
+    """Compile the pattern for ``L(length)``: exactly ``length`` digits, zero-padded."""
     return re.compile(rf"[0-9]{{{length}}}")

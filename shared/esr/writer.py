@@ -10,7 +10,7 @@ from shared.esr.faults import RecordCode
 from shared.esr.lines import MAX_LINE_BYTES
 from shared.esr.profile import Profile
 
-#: Every request has the same number (GO: the request for a full file is always 00000001); ``counter: fixed_1``.
+#: In Generic Outbound, a full file request is always numbered 00000001 (``counter: fixed_1`` in the profile).
 REQUEST_NUMBER = 1
 
 
@@ -27,7 +27,7 @@ def write_file(
     records: Iterable[tuple[str, Mapping[str, str]]],
     interface_version: str | None = None,
 ) -> bytes:
-    """A whole file in memory; see ``write_records``."""
+    """Build a complete file in memory and return its bytes. See ``write_records``."""
     target = io.BytesIO()
     write_records(
         target,
@@ -51,7 +51,7 @@ def write_records(
     kind: str,
     *,
     vpd: str,
-    date: date,  # the day in the file's name
+    date: date,  # the date in the file name
     seq: int,
     created: datetime,
     previous_run: datetime | None,
@@ -59,15 +59,14 @@ def write_records(
     records: Iterable[tuple[str, Mapping[str, str]]],
     interface_version: str | None = None,
 ) -> int:
-    """Write header, records in the order given, and trailer; return how many records were written.
+    """Write the header, the records in order and the trailer. Return the number of records written.
 
-    Memory does not grow with the number of records. ``records`` are pairs of record type and fields in the form the
-    reader gives. Times are naive and local; a None ``previous_run`` is written as the null timestamp. The short header
-    of a request holds ``current_run`` only. Without ``interface_version`` the profile's first is written.
-
-    Raises RecordError for a record that cannot be written (a field missing, too long, not a date, with a character
-    no file can carry); ``target`` then holds a part of a file. Raises ValueError for what the caller got wrong: a kind,
-    record type or field the profile does not have, an unsupported version, times with a zone, a numbered request.
+    Memory use is constant. ``records`` holds (record type, fields) pairs in the form that the reader produces. Times
+    must be naive local times. If ``previous_run`` is None, the null timestamp is written. A request's short header
+    contains only ``current_run``. ``interface_version`` defaults to the profile's first version.
+    Raises RecordError if a field is missing, too long, an invalid date or contains a forbidden character; ``target`` is
+    then left with a partial file. Raises ValueError for caller errors: a kind, record type or field that is not in the
+    profile, an unsupported version, a time-zone-aware time, or a request with a sequence number other than 1.
     """
     if kind not in profile.kinds:
         raise ValueError(f"{kind} is not a file kind in profile {profile.name}")

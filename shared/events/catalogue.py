@@ -131,7 +131,7 @@ _EVENTS_BY_SERVICE: Final = {
 TYPES: Final[dict[str, type[Event]]] = {
     f"{service}.{event.__name__}": event for service, events in _EVENTS_BY_SERVICE.items() for event in events
 }
-"""Every event type by its name on the broker."""
+"""All event types, keyed by their name on the broker."""
 
 
 NAMES: Final = {event: name for name, event in TYPES.items()}
@@ -149,5 +149,8 @@ def encode(event: Event) -> bytes:
 
 
 def decode(type_name: str, body: bytes) -> Event:
-    """Read an event. Raises KeyError for a type unknown to this release, msgspec.ValidationError for wrong contents."""
+    """Decode an event.
+
+    Raises KeyError if this release does not know the type, or msgspec.ValidationError if the body is invalid.
+    """
     return _DECODERS[type_name].decode(body)

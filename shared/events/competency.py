@@ -19,7 +19,7 @@ class AchievementEvent(Event, frozen=True, kw_only=True):
     achieved_on: str
     expires_on: str = ""
     reason: str = ""
-    """Why it expires on that day, or why it is evidence only."""
+    """Explains the expiry date, or why the achievement is recorded only as evidence."""
 
 
 class CompetenceAchieved(AchievementEvent, frozen=True, kw_only=True):
@@ -27,7 +27,7 @@ class CompetenceAchieved(AchievementEvent, frozen=True, kw_only=True):
 
     certification: str
     due_on: str = ""
-    """The last expiry of a certification that has expired in the LMS; Totara counts the next one from it."""
+    """The previous expiry date of a certification that has lapsed in the LMS. Totara calculates the next from it."""
 
 
 class EvidenceRecorded(AchievementEvent, frozen=True, kw_only=True):
@@ -52,9 +52,9 @@ class CompetenceMirrored(Event, frozen=True, kw_only=True):
     revision: int
     competence_id: str
     completed_on: str
-    """The day of the LMS's completion; mostly ESR's own day."""
+    """The completion date in the LMS, which usually matches the date in ESR."""
     ended: bool = False
-    """ESR holds it no longer."""
+    """Whether ESR has since stopped holding the achievement."""
 
 
 class CertificationCompleted(Event, frozen=True, kw_only=True):
@@ -72,7 +72,7 @@ class CertificationCompleted(Event, frozen=True, kw_only=True):
     method: str = ""
     course: str = ""
     reason: str = ""
-    """Why it expires on that day."""
+    """Explains the expiry date."""
 
 
 class CertificationWithdrawn(Event, frozen=True, kw_only=True):
@@ -85,7 +85,7 @@ class CertificationWithdrawn(Event, frozen=True, kw_only=True):
 
 
 class AchievementMissing(Event, frozen=True, kw_only=True):
-    """A full file of ESR, newer than ESR's confirmation, does not show what it confirmed, or shows other dates."""
+    """A confirmed completion is missing from, or has different dates in, a later full file from ESR."""
 
     person_id: str
     key: str
@@ -99,7 +99,7 @@ class AchievementMissing(Event, frozen=True, kw_only=True):
 
 
 class MappingMissing(Event, frozen=True, kw_only=True):
-    """Something arrived that no mapping covers: an ESR competence or an LMS certification."""
+    """An ESR competence or LMS certification was received that has no mapping."""
 
     kind: Literal["competence", "certification"]
     name: str

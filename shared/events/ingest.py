@@ -6,26 +6,26 @@ from shared.events.terms import Event
 
 
 class FileEvent(Event, frozen=True, kw_only=True):
-    """An event about a file; ``cause`` names it."""
+    """Base class for file events. ``cause`` identifies the file."""
 
     status: str
     code: str = ""
 
 
 class FileReceived(FileEvent, frozen=True, kw_only=True):
-    """A file was taken and archived."""
+    """A file was received and archived."""
 
 
 class FileQuarantined(FileEvent, frozen=True, kw_only=True):
-    """A file is refused as a whole; nothing of it was applied."""
+    """A file was rejected as a whole. None of its records were applied."""
 
 
 class FileHeld(FileEvent, frozen=True, kw_only=True):
-    """A file is good but may not be applied yet; it waits."""
+    """A file is valid but is on hold until it can be applied."""
 
 
 class FileSplit(FileEvent, frozen=True, kw_only=True):
-    """Every record of a file is on the broker."""
+    """All records of a file have been published to the broker."""
 
 
 class Told(msgspec.Struct, frozen=True, gc=False):
@@ -52,11 +52,11 @@ class FileCompleted(FileEvent, frozen=True, kw_only=True):
     told: tuple[Told, ...] = ()
     """Counts of the events caused by the file. A consumer that acts on whole files waits for all of them."""
     previous: int = 0
-    """``file_no`` of the complete file before it in its stream, 0 for the first."""
+    """The ``file_no`` of the previous completed file in the same stream, or 0 if this is the first."""
 
 
 class FileRepeated(FileEvent, frozen=True, kw_only=True):
-    """The same file came again, byte for byte; it is ignored (F007)."""
+    """An identical copy of an earlier file was received and ignored (F007)."""
 
 
 class FileConfirmed(FileEvent, frozen=True, kw_only=True):
@@ -66,21 +66,21 @@ class FileConfirmed(FileEvent, frozen=True, kw_only=True):
 
 
 class FullFilesSurplus(FileEvent, frozen=True, kw_only=True):
-    """More full files came than were agreed; this one is held (F017)."""
+    """A full file was held because it exceeds the agreed number of full files (F017)."""
 
 
 class FileLate(FileEvent, frozen=True, kw_only=True):
-    """The file of a day is not there although it is due. ``cause`` names the last file that came."""
+    """A day's file is overdue. ``cause`` identifies the last file received."""
 
     day: str
 
 
 class FileEarly(FileEvent, frozen=True, kw_only=True):
-    """A file came before its day or its hour; it is taken all the same."""
+    """A file arrived before its expected day or time. It is still accepted."""
 
 
 class FeedSilent(FileEvent, frozen=True, kw_only=True):
-    """No file has come from ESR for days. ``cause`` names the last file that came."""
+    """No file has been received from ESR for several days. ``cause`` identifies the last file received."""
 
     days: int
 
@@ -89,7 +89,7 @@ class PeopleAbsent(FileEvent, frozen=True, kw_only=True):
     """A full file omits people who were in earlier files. They are not deleted."""
 
     absent: int
-    """People left out now who were not left out before."""
+    """The number of people who are newly absent."""
 
 
 class SnapshotRequested(FileEvent, frozen=True, kw_only=True):
@@ -99,7 +99,7 @@ class SnapshotRequested(FileEvent, frozen=True, kw_only=True):
 
 
 class ListedCertification(msgspec.Struct, frozen=True, gc=False):
-    """A certification as the LMS has it. Periods are as Totara writes them: ``3 year``."""
+    """A certification as defined in the LMS. Periods use Totara's format, such as ``3 year``."""
 
     idnumber: str
     name: str
@@ -118,12 +118,12 @@ class CertificationsListed(Event, frozen=True, kw_only=True):
     """All LMS certifications that have an ID number. Published only if the LMS can list them."""
 
     number: int
-    """Counts up with each list that differs from the one before."""
+    """Incremented whenever the list changes."""
     certifications: tuple[ListedCertification, ...]
 
 
 class ArchivePurged(Event, frozen=True, kw_only=True):
-    """Raw files were removed from the archive at the end of their retention."""
+    """Raw files were deleted from the archive at the end of their retention period."""
 
     files: int
     size: int

@@ -20,18 +20,18 @@ class AccountPromoted(AccountProvisioned, frozen=True, kw_only=True):
 
 
 class AccountSuspended(Event, frozen=True, kw_only=True):
-    """The LMS account is suspended; nothing of it is deleted."""
+    """The LMS account was suspended. No data was deleted."""
 
     person_id: str
     revision: int
 
 
 class AccountReactivated(AccountSuspended, frozen=True, kw_only=True):
-    """A suspended account is open again."""
+    """A suspended account was reactivated."""
 
 
 class PersonMatchNeeded(Event, frozen=True, kw_only=True):
-    """It is not certain which LMS account is a person's. Nothing is done for them until an operator has decided."""
+    """A person's LMS account could not be matched with certainty. Their sync waits for an operator's decision."""
 
     person_id: str
     revision: int
@@ -41,7 +41,7 @@ class PersonMatchNeeded(Event, frozen=True, kw_only=True):
 
 
 class PersonLinked(Event, frozen=True, kw_only=True):
-    """An account that was in the LMS before is now known to be a person's; ``decided_by`` is a rule or an operator."""
+    """An existing LMS account was linked to a person. ``decided_by`` names the rule or operator."""
 
     person_id: str
     revision: int
@@ -56,7 +56,7 @@ class SuspensionsHeld(Event, frozen=True, kw_only=True):
 
 
 class CertificationDelivered(Event, frozen=True, kw_only=True):
-    """The LMS took an achievement, as a certification or as evidence."""
+    """The LMS accepted an achievement, as a certification or as evidence."""
 
     person_id: str
     key: str
@@ -65,7 +65,10 @@ class CertificationDelivered(Event, frozen=True, kw_only=True):
 
 
 class DeliveryFailed(Event, frozen=True, kw_only=True):
-    """The LMS refused something; ``code`` is the driver's, ``subject`` a person ID or an achievement's key."""
+    """The LMS rejected an operation.
+
+    ``code`` is the driver's error code. ``subject`` is a person ID or an achievement key.
+    """
 
     subject: str
     code: str
@@ -93,10 +96,10 @@ class CompletionSent(Event, frozen=True, kw_only=True):
     sent_file: str
     position: int
     resend: bool = False
-    """The same as ``change`` being ``resend``; for consumers of earlier releases."""
+    """True if ``change`` is ``resend``. Kept for consumers running earlier releases."""
     change: Change = "new"
     replaces: str = ""
-    """The reference of what a correction replaces."""
+    """For a correction, the reference of the item that it replaces."""
     expires_on: str = ""
     sent_at: str = ""
     """ISO timestamp at which the file was delivered."""

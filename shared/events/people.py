@@ -6,13 +6,13 @@ from shared.events.terms import Event, Person
 
 
 class PersonEvent(Event, frozen=True, kw_only=True):
-    """An event about a person, with the person as they now are."""
+    """Base class for person events. Each carries the person's current state."""
 
     person: Person
 
 
 class ApplicantOffered(PersonEvent, frozen=True, kw_only=True):
-    """Someone holds an offer from this trust (conditional, unconditional or accepted), or their details changed."""
+    """An applicant received an offer (conditional, unconditional or accepted), or their details changed."""
 
 
 class ApplicantWithdrawn(PersonEvent, frozen=True, kw_only=True):
@@ -20,7 +20,7 @@ class ApplicantWithdrawn(PersonEvent, frozen=True, kw_only=True):
 
 
 class EmployeeHired(PersonEvent, frozen=True, kw_only=True):
-    """Someone is now an employee."""
+    """A person became an employee."""
 
 
 class EmployeeChanged(PersonEvent, frozen=True, kw_only=True):
@@ -28,19 +28,19 @@ class EmployeeChanged(PersonEvent, frozen=True, kw_only=True):
 
 
 class EmployeeTerminated(PersonEvent, frozen=True, kw_only=True):
-    """Someone has left, or the details of a leaver changed."""
+    """An employee left, or a leaver's details changed."""
 
 
 class EmployeeRehired(PersonEvent, frozen=True, kw_only=True):
-    """A leaver is an employee again, under the same person ID."""
+    """A leaver was rehired under the same person ID."""
 
 
 class NonStaffRegistered(PersonEvent, frozen=True, kw_only=True):
-    """A trust added someone who is not in ESR, or changed their details."""
+    """A trust added a non-staff person or changed their details."""
 
 
 class NonStaffEnded(PersonEvent, frozen=True, kw_only=True):
-    """Someone who is not in ESR is no longer with the trust."""
+    """A non-staff person left the trust."""
 
 
 class DuplicatePersonSuspected(Event, frozen=True, kw_only=True):
@@ -53,12 +53,15 @@ class DuplicatePersonSuspected(Event, frozen=True, kw_only=True):
 
 
 class HierarchyChanged(Event, frozen=True, kw_only=True):
-    """An organisation or a position, as it is on the business day. ``revision`` grows with every change of it."""
+    """An organisation or position changed.
+
+    The event carries its state on the business day. ``revision`` increases with every change.
+    """
 
     kind: Literal["organisation", "position"]
     key: str
     revision: int
     name: str = ""
     parent: str = ""
-    """The organisation above an organisation, or the organisation a position belongs to."""
+    """An organisation's parent, or the organisation that a position belongs to."""
     active: bool = True

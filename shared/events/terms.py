@@ -37,7 +37,7 @@ class Job(msgspec.Struct, frozen=True, omit_defaults=True, gc=False):
 
 
 class Person(msgspec.Struct, frozen=True, omit_defaults=True, gc=False):
-    """A person as derived for a business day: what accounts and completion records need of them."""
+    """A person's derived state on a business day, with the fields needed for accounts and completions."""
 
     person_id: str
     state: PersonState
@@ -56,10 +56,10 @@ class Person(msgspec.Struct, frozen=True, omit_defaults=True, gc=False):
     position_name: str = ""
     organisation_id: str = ""
     paused: bool = False
-    """On maternity leave, career break or the like: still an employee."""
+    """Whether the person is still employed but on extended leave, such as maternity leave or a career break."""
     birth_date: str = ""
     ni_number: str = ""
-    """Only where the trust links accounts by it."""
+    """Set only if the trust needs NI numbers, for example to link accounts."""
     position_id: str = ""
     organisation_name: str = ""
     location_id: str = ""
@@ -70,7 +70,7 @@ class Person(msgspec.Struct, frozen=True, omit_defaults=True, gc=False):
     payroll: str = ""
     manager_person_id: str = ""
     applying: bool = False
-    """An employee who also holds an offer from the same trust."""
+    """Whether this employee also holds an offer from the same trust."""
     same_as: str = ""
     """Person ID of the primary record, if an operator decided that two records are the same person."""
     kind: str = ""

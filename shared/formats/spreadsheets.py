@@ -1,8 +1,8 @@
-"""Writes tables as CSV and XLSX for people to open in a spreadsheet program. No I/O here.
+"""Writes tables as CSV and XLSX for users to open in a spreadsheet application. No I/O.
 
-Text always stays text. In CSV, a cell that starts like a formula gets a leading apostrophe. In XLSX, text is stored
-as a string, so IDs also keep their leading zeros. Files that an LMS imports are not written here, because the
-apostrophe would change their data.
+Text is never interpreted as a formula. In CSV, a cell that looks like a formula is prefixed with an apostrophe. In
+XLSX, text is stored as a string, which also preserves leading zeros in IDs. Do not use this module for LMS import
+files, because the apostrophe would corrupt their data.
 """
 
 import csv
@@ -20,7 +20,7 @@ _MAX_COLUMN_CHARACTERS: Final = 60
 _MAX_TITLE_CHARACTERS: Final = 31
 _MAX_ROWS_IN_MEMORY: Final = 10_000
 _SPARE_ROWS: Final = 100
-"""Empty rows below a table that also get its drop-down lists."""
+"""The number of empty rows below a table that also get drop-down lists."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -31,7 +31,7 @@ class Sheet:
     headings: Sequence[str]
     rows: Sequence[Sequence[Any]]
     choices: Mapping[str, Any] = field(default_factory=dict)
-    """Drop-down lists by heading: either the values, or a range of cells in the workbook."""
+    """Drop-down lists keyed by heading. Each is either a list of values or a cell range in the workbook."""
 
 
 def write_csv(rows: Iterable[Sequence[Any]]) -> str:
@@ -42,11 +42,11 @@ def write_csv(rows: Iterable[Sequence[Any]]) -> str:
 
 
 def write_xlsx(sheets: Sequence[Sheet], *, date_format: str = "dd/mm/yyyy") -> bytes:
-    """Return a workbook whose headings stay in view and whose columns can be filtered."""
+    """Build a workbook with frozen heading rows and column filters."""
     import xlsxwriter  # type: ignore[import-untyped]  # noqa: PLC0415 - slow to import, and CSV does not need it
 
     output = io.BytesIO()
-    # Small workbooks stay out of temporary files. For large ones XlsxWriter would need gigabytes of memory.
+    # Build small workbooks in memory to avoid temporary files. Large ones would need gigabytes that way.
     is_large = any(len(sheet.rows) > _MAX_ROWS_IN_MEMORY for sheet in sheets)
     with xlsxwriter.Workbook(output, {"constant_memory" if is_large else "in_memory": True}) as workbook:
         heading_style = workbook.add_format({"bold": True, "bottom": 1, "text_wrap": True, "valign": "top"})
@@ -68,7 +68,7 @@ def write_xlsx(sheets: Sequence[Sheet], *, date_format: str = "dd/mm/yyyy") -> b
                     elif isinstance(value, int | float):
                         worksheet.write_number(line, column, value)
                     elif isinstance(value, str) and value.startswith("<r>") and value.endswith("</r>"):
-                        # XlsxWriter would copy such a string into the file as XML.
+                        # XlsxWriter would write this string as unescaped XML.
                         worksheet.write_rich_string(line, column, "<", "r", value[2:])
                     elif value is not None:
                         worksheet.write_string(line, column, str(value))

@@ -1,4 +1,4 @@
-"""The account values that both Moodle (4.3) and Totara accept. The lengths are those of Moodle's database."""
+"""Limits on account values that satisfy both Moodle 4.3 and Totara. Lengths come from Moodle's schema."""
 
 import re
 from collections.abc import Mapping
@@ -14,7 +14,7 @@ MAX_FIELD_LENGTHS: Final[Mapping[str, int]] = {
 }
 
 PROTECTED_USERNAMES: Final = frozenset({"admin", "guest"})
-"""Usernames of accounts that belong to the site itself."""
+"""Usernames of the site's built-in accounts."""
 
 _ATOM = r"[A-Za-z0-9!#$%&'*+/=?^_`{|}~-]+"
 _LABEL = r"[A-Za-z0-9](?:[A-Za-z0-9-]*[A-Za-z0-9])?"

@@ -1,4 +1,4 @@
-"""The settings under ``accounts`` in ``bridge.yaml`` that writers need: profile fields and linking."""
+"""The ``accounts`` settings in ``bridge.yaml`` that LMS writers use: profile fields and account linking."""
 
 from typing import Annotated, Literal, Self
 
@@ -39,7 +39,7 @@ _DATE_SOURCES = frozenset({"birth_date", "hire_date", "termination_date"})
 
 
 class FieldMapping(Section):
-    """One profile field of the LMS, and where its value comes from."""
+    """Maps a source value to an LMS profile field."""
 
     model_config = ConfigDict(populate_by_name=True)
 
@@ -50,9 +50,9 @@ class FieldMapping(Section):
     values: dict[str, str] = Field(default_factory=dict)
     """Replacements for values, such as ``{TEMP: Temporary, PERM: Permanent}``. Other values are sent unchanged."""
     options: tuple[str, ...] = ()
-    """The options of a menu. A value that is none of them is not sent: an LMS may erase what it does not know."""
+    """The menu's options. Other values are not sent, because an LMS may clear the field on an unknown value."""
     applicants: bool = True
-    """Whether it is sent for applicants too, or only once they are staff."""
+    """Whether to send the field for applicants as well as staff."""
 
     @model_validator(mode="after")
     def _validate_kind(self) -> Self:
@@ -64,17 +64,18 @@ class FieldMapping(Section):
 
 
 class LinkSettings(Section):
-    """How an account that was in the LMS before is known to be a person's.
+    """How existing LMS accounts are matched to people.
 
-    ``by``: ``ni_number`` (with birth date and last name), ``employee_number``, ``email`` or ``directory`` (each with
-    the last name); ``nothing``: everybody gets a new account. The others name the profile fields that hold them.
+    ``by`` selects the identifier. ``ni_number`` also requires the birth date and last name to match.
+    ``employee_number``, ``email`` and ``directory`` also require the last name to match. ``nothing`` creates a new
+    account for everyone. The other settings name the profile fields that hold these values.
     """
 
     by: Literal["nothing", "ni_number", "employee_number", "email", "directory"] = "nothing"
     ni_number_field: Shortname | None = None
     birth_date_field: Shortname | None = None
     employee_number_field: Shortname | None = None
-    """Empty: the account's idnumber is the employee number."""
+    """If unset, the account's idnumber is used as the employee number."""
 
     @model_validator(mode="after")
     def _validate_required_fields(self) -> Self:

@@ -17,24 +17,24 @@ from shared.lms.writer_port import Account
 SettingsT = TypeVar("SettingsT", bound=SiteSettings)
 
 OpenSecret = Callable[[Path | None], Callable[[], str]]
-"""Turns a secret file into a function that reads it on each call, so that a rotated secret needs no restart."""
+"""Returns a function that rereads a secret file on each call, so that rotation needs no restart."""
 
 
 class WriterRecords(Protocol):
     """The storage that ``outbound`` provides for the writers of one trust."""
 
     async def get_account(self, idnumber: str) -> Account | None:
-        """Return the account with an idnumber as the LMS last accepted it, or None."""
+        """Return the last version of this account that the LMS accepted, or None."""
         ...
 
     def driver_storage(self, driver: str) -> DriverStateStorage:
-        """Return the storage for a driver's state that must outlive the process."""
+        """Return persistent storage for a driver's state."""
         ...
 
 
 @dataclass(frozen=True, slots=True)
 class WriterContext(Generic[SettingsT]):
-    """Everything that a writer for one trust may use."""
+    """The dependencies of one trust's writer."""
 
     vpd: str
     settings: SettingsT
@@ -46,14 +46,14 @@ class WriterContext(Generic[SettingsT]):
     clock: Clock
     records: WriterRecords
     open_secret: OpenSecret
-    """Raises ConfigurationError at once if the file cannot be read."""
+    """Raises ConfigurationError immediately if the file is unreadable."""
     transport: httpx2.AsyncBaseTransport | None
-    """Applies the site's rate limit across all of the trust's writers. None without ``lms.url``."""
+    """Applies the site's rate limit across all of the trust's writers. None if ``lms.url`` is not set."""
 
 
 @dataclass(frozen=True, slots=True)
 class ReaderContext(Generic[SettingsT]):
-    """Everything that a reader for one trust may use."""
+    """The dependencies of one trust's reader."""
 
     vpd: str
     settings: SettingsT

@@ -34,13 +34,13 @@ class Capability(Flag):
     LEARNING = auto()
     """Its writer implements ``Learning``."""
     NEEDS_URL = auto()
-    """It calls the site at ``lms.url``."""
+    """The driver calls the site at ``lms.url``."""
     NEEDS_TLS = auto()
-    """It sends real people's data to ``lms.url``, which must therefore be private."""
+    """The driver sends personal data to ``lms.url``, so the connection must be secure."""
     VALIDATES_ACCOUNTS = auto()
-    """Its LMS refuses values outside ``shared.lms.account_limits``, so the bridge sends substitutes for them."""
+    """The LMS rejects values outside ``shared.lms.account_limits``, so the bridge sends substitutes."""
     MANUAL_UPLOAD = auto()
-    """A person uploads its completions, so the bridge checks later that they arrived."""
+    """Completions are uploaded manually, so the bridge checks later that they arrived."""
 
 
 class FeedContent(Flag):
@@ -50,65 +50,65 @@ class FeedContent(Flag):
     STATUSES = auto()
     """Each person's status in each certification, with its history."""
     CERTIFICATIONS = auto()
-    """The list of the site's certifications, which mappings can name."""
+    """The list of the site's certifications, for use in mappings."""
 
 
 class Driver(ABC, Generic[SettingsT]):
-    """One way of writing to a product, chosen by its name in ``lms.driver`` or ``lms.routes``."""
+    """A method of writing to an LMS product, selected by name in ``lms.driver`` or ``lms.routes``."""
 
     name: str
     capabilities: Capability
     companion: str = ""
-    """The driver for accounts and jobs when ``lms.driver`` names this one and it does neither."""
+    """The driver to use for accounts and jobs if this one is ``lms.driver`` but supports neither."""
 
     @abstractmethod
     async def create_writer(self, context: "WriterContext[SettingsT]") -> "Channel":
-        """Return the writer for one trust. Raises ConfigurationError when a secret cannot be read."""
+        """Create the writer for one trust. Raises ConfigurationError if a secret cannot be read."""
 
     def validate(self, settings: SettingsT) -> None:
         """Raise ValueError if a setting that this driver needs is missing."""
 
     def is_set_up_for_learning(self, settings: SettingsT) -> bool:
-        """Whether completions go to this driver without a route that names it."""
+        """Return whether this driver handles completions by default, without an explicit route."""
         return Capability.LEARNING in self.capabilities
 
     def reports_accounts_later(self, settings: SettingsT) -> bool:
-        """Whether accounts are created some time after they were sent, and the writer then reports them."""
+        """Return whether accounts are created asynchronously and reported later by the writer."""
         return False
 
     def get_batch_size(self, settings: SettingsT) -> int:
-        """Return the operations in one sync pass, for a trust that does not set ``lms.batch``."""
+        """Return the number of operations per sync pass when ``lms.batch`` is not set."""
         return DEFAULT_BATCH_SIZE
 
     def list_secret_files(self, settings: SettingsT) -> Mapping[str, Path | None]:
-        """Return the secret files that this driver reads, by their key under ``lms``."""
+        """Return the secret files that this driver reads, keyed by setting name under ``lms``."""
         return {}
 
     def list_connections(self, settings: SettingsT) -> Mapping[str, Connection]:
-        """Return the file connections that this driver uses, by their key under ``lms``."""
+        """Return the file connections that this driver uses, keyed by setting name under ``lms``."""
         return {}
 
 
 @dataclass(frozen=True, slots=True)
 class ReadLock:
-    """A lock that only one process holds at a time. An empty ``vpd`` makes all trusts share it."""
+    """An exclusive cross-process lock. If ``vpd`` is empty, all trusts share it."""
 
     vpd: str
     name: str
 
 
 class Feed(ABC, Generic[SettingsT]):
-    """One thing that ``ingest`` polls a product for."""
+    """A data source in an LMS product that ``ingest`` polls."""
 
     name: str
-    """The label of its background job in metrics and health reports."""
+    """The label of the feed's background task in metrics and health reports."""
     reads: FeedContent
     file_prefix: str = ""
-    """The start of the names under which its completions or statuses are archived: ``api-<product>-``."""
+    """The file name prefix for archived completions or statuses, in the form ``api-<product>-``."""
 
     @abstractmethod
     def is_enabled(self, settings: SettingsT, routing: Routing) -> bool:
-        """Whether a trust with these settings is polled."""
+        """Return whether to poll this feed for a trust with these settings."""
 
     @abstractmethod
     def create_reader(self, context: "ReaderContext[SettingsT]") -> "Reader":
@@ -119,11 +119,11 @@ class Feed(ABC, Generic[SettingsT]):
         return 3600.0
 
     def get_lock(self, vpd: str, settings: SettingsT) -> ReadLock | None:
-        """Return the lock that a poll holds, or None if replicas may poll at the same time."""
+        """Return the lock to hold while polling, or None if replicas may poll concurrently."""
         return ReadLock(vpd, self.name)
 
     def list_secret_files(self, settings: SettingsT) -> Mapping[str, Path | None]:
-        """Return the secret files that this feed reads, by their key under ``lms``."""
+        """Return the secret files that this feed reads, keyed by setting name under ``lms``."""
         return {}
 
 
@@ -132,9 +132,12 @@ class Product:
 
     name: str
     settings: type[SiteSettings] = SiteSettings
-    """Its fields become keys under ``lms``. Its drivers and feeds receive an instance."""
+    """The product's settings model. Its fields become keys under ``lms``, and drivers and feeds get an instance."""
     drivers: tuple[Driver[Any], ...] = ()
     feeds: tuple[Feed[Any], ...] = ()
 
     def validate(self, settings: Any, routing: Routing) -> None:  # noqa: ANN401 - an instance of ``self.settings``
-        """Raise ValueError if its settings contradict the routing. Runs for every trust, after the drivers' checks."""
+        """Raise ValueError if the settings conflict with the routing.
+
+        Called for every trust, after the drivers have been validated.
+        """

@@ -14,7 +14,7 @@ from shared.events import ListedCertification
 
 @dataclass(frozen=True, slots=True)
 class ReadCompletion:
-    """A completion in the LMS. ``reference`` is the same whenever the same completion is read."""
+    """A completion read from the LMS. ``reference`` is stable across reads."""
 
     reference: str
     user: str
@@ -42,7 +42,7 @@ class Changes:
     """The result of a read. It is stored in one transaction, so the cursor never runs ahead of the data."""
 
     cursor: str | None = None
-    """Where the next read continues. None leaves the stored cursor unchanged."""
+    """The cursor for the next read. None leaves the stored cursor unchanged."""
     completions: Sequence[ReadCompletion] = ()
     statuses: Sequence[ReadStatus] = ()
     is_full: bool = False
@@ -53,7 +53,7 @@ class Changes:
 
 @dataclass(frozen=True, slots=True, order=True)
 class ReportRow:
-    """A completion as a report shows it. ``shown`` is its time as printed, in any language and time zone."""
+    """A completion in a report. ``shown`` is the displayed time, which may be in any language and time zone."""
 
     user: str
     course: str
@@ -72,19 +72,22 @@ class ReaderStore(Protocol):
     """The storage that ``ingest`` provides for one reader of one trust."""
 
     async def load_cursor(self) -> str:
-        """Return the trust's cursor, empty at first. After a change of LMS it may be another product's."""
+        """Return the trust's cursor, which is initially empty.
+
+        If the trust has switched LMS, the cursor may come from a different product.
+        """
         ...
 
     async def save_changes(self, changes: Changes) -> None:
-        """Store all of the changes or, on an error, none."""
+        """Save the changes atomically."""
         ...
 
     async def load_report_progress(self, report: int) -> ReportProgress | None:
-        """Return how far a report has been read, or None if it never was."""
+        """Return the read progress of a report, or None if it has never been read."""
         ...
 
     async def save_report_progress(self, report: int, progress: ReportProgress) -> None:
-        """Store how far a report has been read."""
+        """Save the read progress of a report."""
         ...
 
     async def find_unseen_rows(self, rows: Sequence[ReportRow]) -> list[ReportRow]:
@@ -92,9 +95,9 @@ class ReaderStore(Protocol):
         ...
 
     async def save_report_rows(self, completions: Mapping[ReportRow, ReadCompletion]) -> None:
-        """Mark rows as seen and store their completions, in one transaction.
+        """Mark rows as seen and save their completions in one transaction.
 
-        A completion that was stored before, when the report printed its time differently, is not stored again.
+        A completion that was already saved is not duplicated, even if the report now formats its time differently.
         """
         ...
 
@@ -103,9 +106,10 @@ class Reader(Protocol):
     """One poll of one trust's LMS."""
 
     async def read(self) -> bool:
-        """Save what is new to the store. Return True if more is waiting, to be polled again at once.
+        """Save new data to the store. Return True if more is waiting, which triggers another poll immediately.
 
-        Raises LmsUnavailableError, LmsBusyError, LmsMisconfiguredError or ConfigurationError; the poll is then retried.
+        Raises LmsUnavailableError, LmsBusyError, LmsMisconfiguredError or ConfigurationError, after which the poll is
+        retried.
         """
         ...
 

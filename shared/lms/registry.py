@@ -12,7 +12,7 @@ PRODUCTS: Final[list[Product]] = [Files(), Sandbox(), Totara(), Moodle()]
 """``shared.config`` builds the schema of ``lms`` from this list when it is imported."""
 
 DEFAULT_DRIVER: Final = FolderDriver.name
-"""For a trust that names no driver, and for completions that its driver does not take."""
+"""Used when a trust configures no driver, and for completions if its driver does not handle them."""
 
 
 def list_drivers() -> list[Driver[Any]]:

@@ -1,4 +1,4 @@
-"""HTTP failures that mean the same for every LMS. Most come from a web server or gateway in front of it."""
+"""Handles HTTP failures common to every LMS, most of which come from a web server or gateway in front of it."""
 
 from datetime import UTC, datetime
 from email.utils import parsedate_to_datetime
@@ -52,15 +52,15 @@ def check_status(response: httpx2.Response) -> Finding | None:
 
 
 def raise_for_refusal(response: httpx2.Response) -> None:
-    """Like ``check_status``, but raise a finding as LmsMisconfiguredError."""
+    """Call ``check_status`` and raise any finding as LmsMisconfiguredError."""
     if finding := check_status(response):
         raise LmsMisconfiguredError(finding.sentence, finding.code)
 
 
 def describe_redirect(response: httpx2.Response) -> Finding:
-    """Return the finding for a redirect, which is never followed: the credentials would go along.
+    """Return the finding for a redirect. Redirects are never followed, as that would forward the credentials.
 
-    Only the origin is quoted, because a path or query may hold a session or what was sent.
+    Only the origin is reported, because the path or query may contain a session ID or submitted data.
     """
     try:
         target = httpx2.URL(response.headers.get("location", ""))
@@ -75,12 +75,12 @@ def describe_redirect(response: httpx2.Response) -> Finding:
 
 
 def read_retry_after(response: httpx2.Response) -> float | None:
-    """Return the seconds that ``Retry-After`` asks for, as a number or a date; None if it is missing or unreadable."""
+    """Parse ``Retry-After`` (a number or a date) into seconds. Return None if it is missing or invalid."""
     value = response.headers.get("retry-after", "").strip()
     if value.isascii() and value.isdecimal():
         seconds = float(value)
     elif (until := _parse_date(value)) is not None:
-        now = _parse_date(response.headers.get("date", "")) or datetime.now(UTC)  # the site's clock may be off
+        now = _parse_date(response.headers.get("date", "")) or datetime.now(UTC)  # allow for clock skew
         seconds = (until - now).total_seconds()
     else:
         return None
@@ -88,7 +88,7 @@ def read_retry_after(response: httpx2.Response) -> float | None:
 
 
 def create_connection_error(what: str, error: Exception) -> LmsUnavailableError:
-    """Return the error for a connection that failed, with a finding if it will not recover without a person."""
+    """Build the error for a failed connection, with a finding if it needs manual intervention."""
     if find_verification_error(error) is not None:
         message = (
             f"{what} ({describe_failure(error)}). If you use your own certificate authority, add it to "

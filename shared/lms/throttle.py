@@ -9,7 +9,7 @@ import httpx2
 
 WINDOW_SECONDS: Final = 60.0
 BURST_FRACTION: Final = 0.1
-"""Share of a minute's calls that may be made at once."""
+"""The fraction of the per-minute limit that can be used in a burst."""
 
 
 class RateLimitedTransport(httpx2.AsyncBaseTransport):

@@ -19,7 +19,10 @@ FieldKind = Literal["text", "menu", "checkbox", "date"]
 
 @dataclass(frozen=True, slots=True)
 class ProfileField:
-    """One profile field of an account. ``value``: dates are ISO days, checkboxes ``0`` or ``1``; empty erases."""
+    """A profile field of an account.
+
+    In ``value``, dates use ISO format and checkboxes are ``0`` or ``1``. An empty value clears the field.
+    """
 
     name: str
     value: str
@@ -64,7 +67,10 @@ class AccountSearchCriteria:
 
 @dataclass(frozen=True, slots=True)
 class Candidate:
-    """An account the LMS holds. ``lms_id`` is the LMS's own key; ``fields`` are profile fields by name, dates ISO."""
+    """An existing LMS account.
+
+    ``lms_id`` is its key in the LMS. ``fields`` holds profile fields by name, with dates in ISO format.
+    """
 
     lms_id: str
     idnumber: str
@@ -80,10 +86,11 @@ class Candidate:
 
 @dataclass(frozen=True, slots=True)
 class JobAssignment:
-    """A job of a person in the LMS. ``idnumber`` is unique on the whole site: trust and assignment ID.
+    """A person's job in the LMS. ``idnumber`` combines the trust and assignment ID, so it is unique site-wide.
 
-    ``manager`` is an account's idnumber, ``manager_job`` that of the manager's job assignment; ``organisation`` and
-    ``position`` are idnumbers of hierarchy items. Days are ISO; empty means none.
+    ``manager`` is the idnumber of the manager's account, and ``manager_job`` is the idnumber of their job assignment.
+    ``organisation`` and ``position`` are idnumbers of hierarchy items. Dates use ISO format. An empty string means no
+    value.
     """
 
     idnumber: str
@@ -99,7 +106,7 @@ class JobAssignment:
 
 @dataclass(frozen=True, slots=True)
 class HierarchyItem:
-    """An organisation or a position, in the framework the trust keeps in its LMS."""
+    """An organisation or position in the trust's LMS framework."""
 
     kind: Literal["organisation", "position"]
     idnumber: str
@@ -187,18 +194,18 @@ class Accounts(Channel, Protocol):
     """Account operations."""
 
     commit_delay_seconds: float
-    """Seconds after which an unknown outcome can be looked up: a call that timed out may still commit."""
+    """How long to wait before checking an unknown outcome, because a timed-out call may still commit."""
 
     async def ensure_account(self, accounts: Sequence[Account]) -> list[OperationResult]:
-        """Create accounts, or bring those that exist to these values."""
+        """Create accounts, or update them if they already exist."""
         ...
 
     async def update_account(self, accounts: Sequence[Account]) -> list[OperationResult]:
-        """Change accounts that exist."""
+        """Update existing accounts."""
         ...
 
     async def suspend(self, idnumbers: Sequence[str]) -> list[OperationResult]:
-        """Suspend accounts; nothing of them is deleted."""
+        """Suspend accounts without deleting any data."""
         ...
 
     async def reactivate(self, idnumbers: Sequence[str]) -> list[OperationResult]:
@@ -206,7 +213,7 @@ class Accounts(Channel, Protocol):
         ...
 
     async def find_account(self, idnumber: str) -> Candidate | None:
-        """Return the account as the LMS holds it, or None."""
+        """Return the LMS account with this idnumber, or None."""
         ...
 
     async def find_candidates(self, sought: Sequence[AccountSearchCriteria]) -> list[list[Candidate]]:
@@ -226,11 +233,11 @@ class Jobs(Channel, Protocol):
     """Operations on job assignments and their hierarchies. An LMS supports both or neither."""
 
     async def put_hierarchy(self, items: Sequence[HierarchyItem]) -> list[OperationResult]:
-        """Create or change organisations and positions, parents first."""
+        """Create or update organisations and positions, parents first."""
         ...
 
     async def put_job_assignment(self, jobs: Sequence[JobAssignment]) -> list[OperationResult]:
-        """Create or change job assignments."""
+        """Create or update job assignments."""
         ...
 
     async def remove_job_assignment(self, jobs: Sequence[JobAssignment]) -> list[OperationResult]:
@@ -246,7 +253,7 @@ class Learning(Channel, Protocol):
         ...
 
     async def add_evidence(self, evidence: Sequence[Evidence]) -> list[OperationResult]:
-        """Add to people's evidence banks; the same reference is added once."""
+        """Add items to people's evidence banks. Each reference is added only once."""
         ...
 
 

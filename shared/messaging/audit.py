@@ -1,4 +1,4 @@
-"""An entry of the audit trail, as a service sends it to the console."""
+"""The audit entry message that services send to the console."""
 
 from datetime import datetime
 from typing import Final, Literal, get_args
@@ -14,7 +14,7 @@ AUDIT_QUEUE: Final = "console.audit"
 
 
 class AuditEntry(msgspec.Struct, frozen=True, kw_only=True):
-    """An action or a view of personal data. It holds IDs only, never a record's names or values."""
+    """A record of an action or of access to personal data. It contains only IDs, never names or record values."""
 
     id: str
     vpd: str
@@ -28,7 +28,7 @@ class AuditEntry(msgspec.Struct, frozen=True, kw_only=True):
     why: str
     subject: str
     person_ids: tuple[str, ...] = ()
-    """Where ``subject`` is empty. The console stores their keyed hashes, for which only it has the key."""
+    """Used when ``subject`` is empty. The console stores them as keyed hashes, and only it holds the key."""
 
     def to_message(self) -> Message:
         """Return the entry as a message for the console."""
@@ -43,7 +43,7 @@ class AuditEntry(msgspec.Struct, frozen=True, kw_only=True):
 
 
 def append_outcome(action: str, outcome: Outcome) -> str:
-    """Return an action's name as the trail stores it, such as ``files: release (refused)``."""
+    """Return an action name as stored in the audit trail, such as ``files: release (refused)``."""
     return action if outcome == "done" else f"{action} ({outcome})"
 
 

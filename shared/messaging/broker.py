@@ -14,10 +14,10 @@ class Subscription(Protocol):
     """A consumer of one queue. Unacknowledged messages are requeued when it closes."""
 
     async def next(self, limit: int, wait: float) -> Sequence[Message]:
-        """Return the next batch: up to ``limit`` messages, at least one.
+        """Return the next batch of between 1 and ``limit`` messages.
 
-        Waits for a first message as long as it takes, then at most ``wait`` seconds for more.
-        Raises BrokerUnavailableError when the connection is lost; unacknowledged messages are then redelivered.
+        Waits indefinitely for the first message, then up to ``wait`` seconds for more. Raises BrokerUnavailableError if
+        the connection is lost, in which case unacknowledged messages are redelivered.
         """
         ...
 
@@ -27,17 +27,20 @@ class Subscription(Protocol):
 
 
 class Broker(Protocol):
-    """Carries messages at least once, in no promised order."""
+    """A message broker with at-least-once delivery and no ordering guarantee."""
 
-    #: Whether a confirmed message survives the death of this process. The embedded mode's does not, so its
-    #: outbox keeps what it published until the run is idle.
+    #: Whether confirmed messages survive a crash of this process. They do not in embedded mode, so there the outbox
+    #: retains published messages until the run is idle.
     durable: bool
 
-    #: How often exchanges and queues were declared: after each loss of the broker once more.
+    #: The number of times the topology has been declared. It increases after each loss of the broker.
     declared: int
 
     async def start(self) -> None:
-        """Connect and declare the topology. Raises BrokerUnavailableError, or TopologyError when unsafe."""
+        """Connect and declare the topology.
+
+        Raises BrokerUnavailableError, or TopologyError if the existing topology is unsafe.
+        """
         ...
 
     async def stop(self) -> None:
@@ -58,7 +61,7 @@ class Broker(Protocol):
         ...
 
     async def depth(self, queue: str) -> int:
-        """Return how many messages wait in ``queue``, those already handed out not counted."""
+        """Return the number of ready messages in ``queue``, excluding those already delivered."""
         ...
 
     async def carry_over(self) -> bool:

@@ -16,7 +16,7 @@ class PublishWindow:
         self.refused = False
         """The broker rejected one of them: a queue is full."""
         self.unroutable = False
-        """One of them came back, because there is no queue for it."""
+        """The broker returned a message because no queue is bound for it."""
         self.lost = False
         """The channel closed before all were confirmed."""
         self.size = len(messages)
@@ -26,7 +26,7 @@ class PublishWindow:
 
     @property
     def failed(self) -> bool:
-        """Whether something is known to have gone wrong."""
+        """Whether any message is known to have failed."""
         return self.refused or self.unroutable or self.lost
 
     def record_confirm(self, tag: int, *, multiple: bool, acked: bool) -> None:

@@ -18,7 +18,7 @@ from shared.messaging.tracing.tracer import TRACER
 
 BATCH: Final = 500
 BATCH_WAIT: Final = 0.01
-"""Seconds to wait for more once a first message is there."""
+"""Seconds to wait for more messages after the first one arrives."""
 
 BUSY_WAIT: Final = 0.1
 """The wait used when more than one batch arrived in the last second.
@@ -28,10 +28,10 @@ Each batch has a high fixed cost, so fewer, larger ones use less of the machine.
 
 FIRST_DELAY: Final = 0.1
 LONGEST_DELAY: Final = 15.0
-"""Seconds between attempts while something is down."""
+"""The maximum delay in seconds between retries during an outage."""
 
 STUCK_SECONDS: Final = 180
-"""A batch that takes longer than this without an attempt ending means that the consumer hangs."""
+"""A consumer is considered stuck if a single attempt takes longer than this."""
 
 Handle = Callable[[Sequence[Message]], Awaitable[None]]
 GiveUp = Callable[[Message, str, Exception], Awaitable[None]]
@@ -45,7 +45,7 @@ class Progress:
 
     name: str
     waiting_for: str = ""
-    """Code of what is down, empty while all is well."""
+    """The error code of the unavailable dependency, or empty if healthy."""
     busy_since: float | None = None
     oldest: int = 0
     """Creation time of the oldest in-flight message, in epoch seconds; 0 when there is none."""
@@ -57,18 +57,18 @@ class Progress:
         self.busy_since = self.clock()
 
     def end(self, waiting_for: str = "") -> None:
-        """An attempt has ended, well or waiting for something."""
+        """Mark the end of an attempt, with an error code if a dependency is unavailable."""
         self.busy_since = None
         self.waiting_for = waiting_for
 
     @property
     def busy(self) -> bool:
-        """Whether an attempt is being made."""
+        """Whether an attempt is in progress."""
         return self.busy_since is not None
 
     @property
     def stuck(self) -> bool:
-        """Whether an attempt has gone on for too long."""
+        """Whether the current attempt has exceeded ``STUCK_SECONDS``."""
         return self.busy_since is not None and self.clock() - self.busy_since > STUCK_SECONDS
 
 
@@ -104,7 +104,7 @@ class _ArrivalRate:
         self._count += count
 
     def exceeds(self, count: int) -> bool:
-        """Whether more than so many came within about a second."""
+        """Return whether more than ``count`` messages arrived in roughly the last second."""
         return self._count > count and time.monotonic() - self._since <= 1
 
 
@@ -174,7 +174,7 @@ class Consumer:
                 await backoff.wait()
 
     async def _consume(self, subscription: Subscription, lane: Progress, backoff: "_ExponentialBackoff") -> None:
-        lane.end()  # the broker is back, though it may have nothing for us for a long time
+        lane.end()  # clear the error now, since the next message may not arrive for a long time
         while True:
             lane.oldest = 0
             wait = max(self._wait(), BUSY_WAIT) if self._arrival_rate.exceeds(self._batch) else self._wait()

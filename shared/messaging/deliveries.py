@@ -17,32 +17,32 @@ from aiormq.connection import TCPTransportFactory, TLSTransportFactory, Transpor
 from yarl import URL
 
 MAX_READ_BYTES: Final = 131_072
-"""Bytes read at once, at most."""
+"""The maximum size of a single read."""
 
 HEARTBEAT: Final = b"\x08\x00\x00\x00\x00\x00\x00\xce"
 _METHOD, _HEADER, _BODY, _END = 1, 2, 3, 0xCE
 _KINDS: Final = (_METHOD, _HEADER, _BODY, HEARTBEAT[0])
 _FRAME: Final = struct.Struct(">BHI")
 _START, _FRAME_OVERHEAD = 7, 8
-"""Bytes before a frame's payload, and around it."""
+"""The size of a frame's header, and of its header and end marker together."""
 _DELIVER: Final = b"\x00\x3c\x00\x3c"
-"""Class and method of ``basic.deliver``."""
+"""The class and method IDs of ``basic.deliver``."""
 _LENGTH: Final = struct.Struct(">Q")
 
 
 @dataclass(slots=True)
 class Delivery:
-    """The payloads of the frames of one message: method, properties, and the body, of which there may be several."""
+    """The frame payloads of one message: method, properties and a body that may span several frames."""
 
     method: bytes
     content: bytes = b""
     body: bytes = b""
     missing: int = 0
-    """Bytes of the body still to come."""
+    """The number of body bytes not yet received."""
 
     @property
     def tag(self) -> int:
-        """The number by which it is acknowledged, counted from 1 in each channel."""
+        """The delivery tag used for acknowledgement. Tags start at 1 on each channel."""
         return int(_LENGTH.unpack_from(self.method, 5 + self.method[4])[0])
 
     @property
@@ -82,9 +82,9 @@ class DeliveryReader:
         self._handlers = handlers
         self._partial_deliveries: dict[int, Delivery] = {}
         self._partial_frame = b""
-        """The beginning of a frame whose end has not come yet."""
+        """An incomplete frame left over from the previous read."""
         self._library_buffer = bytearray()
-        """Frames for the library."""
+        """Frames waiting to be read by the client library."""
         self._last_heartbeat = monotonic()
 
     def at_eof(self) -> bool:
@@ -92,14 +92,14 @@ class DeliveryReader:
         return not self._library_buffer and self._reader.at_eof()
 
     async def read(self) -> bytes:
-        """Return all that ever comes. The library asks this of a broker that speaks something else than AMQP."""
+        """Read until end of stream. The client library calls this when the peer does not speak AMQP."""
         data = bytes(self._library_buffer) + self._partial_frame + await self._reader.read()
         self._library_buffer.clear()
         self._partial_frame = b""
         return data
 
     async def readexactly(self, count: int) -> bytes:
-        """Return so many bytes of what is for the library. Raises asyncio.IncompleteReadError at the end."""
+        """Return exactly ``count`` bytes for the client library. Raises asyncio.IncompleteReadError at EOF."""
         while len(self._library_buffer) < count:
             data = await self._reader.read(MAX_READ_BYTES)
             if not data:

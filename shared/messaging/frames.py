@@ -1,9 +1,9 @@
-"""Messages as AMQP 0-9-1 frames, ready to be written. The reading half is ``shared.messaging.wire``.
+"""Encodes messages as AMQP 0-9-1 frames. The decoder is ``shared.messaging.wire``.
 
-Made by hand: the client library's encoder looks up the type of every property and header of every message, which costs
-more than all the rest of publishing. Most of a message's properties are those of the message before it, so they are
-encoded once and kept. ``tests/unit/shared/messaging/test_wire.py`` reads every kind of message back with the library's
-own decoder.
+This is a custom encoder, because the client library looks up the type of every property and header of every message,
+which costs more than the rest of publishing combined. Consecutive messages share most properties, so those are encoded
+once and cached. ``tests/unit/shared/messaging/test_wire.py`` round-trips every kind of message through the library's
+decoder.
 """
 
 import functools
@@ -33,7 +33,7 @@ MAX_CACHED_ENCODINGS: Final = 256
 """Cached encodings. A file's messages need one per record type; a full cache is cleared."""
 
 FRAME_OVERHEAD_BYTES: Final = 8
-"""Bytes a frame has around its payload."""
+"""The size of a frame's header and end marker."""
 
 DEFAULT_FRAME_MAX_BYTES: Final = 131_072
 """The frame size to use when the broker sets no limit. It is RabbitMQ's default maximum."""
@@ -76,7 +76,7 @@ class FrameEncoder:
         self._shared_cache: dict[Key, _SharedProperties] = {}
 
     def encode(self, message: Message) -> bytes:
-        """Return the frames of one message: the method, its properties, and its body in as many as it takes."""
+        """Encode a message as a method frame, a properties frame and as many body frames as needed."""
         method = self._method(message.exchange, message.routing_key)
         body = message.body
         if not body:
@@ -154,7 +154,7 @@ def _encode_shared_properties(message: Message) -> _SharedProperties:
 
 
 def _shared_event_headers(message: Message) -> bytes:
-    """Return the CloudEvents 1.0 attributes that events of one type and file share."""
+    """Encode the CloudEvents 1.0 attributes shared by all events of the same type and file."""
     service = message.type.partition(".")[0]
     timestamp = datetime.fromtimestamp(message.timestamp, UTC).isoformat().replace("+00:00", "Z")
     return (
@@ -166,7 +166,7 @@ def _shared_event_headers(message: Message) -> bytes:
 
 
 def _per_event_headers(message: Message) -> bytes:
-    """Return the CloudEvents attributes of this event alone; distributed tracing is an extension of theirs."""
+    """Encode the per-event CloudEvents attributes, including the distributed tracing extension."""
     id_header = _text_header("cloudEvents:id", message.message_id)
     return (
         id_header + _text_header("cloudEvents:traceparent", message.traceparent) if message.traceparent else id_header
@@ -174,13 +174,13 @@ def _per_event_headers(message: Message) -> bytes:
 
 
 def _text_header(name: str, value: str) -> bytes:
-    """Encode a header whose value is a text."""
+    """Encode a string header."""
     data = value.encode()
     return b"".join((_name(name), b"S", _SIZE.pack(len(data)), data))
 
 
 def _integer_header(name: str, value: int) -> bytes:
-    """Encode a header whose value is a signed integer of 64 bits."""
+    """Encode a signed 64-bit integer header."""
     return _name(name) + b"l" + _INTEGER.pack(value)
 
 

@@ -27,11 +27,11 @@ class Chaos:
     dice: random.Random = field(init=False)
 
     def __post_init__(self) -> None:
-        """Start the seeded generator."""
-        self.dice = random.Random(self.seed)  # noqa: S311 - mishaps must be repeatable, not secret
+        """Create the seeded random number generator."""
+        self.dice = random.Random(self.seed)  # noqa: S311 - reproducible fault injection, not security
 
     def happens(self, share: float) -> bool:
-        """Decide whether a mishap with this probability happens now."""
+        """Return True with probability ``share``, to decide whether to inject a fault."""
         return share > 0 and self.dice.random() < share
 
 
@@ -53,7 +53,7 @@ class MemorySubscription:
         self._unacked: list[Message] = []
 
     async def next(self, limit: int, wait: float) -> Sequence[Message]:
-        """Return what is ready now, waiting only while there is nothing; ``wait`` is not needed in memory."""
+        """Return the ready messages, blocking only while there are none. ``wait`` is ignored."""
         del wait
         while not self._queue.ready or len(self._unacked) >= self._prefetch:
             self._queue.arrived.clear()
@@ -78,7 +78,7 @@ class MemorySubscription:
         self._broker.put_back(self._queue, lost)
 
     def close(self) -> None:
-        """Return to the queue what was not acknowledged."""
+        """Requeue unacknowledged messages."""
         self._queue.unacked -= len(self._unacked)
         self._broker.put_back(self._queue, self._unacked)
         self._unacked = []
@@ -104,7 +104,7 @@ class MemoryBroker:
         self._queues: dict[str, _MemoryQueue] = {}
 
     async def start(self) -> None:
-        """Make the queues; nothing is kept from before."""
+        """Create the queues. Nothing persists from previous runs."""
         for queue in self.topology.queues:
             self._queues.setdefault(queue.name, _MemoryQueue(self.topology.queue_length))
             self._queues.setdefault(queue.dead, _MemoryQueue(self.topology.queue_length))
@@ -113,7 +113,7 @@ class MemoryBroker:
         """Nothing to disconnect."""
 
     async def publish(self, messages: Sequence[Message]) -> None:
-        """Put each message into every queue it is bound to; all or, where a queue is full, none."""
+        """Route each message to its bound queues. If any queue is full, nothing is published."""
         self.check()
         targets = [(message, self._targets(message)) for message in messages]
         if any(len(queue.ready) >= queue.limit for _, queues in targets for queue in queues):
@@ -126,7 +126,7 @@ class MemoryBroker:
 
     @asynccontextmanager
     async def subscribe(self, queue: str, *, prefetch: int) -> AsyncIterator[MemorySubscription]:
-        """Consume ``queue``; what is not acknowledged on leaving goes back to its front."""
+        """Consume ``queue``. On exit, unacknowledged messages return to the front of the queue."""
         self.check()
         subscription = MemorySubscription(self, self._queues[queue], prefetch)
         try:
@@ -139,7 +139,7 @@ class MemoryBroker:
         return len(self._queues[queue].ready)
 
     async def carry_over(self) -> bool:
-        """Nothing is kept from before."""
+        """Return True, because an in-memory broker has no legacy messages to migrate."""
         return True
 
     async def knows(self, mark: str) -> bool:
@@ -150,7 +150,7 @@ class MemoryBroker:
         """Nothing is kept."""
 
     async def idle(self) -> None:
-        """Wait until every queue is empty and everything handed out is acknowledged."""
+        """Wait until every queue is empty and all deliveries are acknowledged."""
         while any(queue.ready or queue.unacked for queue in self._queues.values()):
             self._idle.clear()
             await self._idle.wait()
@@ -160,7 +160,7 @@ class MemoryBroker:
         self._idle.set()
 
     def check(self) -> None:
-        """Raise BrokerUnavailableError while the broker is down."""
+        """Raise BrokerUnavailableError if the broker is down."""
         if self.down:
             raise BrokerUnavailableError("the in-memory broker is down")
 

@@ -22,20 +22,20 @@ class Message(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True, gc=
     vpd: str
     body: bytes
     address: str = ""
-    """Routing key where it differs from the type: a dead-letter queue, or the one queue a replay goes to."""
+    """Overrides the type as the routing key, to target a dead-letter queue or the queue for a replay."""
     stream: str = ""
-    """The counter the file belongs to: ``feed``, ``cmc`` or ``lms``; empty when no file caused the message."""
+    """The source file's stream (``feed``, ``cmc`` or ``lms``), or empty if the message did not come from a file."""
     file: str = ""
     file_no: int = 0
     line: int = 0
     timestamp: int = 0
     """Creation time in epoch seconds. A republished message keeps it."""
     traceparent: str = ""
-    """W3C trace context: one trace per file, or the one that ``shared.messaging.tracing`` keeps."""
+    """W3C trace context: one trace per file by default, or the context set by ``shared.messaging.tracing``."""
     code: str = ""
-    """On a dead letter: the code of the failure."""
+    """The error code of a dead letter."""
     reason: str = ""
-    """On a dead letter: one sentence for an operator, without personal data."""
+    """A one-sentence explanation of a dead letter for operators, without personal data."""
     queue: str = ""
     """On a dead letter: the queue whose consumer dead-lettered it, and to which a replay goes."""
     replay: int = 0
@@ -45,11 +45,11 @@ class Message(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True, gc=
 
     @property
     def routing_key(self) -> str:
-        """The key by which the exchange chooses queues."""
+        """The key that the exchange uses to route the message."""
         return self.address or self.type
 
     def to(self, exchange: str, address: str) -> Self:
-        """Return the same message addressed elsewhere."""
+        """Return a copy with a different exchange and routing key."""
         return msgspec.structs.replace(self, exchange=exchange, address=address)
 
 
@@ -69,13 +69,13 @@ def trace_id(message: Message) -> str:
     return message.traceparent[3:35]
 
 
-@functools.lru_cache(maxsize=256)  # a batch is about few files
+@functools.lru_cache(maxsize=256)  # a batch usually spans only a few files
 def _trace_id(vpd: str, file: str) -> str:
     return hashlib.blake2b(f"{vpd}/{file}".encode(), digest_size=16).hexdigest()
 
 
 class Origin:
-    """A file whose records become messages. What their ids and traces have in common is worked out once."""
+    """The source file of a set of messages. Precomputes the shared parts of their IDs and trace contexts."""
 
     def __init__(self, vpd: str, file: str, number: int) -> None:
         self.vpd, self.file, self.number = vpd, file, number

@@ -5,7 +5,7 @@ from shared.messaging.topology import DEAD, DEAD_LENGTH, DELIVERY_LIMIT, NO_DELI
 
 
 async def declare(channel: LinkChannel, topology: Topology) -> None:
-    """Declare everything. Raises ChannelPreconditionFailed when something is there with other settings."""
+    """Declare the topology. Raises ChannelPreconditionFailed if anything exists with different settings."""
     for exchange in topology.exchanges:
         await channel.declare_exchange(exchange, topology.kind(exchange), durable=True)
     for queue in topology.queues:
@@ -26,7 +26,7 @@ async def declare(channel: LinkChannel, topology: Topology) -> None:
             arguments={
                 "x-queue-type": "quorum",
                 "x-max-length": topology.queue_length,
-                # These three only keep dead letters together: RabbitMQ's default may lose them.
+                # All three settings are needed for lossless dead-lettering. RabbitMQ's defaults can lose messages.
                 "x-dead-letter-strategy": "at-least-once",
                 "x-overflow": "reject-publish",
                 "x-dead-letter-exchange": DEAD,

@@ -79,7 +79,8 @@ class LegacyQueueMigrator:
                         return declaration.message_count or 0
                     if monotonic() - self._empty_since.setdefault(queue.name, monotonic()) < MIN_EMPTY_SECONDS:
                         return 0
-                    await legacy.delete(if_unused=False, if_empty=False)  # quorum queues know no conditions
+                    # quorum queues do not support conditional deletes
+                    await legacy.delete(if_unused=False, if_empty=False)
                     return None
 
     async def _move(self, queue: Queue) -> None:

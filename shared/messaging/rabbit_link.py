@@ -26,7 +26,7 @@ TIMEOUT_SECONDS: Final = 30.0
 """Seconds that a broker operation may take before the broker counts as unavailable."""
 
 HEARTBEAT_SECONDS: Final = 15
-"""Seconds; without heartbeats a dead peer may go unnoticed for eleven minutes."""
+"""Without heartbeats, a dead peer can go unnoticed for 11 minutes."""
 
 CLOSE_POLL_INTERVAL_SECONDS: Final = 0.01
 """Seconds between checks that the broker has released a channel."""
@@ -50,7 +50,7 @@ class LinkChannel(aio_pika.Channel):
         handlers[number] = handler
 
         def end(_: object) -> None:
-            if handlers.get(number) is handler:  # the number may be another channel's by now
+            if handlers.get(number) is handler:  # the channel number may have been reused
                 del handlers[number]
 
         self.on_closed(end)
@@ -73,7 +73,7 @@ class Underlay(UnderlayConnection):
     """The aio-pika wrapper around a ``RawConnection``."""
 
     @classmethod
-    async def make_connection(  # the library's signature
+    async def make_connection(  # overrides the library's method
         cls,
         url: URL,
         timeout: TimeoutType = None,  # noqa: ASYNC109
@@ -88,12 +88,12 @@ class Underlay(UnderlayConnection):
 
 
 class Link(aio_pika.Connection):
-    """A connection whose deliveries do not pass through the library."""
+    """A connection whose deliveries bypass the client library."""
 
     CHANNEL_CLASS = LinkChannel
     PARAMETERS = (
         *aio_pika.Connection.PARAMETERS,
-        # Handed on to aiormq. Each connection makes one of its own from the default.
+        # Passed to aiormq. The parser creates a separate factory for each connection.
         ConnectionParameter(
             "transport_factory", parser=lambda _: DeliveryTransportFactory(), default="", is_kwarg=True
         ),
@@ -105,7 +105,10 @@ class Link(aio_pika.Connection):
         return cast("DeliveryTransportFactory", self.kwargs["transport_factory"])
 
     async def connect(self, timeout: TimeoutType = None) -> None:  # noqa: ASYNC109 - the library's signature
-        """Connect. The library forgets a connection that succeeds just as the call is cancelled, and leaves it open."""
+        """Connect, aborting the transport on failure.
+
+        Otherwise the library leaks a connection that succeeds just as the call is cancelled.
+        """
         try:
             self.transport = await Underlay.connect(self.url, self._on_connection_close, timeout, **self.kwargs)
             await self._on_connected()
@@ -120,8 +123,10 @@ class Link(aio_pika.Connection):
 
 
 class ConnectionPool:
-    """One connection per purpose. Publishing and consuming use two, because a broker that is short of memory or disk
-    blocks the publishing one and must still be able to take acknowledgements.
+    """Maintains one connection per purpose.
+
+    Publishing and consuming use separate connections, because a broker that is low on memory or disk blocks publishers
+    but must still receive acknowledgements.
     """
 
     def __init__(self, url: str) -> None:
@@ -135,7 +140,7 @@ class ConnectionPool:
         return any(connection.is_closed for connection in self._connections.values())
 
     async def open_channel(self, purpose: str, *, confirms: bool) -> LinkChannel:
-        """Open a channel, connecting when there is no living connection. Raises BrokerUnavailableError."""
+        """Open a channel, reconnecting first if necessary. Raises BrokerUnavailableError."""
         with broker_operation("connecting to the broker"):
             async with asyncio.timeout(TIMEOUT_SECONDS):
                 connection = self._connections.get(purpose)
@@ -149,7 +154,7 @@ class ConnectionPool:
 
     @asynccontextmanager
     async def channel(self) -> AsyncIterator[LinkChannel]:
-        """Give a channel of the consuming connection, and close it at the end."""
+        """Yield a channel on the consumer connection, and close it on exit."""
         channel = await self.open_channel("consume", confirms=False)
         try:
             yield channel
@@ -157,7 +162,7 @@ class ConnectionPool:
             await _close_channel(channel)
 
     async def close(self) -> None:
-        """Close every connection, those included that are made meanwhile."""
+        """Close all connections, including any opened while this call is running."""
         while self._connections:
             _, connection = self._connections.popitem()
             await close(connection)
@@ -180,13 +185,13 @@ class ConnectionPool:
 
 
 def _add_authorities(broker_url: str) -> URL:
-    """Trust what every other client trusts, unless the URL names authorities of its own."""
+    """Add the shared CA bundle to a TLS broker URL, unless the URL already specifies its own CAs."""
     url = URL(broker_url)
     if url.scheme != "amqps" or url.query.keys() & {"cafile", "capath", "cadata"}:
         return url
     try:
         return url.update_query(cafile=str(ca_bundle_path()))
-    except CaFileError as error:  # work waits until the file is back
+    except CaFileError as error:  # treat as transient, so that work resumes once the file is restored
         raise BrokerUnavailableError(error.sentence) from None
 
 
@@ -202,7 +207,7 @@ async def _close_channel(channel: LinkChannel) -> None:
     A cancellation during the close can leave it open at the broker, which keeps delivering to a dead consumer. The
     connection is then aborted: the messages are requeued and its users reconnect.
     """
-    link = cast("Link", channel._connection)  # noqa: SLF001 - as its subclass may
+    link = cast("Link", channel._connection)  # noqa: SLF001 - needs the channel's connection
 
     def is_open_on_broker() -> bool:
         return (
@@ -241,7 +246,7 @@ def broker_operation(description: str) -> Iterator[None]:
 
 @contextmanager
 def cancellable() -> Iterator[None]:
-    """Let a cancellation through: the client library takes it for a failure of its own, or swallows it."""
+    """Propagate cancellation, which the client library may swallow or convert to its own error."""
     task = asyncio.current_task()
     before = task.cancelling() if task else 0
     try:

@@ -22,10 +22,10 @@ from shared.messaging.rabbit_link import LinkChannel
 from shared.messaging.topology import DEAD, Topology
 
 MAX_WINDOW_MESSAGES: Final = 500
-"""Messages in one write."""
+"""The maximum number of messages in one write."""
 
 MAX_WINDOW_BYTES: Final = 512 * 1024
-"""Bytes after which a window is written although it has room for more messages."""
+"""A window is written once it reaches this size, even if it has room for more messages."""
 
 MAX_WINDOWS_IN_FLIGHT: Final = 4
 """Unconfirmed windows. More would only delay confirms, not raise throughput."""
@@ -54,10 +54,10 @@ class Publisher:
         channel.on_closed(lambda _: self._confirms.fail_all())
 
     async def publish(self, messages: Sequence[Message], deadline: float) -> None:
-        """Publish messages and wait until the broker has taken every one.
+        """Publish messages and wait until the broker has confirmed them all.
 
-        Neither writing a window nor its answer may take longer than ``deadline`` seconds: TimeoutError. Raises
-        BrokerRefusedError, UndeliverableError and, when the channel is gone, BrokerUnavailableError.
+        Raises TimeoutError if writing a window or receiving its confirms takes longer than ``deadline`` seconds. Also
+        raises BrokerRefusedError, UndeliverableError, or BrokerUnavailableError if the channel has closed.
         """
         windows: list[PublishWindow] = []
         start = 0
@@ -74,7 +74,7 @@ class Publisher:
         _raise_for_failures(windows)
 
     def _marshal(self, messages: Sequence[Message], start: int) -> tuple[Sequence[Message], bytes]:
-        """Return as many messages from ``start`` on as go into one write, and their frames."""
+        """Return the messages from ``start`` that fit in one write, and their encoded frames."""
         parts: list[bytes] = []
         size = 0
         for message in messages[start : start + MAX_WINDOW_MESSAGES]:
@@ -85,7 +85,7 @@ class Publisher:
         return messages[start : start + len(parts)], b"".join(parts)
 
     async def _write(self, window: Sequence[Message], payload: bytes) -> PublishWindow:
-        """Write a window as soon as there is room for it and the broker does not block us."""
+        """Write a window once a slot is free and the broker is not blocking publishers."""
         await self._window_slots.acquire()
         try:
             async with self._writing:
@@ -93,14 +93,14 @@ class Publisher:
                 # Never awaited. It makes the library's writer drain the socket after writing the bytes.
                 drained = self._raw_channel.loop.create_future()
                 await self._raw_channel.write_queue.put(ChannelFrame(payload, should_close=False, drain_future=drained))
-                # Nothing may wait between here and there: tags count messages in the order of their writing.
+                # Do not await between the write and this call, because delivery tags are assigned in write order.
                 return self._confirms.record_sent(window, self._window_slots.release)
         except BaseException:
             self._window_slots.release()
             raise
 
     async def _wait_until_unblocked(self) -> None:
-        """Wait while the broker blocks publishers, being short of memory or disk."""
+        """Wait while the broker is blocking publishers because it is low on memory or disk."""
         await self._raw_channel.connection.ready()
         if self.channel.is_closed:
             raise BrokerUnavailableError("the publishing channel was closed")

@@ -1,7 +1,7 @@
-"""Consuming one queue of RabbitMQ.
+"""Consumes one RabbitMQ queue.
 
-The client library starts a task for each delivery and decodes all of it. Here deliveries are kept as the connection's
-bytes are cut, and become messages a batch at a time; see ``docs/adr/0012-whole-windows-in-one-write.md``.
+The client library starts a task for each delivery and decodes it in full. This module instead buffers raw deliveries
+from the connection's byte stream and decodes them in batches. See ``docs/adr/0012-whole-windows-in-one-write.md``.
 """
 
 import asyncio
@@ -19,7 +19,7 @@ from shared.messaging.rabbit_link import LinkChannel
 
 
 class RabbitSubscription:
-    """A consumer with a channel of its own."""
+    """A consumer with a dedicated channel."""
 
     def __init__(self, channel: LinkChannel) -> None:
         self._channel = channel
@@ -32,7 +32,7 @@ class RabbitSubscription:
         self._unacked = self._prefetch = self._max_prefetch = 0
         channel.set_delivery_handler(self.take)
         channel.on_closed(self._end)
-        # Without this a consumer whose queue was deleted would wait for ever on a channel that is open and well.
+        # Without this, a consumer whose queue was deleted would wait forever on a healthy channel.
         channel.raw_channel.on_consumer_cancel_callbacks.add(self._end)
 
     async def consume(self, queue: str, prefetch: int) -> None:
@@ -52,8 +52,8 @@ class RabbitSubscription:
         self._changed.set()
 
     async def next(self, limit: int, wait: float) -> Sequence[Message]:
-        """Return the next batch; see ``Subscription.next``. A call that is cancelled has taken nothing."""
-        if self._last_tag:  # the caller takes more before it acknowledges
+        """Return the next batch; see ``Subscription.next``. A cancelled call consumes no messages."""
+        if self._last_tag:  # the caller is fetching more before acknowledging
             await self._raise_prefetch(self._max_prefetch)
         await self._wait_for_deliveries(1)
         if not self._buffer[0].redelivered:
@@ -67,8 +67,8 @@ class RabbitSubscription:
         return [wire.from_frames(delivery.method, delivery.content, delivery.body) for delivery in batch]
 
     async def ack(self) -> None:
-        """Acknowledge all that was returned so far in one frame."""
-        if not self._last_tag:  # tag zero means everything to the broker, and a tag twice is an error
+        """Acknowledge all messages returned so far, using a single frame."""
+        if not self._last_tag:  # tag 0 would acknowledge everything, and repeating a tag is an error
             return
         with rabbit_link.broker_operation("acknowledging"):
             async with asyncio.timeout(rabbit_link.TIMEOUT_SECONDS):
@@ -87,12 +87,12 @@ class RabbitSubscription:
                     await self._queue.cancel(self._consumer)
                 # In-flight messages belong to the previous consumer and do not count against the new one.
                 await self._channel.set_qos(prefetch_count=count - self._unacked - len(self._buffer))
-                # Deliveries do not reach the library, so what it would call is never called.
+                # Deliveries bypass the library, so this callback is never invoked.
                 self._consumer = await self._queue.consume(_unreachable_callback)
         self._prefetch = count
 
     async def _wait_for_deliveries(self, count: int) -> None:
-        """Wait until so many deliveries are here. Raises BrokerUnavailableError when no more can come."""
+        """Wait until ``count`` deliveries are buffered. Raises BrokerUnavailableError if the consumer has ended."""
         while len(self._buffer) < count:
             if self._ended:
                 raise BrokerUnavailableError("the consumer's channel was closed")

@@ -45,11 +45,11 @@ class RabbitBroker:
         self._opening = asyncio.Lock()
         self._declaring = asyncio.Lock()
         self._needs_redeclare = False
-        """Whether exchanges and queues may be gone."""
+        """Whether the broker may have lost the exchanges and queues."""
         self.declared = 0
 
     async def start(self) -> None:
-        """Connect and declare every exchange and queue; declaring what is there with the same arguments is free."""
+        """Connect and declare all exchanges and queues. Redeclaring with the same arguments has no effect."""
         async with self._links.channel() as channel:
             with broker_operation("declaring queues"):
                 try:
@@ -67,7 +67,7 @@ class RabbitBroker:
         await self._links.close()
 
     async def publish(self, messages: Sequence[Message]) -> None:
-        """Publish in windows and wait for every confirm; a full queue or a lost connection raises."""
+        """Publish in windows and wait for all confirms. Raises if a queue is full or the connection is lost."""
         if not messages:
             return
         async with self._with_topology():
@@ -95,7 +95,7 @@ class RabbitBroker:
 
     @asynccontextmanager
     async def subscribe(self, queue: str, *, prefetch: int) -> AsyncIterator[RabbitSubscription]:
-        """Consume ``queue`` on a channel of its own; closing it returns what was not acknowledged."""
+        """Consume ``queue`` on a dedicated channel. Unacknowledged messages are requeued on exit."""
         async with self._with_topology(), self._links.channel() as channel:
             subscription = RabbitSubscription(channel)
             with broker_operation("consuming"):
@@ -103,7 +103,7 @@ class RabbitBroker:
             yield subscription
 
     async def depth(self, queue: str) -> int:
-        """Return the number of ready messages, by a passive declaration."""
+        """Return the number of ready messages, using a passive declare."""
         async with self._with_topology(), self._links.channel() as channel:
             with broker_operation("reading the queue depth"):
                 async with asyncio.timeout(rabbit_link.TIMEOUT_SECONDS):
@@ -142,7 +142,7 @@ class RabbitBroker:
 
     @asynccontextmanager
     async def _with_topology(self) -> AsyncIterator[None]:
-        """Use exchanges and queues, which are declared first if the last use of them failed."""
+        """Run a block that needs the topology, redeclaring it first if the previous operation failed."""
         self._needs_redeclare |= self._links.lost
         if self._needs_redeclare:
             async with _lock_with_timeout(self._declaring):

@@ -1,8 +1,8 @@
-"""Exchanges, queues and bindings: declared once, here, by every service at start-up.
+"""Defines the exchanges, queues and bindings that every service declares at start-up.
 
-Every queue has an owner (the service its name begins with), a length limit and a dead-letter queue
-``<queue>.dead-letters`` which ``console`` empties into its store. The three settings that make dead-lettering lossless
-in RabbitMQ (at-least-once strategy, reject-publish overflow, an existing target) are not optional.
+Each queue has an owner (the service named in its prefix), a length limit and a dead-letter queue,
+``<queue>.dead-letters``, which ``console`` drains into its store. Lossless dead-lettering in RabbitMQ requires all
+three of the at-least-once strategy, reject-publish overflow and an existing target queue.
 """
 
 from dataclasses import dataclass, field
@@ -28,13 +28,13 @@ ACTIONS: Final = ("upsert", "delete")
 """A record's action: the second word of its type."""
 
 QUEUE_LENGTH: Final = 200_000
-"""Messages a queue may hold before publishers are refused; ingest keeps far fewer in flight."""
+"""The queue length at which publishes are rejected. Ingest keeps far fewer messages in flight."""
 
 DEAD_LENGTH: Final = 1_000_000
-"""Dead letters a queue may hold while ``console`` is down."""
+"""The maximum length of a dead-letter queue, which fills while ``console`` is down."""
 
 DELIVERY_LIMIT: Final = 50
-"""Deliveries after which the broker itself dead-letters a message: one that kills its consumer every time."""
+"""The broker dead-letters a message after this many deliveries, in case it keeps crashing its consumer."""
 
 NO_DELIVERY_LIMIT: Final = 2_147_483_647
 """The limit for dead-letter queues. From 4.0, RabbitMQ drops messages after 20 deliveries by default.
@@ -45,14 +45,14 @@ This is the largest number that every RabbitMQ version accepts.
 
 @dataclass(frozen=True, slots=True)
 class Binding:
-    """Messages of ``exchange`` whose routing key matches ``pattern`` go to the queue. Patterns are AMQP topics."""
+    """Routes messages from ``exchange`` to a queue if their routing key matches the AMQP topic ``pattern``."""
 
     exchange: str
     pattern: str
 
     @property
     def each_key(self) -> tuple[str, ...]:
-        """The routing keys of records that match."""
+        """The record routing keys that match the pattern."""
         return tuple(self.pattern.replace("*", action) for action in ACTIONS)
 
 
@@ -131,7 +131,7 @@ QUEUES: Final = (
 
 @dataclass(frozen=True, slots=True)
 class Topology:
-    """All exchanges and queues; tests make small ones of their own."""
+    """The set of exchanges and queues. Tests can build smaller topologies."""
 
     exchanges: tuple[str, ...] = EXCHANGES
     queues: tuple[Queue, ...] = QUEUES
@@ -165,7 +165,7 @@ class Topology:
         return binding.each_key if binding.exchange in self.direct else (binding.pattern,)
 
     def queue(self, name: str) -> Queue:
-        """Return the queue called ``name``. Raises KeyError when this release declares none."""
+        """Return the queue called ``name``. Raises KeyError if this release does not declare it."""
         return {queue.name: queue for queue in self.queues}[name]
 
 

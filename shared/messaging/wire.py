@@ -21,10 +21,10 @@ TEXTS: Final = ("vpd", "stream", "traceparent", "told", "code", "reason", "queue
 """Message attributes that are sent as text headers. Empty ones are omitted."""
 
 NUMBERS: Final = ("file_no", "line", "replay")
-"""The same for numbers; zero is left out."""
+"""The attributes sent as numeric headers. Zero values are omitted."""
 
 
-# The properties a message may have, one bit each, in the order in which they follow.
+# Property flags, one bit each, in the order in which the properties are encoded.
 HAS_CONTENT_TYPE, HAS_HEADERS, HAS_DELIVERY_MODE = 1 << 15, 1 << 13, 1 << 12
 HAS_CORRELATION_ID, HAS_MESSAGE_ID, HAS_TIMESTAMP, HAS_TYPE = 1 << 10, 1 << 7, 1 << 6, 1 << 5
 
@@ -37,7 +37,7 @@ _NUMBERS: Final = {name.encode(): name for name in NUMBERS}
 _DEATH_HEADER: Final = b"x-first-death-queue"
 _TEXT, _INTEGER_64, _INTEGER_32 = b"SlI"
 _MAX_TIMESTAMP_SECONDS: Final = 0xFFFF_FFFF
-"""Above this the library takes a timestamp to be in milliseconds."""
+"""The client library interprets larger timestamps as milliseconds."""
 _UNREADABLE: Final = "unreadable"
 """Replaces a routing key that is not valid text."""
 _FLAGS: Final = struct.Struct(">H")
@@ -78,7 +78,7 @@ def _decode_own_properties(content: bytes) -> dict[str, Any] | None:
     end = offset + 4 + _SIZE.unpack_from(content, offset)[0]
     if not _decode_headers(content, offset + 4, end, attributes):
         return None
-    offset = end + 1  # behind the delivery mode
+    offset = end + 1  # skip the delivery mode
     if flags & HAS_CORRELATION_ID:
         attributes["file"], offset = _read_short_string(content, offset)
     if flags & HAS_MESSAGE_ID:
@@ -113,7 +113,7 @@ def _decode_headers(content: bytes, offset: int, end: int, attributes: dict[str,
 
 
 def _read_short_string(data: bytes, offset: int) -> tuple[str, int]:
-    """Return a short string and where it ends."""
+    """Read an AMQP short string and return it with its end offset."""
     after = offset + 1 + data[offset]
     return data[offset + 1 : after].decode(), after
 

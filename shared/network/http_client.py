@@ -1,7 +1,7 @@
-"""The one place where HTTP clients are made.
+"""Factory functions for all HTTP clients.
 
-External calls (an LMS, the identity provider, webhooks) follow ``HTTP_PROXY``, ``HTTPS_PROXY``, ``ALL_PROXY`` and
-``NO_PROXY``. Internal calls carry the shared API token and never use a proxy. Both trust the authorities of ``tls``,
+External calls (to an LMS, the identity provider or a webhook) honour ``HTTP_PROXY``, ``HTTPS_PROXY``, ``ALL_PROXY`` and
+``NO_PROXY``. Internal calls carry the shared API token and never use a proxy. Both kinds trust the CAs from ``tls``,
 and neither follows redirects.
 """
 
@@ -28,9 +28,10 @@ def create_external_client(
     headers: Mapping[str, str] | None = None,
     transport: httpx2.AsyncBaseTransport | None = None,
 ) -> httpx2.AsyncClient:
-    """Return a client for another organisation's server.
+    """Create a client for an external server.
 
-    ``transport`` is a wrapper around ``create_external_transport()``, such as a throttle, or an in-process application.
+    ``transport`` can be a wrapper around ``create_external_transport()``, such as a throttle, or an in-process
+    application.
     """
     transport = transport or create_external_transport()
     return httpx2.AsyncClient(base_url=base_url, headers=headers, timeout=timeout, transport=transport, trust_env=False)
@@ -43,13 +44,16 @@ def create_internal_client(
     headers: Mapping[str, str] | None = None,
     transport: httpx2.AsyncBaseTransport | None = None,
 ) -> httpx2.AsyncClient:
-    """Return a client for one of the bridge's services. It keeps no connection open, so it need not be closed."""
+    """Create a client for one of the bridge's services. It does not pool connections, so it need not be closed."""
     transport = transport or _RoutingTransport(use_proxy=False, limits=_UNPOOLED)
     return httpx2.AsyncClient(base_url=base_url, headers=headers, timeout=timeout, transport=transport, trust_env=False)
 
 
 def create_external_transport() -> httpx2.AsyncBaseTransport:
-    """Return a transport that picks the proxy itself: httpx2 ignores the proxy variables once it is given one."""
+    """Create a transport that selects its own proxy.
+
+    This is needed because httpx2 ignores the proxy variables when given a custom transport.
+    """
     return _RoutingTransport(use_proxy=True, limits=_POOLED)
 
 
@@ -59,7 +63,8 @@ def find_proxy(url: httpx2.URL | str) -> str | None:
     proxies = getproxies_environment()
     proxy = proxies.get(url.scheme) or proxies.get("all")
     host, port = url.host.rstrip("."), url.port or _DEFAULT_PORTS.get(url.scheme)
-    # A proxy's loopback is not ours, so a local server (the sandbox, a sidecar) is always reached directly.
+    # A proxy cannot reach our loopback address, so always connect directly to local servers such as the sandbox or a
+    # sidecar.
     exceptions = ["localhost", "127.0.0.0/8", "::1", *proxies.get("no", "").lower().replace(",", " ").split()]
     if not proxy or any(_matches_exception(entry, host, port) for entry in exceptions):
         return None
@@ -67,7 +72,10 @@ def find_proxy(url: httpx2.URL | str) -> str | None:
 
 
 def _matches_exception(entry: str, host: str, port: int | None) -> bool:
-    """Whether an entry of ``NO_PROXY`` covers a host: ``*``, a domain, an address or a network, perhaps with a port."""
+    """Return whether a ``NO_PROXY`` entry matches a host.
+
+    An entry is ``*``, a domain, an IP address or a network, with an optional port.
+    """
     if entry == "*":
         return True
     entry = entry.rpartition("://")[2]
@@ -83,7 +91,7 @@ def _matches_exception(entry: str, host: str, port: int | None) -> bool:
 
 
 class _RoutingTransport(httpx2.AsyncBaseTransport):
-    """Keeps a connection pool per proxy and set of authorities, so a replaced CA file needs no restart."""
+    """Keeps one connection pool per proxy and SSL context, so that replacing a CA file needs no restart."""
 
     def __init__(self, *, use_proxy: bool, limits: httpx2.Limits) -> None:
         self._use_proxy = use_proxy
@@ -92,13 +100,13 @@ class _RoutingTransport(httpx2.AsyncBaseTransport):
 
     async def handle_async_request(self, request: httpx2.Request) -> httpx2.Response:
         proxy = find_proxy(request.url) if self._use_proxy else None
-        # Loading the system's certificates is slow, so plain HTTP does without.
+        # Loading the system's certificates is slow, so skip it for plain HTTP.
         needs_tls = request.url.scheme == "https" or (proxy or "").lower().startswith("https:")
         try:
             context = get_shared_ssl_context() if needs_tls else None
             if (proxy, context) not in self._pools:
                 self._pools[proxy, context] = self._create_pool(proxy, context)
-        except ConfigurationError as error:  # callers handle httpx2's errors; ``describe_failure`` finds the cause
+        except ConfigurationError as error:  # callers expect httpx2 errors; ``describe_failure`` finds the cause
             raise httpx2.ConnectError(error.sentence, request=request) from error
         return await self._pools[proxy, context].handle_async_request(request)
 
@@ -117,6 +125,6 @@ def _parse_proxy(proxy_url: str, context: ssl.SSLContext | None) -> httpx2.Proxy
         url = httpx2.URL(proxy_url)
     except httpx2.InvalidURL:
         url = httpx2.URL()
-    if url.scheme not in _DEFAULT_PORTS or not url.host:  # never quoted: it may hold a password
+    if url.scheme not in _DEFAULT_PORTS or not url.host:  # never echo the URL, which may contain a password
         raise ConfigurationError("HTTPS_PROXY, HTTP_PROXY or ALL_PROXY must be a URL such as http://proxy.example:3128")
     return httpx2.Proxy(url, ssl_context=context if url.scheme == "https" else None)

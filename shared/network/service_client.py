@@ -1,4 +1,4 @@
-"""The typed client with which the command line and the console call the services."""
+"""The typed client that the CLI and the console use to call the services."""
 
 import re
 from collections.abc import Callable, Mapping
@@ -28,7 +28,10 @@ _NO_REASON: Final = "The service did not give a reason."
 
 
 class ServiceError(BridgeError):
-    """A call failed. ``status`` is 0 if there was no valid response; ``detail`` is the service's own, if any."""
+    """A service call failed.
+
+    ``status`` is 0 if there was no valid response. ``detail`` is the error detail from the service, if any.
+    """
 
     def __init__(self, sentence: str, service: str = "", status: int = 0, detail: object = None) -> None:
         super().__init__(sentence)
@@ -38,20 +41,20 @@ class ServiceError(BridgeError):
 
 
 class ServiceUnavailableError(ServiceError):
-    """The service did not respond, failed or rejected the token. An action may still have been carried out."""
+    """The service did not respond, failed or rejected the token. The action may still have been performed."""
 
     code = "READ"
     retryable = True
 
 
 class RefusedError(ServiceError):
-    """The service refused the request. The message is its reason, ready to show to a user."""
+    """The service rejected the request. The message gives the reason and is suitable for showing to users."""
 
     code = "REFUSED"
 
 
 class NotFoundError(RefusedError):
-    """The service does not have what the request names."""
+    """The requested resource does not exist."""
 
 
 class ServiceClient:
@@ -61,7 +64,7 @@ class ServiceClient:
     """
 
     def __init__(self, connect: Connect, who: str = "", min_timeout_seconds: float = 0.0) -> None:
-        """``who`` is the name that the audit trail records for requests without a body, such as a reveal."""
+        """Create a client. ``who`` is the name audited for requests that have no body, such as a reveal."""
         self._connect = cache(connect)
         self._who = who
         self._min_timeout_seconds = min_timeout_seconds
@@ -70,7 +73,7 @@ class ServiceClient:
     def over_http(
         cls, urls: str | Mapping[str, str], token: str, who: str = "", min_timeout_seconds: float = 0.0
     ) -> Self:
-        """Return a client for running services: at one URL whatever the operation, or at a URL for each service."""
+        """Create an HTTP client from either a single URL for all operations or one URL per service."""
 
         def connect(service: str) -> httpx2.AsyncClient:
             url = urls if isinstance(urls, str) else urls[service]
@@ -120,7 +123,7 @@ def _parse(operation: Operation[..., Result], response: httpx2.Response) -> Resu
     service = operation.service
     try:
         return operation.parse(response.json())
-    except ValidationError:  # not chained: its text may quote personal data
+    except ValidationError:  # do not chain the exception, which may quote personal data
         message = f"{service} sent an unexpected response. Check its URL and version"
         raise ServiceUnavailableError(message, service) from None
     except ValueError:
@@ -141,7 +144,7 @@ def _create_error(service: str, response: httpx2.Response) -> ServiceError:
 
 
 def _describe_refusal(detail: object) -> str:
-    """Return the service's reason. Invalid fields are named, and their values never quoted."""
+    """Return the service's reason for a rejection. Invalid fields are named, but their values are omitted."""
     if isinstance(detail, list):
         names = [str(error["loc"][-1]) for error in detail if isinstance(error, dict) and error.get("loc")]
         return f"Check these fields: {', '.join(names) or 'all'}."

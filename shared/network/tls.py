@@ -1,7 +1,7 @@
-"""The certificate authorities that every TLS client trusts: the system's, plus the installation's own.
+"""The certificate authorities that all TLS clients trust: the system's plus any custom ones.
 
-``ESRBRIDGE_CA_FILE`` names the installation's own. OpenSSL reads ``SSL_CERT_FILE`` and ``SSL_CERT_DIR`` *instead of*
-the system's store, which cuts off every public server; here they add to it.
+Custom CAs are configured with ``ESRBRIDGE_CA_FILE``. OpenSSL normally uses ``SSL_CERT_FILE`` and ``SSL_CERT_DIR``
+*instead of* the system store, which breaks access to public servers. This module adds them to the store.
 """
 
 import atexit
@@ -38,17 +38,17 @@ _HASHED_NAME: Final = re.compile(r"[0-9a-f]{8}\.\d+")
 _BUNDLE_LOCK: Final = threading.Lock()
 
 _Version = tuple[Path, int, int, int]
-"""A file or folder with its inode, size and modification time: the cache key that notices a replaced certificate."""
+"""A path with its inode, size and modification time, used as a cache key to detect replaced certificates."""
 
 
 class CaFileError(ConfigurationError):
-    """A file of certificate authorities cannot be used."""
+    """A CA file is unreadable or invalid."""
 
 
 def create_ssl_context(ca_file: Path | None = None) -> ssl.SSLContext:
-    """Return a new client context that trusts the system's authorities and the installation's own.
+    """Create a client context that trusts the system's CAs and any custom ones.
 
-    A connection's own ``ca_file`` pins its server: then only that file is trusted. Raises CaFileError.
+    If ``ca_file`` is given, only the certificates in that file are trusted. Raises CaFileError.
     """
     if ca_file is not None:
         return ssl.create_default_context(cadata=_read_ca_file(ca_file))
@@ -59,18 +59,21 @@ def create_ssl_context(ca_file: Path | None = None) -> ssl.SSLContext:
 
 
 def get_shared_ssl_context() -> ssl.SSLContext:
-    """Return a cached ``create_ssl_context()``, renewed when a file changes. Callers must not modify it."""
+    """Return a cached ``create_ssl_context()``, rebuilt when a CA file changes. Callers must not modify it."""
     return _create_cached_context(_find_system_bundle(), _list_own_sources())
 
 
 def ca_bundle_path() -> Path:
-    """Return a PEM file with all trusted authorities, for libraries that take no context. Raises CaFileError."""
+    """Return the path of a PEM file of all trusted CAs, for libraries that cannot take an SSL context.
+
+    Raises CaFileError.
+    """
     system, sources = _find_system_bundle(), _list_own_sources()
     if not sources:
         return system
     with _BUNDLE_LOCK:
         bundle = _write_bundle(system, sources)
-        if not bundle.exists():  # a cleaner of temporary files removed it from under a long-running process
+        if not bundle.exists():  # a temporary file cleaner may have deleted it
             _write_bundle.cache_clear()
             bundle = _write_bundle(system, sources)
         return bundle
@@ -83,14 +86,15 @@ def check_ca_file() -> None:
 
 
 def find_verification_error(error: BaseException) -> ssl.SSLCertVerificationError | None:
-    """Return the failed certificate check that caused an error, however libraries have wrapped it."""
+    """Find the certificate verification error behind an exception, however deeply it is wrapped."""
     return next((cause for cause in _walk_causes(error) if isinstance(cause, ssl.SSLCertVerificationError)), None)
 
 
 def describe_failure(error: BaseException) -> str:
-    """Return why a connection failed, fit for logs and pages: the certificate problem, else the error's class.
+    """Describe a connection failure safely for logs and pages.
 
-    Libraries' own messages are left out, because they may quote URLs, credentials or request data.
+    Returns the certificate or configuration problem if there is one, and otherwise the exception's class name. Library
+    messages are omitted, because they may contain URLs, credentials or request data.
     """
     if (failure := find_verification_error(error)) is not None:
         reason = getattr(failure, "verify_message", "")
@@ -107,13 +111,13 @@ def _walk_causes(error: BaseException) -> Iterator[BaseException]:
         if isinstance(cause, BaseException) and id(cause) not in seen:
             seen.add(id(cause))
             yield cause
-            # urllib3 keeps the cause in ``reason`` or ``args``, SQLAlchemy in ``orig``, a group in ``exceptions``.
+            # urllib3 stores the cause in ``reason`` or ``args``, SQLAlchemy in ``orig``, and groups in ``exceptions``.
             pending += [cause.__context__, cause.__cause__, *cause.args, *getattr(cause, "exceptions", ())]
             pending += [getattr(cause, "reason", None), getattr(cause, "orig", None)]
 
 
 def _find_system_bundle() -> Path:
-    """Return the system's store; on a machine without one, Mozilla's list."""
+    """Return the path of the system's CA bundle, falling back to certifi's."""
     return next((path for path in map(Path, SYSTEM_BUNDLES) if path.is_file()), Path(certifi.where()))
 
 
@@ -126,7 +130,7 @@ def _list_own_sources() -> tuple[_Version, ...]:
         try:
             status = path.stat()
         except OSError:
-            check_ca_file()  # OpenSSL's own variables may name what does not exist; ours may not
+            check_ca_file()  # a missing path is an error only for ESRBRIDGE_CA_FILE
             continue
         if path.resolve() not in (system, system.parent):
             versions.append((path, status.st_ino, status.st_size, status.st_mtime_ns))
@@ -142,13 +146,13 @@ def _read_own_authorities(sources: tuple[_Version, ...]) -> str:
         for file in files:
             try:
                 certificates.append(_read_ca_file(file))
-            except CaFileError:  # as OpenSSL does with its variables
+            except CaFileError:  # skip unusable files, as OpenSSL does
                 continue
     return "".join(certificates)
 
 
 def _read_ca_file(path: Path, setting: str = "") -> str:
-    """Return the certificates of a file as plain PEM, without byte order mark, comments or keys."""
+    """Return a file's certificates as plain PEM, without any byte order mark, comments or keys."""
     try:
         content = path.read_bytes()
         text = read_text(path) if content.startswith(tuple(BYTE_ORDER_MARKS)) else content.decode("ascii", "replace")
@@ -173,7 +177,7 @@ def _create_bundle_folder() -> Path:
 
 @lru_cache(maxsize=1)
 def _write_bundle(system: Path, sources: tuple[_Version, ...]) -> Path:
-    """Write under one name for the life of the process, so that a library that keeps the path sees changes."""
+    """Write the combined CA bundle to a stable path, so that libraries that cache the path see updates."""
     content = system.read_bytes() + b"\n" + _read_own_authorities(sources).encode()
     if not _create_bundle_folder().is_dir():
         _create_bundle_folder.cache_clear()

@@ -1,4 +1,4 @@
-"""The gauges of issues that need attention."""
+"""Prometheus gauges for issues that need attention."""
 
 from collections.abc import Iterable
 from datetime import datetime

@@ -53,7 +53,7 @@ class PersonalDataTable:
 
 
 def by_person(table: Table) -> Callable[[DataSubject], ColumnElement[bool]]:
-    """Find rows by the person's id."""
+    """Return a filter that selects a table's rows by person ID."""
     return lambda subject: table.c.person_id == subject.person_id
 
 
@@ -63,7 +63,7 @@ def by_owner(facts: Table) -> Callable[[DataSubject], ColumnElement[bool]]:
 
 
 def by_deleted_key(deletions: Table, facts: Table) -> Callable[[DataSubject], ColumnElement[bool]]:
-    """Find deletions of facts that are about the person, or of the person."""
+    """Return a filter that selects deletions of the person or of any of their facts."""
 
     def condition(subject: DataSubject) -> ColumnElement[bool]:
         keys = select(facts.c.key).where(facts.c.vpd == subject.vpd, facts.c.owner == subject.person_id)
@@ -103,7 +103,7 @@ def add_export_route(
 
     @handle(combined, common.GET_PERSONAL_DATA, tags=["subject access export"])
     async def get_personal_data(vpd: Vpd, person_id: PersonId) -> dict[str, Any]:
-        """Export everything that this service stores about a person, unmasked. Empty tables are left out."""
+        """Export everything that this service stores about a person, unmasked. Empty tables are omitted."""
         async with reader.trust(vpd) as connection:
             return {"service": service, "sections": await export_sections(connection, vpd, person_id, tables)}
 

@@ -36,7 +36,7 @@ class ConfigSource(Protocol):
     faults: Mapping[str, Sequence[str]]
     """Validation errors in the current files, by part: a trust's VPD, ``console`` or ``files``."""
     removals: Mapping[str, datetime]
-    """When each trust was removed that has neither returned nor been purged."""
+    """The removal time of each removed trust that has not been restored or purged."""
 
     async def load(self) -> None:
         """Load the active configuration. Raises ConfigurationError if there is none."""
@@ -52,7 +52,7 @@ class ConfigSource(Protocol):
 
 
 class StaticConfigSource:
-    """Settings that do not change."""
+    """A configuration source that never changes."""
 
     is_static = True
 

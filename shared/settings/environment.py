@@ -1,7 +1,7 @@
-"""Settings of one process, from the environment (``ESRBRIDGE_...``) and from secret files.
+"""Per-process settings, read from ``ESRBRIDGE_*`` environment variables and secret files.
 
-A secret file is a file in ``ESRBRIDGE_SECRETS_DIR`` (default ``/run/secrets``) named like the variable in lower
-case, for example ``esrbridge_database_url``. Everything wrong is refused at start-up, all faults in one message.
+A secret file is a file in ``ESRBRIDGE_SECRETS_DIR`` (default ``/run/secrets``) named after the variable in lower case,
+for example ``esrbridge_database_url``. Settings are validated at start-up, and all errors are reported in one message.
 """
 
 import os
@@ -27,20 +27,20 @@ class Settings(BaseSettings):
     model_config = SettingsConfigDict(env_prefix="ESRBRIDGE_", extra="ignore")
 
     database_url: Annotated[Url, StringConstraints(pattern=r"^postgresql://")]
-    """This service's own login, for example ``postgresql://esrbridge_people:...@db/esrbridge``."""
+    """The service's database URL and login, for example ``postgresql://esrbridge_people:...@db/esrbridge``."""
     broker_url: Annotated[Url, StringConstraints(pattern=r"^amqps?://")]
     config: Path
     """The path of ``bridge.yaml``."""
     files: Path = Path("/var/lib/esrbridge/files")
     """Holds ``<vpd>/from-esr``, ``from-lms``, ``to-esr`` and ``to-lms``."""
     archive: Path = Path("/var/lib/esrbridge/archive")
-    """Raw files as they were taken; ingest alone uses it."""
+    """The folder in which received files are archived unchanged. Used only by ingest."""
     host: str = "127.0.0.1"
     port: int = Field(default=8000, ge=1, le=65535)
     public_port: int | None = Field(default=None, ge=1, le=65535)
-    """A second port, which serves only sender routes and pages: the one to publish."""
+    """A second port that serves only sender routes and pages. This is the port to expose publicly."""
     api_token: str = ""
-    """The services' shared token, which opens every route for every trust; empty means that there is none."""
+    """The services' shared token, which grants access to every route for every trust. Empty if there is none."""
     log_level: Annotated[str, StringConstraints(pattern=r"^(DEBUG|INFO|WARNING|ERROR)$")] = "INFO"
     scan_seconds: float = Field(default=2.0, gt=0)
     """How often to poll folders and run background tasks."""
@@ -67,12 +67,12 @@ class Settings(BaseSettings):
 
 
 def load_settings() -> Settings:
-    """Read settings from environment and secret files. Raises ConfigurationError naming every faulty setting."""
+    """Load settings from the environment and secret files. Raises ConfigurationError listing every invalid one."""
     check_ca_file()
     try:
         return Settings(**_read_secret_files(Path(os.environ.get("ESRBRIDGE_SECRETS_DIR", "/run/secrets"))))
     except ValidationError as error:
-        raise ConfigurationError(f"settings (ESRBRIDGE_*): {explain(error)}") from None  # the cause repeats the values
+        raise ConfigurationError(f"settings (ESRBRIDGE_*): {explain(error)}") from None  # the cause would expose values
 
 
 def _read_secret_files(folder: Path) -> dict[str, Any]:

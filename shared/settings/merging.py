@@ -1,7 +1,7 @@
-"""Decides what one process's configuration files may change in the stored configuration. No I/O here.
+"""Decides which changes a process's configuration files may make to the stored configuration. No I/O.
 
-Replicas can see different files: a mounted folder lags, or a replica starts from an old image. A process holds a lease
-on each stored value that its own files agree with, and an outdated value does not replace a leased one.
+Replicas can see different files, for example when a mounted folder lags or a replica starts from an old image. Each
+process holds a lease on every stored value that matches its files, and an outdated value never replaces a leased one.
 """
 
 from collections.abc import Collection, Mapping
@@ -11,7 +11,7 @@ from typing import Any, Final
 from shared.settings.parts import CONSOLE, Parts
 
 FILES: Final = "files"
-"""The key of errors that belong to no trust."""
+"""The key for errors that do not belong to any trust."""
 
 UNNAMED: Final = (
     "this trust is not in any readable file. It stays active until all files can be read, and is removed if it is "
@@ -19,7 +19,7 @@ UNNAMED: Final = (
 )
 
 Value = Mapping[str, Any] | None
-"""The configuration of a trust or of the console; None for a trust that is absent."""
+"""The configuration of a trust or the console, or None for an absent trust."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -29,11 +29,11 @@ class StoredPart:
     revision: int
     value: Value
     leased: bool
-    """Whether a running process's files agree with it."""
+    """Whether this revision matches the files of a running process."""
 
 
 def list_values(parts: Parts, stored: Collection[str]) -> dict[str, Value]:
-    """Return the value that the files give each part. A part with errors has none, and so stays as it is."""
+    """Return each part's value according to the files. Parts with errors are omitted, so they stay unchanged."""
     values: dict[str, Value] = {part.name: part.said for part in parts.parts if part.said is not None}
     if parts.whole:
         named = {part.name for part in parts.parts}
@@ -42,15 +42,16 @@ def list_values(parts: Parts, stored: Collection[str]) -> dict[str, Value]:
 
 
 def find_differences(values: Mapping[str, Value], stored: Mapping[str, StoredPart]) -> dict[str, Value]:
-    """Return the values that are not the stored ones."""
+    """Return the values that differ from the stored ones."""
     return {name: value for name, value in values.items() if name not in stored or stored[name].value != value}
 
 
 def may_replace(stored: StoredPart | None, *, edited: bool, stored_before: bool, trusts_leases: bool) -> bool:
-    """Whether a process may store a value that differs.
+    """Return whether a process may overwrite the stored value with a different one.
 
-    ``edited``: it saw that value change in its files. ``stored_before``: the value is that of an earlier revision, or
-    the trust's absence. ``trusts_leases``: False just after an outage, when no process could renew its leases.
+    ``edited`` is true if the process saw the value change in its files. ``stored_before`` is true if the value matches
+    an earlier revision or represents the trust's absence. ``trusts_leases`` is false just after an outage, during which
+    no process could renew its leases.
     """
     if stored is None or edited or not stored_before:
         return True
@@ -58,9 +59,10 @@ def may_replace(stored: StoredPart | None, *, edited: bool, stored_before: bool,
 
 
 def attribute_faults(parts: Parts, stored: Mapping[str, StoredPart]) -> dict[str, list[str]]:
-    """Return the errors by trust. Those of no trust are under ``files``, or under the name of their file.
+    """Group validation errors by trust. Other errors go under ``files`` or under their file's name.
 
-    A file that cannot be parsed does not say whose it is. It is the file of a served trust that no readable file names.
+    A file that cannot be parsed does not identify its trust, so it is attributed to a served trust that appears in no
+    readable file.
     """
     faults = {part.name: [str(fault) for fault in part.faults] for part in parts.parts if part.faults}
     if parts.faults:

@@ -23,16 +23,16 @@ CONSOLE: Final = "console"
 
 @dataclass(frozen=True, slots=True)
 class Part:
-    """One part. ``said`` is None when it cannot be used; then ``faults`` say why."""
+    """One part of the configuration. If it is invalid, ``said`` is None and ``faults`` lists the errors."""
 
     name: str
     """A trust's VPD or ``console``; for an unidentified trust, its file and location."""
     said: Json | None
     faults: tuple[SettingsError, ...] = ()
     known: bool = True
-    """Whether it is known which trust it is about."""
+    """Whether the part's trust could be identified."""
     likely_vpd: str = ""
-    """Where it is not known: the trust that the file's name suggests."""
+    """The trust suggested by the file name, if it could not be identified otherwise."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -104,7 +104,7 @@ def _build_trust_part(section: TrustSection, folder: Path, files: set[Path]) -> 
             section = section.with_error(error.sentence, key=key)
     if section.faults:
         return Part(name, None, section.faults)
-    assert section.trust is not None  # noqa: S101 - nothing above takes it away
+    assert section.trust is not None  # noqa: S101 - a section without errors has a trust
     return Part(
         name,
         {"trust": section.trust.model_dump(mode="json", by_alias=True, exclude_unset=True), "files": profile_texts},

@@ -36,7 +36,7 @@ LEASES: Final = Table(
     Column("revision", BigInteger, primary_key=True, comment="0: the lease is on the part's faults"),
     Column("expires_at", DateTime(timezone=True), nullable=False),
 )
-"""Revisions that the files of a running process agree with."""
+"""Leases on the revisions that match a running process's files."""
 
 REMOVALS: Final = Table(
     "removals",
@@ -44,4 +44,4 @@ REMOVALS: Final = Table(
     Column("part", Text, primary_key=True),
     Column("removed_at", DateTime(timezone=True), nullable=False),
 )
-"""Trusts that were removed from the configuration, until they return or their data is purged."""
+"""Trusts removed from the configuration. A row is kept until the trust is restored or its data is purged."""

@@ -31,7 +31,7 @@ def with_secrets(section: TrustSection, folder: Path) -> TrustSection:
 
 
 def check_secrets(sections: Sequence[TrustSection], folder: Path) -> tuple[TrustSection, ...]:
-    """Return the sections with a fault for each secret that cannot be used, or that opens more than its trust."""
+    """Return the sections, adding an error for each secret that is unusable or grants access beyond its trust."""
     trusts = [section.trust.beside(folder) for section in sections if section.trust]
     listed = [(trust.vpd, sender) for trust in trusts for sender in trust.senders if _is_readable(sender)]
     _, problems = read_sender_tokens(listed, os.environ.get("ESRBRIDGE_API_TOKEN", "").strip())
@@ -53,7 +53,7 @@ def _is_readable(sender: Sender) -> bool:
 
 
 def verify_secrets(config: BridgeConfig) -> None:
-    """Use every secret once. Raises ConfigurationError for the first that cannot be used."""
+    """Try loading every secret. Raises ConfigurationError for the first one that is unusable."""
     for trust in config.trusts:
         for _, check in _list_secret_checks(trust):
             try:

@@ -15,10 +15,10 @@ from shared.settings.merging import StoredPart, Value
 from shared.settings.schema import FAULTS, REMOVALS
 
 Lease = tuple[str, int]
-"""A part and its revision."""
+"""A (part, revision) pair."""
 
 FAULT_LEASE: Final = 0
-"""In place of a revision: the process's files still have the part's errors."""
+"""A placeholder revision, leased while the process's files still contain the part's errors."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -32,7 +32,7 @@ class ConfigSnapshot:
     faults: Mapping[str, Sequence[str]]
     """The validation errors in the configuration files, by part."""
     removals: Mapping[str, datetime]
-    """When each removed trust was removed."""
+    """The removal time of each removed trust."""
 
 
 async def load_snapshot(connection: AsyncConnection) -> ConfigSnapshot:
@@ -55,7 +55,7 @@ async def load_parts(connection: AsyncConnection, revision: int) -> tuple[dict[s
 
 
 async def lock_parts(connection: AsyncConnection) -> dict[str, StoredPart]:
-    """Return the newest revision of each part. No other process adds one until the transaction ends."""
+    """Lock the stored configuration until the transaction ends, and return each part's newest revision."""
     await locks.lock_for_transaction(connection, locks.SETTINGS)
     return {
         row.part: StoredPart(row.revision, row.said, row.leased)
@@ -69,7 +69,7 @@ async def was_stored(connection: AsyncConnection, part: str, value: Value) -> bo
 
 
 async def add_revisions(connection: AsyncConnection, changes: Mapping[str, Value], lead_seconds: float) -> None:
-    """Store values that become active after ``lead_seconds``, and note which trusts they remove."""
+    """Store values that become active after ``lead_seconds``, and record any trusts that they remove."""
     names = sorted(changes)
     columns = {"part": names, "said": [_json(changes[name]) for name in names]}
     await connection.execute(_INSERT_REVISIONS, columns | {"lead": lead_seconds})
@@ -81,7 +81,10 @@ async def add_revisions(connection: AsyncConnection, changes: Mapping[str, Value
 async def save_faults(
     connection: AsyncConnection, faults: Mapping[str, Sequence[str]], fixed: Collection[str], *, prune: bool
 ) -> None:
-    """Store errors by part and delete those that were ``fixed``. ``prune``: also those that no process has any more."""
+    """Store errors by part, and delete the errors of ``fixed`` parts.
+
+    If ``prune`` is true, also delete errors that no process reports any longer.
+    """
     await connection.execute(_DELETE_FAULTS, {"part": list(faults), "fixed": list(fixed), "prune": prune})
     if faults:
         names = sorted(faults)

@@ -1,4 +1,4 @@
-"""Keeps the stored configuration in step with one process's files; ``merging`` has the rules."""
+"""Synchronises the stored configuration with one process's files, using the rules in ``merging``."""
 
 import time
 from collections.abc import Mapping, Sequence
@@ -12,11 +12,11 @@ from shared.settings.merging import StoredPart, Value
 from shared.settings.parts import Parts
 
 LEAD_POLLS: Final = 3
-"""A new configuration becomes active after this many polls, so that every process has seen it coming."""
+"""A new configuration becomes active after this many polls, giving every process time to see it first."""
 
 LEASE_POLLS: Final = 10
 MIN_LEASE_SECONDS: Final = 10.0
-"""However often a process polls, a busy machine must not make its leases lapse."""
+"""A lower bound that stops leases from expiring on a busy machine when the poll interval is short."""
 
 RENEWALS_PER_LEASE: Final = 3
 
@@ -24,7 +24,10 @@ log = structlog.get_logger(__name__)
 
 
 class ConfigSynchroniser:
-    """Stores what a process's files say, renews its leases, and restores what a departed process had replaced."""
+    """Stores a process's configuration and renews its leases.
+
+    It also restores values that were overwritten by a process that has since stopped.
+    """
 
     def __init__(self, engine: AsyncEngine, poll_seconds: float) -> None:
         self._engine = engine
@@ -34,19 +37,19 @@ class ConfigSynchroniser:
         self._faults: Mapping[str, Sequence[str]] = {}
         self._leases: list[store.Lease] = []
         self._agreed_revision: int | None = None
-        """The newest revision at the last comparison, if the files agreed with all of it."""
+        """The newest revision at the last comparison, or None if the files did not fully match it."""
         self._renewed_at: float | None = None
         self._trust_leases_at = 0.0
 
     async def store_parts(self, parts: Parts) -> None:
-        """Store what the files say, at the start and after they have changed."""
+        """Store the configuration from the files. Called at start-up and whenever the files change."""
         await self._merge(parts)
         for part in parts.parts:
             if part.faults:
                 log.warning("configuration invalid", vpd=part.name, lines=[fault.line for fault in part.faults])
 
     async def renew(self, snapshot: store.ConfigSnapshot) -> None:
-        """Renew the leases if that is due. Compare again only if the stored configuration differs from the files."""
+        """Renew the leases if due. Merge again only if the stored configuration differs from the files."""
         if self._parts is None or time.monotonic() < (self._renewed_at or 0) + self._lease_seconds / RENEWALS_PER_LEASE:
             return
         if snapshot.revision != self._agreed_revision or snapshot.faults != self._faults:
@@ -70,7 +73,7 @@ class ConfigSynchroniser:
             fixed = self._faults.keys() - faults.keys()
             await store.save_faults(connection, faults, fixed, prune=self._trusts_leases())
             overruled = differences.keys() - changes.keys()
-            # Also of parts that the files give no value, because of an error: those are to stay as they are.
+            # Also lease parts that have no value because of an error in the files, so that they stay unchanged.
             leases = [(name, part.revision) for name, part in stored.items() if name not in overruled]
             leases += [(name, store.FAULT_LEASE) for name in faults]
             await store.renew_leases(connection, leases, self._lease_seconds)
@@ -99,7 +102,10 @@ class ConfigSynchroniser:
         }
 
     def _trusts_leases(self) -> bool:
-        """After a gap in our own renewals, others may have had one too: they get a lease's time to come back."""
+        """Return whether lease expiry can be trusted.
+
+        After a gap in this process's renewals, others may have had one too, so they get one lease period to renew.
+        """
         now = time.monotonic()
         interrupted = self._renewed_at is not None and now - self._renewed_at > self._lease_seconds
         return not interrupted and now >= self._trust_leases_at

@@ -22,7 +22,7 @@ def read_signatures(paths: Iterable[Path]) -> FileSignatures:
 
 
 def secret_files(config: BridgeConfig) -> frozenset[Path]:
-    """Return the files that the settings name and do not hold: passwords, keys, tokens, certificates."""
+    """Return the secret files that the settings refer to: passwords, keys, tokens and certificates."""
     return frozenset(_referenced_files(config))
 
 

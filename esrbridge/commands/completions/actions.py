@@ -119,7 +119,7 @@ def advance(
 
 
 def _decide(target: str, trust: str, now: datetime | None, **fields: str) -> None:
-    """Validate a decision before the target is opened, and send it."""
+    """Validate a decision, then open the target and submit it."""
     from pydantic import ValidationError
 
     from shared.config import explain

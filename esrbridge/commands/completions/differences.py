@@ -1,4 +1,4 @@
-"""``esrbridge completions differences``: what ESR confirmed, against what its last full file shows."""
+"""``esrbridge completions differences``: compare confirmed completions with ESR's latest full file."""
 
 from typing import Annotated
 
@@ -18,7 +18,7 @@ def differences(
     trust: Trust = "",
     limit: Annotated[int, typer.Option(min=0, max=1000, help="Maximum differences to list. All are counted.")] = 100,
 ) -> None:
-    """List where ESR's last full file differs from what ESR had confirmed."""
+    """List differences between ESR's latest full file and the completions that ESR confirmed."""
     from shared.contracts import competency as contract
 
     run_and_print(create_target(target, trust).read(contract.GET_COMPARISON, limit=limit))

@@ -25,7 +25,7 @@ Limit = Annotated[int, typer.Option("--limit", min=1, max=MAX_ROWS, help="Maximu
 
 @app.callback()
 def completions() -> None:
-    """Completions on their way to ESR, and ESR's answers."""
+    """Track completions sent to ESR and their confirmations."""
 
 
 @app.command("list")
@@ -90,7 +90,10 @@ def show(
 
 @app.command()
 def files(target: TargetArgument, file: File = None, after: After = "", limit: Limit = 100, trust: Trust = "") -> None:
-    """Show each completion file, newest first: sent = confirmed + refused + open, and what is open by reference."""
+    """List completion files, newest first, with totals and the references of open completions.
+
+    For each file, sent = confirmed + refused + open.
+    """
     from shared.contracts import confirmations as contract
 
     run_and_print(create_target(target, trust).read(contract.LIST_SENT_FILES, file=file, after=after, limit=limit))

@@ -1,1 +1,1 @@
-"""``esrbridge dead``: dead letters, one by one and many at once."""
+"""``esrbridge dead``: manage dead letters individually or in bulk."""

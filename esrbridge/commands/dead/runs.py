@@ -26,7 +26,7 @@ Staff = Annotated[str, typer.Option("--staff", help="With --all: filter by staff
 
 
 def add_to(app: typer.Typer) -> None:
-    """Add these commands to ``esrbridge dead``."""
+    """Register the bulk commands under ``esrbridge dead``."""
     for command in (assign, hold, note, link, plan, runs, approve, run, pause, resume, stop):
         app.command()(command)
 
@@ -182,7 +182,10 @@ def stop(target: Target, number: Number, why: Why = "stopped from the command li
 def _create_filters(
     letters: list[str] | None, everything: bool, code: str, type_: str, cause: str, file: str, staff: str
 ) -> dict[str, str] | None:
-    """Return the filters of ``--all``, or None if the dead letters are named. Exactly one of the two is needed."""
+    """Return the filters for ``--all``, or None if IDs were given.
+
+    The user must specify either IDs or ``--all``, but not both.
+    """
     with exit_on_error():
         if bool(letters) == everything:
             raise ConfigurationError("specify either dead letter IDs or --all")

@@ -1,4 +1,4 @@
-"""The ``dead`` commands that take more than one call: paging, expanding IDs, and following a replay in a folder."""
+"""Multi-request ``dead`` workflows: pagination, ID expansion and waiting for local replays."""
 
 import asyncio
 from collections.abc import Sequence
@@ -38,13 +38,13 @@ class LetterKey:
 
 
 async def list_letters(target: Target, filters: Json, limit: int) -> list[Json]:
-    """Return the dead letters that match, from all of a folder's trusts unless one is named."""
+    """Return matching dead letters, searching every trust in a folder unless one is specified."""
     letters = await target.run_reads(lambda session: _list_pages(session, filters, limit))
     return [letter.to_json() for letter in letters]
 
 
 async def show_letter(target: Target, prefix: str, *, edits: bool, reveal: bool) -> Any:  # noqa: ANN401 - JSON
-    """Return a dead letter, or its edits."""
+    """Return a dead letter's details or its edit history."""
     if reveal and target.is_remote:
         raise ConfigurationError("--reveal only works with a one-shot folder, not a running console")
     operation: AnyOperation = contract.LIST_EDITS if edits else contract.GET_LETTER
@@ -61,7 +61,10 @@ async def show_letter(target: Target, prefix: str, *, edits: bool, reveal: bool)
 
 
 async def change_letter(target: Target, operation: AnyOperation, prefix: str, why: str, **fields: object) -> Json:
-    """Edit, discard or reopen a dead letter. After an edit with a replay, a folder also returns the outcome."""
+    """Edit, discard or reopen a dead letter.
+
+    For a folder target, edit-and-replay also returns the outcome of the replay.
+    """
 
     async def work(session: Session) -> Json:
         key = await _find_letter(target, session, prefix)
@@ -77,7 +80,10 @@ async def change_letter(target: Target, operation: AnyOperation, prefix: str, wh
 
 
 async def replay_letters(target: Target, prefixes: Sequence[str], filters: Json | None, why: str) -> list[Json]:
-    """Replay the dead letters that are named or match, one by one. A folder returns their state afterwards."""
+    """Replay the specified or matching dead letters one at a time.
+
+    For a folder target, the result contains their state after the replay.
+    """
     limit = DeadLetterLimits().replays_alone
 
     async def work(session: Session) -> list[Json]:
@@ -103,7 +109,10 @@ async def replay_letters(target: Target, prefixes: Sequence[str], filters: Json 
 async def change_selection(
     target: Target, operation: AnyOperation, prefixes: Sequence[str], filters: Json | None, why: str, **fields: object
 ) -> Any:  # noqa: ANN401 - JSON
-    """Call an operation on many dead letters. In a folder, the first one that is named decides the trust."""
+    """Apply an operation to a selection of dead letters.
+
+    For a folder target, the first ID determines the trust.
+    """
 
     async def expand_id(session: Session, prefix: str) -> str:
         if not target.is_remote:
@@ -122,7 +131,10 @@ async def change_selection(
 
 
 async def control_run(target: Target, number: int, action: str, why: str) -> Json:
-    """Approve, start, pause, resume, stop or undo a run. A folder works until the run is no longer active."""
+    """Approve, start, pause, resume, stop or undo a run.
+
+    For a folder target, keep processing until the run is no longer active.
+    """
 
     async def work(session: Session) -> Json:
         run = await session.call(RUN_ACTIONS[action].at(number), who=target.who, why=why)
@@ -151,7 +163,10 @@ async def _list_pages(session: Session, filters: Json, limit: int) -> list[contr
 
 
 async def _find_letter(target: Target, session: Session, prefix: str) -> LetterKey:
-    """Find a dead letter by the start of its ID in all of a folder's trusts. A running console expands it itself."""
+    """Resolve an ID prefix across all trusts in a folder.
+
+    For a remote target, the prefix is passed through and the console resolves it.
+    """
     if target.is_remote:
         return LetterKey(session.vpd, prefix)
     from esrbridge.targets.local import FolderSession

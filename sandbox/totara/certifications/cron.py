@@ -8,7 +8,7 @@ from sandbox.totara import state
 from sandbox.totara.certifications import state as certs
 from sandbox.totara.certifications.state import CertificationRecord
 
-#: Who is suspended or deleted is passed over until that is undone.
+#: Skip users while they are suspended or deleted.
 _ACTIVE: Final = (
     "select c.* from certif_completion c join user u on u.id = c.userid where u.suspended = 0 and u.deleted = 0 "
     "and c.state = ? and c.{} < ? order by c.id"
@@ -36,7 +36,10 @@ def _repair(db: sqlite3.Connection, now: int) -> None:
 
 
 def _open_window(db: sqlite3.Connection, userid: int, certifid: int, now: int) -> None:
-    """Open a window: a copy to the history, the programme incomplete. The record's own ``timemodified`` stays."""
+    """Open the renewal window: copy the record to the history and mark the programme incomplete.
+
+    The record's ``timemodified`` is not changed.
+    """
     current = certs.get_record(db, userid, certifid)
     if not current.is_consistent:
         text = "Tried to set state to Window open, but failed"

@@ -33,7 +33,7 @@ class TotaraCertifications(TotaraSite):
     upload_settings = UploadSettings()
 
     def prepare_certifications(self) -> None:
-        """Make the tables that are missing."""
+        """Create any missing tables."""
         database.create_database(self._path, certs.SCHEMA, {})
 
     # By hand
@@ -47,7 +47,7 @@ class TotaraCertifications(TotaraSite):
         minimum: str = "",
         shortname: str = "",
     ) -> None:
-        """Add a certification with the periods of its renewal; nothing checks that they can be used."""
+        """Add a certification with the given renewal periods, which are not validated."""
         values = {"idnumber": idnumber, "shortname": shortname or idnumber, "method": METHODS[method]}
         with database.transaction(self._path) as db:
             state.insert(db, "certif", values | {"active": active, "minimum": minimum, "window": window})
@@ -63,15 +63,15 @@ class TotaraCertifications(TotaraSite):
             certs.unassign(db, *self._key(db, username, certification), self._now())
 
     def extend(self, username: str, certification: str, expires: int) -> None:
-        """Move an expiry by hand; the baseline stays, the programme's due date goes along."""
+        """Extend the expiry and the programme's due date, leaving the baseline unchanged."""
         self._edit(username, certification, expires=expires, due=expires)
 
     def damage(self, username: str, certification: str, **values: Any) -> None:  # noqa: ANN401
-        """Edit a record so that it is inconsistent (a fault)."""
+        """Inject a fault by making a record inconsistent."""
         self._edit(username, certification, **values)
 
     def lose_record(self, username: str, certification: str) -> None:
-        """Remove one half of a record (a fault); the hourly step makes a new one."""
+        """Inject a fault by deleting the certification half of a record, which the hourly task recreates."""
         with database.transaction(self._path) as db:
             key = self._key(db, username, certification)
             db.execute("delete from certif_completion where userid = ? and certifid = ?", key)
@@ -84,9 +84,10 @@ class TotaraCertifications(TotaraSite):
     # The learner
 
     def learner_completes(self, username: str, certification: str, at: int | None = None) -> bool:
-        """Let a learner complete by themselves; false while they are certified and the window is not open.
+        """Simulate a learner completing a certification.
 
-        Counts from the expiry with any extension, and from the programme's due date.
+        Returns False if they are already certified and the renewal window is not open. New dates are calculated from
+        the expiry (including any extension) and the programme's due date.
         """
         now = self._now() if at is None else at
         with database.transaction(self._path) as db:
@@ -145,36 +146,36 @@ class TotaraCertifications(TotaraSite):
     # Queries
 
     def imports(self) -> list[Json]:
-        """Return the rows of all uploads as the report on them shows them."""
+        """Return all uploaded rows, as shown in the import report."""
         return self._rows("select * from cert_import order by id")
 
     def completions(self, certification: str | None = None) -> list[Json]:
-        """Return current records with the programme's due date, of one certification or of all."""
+        """Return current records with the programme's due date, optionally filtered by certification."""
         joined = " left join prog_completion p on p.userid = t.userid and p.certifid = t.certifid"
         records = self._rows(_PERSON.format(", p.due", "certif_completion", joined))
         return [row for row in records if certification in (None, row["certification"])]
 
     def history(self, certification: str | None = None) -> list[Json]:
-        """Return history rows, of one certification or of all."""
+        """Return history rows, optionally filtered by certification."""
         records = self._rows(_PERSON.format("", "certif_history", ""))
         return [row for row in records if certification in (None, row["certification"])]
 
     def evidence(self) -> list[Json]:
-        """Return the items of the evidence bank that uploads made."""
+        """Return the evidence bank items created by uploads."""
         return self._rows("select * from cert_evidence order by id")
 
     def events(self, name: str | None = None) -> list[Json]:
-        """Return events, alerts and lines of the completion log."""
+        """Return events, alerts and completion log entries."""
         return [row for row in self._rows("select * from cert_event order by id") if name in (None, row["name"])]
 
     def certification_report(self, *, history: bool = False) -> bytes:
-        """Return a certification report as CSV: current records, or with ``history`` the earlier ones."""
+        """Return a CSV report of current certification records, or of past ones if ``history`` is true."""
         if history:
             return report.render_history(self.history(), self.settings.zone)
         return report.render_current(self.completions(), self.settings.zone)
 
     def write_certification_report(self, path: Path, *, history: bool = False) -> bool:
-        """Write a report as its schedule exports it to the file system: not at all when it has no rows."""
+        """Write a report like a scheduled file export, which writes nothing if there are no rows."""
         if not (self.history() if history else self.completions()):
             return False
         write_atomically(path, self.certification_report(history=history))

@@ -23,7 +23,7 @@ HISTORY_HEADINGS: Final = (
     "Course ID Number",
 )  # fmt: skip
 
-#: Status and renewal status by state.
+#: Maps each state to its (status, renewal status) labels.
 STATES: Final = {
     certs.ASSIGNED: ("Assigned", "Not due for renewal"),
     certs.CERTIFIED: ("Certified", "Not due for renewal"),
@@ -33,12 +33,12 @@ STATES: Final = {
 
 
 def render_current(rows: Iterable[Mapping[str, Any]], zone: str) -> bytes:
-    """Return current records as CSV in UTF-8, dates in the site's zone; a record without dates has empty cells."""
+    """Render current records as UTF-8 CSV, with dates in the site's time zone and missing dates blank."""
     return _render_csv(HEADINGS, ([*_names(row), *STATES[row["state"]], *_dates(row, zone), ""] for row in rows))
 
 
 def render_history(rows: Iterable[Mapping[str, Any]], zone: str) -> bytes:
-    """Return the history as CSV, likewise."""
+    """Render history records as CSV in the same format as ``render_current``."""
     return _render_csv(HISTORY_HEADINGS, ([*_names(row), *_dates(row, zone), ""] for row in rows))
 
 

@@ -8,7 +8,7 @@ from datetime import date, datetime, time, timedelta
 from typing import Final
 from zoneinfo import ZoneInfo
 
-#: What the hourly step counts with, as stored by the product in ``recertifydatetype``.
+#: Recertification methods used by the hourly task, as Totara stores them in ``recertifydatetype``.
 COMPLETION: Final = 1
 EXPIRY: Final = 2
 FIXED: Final = 3
@@ -26,7 +26,7 @@ class UnusableSettingsError(Exception):
 
 @dataclass(frozen=True, slots=True)
 class RenewalTerms:
-    """How a certification is renewed."""
+    """A certification's renewal settings."""
 
     method: int
     active: str
@@ -51,7 +51,7 @@ def shift_timestamp(timestamp: int, period: str, sign: int, zone: ZoneInfo) -> i
 
 
 def calculate_renewal(terms: RenewalTerms, completed: int, expires: int, due: int) -> tuple[int, int]:
-    """Return new expiry and opening of the window. Raises UnusableSettingsError."""
+    """Return the new expiry and window opening times. Raises UnusableSettingsError."""
     base = {COMPLETION: _from_completion, EXPIRY: _from_expiry, FIXED: _from_fixed}[terms.method](
         terms, completed, expires, due
     )

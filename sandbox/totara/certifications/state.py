@@ -54,7 +54,7 @@ EXPIRED: Final = "expired"
 
 @dataclass(frozen=True, slots=True)
 class CertificationRecord:
-    """A certification's record of a person and its programme record; 0 is no date."""
+    """A user's combined certification and programme record. Unset dates are 0."""
 
     state: str = ASSIGNED
     completed: int = 0
@@ -66,7 +66,7 @@ class CertificationRecord:
 
     @property
     def has_dates(self) -> bool:
-        """Whether it is certified, window open or not."""
+        """Whether the user is certified, regardless of whether the renewal window is open."""
         return self.state in (CERTIFIED, WINDOW_OPEN)
 
     @property
@@ -80,7 +80,7 @@ class CertificationRecord:
 
 
 def get_terms(db: sqlite3.Connection, certifid: int, zone: str) -> RenewalTerms:
-    """Return how a certification is renewed."""
+    """Return a certification's renewal settings."""
     row = db.execute("select * from certif where id = ?", (certifid,)).fetchone()
     return RenewalTerms(row["method"], row["active"], row["minimum"], row["window"], ZoneInfo(zone))
 
@@ -99,13 +99,13 @@ def get_record(db: sqlite3.Connection, userid: int, certifid: int) -> Certificat
 
 
 def put_record(db: sqlite3.Connection, userid: int, certifid: int, new: CertificationRecord, now: int) -> None:
-    """Replace both records, which get new ids."""
+    """Replace the certification and programme records, assigning new IDs."""
     put_certification(db, userid, certifid, new, now)
     put_programme(db, userid, certifid, new, now)
 
 
 def put_certification(db: sqlite3.Connection, userid: int, certifid: int, new: CertificationRecord, now: int) -> None:
-    """Replace the certification's record only."""
+    """Replace only the certification record."""
     db.execute("delete from certif_completion where userid = ? and certifid = ?", (userid, certifid))
     values = {"state": new.state, "completed": new.completed, "opens": new.opens, "expires": new.expires}
     keys = {"userid": userid, "certifid": certifid, "timemodified": now}
@@ -113,7 +113,7 @@ def put_certification(db: sqlite3.Connection, userid: int, certifid: int, new: C
 
 
 def put_programme(db: sqlite3.Connection, userid: int, certifid: int, new: CertificationRecord, now: int) -> None:
-    """Replace the programme's record only; it is complete while certified and the window is shut."""
+    """Replace only the programme record, which is complete while certified and before the window opens."""
     db.execute("delete from prog_completion where userid = ? and certifid = ?", (userid, certifid))
     keys = {"userid": userid, "certifid": certifid, "timemodified": now}
     completed = new.completed if new.state == CERTIFIED else 0
@@ -129,7 +129,7 @@ def history_row(userid: int, certifid: int, old: CertificationRecord, now: int) 
 
 
 def delete_history(db: sqlite3.Connection, row: dict[str, Any]) -> None:
-    """Remove the history row with the same dates, where there is one."""
+    """Delete the history row with the same dates, if any."""
     db.execute(
         "delete from certif_history where userid = ? and certifid = ? and completed = ? and expires = ?",
         (row["userid"], row["certifid"], row["completed"], row["expires"]),

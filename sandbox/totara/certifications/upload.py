@@ -17,7 +17,7 @@ from sandbox.totara.certifications.rules import UnusableSettingsError, calculate
 from sandbox.totara.certifications.state import CertificationRecord
 from sandbox.totara.certifications.upload_file import UploadSettings
 
-#: Seconds until a task that broke off is tried again.
+#: Delay before a failed task is retried.
 RETRY_SECONDS: Final = 60
 
 Key = tuple[int, int]
@@ -25,7 +25,7 @@ Key = tuple[int, int]
 
 @dataclass(slots=True)
 class ImportRow:
-    """A stored row with what was found for it."""
+    """A stored upload row and the results of its lookups."""
 
     stored: sqlite3.Row
     userid: int = 0
@@ -41,7 +41,7 @@ class ImportRow:
 
     @property
     def matched(self) -> bool:
-        """Whether it is a completion of someone known in a certification of the site."""
+        """Whether the row matches a known user and certification without errors."""
         return bool(self.certifid) and not self.errors
 
 
@@ -54,7 +54,7 @@ class WritePlan:
 
     @property
     def has_duplicate_history(self) -> bool:
-        """Whether one history row would be written twice."""
+        """Whether the plan contains duplicate history rows."""
         keys = [(row["userid"], row["certifid"], row["completed"], row["expires"]) for row in self.history]
         return len(set(keys)) < len(keys)
 
@@ -143,7 +143,7 @@ def _check_certification(
 
 
 def _plan(db: sqlite3.Connection, rows: list[ImportRow], settings: UploadSettings, zone: str, now: int) -> WritePlan:
-    """Newest completion first for each person and certification; those after it are history."""
+    """Plan the writes for each user and certification, sending all but the newest completion to history."""
     plan = WritePlan()
     grouped: dict[Key, list[ImportRow]] = defaultdict(list)
     for row in rows:
@@ -188,7 +188,10 @@ def _write(db: sqlite3.Connection, plan: WritePlan, now: int) -> None:
 
 
 def _create_evidence(db: sqlite3.Connection, rows: list[ImportRow], now: int) -> None:
-    """Make an item for each row without a certification, the last row first. A row that comes again makes another."""
+    """Create an evidence item for each row with no certification, in reverse order.
+
+    Repeated rows are not deduplicated.
+    """
     for row in reversed(rows):
         if row.certifid or row.errors:
             continue

@@ -9,7 +9,7 @@ from datetime import date, datetime, time, timedelta
 from typing import Final
 from zoneinfo import ZoneInfo
 
-#: Columns of the file and the longest value each can store.
+#: The file's columns and their maximum lengths.
 COLUMNS: Final = {
     "username": 100, "certificationshortname": 255, "certificationidnumber": 100, "completiondate": 10, "duedate": 10,
 }  # fmt: skip
@@ -18,7 +18,7 @@ _PARTS: Final = {"Y": r"(?P<Y>\d{4})", "y": r"(?P<y>\d{2})", "m": r"(?P<m>\d{1,2
 
 
 class RefusedFileError(Exception):
-    """The form refuses the file; nothing of it is stored. The text is what the form shows."""
+    """Raised when the upload form rejects the whole file, with the message that the form displays."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -26,20 +26,20 @@ class UploadSettings:
     """The options on the upload form, and the time zones of the uploader and of the task's user."""
 
     action: int = 0
-    """0: save to history; 1: certify if more recent; 2: certify the uncertified."""
+    """The import action: 0 saves to history, 1 certifies if more recent, 2 certifies uncertified users."""
     date_format: str = "Y-m-d"
     separator: str = ","
     quote: str = '"'
     encoding: str = "UTF-8"
     create_evidence: bool = False
     force_case_insensitive: bool = False
-    """Made no difference where the product was observed, and makes none here."""
+    """Ignored, because it had no observable effect in the real product."""
     uploader_zone: str = "Europe/London"
     task_zone: str = "Europe/London"
 
 
 def read(content: bytes, settings: UploadSettings) -> list[dict[str, str]]:
-    """Return the rows of a file by column. Raises RefusedFileError."""
+    """Parse a file into rows keyed by column name. Raises RefusedFileError."""
     text = content.decode(settings.encoding, errors="ignore").removeprefix("\ufeff")
     lines = [
         line
@@ -59,14 +59,14 @@ def read(content: bytes, settings: UploadSettings) -> list[dict[str, str]]:
 
 
 def truncate_row(row: dict[str, str]) -> tuple[dict[str, str], str]:
-    """Return a row as it can be stored, and the errors for values that were cut."""
+    """Truncate over-long values and return the row together with the resulting errors."""
     too_long = [name for name, limit in COLUMNS.items() if len(row[name]) > limit]
     stored = {name: f"{row[name][: COLUMNS[name] - 3]}..." if name in too_long else row[name] for name in COLUMNS}
     return stored, "".join(f"fieldtoolarge_{name};" for name in too_long)
 
 
 def parse_date(text: str, date_format: str) -> date | None:
-    """Return a date that is in the calendar and in the format, else None."""
+    """Parse a date strictly, returning None if it is malformed or does not exist."""
     parts = _parse_date_parts(text, date_format)
     try:
         return date(*parts) if parts else None
@@ -75,7 +75,10 @@ def parse_date(text: str, date_format: str) -> date | None:
 
 
 def parse_date_with_rollover(text: str, date_format: str) -> date | None:
-    """Return a date in the format, impossible ones rolled over: 31 February is 3 March. Else None."""
+    """Parse a date, rolling over impossible ones (31 February becomes 3 March).
+
+    Returns None if the text does not match the format.
+    """
     parts = _parse_date_parts(text, date_format)
     if parts is None or parts[0] == 0:
         return None
@@ -85,7 +88,7 @@ def parse_date_with_rollover(text: str, date_format: str) -> date | None:
 
 
 def midnight(day: date, zone: str) -> int:
-    """Return when a day begins in a zone, in seconds since 1970."""
+    """Return the Unix timestamp of the start of a day in the given time zone."""
     return int(datetime.combine(day, time(), ZoneInfo(zone)).timestamp())
 
 

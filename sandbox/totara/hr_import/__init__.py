@@ -1,1 +1,1 @@
-"""HR Import of the sandbox's Totara: files in, a log out."""
+"""Simulates Totara's HR Import, which reads CSV files and writes a log."""

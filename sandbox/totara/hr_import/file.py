@@ -22,19 +22,19 @@ _DATES: Final = {
 
 
 class InvalidFileError(Exception):
-    """The file as a whole is refused; the text goes to the log."""
+    """Raised when the whole file is rejected. The message is written to the log."""
 
 
 class NoFileError(Exception):
-    """There is nothing to import."""
+    """Raised when there is no file to import."""
 
 
 class EmptyFileError(Exception):
-    """A file of no bytes: the importer breaks off."""
+    """Raised for a zero-byte file, which aborts the import."""
 
 
 class ImportLog:
-    """The log table, for one element of one run."""
+    """Writes log entries for one element of an import run."""
 
     def __init__(self, db: sqlite3.Connection, element: str, runid: int, now: int) -> None:
         self._db = db
@@ -43,7 +43,7 @@ class ImportLog:
         self._now = now
 
     def info(self, action: str, text: str) -> None:
-        """Log what was done."""
+        """Log a successful action."""
         self._add("info", action, text)
 
     def warning(self, action: str, text: str) -> None:
@@ -51,7 +51,7 @@ class ImportLog:
         self._add("warn", action, text)
 
     def error(self, action: str, text: str) -> None:
-        """Log what was not done."""
+        """Log a failed action."""
         self._add("error", action, text)
 
     def _add(self, kind: str, action: str, text: str) -> None:
@@ -94,7 +94,7 @@ def read(content: bytes, settings: TotaraSettings, required_columns: tuple[str, 
 
 
 def parse_date(text: str, date_format: str) -> date | None:
-    """Return a date as PHP reads it: 31 February is 3 March. None where the format does not fit."""
+    """Parse a date as PHP does (31 February becomes 3 March), or return None if it is malformed."""
     match = _DATES[date_format].match(text)
     if not match:
         return None
@@ -105,7 +105,7 @@ def parse_date(text: str, date_format: str) -> date | None:
 
 
 def parse_timestamp(text: str, settings: TotaraSettings) -> int | None:
-    """Return a date's midnight in the server's zone, or what is taken as seconds since 1970; None when neither."""
+    """Parse a date (as midnight in the server's time zone) or a Unix timestamp, returning None otherwise."""
     parsed_date = parse_date(text, settings.date_format)
     if parsed_date:
         return int(datetime.combine(parsed_date, time(), ZoneInfo(settings.zone)).timestamp())
@@ -113,5 +113,5 @@ def parse_timestamp(text: str, settings: TotaraSettings) -> int | None:
 
 
 def noon_timestamp(parsed_date: date) -> str:
-    """Return a profile date as it is stored."""
+    """Return the timestamp of noon UTC on a date, which is how profile dates are stored."""
     return str(int(datetime.combine(parsed_date, time(12), UTC).timestamp()))

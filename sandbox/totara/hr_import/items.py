@@ -1,4 +1,4 @@
-"""``org.csv`` and ``pos.csv``: one bad row and nothing of the file is applied."""
+"""Imports ``org.csv`` and ``pos.csv``, rejecting the whole file if any row is invalid."""
 
 import sqlite3
 from collections import Counter
@@ -11,14 +11,14 @@ from sandbox.totara.state import TotaraSettings
 def import_organisations(
     db: sqlite3.Connection, settings: TotaraSettings, journal: ImportLog, rows: Rows, now: int
 ) -> None:
-    """Apply a file of organisations."""
+    """Import an organisations file."""
     _import_items(db, settings, journal, rows, now, "organisation", "org")
 
 
 def import_positions(
     db: sqlite3.Connection, settings: TotaraSettings, journal: ImportLog, rows: Rows, now: int
 ) -> None:
-    """Apply a file of positions."""
+    """Import a positions file."""
     _import_items(db, settings, journal, rows, now, "position", "pos")
 
 
@@ -68,6 +68,6 @@ def _passes_sanity_check(db: sqlite3.Connection, journal: ImportLog, rows: Rows,
 
 def _remove(db: sqlite3.Connection, journal: ImportLog, existing: list[sqlite3.Row], kind: str, element: str) -> None:
     for item in existing:
-        db.execute(f"update job set {kind} = null where {kind} = ?", (item["id"],))  # noqa: S608 - one of two words
+        db.execute(f"update job set {kind} = null where {kind} = ?", (item["id"],))  # noqa: S608 - kind is a constant
         db.execute("delete from item where id = ?", (item["id"],))
         journal.info("syncitem", f"deleted {element} {item['idnumber']}")

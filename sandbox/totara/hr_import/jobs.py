@@ -10,7 +10,7 @@ from sandbox.totara.state import TotaraSettings
 
 Row = dict[str, str]
 
-#: Version 13 renamed the column. Under its other name it is one the site does not know, which nothing tells of.
+#: Version 13 renamed this column. A site silently ignores the name that its version does not use.
 OLD_MANAGER_JOB: Final = "managerjobassignmentidnumber"
 MANAGER_JOB: Final = "managerjaidnumber"
 
@@ -29,7 +29,7 @@ def import_jobs(db: sqlite3.Connection, settings: TotaraSettings, journal: Impor
     pending = [row for row in _filter_valid_rows(journal, rows) if not _is_unchanged(db, settings, row)]
     while pending:
         ready = [row for row in pending if not _is_manager_pending(settings, row, pending)]
-        for row in ready or pending:  # rows that wait for each other are refused, each for want of the other
+        for row in ready or pending:  # rows that depend on each other all fail
             try:
                 _apply(db, settings, journal, row, now)
             except _SkippedError as error:

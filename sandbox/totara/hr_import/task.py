@@ -15,7 +15,7 @@ from sandbox.totara.state import TotaraSettings
 
 Apply = Callable[[sqlite3.Connection, TotaraSettings, ImportLog, Rows, int], None]
 
-#: File name of each element, in the order they are imported: job assignments come last.
+#: Each element's file name and importer, in import order. Job assignments come last.
 ELEMENTS: Final[tuple[tuple[str, Apply], ...]] = (
     ("org", items.import_organisations),
     ("pos", items.import_positions),
@@ -56,7 +56,7 @@ def run(db: sqlite3.Connection, settings: TotaraSettings, files: Path, now: int)
 
 
 def _consume_file(settings: TotaraSettings, files: Path, element: str, journal: ImportLog, now: int) -> Rows:
-    """Read a file and move it away."""
+    """Read an element's file and move it out of ``csv/ready``."""
     path = files / "csv" / "ready" / f"{element}.csv"
     if not path.exists():
         raise NoFileError(f"No file to import (file path: {path.name})")

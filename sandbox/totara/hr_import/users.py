@@ -12,7 +12,7 @@ COLUMNS: Final = ("username", "email", "firstname", "lastname", "middlename", "d
 
 
 def import_users(db: sqlite3.Connection, settings: TotaraSettings, journal: ImportLog, rows: Rows, now: int) -> None:
-    """Apply a file. Only users that HR Import made itself are touched."""
+    """Import a users file, modifying only users that HR Import created."""
     rows = filter_valid_rows(db, settings, journal, rows)
     for row in rows:
         if row.get("deleted") == "1":

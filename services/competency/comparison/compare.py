@@ -29,7 +29,7 @@ class ConfirmedCompletion:
     achieved_on: str
     expires_on: str
     element_id: str = ""
-    """ESR's competency element ID; empty where ESR did not name it."""
+    """ESR's competency element ID, or empty if ESR did not provide one."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -23,7 +23,7 @@ from shared.db.unit_of_work import UnitOfWork, UnitOfWorkFactory
 from shared.messaging.message import Message
 
 PEOPLE_PER_PAGE: Final = 2000
-"""People compared at a time."""
+"""The number of people compared per batch."""
 
 log = structlog.get_logger(__name__)
 

@@ -126,7 +126,7 @@ async def latest_comparison(connection: AsyncConnection, vpd: str, limit: int) -
         "compared": last.compared,
         "equal": last.compared - last.differences,
         "differences": {row.difference: row.number for row in counts},
-        "list": [{name: row._mapping[name] for name in columns} for row in rows],  # noqa: SLF001 - a row's public view
+        "list": [{name: row._mapping[name] for name in columns} for row in rows],  # noqa: SLF001 - public SQLAlchemy API
     }
 
 

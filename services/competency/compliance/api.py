@@ -43,13 +43,13 @@ def add_compliance_routes(router: APIRouter, reader: TrustReader, config: Bridge
 
     @handle(router, contract.GET_TREND)
     async def get_trend(vpd: Vpd, query: contract.TrendQuery) -> Json:
-        """Show the share of valid requirements by month for today's staff, and a forecast with no further training."""
+        """Show monthly compliance rates for current staff, with a forecast that assumes no further training."""
         async with reader.trust(vpd) as connection:
             return await compute_trend(connection, vpd, _settings(config, vpd), to_filter(query), query.months)
 
     @handle(router, contract.LIST_PEOPLE, responses=_SPREADSHEETS)
     async def list_people(vpd: Vpd, query: contract.PeopleQuery, accept: Accept = "") -> Json | Response:
-        """List a row for each person and requirement with a status. Names need ``reveal``."""
+        """List one row per person and requirement with the given status. Set ``reveal`` to include names."""
         filters, file_format = to_filter(query), query.format or _choose_format(accept)
         limit = query.limit or (DEFAULT_JSON_ROWS if file_format == "json" else MAX_COMPLIANCE_ROWS)
         async with reader.trust(vpd) as connection:
@@ -81,7 +81,10 @@ def _choose_format(accept: str) -> Format:
 
 
 async def _render(report: Json, file_format: Format, name: str) -> Json | Response:
-    """Return the report in a format. A whole trust's spreadsheet takes seconds, so it is written in a thread."""
+    """Render the report in the requested format.
+
+    Spreadsheets are built in a thread because a whole trust takes several seconds.
+    """
     if file_format == "json":
         return report
     content = await asyncio.to_thread(export_report, report, file_format)

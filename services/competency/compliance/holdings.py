@@ -92,7 +92,7 @@ def _latest_expiry(expiries: Iterable[date | None]) -> date | None:
 
 
 def _drop_redundant(ordered: Iterable[Holding]) -> list[Holding]:
-    """Leave out records that an earlier one of the same competence outlasts."""
+    """Drop records that are outlasted by an earlier record of the same competence."""
     kept: list[Holding] = []
     for holding in ordered:
         last = kept[-1] if kept and kept[-1].competence_id == holding.competence_id else None

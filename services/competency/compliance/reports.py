@@ -25,7 +25,7 @@ class ComplianceScope:
     """An organisation's ID."""
     staff_group: str | None = None
     subject: str | None = None
-    """A subject of the CSTF (its key), or a competence by name."""
+    """A CSTF subject key or a competence name."""
 
 
 async def compute_statistics(
@@ -146,7 +146,10 @@ WITH n AS (
     SELECT DISTINCT ON (human) * FROM competency.staff WHERE vpd = :vpd AND traits <> '{}'
     ORDER BY human, person_id <> human, person_id
 )"""
-"""Who needs what (``needed``, a row for each human and target), who they are, and what meets it (``met``)."""
+"""CTEs for each individual's requirements (``needed``), details and matching achievements (``met``).
+
+``needed`` has one row per individual and target.
+"""
 
 FILTER_SQL: Final = """
     (CAST(:organisation AS text) IS NULL OR who.organisation_id = :organisation)

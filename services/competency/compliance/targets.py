@@ -9,7 +9,7 @@ from shared.formats.cstf import SUBJECTS, CoreSkill
 _TITLES: Final = {key: title.capitalize() for title, key in SUBJECTS.items()}
 _RANGE: Final = re.compile(r"(\d+)(?:\s*-\s*(\d+))?")
 _BASIC_LEVELS: Final = (1, 2)
-"""Basic Prevent awareness is levels 1 and 2 of preventing radicalisation (CSTF)."""
+"""In the CSTF, basic Prevent awareness covers levels 1 and 2 of preventing radicalisation."""
 
 
 @dataclass(frozen=True, slots=True, order=True)

@@ -164,7 +164,7 @@ class MappingCommands:
         async with self._work.unit() as uow:
             status = await versions.lock_exclusive(uow.connection, vpd)
             if status.next_version is None or status.next_on is None or status.next_on > self._work.clock.today():
-                return  # another replica did it
+                return  # another replica already activated it
             await self._activate(uow, vpd, status.version, status.next_version)
             await self._audit(uow, vpd, "begin", status.next_version, SYSTEM_ACTOR, f"scheduled for {status.next_on}")
 

@@ -20,7 +20,7 @@ async def load_certifications(connection: AsyncConnection, vpd: str) -> Certific
 
 
 async def load_completed_idnumbers(connection: AsyncConnection, vpd: str) -> list[str]:
-    """Return the ID numbers of certifications that people were reported to have completed."""
+    """Return the ID numbers of certifications that have reported completions."""
     return list(await connection.scalars(_COMPLETED_IDNUMBERS, {"vpd": vpd}))
 
 

@@ -35,7 +35,7 @@ _LEVEL: Final = re.compile(
     rf"\b(?:levels?|lvl|l)[\s.:-]*(\d)((?:\s*(?:,|&|/|-|–|and|to)\s*\d)*){_NOT_A_PERIOD}", re.IGNORECASE
 )
 _LEVEL_SUFFIX: Final = re.compile(rf"^[a-z]+[\s_-]?([1-5]){_NOT_A_PERIOD}(?![0-9])", re.IGNORECASE)
-"""``SGA1``: an ID number that ends with its level."""
+"""Matches an ID number that ends with its level, such as ``SGA1``."""
 _STOP_WORDS: Final = frozenset({"and", "the", "of", "for", "in", "a", "to", "nhs", "cstf", "year", "years", "level"})
 
 
@@ -97,7 +97,7 @@ class CertificationMatcher:
         self._parsed = [_parse_option(option) for option in self.options]
 
     def best_match(self, definition: Definition) -> CertificationMatch:
-        """Return the certification that fits a competence best, and why."""
+        """Return the best-matching certification for a competence, with the reason for the match."""
         if definition.skill is None:
             return self._match_by_name(definition)
         ranked = [
@@ -137,7 +137,7 @@ class CertificationMatcher:
         return _Rank(level, topic, (2 if months == candidate.months else 0) if known else 1, -len(candidate.subjects))
 
     def levels_of(self, subject: str) -> set[str]:
-        """Return the levels that a subject has."""
+        """Return the levels defined for a subject."""
         return {
             definition.skill.level
             for definition in self.definitions

@@ -14,10 +14,10 @@ from shared.db.facts import FactStore
 from shared.db.unit_of_work import UnitOfWorkFactory
 
 PEOPLE_PER_PAGE: Final = 500
-"""People whose facts are in memory at once."""
+"""The number of people whose facts are loaded per batch."""
 
 Change = tuple[str, str, str, str]
-"""Direction, competence id, competence name, certification."""
+"""A (direction, competence ID, competence name, certification) tuple."""
 
 DIRECTIONS: Final = ("to-lms", "to-esr", "evidence")
 

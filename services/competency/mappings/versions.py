@@ -80,13 +80,13 @@ async def list_due_trusts(connection: AsyncConnection, day: date) -> list[str]:
 
 
 async def get_version(connection: AsyncConnection, vpd: str, number: int) -> Row[Any] | None:
-    """Return one version as stored, or None."""
+    """Return the row for a version, or None if it does not exist."""
     query = select(MAPPING_VERSIONS).where(MAPPING_VERSIONS.c.vpd == vpd, MAPPING_VERSIONS.c.version == number)
     return (await connection.execute(query)).first()
 
 
 async def get_draft(connection: AsyncConnection, vpd: str) -> Row[Any] | None:
-    """Return the draft of a trust, or None; there is one at most."""
+    """Return the trust's single draft, or None if it has no draft."""
     query = select(MAPPING_VERSIONS).where(MAPPING_VERSIONS.c.vpd == vpd, MAPPING_VERSIONS.c.state == "draft")
     return (await connection.execute(query)).first()
 
@@ -102,7 +102,7 @@ async def add_version(
     why: str,
     at: datetime,
 ) -> int:
-    """Store a new version under the next number and return it; the caller has locked the trust's row."""
+    """Insert a new version and return its number. The caller must hold the lock on the trust's row."""
     highest = select(func.coalesce(func.max(MAPPING_VERSIONS.c.version), 0)).where(MAPPING_VERSIONS.c.vpd == vpd)
     number: int = (await connection.execute(highest)).scalar_one() + 1
     row = {"vpd": vpd, "version": number, "state": state, "base": base, "content": mappings_to_json(mappings)}
@@ -111,7 +111,7 @@ async def add_version(
 
 
 async def update_version(connection: AsyncConnection, vpd: str, number: int, **values: Any) -> None:  # noqa: ANN401 - columns
-    """Change columns of a version."""
+    """Update columns of a version."""
     condition = (MAPPING_VERSIONS.c.vpd == vpd) & (MAPPING_VERSIONS.c.version == number)
     await connection.execute(update(MAPPING_VERSIONS).where(condition).values(values))
 

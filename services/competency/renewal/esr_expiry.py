@@ -64,7 +64,7 @@ def _expiry_from_definition(
 def expiry_from_local_period(
     achieved: date, period: Period | None, certification: str, rules: ExpiryRules | None = None
 ) -> Expiry:
-    """Return the expiry by the trust's own period for a certification; None means it does not expire."""
+    """Calculate the expiry from the trust's local period. If ``period`` is None, it never expires."""
     if period is None:
         return Expiry(None, f"does not expire: the trust's rule for {certification} has no period")
     return _add_period(achieved, period, f"under the trust's rule for {certification}", rules or ExpiryRules())

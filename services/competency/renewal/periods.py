@@ -16,7 +16,7 @@ from zoneinfo import ZoneInfo
 from shared.common.clock import LONDON
 from shared.errors import ConfigurationError
 
-#: Longest count that is read; with it no date of this century leaves the calendar.
+#: The largest count accepted, chosen so that dates in this century stay within the calendar's range.
 MAX_PERIOD_COUNT: Final = 9999
 
 _PERIOD_PATTERN: Final = re.compile(r"^\s*(\d{1,4})\s+([A-Za-z]+)\s*$")
@@ -35,16 +35,16 @@ class MonthRule(StrEnum):
     """How to handle a day that the target month does not have."""
 
     LAST_DAY_STAYS = "last-day-stays"
-    """Oracle's ``add_months``: shortened to the last day; and from a last day always to a last day."""
+    """Like Oracle's ``add_months``, clamp to the month's end and always map a month end to a month end."""
     SHORTEN = "shorten"
-    """Shortened to the last day of the month; 28 February stays the 28th."""
+    """Clamp to the month's end only, so 28 February stays the 28th."""
     OVERFLOW = "overflow"
-    """PHP: the days too many run over into the next month."""
+    """Like PHP, roll excess days over into the next month."""
 
 
 @dataclass(frozen=True, slots=True)
 class Period:
-    """A count of days, weeks, months or years, at least one."""
+    """A positive number of days, weeks, months or years."""
 
     count: int
     unit: PeriodUnit
@@ -74,11 +74,11 @@ class Period:
         return cls(int(match[1]), PeriodUnit(name)) if int(match[1]) else None
 
     def after(self, day: date, rule: MonthRule = MonthRule.LAST_DAY_STAYS) -> date:
-        """Return the day this period after ``day``. Raises ConfigurationError beyond the calendar."""
+        """Add this period to ``day``. Raises ConfigurationError if the result is out of range."""
         return _shift_date(day, self, 1, rule)
 
     def before(self, day: date, rule: MonthRule = MonthRule.LAST_DAY_STAYS) -> date:
-        """Return the day this period before ``day``. Raises ConfigurationError beyond the calendar."""
+        """Subtract this period from ``day``. Raises ConfigurationError if the result is out of range."""
         return _shift_date(day, self, -1, rule)
 
 

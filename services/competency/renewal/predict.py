@@ -75,7 +75,7 @@ class TotaraCertificationState:
 
     @property
     def certified(self) -> bool:
-        """Whether the record has dates: certified, window open or not."""
+        """Whether the learner is certified, regardless of whether the renewal window is open."""
         return self.state in (TotaraStatus.CERTIFIED, TotaraStatus.WINDOW_OPEN)
 
     @property
@@ -89,7 +89,7 @@ class TotaraCertificationState:
 
     @property
     def last_completed(self) -> datetime | None:
-        """The newest completion known: the current one or one of the history."""
+        """The most recent completion in the current record or the history."""
         known = [completed_at for completed_at, _ in self.history] + ([self.completed] if self.completed else [])
         return max(known, default=None)
 

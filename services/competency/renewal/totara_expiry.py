@@ -93,10 +93,10 @@ def calculate_dates(
 def dates_for_learner(
     renewal: RenewalRules, completed: datetime, expires: datetime | None, due: datetime | None
 ) -> CertificationDates:
-    """Return the dates when the learner completes in the LMS (17.3).
+    """Calculate the dates when a learner completes the certification in Totara 17.3.
 
-    ``expires``: the record's expiry with any extension, None when assigned or expired; ``due``: the programme's due
-    date, which after an expiry still is the old one.
+    ``expires`` is the record's expiry including any extension, or None if it is assigned or expired. ``due`` is the
+    programme's due date, which keeps its old value after expiry.
     """
     return calculate_dates(renewal, completed, expires, due)
 
@@ -104,9 +104,10 @@ def dates_for_learner(
 def dates_for_upload(
     renewal: RenewalRules, completed: datetime, baseline: datetime | None, due: datetime | None
 ) -> CertificationDates:
-    """Return the dates when an upload certifies.
+    """Calculate the dates when an upload certifies a learner.
 
-    ``baseline``: the record's expiry without any extension, None when assigned or expired; ``due``: the file's own.
+    ``baseline`` is the record's expiry excluding any extension, or None if it is assigned or expired. ``due`` is the
+    due date in the file.
     """
     return calculate_dates(renewal, completed, baseline, due)
 

@@ -17,10 +17,10 @@ class LearningOrigin(msgspec.Struct, frozen=True, gc=False):
 
     source: TrainingSource
     age_months: int = 0
-    """Whole months from achievement to hire; 0 for a trust's own learning, and for an applicant not hired yet."""
+    """Whole months between achievement and hire, or 0 for the trust's own training and unhired applicants."""
 
     def meets(self, accepted: Acceptance) -> bool:
-        """Whether a trust accepts it."""
+        """Return whether this origin satisfies a trust's acceptance rules."""
         if self.source not in accepted.sources:
             return False
         return accepted.max_age_months is None or self.age_months <= accepted.max_age_months

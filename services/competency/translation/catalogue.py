@@ -41,7 +41,7 @@ class Definition(msgspec.Struct, frozen=True, kw_only=True):
         return parse_core_skill(self.competence_name)
 
     def is_current_on(self, day: date) -> bool:
-        """Whether ESR has not ended it before ``day``."""
+        """Return whether the competence had not ended before ``day``."""
         return self.date_to is None or day <= self.date_to
 
     def covers(self, day: date) -> bool:

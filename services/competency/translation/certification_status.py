@@ -40,7 +40,7 @@ class CertificationStatus:
 
     @property
     def newest(self) -> date | None:
-        """The day of the newest completion known."""
+        """The date of the most recent known completion."""
         return max(self.days, default=None)
 
     @property

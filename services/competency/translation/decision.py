@@ -45,7 +45,7 @@ class Decision(msgspec.Struct, frozen=True, gc=False):
     need: str = ""
     """The ID or name of the competence that a parked decision is waiting for."""
     why: str = ""
-    """Why an achievement is not a certification, as a code: see docs/mapping.md."""
+    """A code explaining why the achievement did not become a certification (see docs/mapping.md)."""
     due_on: str = ""
     """The last expiry the LMS showed for an expired certification. Totara counts the next expiry from it."""
     reason: str = ""
@@ -73,7 +73,7 @@ class Decision(msgspec.Struct, frozen=True, gc=False):
 
 
 PreviousDecisions = Mapping[tuple[str, str], Decision]
-"""Earlier decisions of one person by identity."""
+"""A person's previous decisions, keyed by identity."""
 
 
 class PersonState(msgspec.Struct, frozen=True, gc=False):
@@ -81,4 +81,4 @@ class PersonState(msgspec.Struct, frozen=True, gc=False):
 
     state: str = ""
     hire_date: str = ""
-    """ISO; empty for an applicant."""
+    """An ISO date, or empty for an applicant."""

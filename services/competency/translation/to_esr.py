@@ -26,7 +26,7 @@ class EsrAchievement(msgspec.Struct, frozen=True, gc=False):
     until: date | None = None
 
     def covers(self, day: date) -> bool:
-        """Whether it counts on ``day``."""
+        """Return whether the achievement is valid on ``day``."""
         return self.day <= day and (self.until is None or day <= self.until)
 
 
@@ -49,7 +49,7 @@ def decide_completion(
     before: PreviousDecisions,
     brought: WrittenByBridge = NOTHING_WRITTEN,
 ) -> list[Decision]:
-    """Decide on a completion in the LMS."""
+    """Derive the decisions for an LMS completion."""
     key, certification = completion.key, completion.certification_idnumber
     if not person.state:
         return [Decision("lms", key, "parked_person", fact.version)]

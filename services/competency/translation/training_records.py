@@ -12,7 +12,7 @@ ReportStatus = Literal["assigned", "certified", "window-open", "expired", "histo
 
 
 class Element(msgspec.Struct, frozen=True, kw_only=True, gc=False):
-    """A competency element (ESR ``CM`` record): an achievement of a person, or a requirement of a position."""
+    """A competency element (ESR ``CM`` record), either a person's achievement or a position's requirement."""
 
     competency_element_id: str
     competency_type: str

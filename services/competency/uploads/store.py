@@ -11,7 +11,7 @@ from services.competency.schema import UPLOADS
 from services.competency.store import PersonKey
 
 UploadKey = tuple[str, str, str]
-"""(trust, person ID, key of the decision)."""
+"""A (trust, person ID, decision key) tuple."""
 
 
 async def record_written(connection: AsyncConnection, written: Mapping[UploadKey, int], now: datetime) -> None:

@@ -17,7 +17,7 @@ from shared.contracts.choices import MAX_COMPLETION_HISTORIES
 from shared.contracts.confirmation_codes.descriptions import describe_code
 
 CompletionKey = tuple[str, str]
-"""A completion of a trust: (person ID, key)."""
+"""Identifies a completion within a trust by (person ID, key)."""
 
 
 async def load_ledger(

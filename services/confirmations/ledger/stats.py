@@ -35,7 +35,7 @@ def was_resent() -> ColumnElement[bool]:
 
 
 def _has_later_item() -> ColumnElement[bool]:
-    """Whether anything was sent later for the same completion."""
+    """Build a condition that is true if a later item was sent for the same completion."""
     return exists().where(
         _LATER.c.vpd == ITEMS.c.vpd,
         _LATER.c.person_id == ITEMS.c.person_id,
@@ -50,7 +50,7 @@ def count_where(condition: ColumnElement[bool]) -> ColumnElement[int]:
 
 
 async def count_by_state(connection: AsyncConnection, vpd: str) -> dict[str, int]:
-    """Return how many items of a trust are open, confirmed and rejected; states without any are left out."""
+    """Count a trust's open, confirmed and rejected items, omitting states with a count of zero."""
     sums = [func.coalesce(func.sum(SENT_FILES.c[name]), 0) for name in ("sent", "confirmed", "refused")]
     row = (await connection.execute(select(*sums).where(SENT_FILES.c.vpd == vpd))).one()
     sent, confirmed, refused = (int(value) for value in row)
@@ -59,13 +59,13 @@ async def count_by_state(connection: AsyncConnection, vpd: str) -> dict[str, int
 
 
 async def count_refused(connection: AsyncConnection, vpd: str) -> dict[str, int]:
-    """Return how many items of a trust ESR refused, by its code."""
+    """Count a trust's rejected items by ESR error code."""
     query = select(ITEMS.c.code, func.count()).where(ITEMS.c.vpd == vpd, ITEMS.c.state == "rejected")
     return {row[0]: row[1] for row in await connection.execute(query.group_by(ITEMS.c.code))}
 
 
 async def summarise_open(connection: AsyncConnection, vpd: str) -> dict[str, Any]:
-    """Return how many items are open, how many overdue and not sent again since, and when the oldest was sent."""
+    """Return the open and overdue counts and the oldest send time, excluding items that were resent."""
     condition = and_(ITEMS.c.vpd == vpd, ITEMS.c.state == "open", ~was_resent())
     query = select(func.count(), count_where(ITEMS.c.overdue_at.is_not(None)), func.min(ITEMS.c.sent_at)).where(
         condition

@@ -14,10 +14,10 @@ from services.confirmations.schema import FINDINGS
 from shared.codes import ConfirmationCode as C
 
 ReferenceKey = tuple[str, str, str]
-"""(trust, completion file, reference)."""
+"""A (trust, completion file, reference) tuple."""
 
 LineKey = tuple[str, str, int]
-"""(trust, confirmation file, line)."""
+"""A (trust, confirmation file, line) tuple."""
 
 UNMATCHED_CODES: Final = (C.C101, C.C102, C.C103, C.C108)
 """Codes reported for a confirmation while it matches nothing."""

@@ -44,7 +44,7 @@ class ConfirmationMatcher:
     """Updates items from the confirmations stored so far. Any replica may run any method at any time."""
 
     def __init__(self, work: UnitOfWorkFactory, details: Mapping[str, ConfirmationDetail]) -> None:
-        """``details``: which records each trust's confirmations list."""
+        """Create a matcher. ``details`` maps each VPD to the level of detail in its confirmations."""
         self._work = work
         self._details = details
 

@@ -108,7 +108,7 @@ async def save_items(connection: AsyncConnection, rows: Sequence[dict[str, Any]]
 
 
 async def add_counts(connection: AsyncConnection, counts: Mapping[FileKey, Counter[str]]) -> None:
-    """Add to the counts of completion files."""
+    """Increment the confirmed and refused counts of completion files."""
     if counts:
         files = sorted(counts)
         columns = {

@@ -79,7 +79,10 @@ class DeadLetterCommands:
         return {"id": letter, "changed": changed}
 
     async def discard(self, vpd: str, letter: str, why: str) -> None:
-        """Close a letter without replay. Raises DeadLetterError, also when no reason is given."""
+        """Close a dead letter without replaying it.
+
+        Raises DeadLetterError if it cannot be discarded or no reason is given.
+        """
         if not why.strip():
             raise DeadLetterError("a reason is required to discard a dead letter")
         async with self._work.unit() as uow:
@@ -89,7 +92,7 @@ class DeadLetterCommands:
             await self._record_action(uow, row, "discard", why, {"state": row.state}, {"state": "discarded"})
 
     async def undo(self, vpd: str, letter: str, why: str) -> None:
-        """Open a discarded letter again. Raises DeadLetterError."""
+        """Reopen a discarded dead letter. Raises DeadLetterError."""
         async with self._work.unit() as uow:
             row = await self._lock_letter(uow, vpd, letter)
             check_undo(_to_domain(row))
@@ -105,7 +108,7 @@ class DeadLetterCommands:
         return await self._update_selected(vpd, selection, "hold", why, {"hold_until": until})
 
     async def link(self, vpd: str, selection: Selection, ticket: str, why: str) -> int:
-        """Link letters to a ticket, empty for none; return how many there were."""
+        """Link dead letters to a ticket, or unlink them if ``ticket`` is empty, and return their count."""
         return await self._update_selected(vpd, selection, "link", why, {"ticket": ticket})
 
     async def note(self, vpd: str, selection: Selection, why: str) -> int:
@@ -208,7 +211,7 @@ class DeadLetterCommands:
 async def list_next_ids(
     uow: UnitOfWork, vpd: str, selection: Selection, now: datetime, after: str, limit: int
 ) -> list[str]:
-    """Return the next letters of a selection, by id, after the one with the id ``after``."""
+    """Return the next page of IDs in a selection, in ID order, starting after ``after``."""
     ids = sorted({letter_id for letter_id in selection.ids if letter_id > after})[:limit]
     if selection.search is None:
         return ids

@@ -62,7 +62,7 @@ class AgeMonitor:
 
 
 async def find_oldest(connection: AsyncConnection, vpds: Sequence[str], now: datetime) -> dict[str, OldestLetter]:
-    """Return the oldest open letter that is not held, of each of these trusts that has one."""
+    """Return each trust's oldest open dead letter that is not on hold, omitting trusts with none."""
     rows = await connection.execute(_OLDEST, {"vpds": list(vpds), "now": now})
     return {row.vpd: OldestLetter(row.id, row.first_at) for row in rows}
 

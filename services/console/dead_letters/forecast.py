@@ -47,7 +47,7 @@ class Forecast:
 
 
 def forecast_replay(facts: LetterFacts, now: datetime) -> Forecast:
-    """Return what a replay of a letter would do."""
+    """Predict the outcome of replaying a dead letter."""
     if left_out := _get_exclusion_reason(facts, now):
         return Forecast("left_out", left_out)
     if facts.fate.settled:
@@ -58,7 +58,7 @@ def forecast_replay(facts: LetterFacts, now: datetime) -> Forecast:
 
 
 def forecast_discard(facts: LetterFacts, now: datetime) -> Forecast:
-    """Return what a discard of a letter would do."""
+    """Predict the outcome of discarding a dead letter."""
     del now
     if facts.state != "open":
         return Forecast("left_out", f"it is {facts.state}")

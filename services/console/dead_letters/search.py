@@ -156,7 +156,7 @@ def _merge_partitions(
 
 
 def get_sort_columns(search: Search) -> tuple[Column[Any], ...]:
-    """Return the columns that pages are ordered by."""
+    """Return the sort columns used for pagination."""
     if search.by_age:
         return (LETTERS.c.first_at, LETTERS.c.id)
     if search.file:

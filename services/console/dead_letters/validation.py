@@ -65,7 +65,7 @@ class RecordValidator:
         self._profiles = {trust.vpd: trust.profile for trust in config.trusts} if config else {}
 
     def get_key_columns(self, message: Message) -> tuple[str, ...]:
-        """Return the columns that make the key of an ESR record; empty for anything else."""
+        """Return the key columns of an ESR record, or an empty tuple for other messages."""
         profile = self._get_profile(message.vpd)
         code = _record_code(profile, message.type) if profile else ""
         return profile.records[code].key if profile and code else ()

@@ -1,7 +1,7 @@
-"""Acknowledgements: an operator accepts an issue as it is, and it needs no attention until it gets worse.
+"""Lets operators acknowledge an issue, which hides it from the needs-attention list until it gets worse.
 
-An acknowledgement covers the things that were there when it was given. It shrinks with the issue, and ends when the
-issue ends or gains something new.
+An acknowledgement covers only the items that existed when it was made. Its count falls as the issue shrinks, and it is
+removed when the issue is resolved or new items appear.
 """
 
 from collections.abc import Iterable, Mapping, Sequence
@@ -34,18 +34,18 @@ class Acknowledgement:
     at: datetime
 
     def covers(self, issue: Issue) -> bool:
-        """Whether the issue has gained nothing since."""
+        """Return whether the issue has had no new items since it was acknowledged."""
         is_newer = issue.latest is not None and self.latest is not None and issue.latest > self.latest
         return issue.number <= self.number and not is_newer
 
     def as_json(self) -> dict[str, Any]:
-        """Return it as APIs and reports show it."""
+        """Return the JSON representation used in APIs and reports."""
         description = Issue(self.vpd, self.what, self.number, self.code).as_json
         return description | {"who": self.who, "why": self.why, "at": self.at.isoformat()}
 
 
 async def load_all(connection: AsyncConnection) -> dict[IssueCause, Acknowledgement]:
-    """Return the acknowledgements that the connection's role may see."""
+    """Load all acknowledgements visible to the connection's role."""
     rows = await connection.execute(select(ACKNOWLEDGEMENTS).where(ACKNOWLEDGEMENTS.c.what.in_(list(IssueKind))))
     stored = [Acknowledgement(**{**row, "what": IssueKind(row["what"])}) for row in rows.mappings()]
     return {(item.vpd, item.what, item.code): item for item in stored}
@@ -54,7 +54,7 @@ async def load_all(connection: AsyncConnection) -> dict[IssueCause, Acknowledgem
 def split_acknowledged(
     issues: Iterable[Issue], stored: Mapping[IssueCause, Acknowledgement]
 ) -> tuple[list[Issue], list[Acknowledgement]]:
-    """Return the issues that need attention, and the acknowledgements that cover the others."""
+    """Return the unacknowledged issues and the acknowledgements that cover the rest."""
     open_, covering = [], []
     for issue in merge_issues(issues):
         acknowledgement = stored.get(issue.cause)
@@ -66,15 +66,16 @@ def split_acknowledged(
 
 
 async def follow_issues(connection: AsyncConnection, issues: Iterable[Issue], *, complete: bool) -> set[IssueCause]:
-    """Shrink and end acknowledgements by the issues of all trusts; return the causes that stay covered.
+    """Reduce or remove acknowledgements to match the current issues of all trusts.
 
-    ``complete``: every service has reported, so an issue that is missing or smaller really is.
+    Returns the causes that are still covered. Set ``complete`` if every service has reported, meaning that a missing or
+    smaller issue really has been resolved or reduced.
     """
     current = {issue.cause: issue for issue in merge_issues(issues)}
     covered = set()
     for cause, acknowledgement in (await load_all(connection)).items():
         issue = current.get(cause)
-        # By its time too: an operator may be renewing it just now.
+        # Also match the timestamp, because an operator may be renewing the acknowledgement concurrently.
         same = _is_cause(cause) & (ACKNOWLEDGEMENTS.c.at == acknowledgement.at)
         if complete if issue is None else not acknowledgement.covers(issue):
             await connection.execute(delete(ACKNOWLEDGEMENTS).where(same))
@@ -94,9 +95,9 @@ async def acknowledge(
     why: str,
     now: datetime,
 ) -> list[Acknowledgement]:
-    """Acknowledge the issues of a kind among one trust's ``issues``; ``code`` None: whatever their code.
+    """Acknowledge a trust's issues of the given kind.
 
-    Raises DecisionError if there is none, or no reason is given.
+    If ``code`` is None, match any code. Raises DecisionError if no issue matches or no reason is given.
     """
     chosen = [issue for issue in issues if issue.what is what and code in (None, issue.code)]
     if not chosen:
@@ -114,7 +115,10 @@ async def acknowledge(
 async def withdraw(
     connection: AsyncConnection, vpd: str, what: IssueKind, code: str | None, who: str, why: str
 ) -> list[Acknowledgement]:
-    """End acknowledgements, so that their issues need attention again. Raises DecisionError if there is none."""
+    """Withdraw acknowledgements so that their issues need attention again.
+
+    Raises DecisionError if none match.
+    """
     stored = (await load_all(connection)).values()
     chosen = [item for item in stored if (item.vpd, item.what) == (vpd, what) and code in (None, item.code)]
     if not chosen:
@@ -126,7 +130,7 @@ async def withdraw(
 
 
 async def read_metrics(connection: AsyncConnection, _: Sequence[TrustConfig], __: datetime) -> GaugeReading:
-    """Return the gauge by which alert rules leave acknowledged issues out."""
+    """Return the gauge that alert rules use to exclude acknowledged issues."""
     stored = (await load_all(connection)).values()
     return {ACKNOWLEDGED: {(item.vpd, item.what.value, item.code): item.number for item in stored}}
 

@@ -1,4 +1,4 @@
-"""API of ``console``: what needs attention, as all services report it, and its acknowledgement."""
+"""HTTP API for listing and acknowledging the issues reported by all services."""
 
 from typing import Any
 
@@ -14,11 +14,11 @@ from shared.platform.service.routing import Vpd, handle
 
 
 def make_attention_router(context: Context, client: ServiceClient, own: IssueReader) -> APIRouter:
-    """Return the routes. ``own`` returns the console's own issues."""
+    """Create the needs-attention router. ``read_own_issues`` returns the console's own issues."""
     router = APIRouter(tags=["attention"], dependencies=[Depends(reject_nul_characters)])
 
     async def collect(vpd: str) -> AttentionReport:
-        """A trust that was removed is no longer served, and still has an issue."""
+        """Collect a trust's issues, allowing for removed trusts, which are not served but still have an issue."""
         trust, now = context.config.trust(vpd), context.work.clock.now()
         async with context.reader.trust(vpd) as connection:
             report = await collect_issues(client, own, connection, [trust] if trust else [], now)
@@ -37,7 +37,7 @@ def make_attention_router(context: Context, client: ServiceClient, own: IssueRea
 
     @handle(router, contract.GET_ALL_ATTENTION)
     async def list_for_all_trusts() -> dict[str, dict[str, Any]]:
-        """List the issues by VPD, including trusts that are not served. Issues of no trust are under the empty key."""
+        """List issues by VPD, including unserved trusts. Issues with no trust are listed under an empty key."""
         async with context.work.reading() as connection:
             report = await collect_issues(client, own, connection, context.config.trusts, context.work.clock.now())
         vpds = {trust.vpd for trust in context.config.trusts} | {issue.vpd for issue in report.issues}
@@ -50,7 +50,7 @@ def make_attention_router(context: Context, client: ServiceClient, own: IssueRea
 
     @handle(router, contract.ACKNOWLEDGE_ISSUE)
     async def acknowledge(vpd: Vpd, decision: contract.IssueDecision) -> dict[str, Any]:
-        """Accept an issue as it is. It needs attention again as soon as it gets worse."""
+        """Acknowledge an issue. It will need attention again if it gets worse."""
         issues, now = (await collect(vpd)).of(vpd), context.work.clock.now()
         async with context.work.engine.begin() as connection:
             created = await acknowledgements.acknowledge(

@@ -62,7 +62,7 @@ class AttentionReport:
     unread: Sequence[str] = ()
     """Services that did not respond, so their issues are unknown."""
     acknowledged: Sequence[Acknowledgement] = ()
-    """These cover further issues, which are not among ``issues``."""
+    """Acknowledgements of issues that are excluded from ``issues``."""
 
     def acknowledged_in(self, vpd: str) -> list[Acknowledgement]:
         """Return the acknowledgements of one trust."""
@@ -119,5 +119,5 @@ async def _fetch_issues(client: ServiceClient, service: str, vpd: str) -> list[I
             Issue(issue.vpd, IssueKind(issue.what), issue.number, issue.code, issue.since, issue.latest)
             for issue in await client.call(operation.on(service))
         ]
-    except (ServiceError, ValueError):  # or, during an upgrade, a kind that this release does not know
+    except (ServiceError, ValueError):  # ValueError: a newer release reported an unknown issue kind
         return None

@@ -1,4 +1,4 @@
-"""The last nights of each trust: what ``ingest`` has stored of their files, and the issues that were seen in them."""
+"""Builds each trust's recent nightly history from ``ingest``'s file data and the recorded issues."""
 
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, field
@@ -17,42 +17,46 @@ from shared.db.conditions import one_of
 from shared.network.service_client import ServiceClient, ServiceError
 
 NIGHTS_SHOWN: Final = 14
-"""Nights that pages show."""
+"""The number of nights shown on the history pages."""
 
 RETENTION: Final = timedelta(days=60)
 
 NOON: Final = timedelta(hours=12)
-"""Nights end at noon: what is seen later belongs to the next one."""
+"""A night ends at noon. Anything later belongs to the next night."""
 
 FeedDays = Sequence[ingest.FeedDay]
-"""The response of ``ingest``'s route ``feed-days``."""
+"""The response from ``ingest``'s ``feed-days`` route."""
 
 
 @dataclass(slots=True)
 class Night:
-    """One night of a trust."""
+    """The outcome of one night for a trust."""
 
     day: date
-    """The day on which it ended."""
+    """The date on which the night ended."""
     applied: bool | None = None
-    """Whether ESR's file of that day was applied in time; None if ``ingest`` is unavailable."""
+    """Whether that day's ESR file was applied on time, or None if ``ingest`` is unavailable."""
     issues: list[Issue] = field(default_factory=list)
 
     @property
     def state(self) -> Literal["act", "see", "good", "idle", "unknown"]:
-        """An urgent issue, another issue, a file applied without issues, no file and no issue, or unknown."""
+        """The night's overall status.
+
+        This is ``act`` for an urgent issue and ``see`` for any other issue. With no issues, it is ``good`` if a file
+        was applied, ``idle`` if not, and ``unknown`` if ``ingest`` is unavailable.
+        """
         if self.issues:
             return "act" if any(issue.what in URGENT_KINDS for issue in self.issues) else "see"
         return "unknown" if self.applied is None else "good" if self.applied else "idle"
 
 
 def night_of(now: datetime) -> date:
-    """Return the day on which the night ends that a time belongs to."""
+    """Return the end date of the night that contains ``now``."""
     return (now.astimezone(LONDON).replace(tzinfo=None) + NOON).date()
 
 
 async def record_night_issues(connection: AsyncConnection, issues: Iterable[Issue], now: datetime) -> None:
-    """Record the current issues under this night, each with its highest number."""
+    """Record issues against the current night, keeping the highest count for each."""
     rows = [
         {"vpd": issue.vpd, "day": night_of(now), "what": issue.what, "code": issue.code, "number": issue.number}
         for issue in merge_issues(issues)
@@ -66,7 +70,7 @@ async def record_night_issues(connection: AsyncConnection, issues: Iterable[Issu
 
 
 async def fetch_feed_days(client: ServiceClient, vpds: Sequence[str]) -> FeedDays | None:
-    """Ask ``ingest`` about the files of the nights that are shown; None if it is unavailable."""
+    """Fetch file data for the displayed nights, or return None if ``ingest`` is unavailable."""
     operation = ingest.LIST_FEED_DAYS.at(vpds[0]) if len(vpds) == 1 else ingest.LIST_ALL_FEED_DAYS
     try:
         return await client.call(operation, days=NIGHTS_SHOWN)
@@ -77,13 +81,13 @@ async def fetch_feed_days(client: ServiceClient, vpds: Sequence[str]) -> FeedDay
 async def list_nights(
     connection: AsyncConnection, vpds: Sequence[str], feed_days: FeedDays | None, now: datetime
 ) -> dict[str, list[Night]]:
-    """Return the last nights of each trust, the newest first."""
+    """Return each trust's recent nights, newest first."""
     days = [night_of(now) - timedelta(days=back) for back in range(NIGHTS_SHOWN)]
     grid = {(vpd, day): Night(day, None if feed_days is None else False) for vpd in vpds for day in days}
     query = select(NIGHT_ISSUES).where(
         one_of(NIGHT_ISSUES.c.vpd, vpds),
         NIGHT_ISSUES.c.day.between(days[-1], days[0]),
-        NIGHT_ISSUES.c.what.in_(list(IssueKind)),  # a later release may have stored further kinds
+        NIGHT_ISSUES.c.what.in_(list(IssueKind)),  # skip kinds added by a later release
     )
     for row in await connection.execute(query):
         grid[row.vpd, row.day].issues.append(Issue(row.vpd, IssueKind(row.what), row.number, row.code))

@@ -4,7 +4,7 @@ from sqlalchemy import Column, Date, DateTime, Integer, MetaData, Table, Text
 
 
 def acknowledgements(metadata: MetaData) -> Table:
-    """Issues that an operator has accepted as they are."""
+    """Define the table of issues that operators have acknowledged."""
     return Table(
         "acknowledgements",
         metadata,
@@ -20,7 +20,10 @@ def acknowledgements(metadata: MetaData) -> Table:
 
 
 def night_issues(metadata: MetaData) -> Table:
-    """The issues seen in each night. Replaces ``nights``, in which earlier releases fail on a kind they do not know."""
+    """Define the table of issues seen each night.
+
+    It replaces ``nights``, because earlier releases fail if that table contains an unknown issue kind.
+    """
     return Table(
         "night_issues",
         metadata,

@@ -1,1 +1,1 @@
-"""Notifications of what needs attention: by e-mail, in a chat channel, or by webhook."""
+"""Sends notifications about issues by e-mail, chat or webhook."""

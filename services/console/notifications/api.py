@@ -1,4 +1,4 @@
-"""The routes that test notification channels."""
+"""API routes for testing notification channels."""
 
 from fastapi import APIRouter, Depends
 

@@ -15,13 +15,13 @@ from shared.errors import ConfigurationError
 from shared.formats.parsing.secrets import read_secret
 
 SettingError = tuple[str, str]
-"""A key such as ``notify.0.webhook``, and what is wrong with it."""
+"""A setting key, such as ``notify.0.webhook``, and its error message."""
 
 
 def check_channels(
     channels: Sequence[NotificationChannel], console: ConsoleSettings | None, *, secrets: bool
 ) -> Iterator[SettingError]:
-    """Yield the errors of a ``notify`` list. ``console`` is None if that section has errors of its own."""
+    """Yield validation errors for a ``notify`` list. ``console`` is None if that section is itself invalid."""
     for index, channel in enumerate(channels):
         key = f"notify.{index}"
         if channel.mail and console is not None and console.mail is None:
@@ -35,7 +35,7 @@ def check_channels(
 
 
 def check_mail_server(server: MailServer, *, secrets: bool) -> Iterator[SettingError]:
-    """Yield the errors of the mail server's settings."""
+    """Yield validation errors for the mail server settings."""
     if server.oauth:
         yield from _run_check("mail.oauth.token_url", partial(check_url, server.oauth.token_url))
     if secrets and server.password_file:

@@ -1,4 +1,4 @@
-"""Delivers queued messages: channels in parallel, each channel's messages in order, each recipient once."""
+"""Delivers queued messages once to each recipient, in order within a channel and in parallel across channels."""
 
 import asyncio
 from collections.abc import Sequence
@@ -23,7 +23,7 @@ FIRST_BACKOFF_SECONDS: Final = 60
 MAX_BACKOFF_SECONDS: Final = 3600
 
 MAX_AGE: Final = timedelta(days=7)
-"""An older message is dropped: later summaries have reported what still holds."""
+"""Older messages are dropped, because later summaries cover anything that is still relevant."""
 
 SHUTDOWN_GRACE_SECONDS: Final = 5.0
 
@@ -31,7 +31,7 @@ log = structlog.get_logger(__name__)
 
 
 class Dispatcher:
-    """Runs a task for each channel with due messages, so that a slow channel delays no other."""
+    """Runs one task per channel with due messages, so that a slow channel does not delay the others."""
 
     def __init__(self, work: UnitOfWorkFactory, config: BridgeConfig) -> None:
         self._work = work
@@ -40,7 +40,7 @@ class Dispatcher:
         self._tasks: dict[ChannelId, asyncio.Task[None]] = {}
 
     async def start_due(self) -> int:
-        """Start delivering what is due, without waiting for it; return the number of messages."""
+        """Start delivering due messages in the background and return their count."""
         self._tasks = {channel_id: task for channel_id, task in self._tasks.items() if not task.done()}
         now = self._work.clock.now()
         async with self._work.engine.begin() as connection:
@@ -52,7 +52,7 @@ class Dispatcher:
         return sum(map(len, claimed.values()))
 
     async def wait(self) -> None:
-        """Wait for the deliveries that have started."""
+        """Wait for in-progress deliveries to finish."""
         await asyncio.gather(*self._tasks.values())
 
     async def close(self) -> None:
@@ -67,12 +67,15 @@ class Dispatcher:
                 await queue.release_leases(connection, cancelled, self._work.clock.now())
 
     async def release_all(self) -> None:
-        """Take over the messages of a killed run. Only for a process that has the database to itself."""
+        """Release the leases left by a killed run.
+
+        Call this only if no other process is using the database.
+        """
         async with self._work.engine.begin() as connection:
             await queue.release_leases(connection, self._channels, self._work.clock.now())
 
     async def send_test(self, channel: Channel, text: NotificationText) -> Results:
-        """Send a message at once and without retries. Its results count for the channel's health."""
+        """Send a test message immediately, without retries, and record the results in the channel's health."""
         results = await self._sender.send(channel, channel.recipients, f"test-{uuid4().hex}", text, set())
         try:
             async with self._work.engine.begin() as connection:
@@ -92,12 +95,15 @@ class Dispatcher:
                         await queue.update_message(connection, message, next_at=None)
                 else:
                     await self._attempt(channel, message, retry_at)
-        except Exception as error:  # noqa: BLE001 - the lease runs out, and the rest is claimed again
+        except Exception as error:  # noqa: BLE001 - remaining messages are reclaimed when the lease expires
             report = log.warning if is_transient(error) else log.exception
             report("notification delivery interrupted", vpd=channel_id[0], code=get_error_code(error))
 
     async def _attempt(self, channel: Channel, message: Row[Any], retry_at: dict[str, datetime]) -> None:
-        """Send a message to those who lack it. Recipients in ``retry_at`` still wait for an earlier one."""
+        """Send a message to the recipients that have not received it.
+
+        Recipients in ``retry_at`` are skipped because they are still waiting for an earlier message.
+        """
         finished = set(message.finished)
         recipients = [key for key in channel.recipients if key not in finished and key not in retry_at]
         results: Results = {}
@@ -126,5 +132,8 @@ class Dispatcher:
 
 
 def _make_message_id(message: Row[Any]) -> str:
-    """The time is part of it because a restored database repeats ids, and receivers drop what they have seen."""
+    """Build a unique message ID.
+
+    It includes the timestamp because a restored database reuses IDs, and receivers drop duplicates.
+    """
     return f"{'all' if message.vpd == HOSTING else message.vpd}-{message.id}-{int(message.made_at.timestamp())}"

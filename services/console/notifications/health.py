@@ -1,4 +1,4 @@
-"""Which recipients did not get their last message: for the needs-attention list, the console and metrics."""
+"""Tracks recipients whose last delivery failed, for the needs-attention list, the console and metrics."""
 
 from collections import defaultdict
 from collections.abc import Iterable, Mapping, Sequence
@@ -22,15 +22,15 @@ class FailingRecipient:
 
     channel: Channel
     address: str
-    """Empty unless it is an e-mail address."""
+    """The e-mail address, or empty for other channel types."""
     failure: DeliveryFailure
     since: datetime
 
 
 async def failing_channels(connection: AsyncConnection, trusts: Sequence[TrustConfig], now: datetime) -> list[Issue]:
-    """Return how many recipients fail, by trust and code.
+    """Return issues that count failing recipients by trust and code.
 
-    The hosting team's channels count under the VPD ``*``, which a connection confined to one trust does not see.
+    The hosting team's channels use the VPD ``*``, which is not visible to single-trust connections.
     """
     configured = _list_keys(list_trust_channels(trusts))
     starts: dict[tuple[str, str], list[datetime]] = defaultdict(list)
@@ -57,7 +57,7 @@ async def list_failing_recipients(connection: AsyncConnection, channels: Iterabl
 async def record_results(
     connection: AsyncConnection, vpd: str, results: Mapping[str, DeliveryFailure | None], now: datetime
 ) -> None:
-    """Record failures by recipient key; a delivery clears one."""
+    """Record failures by recipient key, clearing any previous failure after a successful delivery."""
     for key, failure in sorted(results.items()):
         if failure is None:
             await connection.execute(delete(FAILING).where(FAILING.c.vpd == vpd, FAILING.c.recipient == key))

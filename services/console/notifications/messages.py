@@ -21,7 +21,7 @@ class NotificationText:
 
     @property
     def body(self) -> str:
-        """All lines as one text."""
+        """The paragraphs joined into a single string."""
         return "\n\n".join(self.lines)
 
 
@@ -46,7 +46,7 @@ class SentStats:
 
 
 class NightStats(NamedTuple):
-    """The night of one trust or of all; None where a service did not respond."""
+    """Nightly statistics for one trust or all trusts. A field is None if its service did not respond."""
 
     files: FileStats | None = None
     sent: SentStats | None = None
@@ -61,13 +61,13 @@ class MessageWriter:
         self._vpd = vpd
 
     def write_test(self) -> NotificationText:
-        """Return the message of ``esrbridge notify test``."""
+        """Compose the message sent by ``esrbridge notify test``."""
         return NotificationText(
             f"{self._heading}: test", ("This is a test notification from ESR Bridge. You do not need to do anything.",)
         )
 
     def write(self, notification: Notification, day: date, stats: Mapping[str, NightStats]) -> NotificationText:
-        """Return an alert, its resolution or a summary. Only a summary uses ``day`` and ``stats``."""
+        """Compose an alert, resolution or summary message. ``day`` and ``stats`` are used only for summaries."""
         if notification.kind == "summary":
             return self._write_summary(notification, day, stats)
         if notification.kind == "over":
@@ -150,7 +150,7 @@ def _has_no_file(night: NightStats) -> bool:
 
 
 def _add_stats(nights: Sequence[NightStats]) -> NightStats:
-    """A total is left out if any trust's part is missing: a partial sum would pass for the whole."""
+    """Sum the statistics, omitting any total with missing data because a partial sum would be misleading."""
     files = [astuple(night.files) for night in nights if night.files]
     sent = [astuple(night.sent) for night in nights if night.sent]
     return NightStats(

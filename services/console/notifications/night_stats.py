@@ -18,7 +18,7 @@ MAX_PARALLEL_TRUSTS: Final = 8
 async def read_night_stats(
     client: ServiceClient, vpds: Iterable[str], unavailable: Collection[str], now: datetime
 ) -> dict[str, NightStats]:
-    """Return the figures by trust. Those of a service that does not respond are left out."""
+    """Fetch each trust's statistics, omitting those from services that do not respond."""
     limit = asyncio.Semaphore(MAX_PARALLEL_TRUSTS)
 
     async def read_trust(vpd: str) -> tuple[str, NightStats]:

@@ -1,4 +1,4 @@
-"""Polls the services for what needs attention, queues the notifications that are due, and has them delivered."""
+"""Polls the services for issues, then queues and dispatches any notifications that are due."""
 
 import asyncio
 import time
@@ -31,7 +31,7 @@ class Notifier:
     """Notifies the channels of all trusts and of the hosting team."""
 
     def __init__(self, work: UnitOfWorkFactory, config: BridgeConfig, client: ServiceClient, own: IssueReader) -> None:
-        """``own`` returns the console's own issues."""
+        """Create a notifier. ``read_own_issues`` returns the console's own issues."""
         self._work = work
         self._config = config
         self._client = client
@@ -41,8 +41,11 @@ class Notifier:
         self._next_poll = 0.0
 
     async def start_due(self) -> int:
-        """Poll if it is time to, and start the deliveries that are due; return their number. Needs ``close``."""
-        started = await self._dispatcher.start_due()  # first, so that a poll which fails holds up no retry
+        """Poll if the interval has elapsed, start due deliveries and return their count.
+
+        The caller must call ``close`` when finished.
+        """
+        started = await self._dispatcher.start_due()  # dispatch first so that a failed poll cannot delay retries
         if time.monotonic() >= self._next_poll:
             await self.poll()
             self._next_poll = time.monotonic() + POLL_SECONDS
@@ -50,7 +53,7 @@ class Notifier:
         return started
 
     async def close(self) -> None:
-        """End the running deliveries."""
+        """Stop any deliveries in progress."""
         await self._dispatcher.close()
 
     async def run(self) -> int:
@@ -60,7 +63,7 @@ class Notifier:
         return started
 
     async def run_one_shot(self) -> None:
-        """Send all that is due at the end of ``esrbridge once``. What fails is retried by the next run."""
+        """Send all due notifications at the end of ``esrbridge once``. The next run retries any failures."""
         await self._dispatcher.release_all()
         await self.poll(one_shot=True)
         await self._dispatcher.start_due()
@@ -126,6 +129,6 @@ class Notifier:
         failures = [results[key] for key in channel.recipients]
         if len(set(failures)) == 1:
             reasons = [failure.reason for failure in failures[:1] if failure]
-        else:  # by position, because commands print no e-mail address
+        else:  # identify recipients by position, as the CLI never prints e-mail addresses
             reasons = [f"recipient {n}: {failure.reason}" for n, failure in enumerate(failures, 1) if failure]
         return {"place": channel.name, "sent": not reasons, "reason": "; ".join(reasons)}

@@ -1,4 +1,7 @@
-"""The SQL of the delivery queue. A replica leases all waiting messages of a channel, which keeps them in order."""
+"""Queries for the delivery queue.
+
+A replica leases all of a channel's pending messages at once, which preserves their order.
+"""
 
 from collections.abc import Collection
 from datetime import datetime, timedelta
@@ -11,10 +14,10 @@ from services.console.schema import NOTICES
 from shared.db import locks
 
 LEASE: Final = timedelta(minutes=5)
-"""Renewed while a delivery runs, so it is how long the messages of a killed replica wait."""
+"""The lease is renewed during delivery, so this is how long messages are delayed if a replica dies."""
 
 ChannelId = tuple[str, str]
-"""The VPD and the channel's key."""
+"""A (VPD, channel key) tuple."""
 
 _CHANNEL: Final = tuple_(NOTICES.c.vpd, NOTICES.c.place)
 _IS_WAITING: Final = NOTICES.c.next_at.is_not(None)
@@ -23,7 +26,10 @@ _IS_WAITING: Final = NOTICES.c.next_at.is_not(None)
 async def claim_due(
     connection: AsyncConnection, busy: Collection[ChannelId], now: datetime
 ) -> dict[ChannelId, list[Row[Any]]]:
-    """Lease the waiting messages, oldest first, of each channel that has one due and is neither leased nor busy."""
+    """Lease and return pending messages by channel, oldest first.
+
+    Only channels that have a due message and are neither leased nor in ``busy`` are claimed.
+    """
     due_channels = (
         select(NOTICES.c.vpd, NOTICES.c.place)
         .where(_IS_WAITING, _CHANNEL.not_in(list(busy)))
@@ -40,18 +46,18 @@ async def claim_due(
 
 
 async def renew_leases(connection: AsyncConnection, channels: Collection[ChannelId], now: datetime) -> None:
-    """Extend the leases of channels that are still being delivered to."""
+    """Extend the leases of channels with deliveries in progress."""
     is_ours = NOTICES.c.leased & _CHANNEL.in_(list(channels)) & (NOTICES.c.next_at < now + LEASE / 2)
     await connection.execute(update(NOTICES).where(is_ours).values(next_at=now + LEASE))
 
 
 async def release_leases(connection: AsyncConnection, channels: Collection[ChannelId], now: datetime) -> None:
-    """Make the leased messages of these channels due again."""
+    """Release the leases on these channels' messages and make them due immediately."""
     is_ours = NOTICES.c.leased & _IS_WAITING & _CHANNEL.in_(list(channels))
     await connection.execute(update(NOTICES).where(is_ours).values(leased=False, next_at=now))
 
 
 async def update_message(connection: AsyncConnection, message: Row[Any], **values: Any) -> None:  # noqa: ANN401 - columns
-    """Record the outcome of an attempt, and end the message's lease."""
+    """Record the outcome of a delivery attempt and release the message's lease."""
     is_message = (NOTICES.c.vpd == message.vpd) & (NOTICES.c.id == message.id)
     await connection.execute(update(NOTICES).where(is_message).values(leased=False, **values))

@@ -15,7 +15,7 @@ HOSTING: Final = EVERY_TRUST
 
 @dataclass(frozen=True, slots=True)
 class Channel:
-    """An entry of a trust's ``notify``, or of ``console.notify``."""
+    """One entry in a trust's ``notify`` list or in ``console.notify``."""
 
     vpd: str
     index: int
@@ -23,18 +23,18 @@ class Channel:
 
     @property
     def key(self) -> str:
-        """Identifies it in the tables. A trust and the hosting team may name the same recipients."""
+        """The channel's database key, prefixed for the hosting team because a trust may use the same recipients."""
         return f"hosting-{self.settings.key}" if self.vpd == HOSTING else self.settings.key
 
     @property
     def name(self) -> str:
-        """Where it is in the settings, and its kind."""
+        """A label showing the channel's settings path and type."""
         kind = "mail" if self.settings.mail else "webhook" if self.settings.webhook else "address_file"
         return f"{'console.' if self.vpd == HOSTING else ''}notify.{self.index} ({kind})"
 
     @property
     def recipients(self) -> dict[str, str]:
-        """The e-mail addresses by key. Any other channel is a single recipient without an address."""
+        """The e-mail addresses by recipient key. Other channel types have one recipient with an empty address."""
         if not self.settings.mail:
             return {self.settings.key: ""}
         return {hashlib.sha256(address.lower().encode()).hexdigest()[:16]: address for address in self.settings.mail}

@@ -20,12 +20,12 @@ ALERT_DELAYS: Final[Mapping[IssueKind, timedelta]] = {
     IssueKind.LMS_WAITS: timedelta(hours=1),
     IssueKind.FILE_HELD: timedelta(hours=1),
 }
-"""How long an issue lasts before its alert: many end unaided, such as an LMS that is being updated."""
+"""The delay before alerting on each kind of issue, since many (such as an LMS upgrade) resolve themselves."""
 
 
 @dataclass(frozen=True, slots=True)
 class TrackedIssue:
-    """An issue, and since when the bridge has known of it."""
+    """An issue and the time it was first detected."""
 
     issue: Issue
     found_at: datetime
@@ -45,7 +45,7 @@ class Notification:
     unread: Sequence[str] = ()
     """Services that did not respond, so their issues are unknown."""
     day: date | None = None
-    """The day whose summary it is."""
+    """The date that a summary covers."""
 
 
 @dataclass(frozen=True, slots=True)

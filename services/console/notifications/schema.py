@@ -1,4 +1,4 @@
-"""The tables of notifications: current issues, alerts sent, the delivery queue, and failing recipients."""
+"""Notification tables: current issues, sent alerts, the delivery queue and failing recipients."""
 
 from sqlalchemy import (
     BigInteger,
@@ -95,7 +95,7 @@ def notifications(metadata: MetaData) -> Table:
 
 
 def failing_recipients(metadata: MetaData) -> Table:
-    """Recipients whose last delivery failed."""
+    """Define the table of recipients whose last delivery failed."""
     return Table(
         "failing_recipients",
         metadata,

@@ -1,4 +1,4 @@
-"""Hands a message to the sender for its kind of channel."""
+"""Routes a message to the sender for its channel type."""
 
 from collections.abc import Collection
 from functools import partial
@@ -16,11 +16,11 @@ from shared.errors import ConfigurationError
 NO_MAIL_SERVER = "'console.mail' must be set to send e-mail"
 
 Results = dict[str, DeliveryFailure | None]
-"""By recipient key; None means delivered."""
+"""Delivery results by recipient key, with None for success."""
 
 
 class ChannelSender:
-    """Sends to any kind of channel."""
+    """Sends messages to channels of any type."""
 
     def __init__(self, console: ConsoleSettings) -> None:
         self._mailer = Mailer(console.mail) if console.mail else None
@@ -29,13 +29,14 @@ class ChannelSender:
     async def send(
         self, channel: Channel, recipients: Collection[str], message_id: str, text: NotificationText, finished: set[str]
     ) -> Results:
-        """Send to some recipients of a channel, and add to ``finished`` those that need no retry. Never raises.
+        """Send a message to the given recipients and return the results without raising.
 
-        ``message_id`` is the same in every attempt, so that a receiver can recognise a repeat.
+        Recipients that need no retry are added to ``finished``. ``message_id`` stays the same across attempts so that
+        receivers can detect duplicates.
         """
         try:
             results = await self._send(channel, recipients, message_id, text, finished)
-        except Exception as error:  # noqa: BLE001 - whatever one channel does, the others go on
+        except Exception as error:  # noqa: BLE001 - one channel's failure must not affect the others
             results = dict.fromkeys(recipients, DeliveryFailure.from_error(error, "the channel"))
         finished.update(key for key, failure in results.items() if failure is None or failure.is_final)
         return results

@@ -1,4 +1,4 @@
-"""The SQL of current issues, and of the notifications that each channel has been given."""
+"""Queries for current issues and each channel's notification history."""
 
 from collections.abc import Collection, Iterable, Sequence
 from datetime import date, datetime, timedelta
@@ -18,16 +18,16 @@ RETENTION: Final = timedelta(days=30)
 """How long finished notifications are kept."""
 
 _WITHOUT_SERVED_TRUST: Final = (IssueKind.TRUST_REMOVED, IssueKind.SETTINGS, IssueKind.NOTIFICATIONS_FAILING)
-"""Kinds whose VPD need not be a served trust's. Only the hosting team's channels get those."""
+"""Issue kinds that may not belong to a served trust. Such issues go only to the hosting team."""
 
 
 async def try_lock(connection: AsyncConnection) -> bool:
-    """Try to take the lock until the transaction ends."""
+    """Try to acquire the notification planning lock for the current transaction."""
     return await locks.try_lock_for_transaction(connection, locks.NOTICE_PLANNING)
 
 
 async def replace_issues(connection: AsyncConnection, service: str, issues: Iterable[Issue], now: datetime) -> None:
-    """Replace a service's stored issues. One that was stored already keeps its start time."""
+    """Replace a service's stored issues, preserving the start time of existing ones."""
     rows = {(issue.vpd, issue.what.value, issue.code): issue.number for issue in issues if issue.number}
     keys = sorted(rows)
     columns = {
@@ -41,7 +41,7 @@ async def replace_issues(connection: AsyncConnection, service: str, issues: Iter
 
 
 async def list_tracked(connection: AsyncConnection) -> list[TrackedIssue]:
-    """Return the stored issues, the oldest first."""
+    """Return the stored issues, oldest first."""
     since = func.min(ISSUES.c.found_at)
     query = (
         select(ISSUES.c.vpd, ISSUES.c.what, ISSUES.c.code, func.sum(ISSUES.c.number), since)
@@ -56,7 +56,7 @@ async def list_tracked(connection: AsyncConnection) -> list[TrackedIssue]:
 
 
 async def list_alerted(connection: AsyncConnection, channel: Channel) -> set[IssueCause]:
-    """Return the causes that a channel has had an alert of."""
+    """Return the causes that a channel has already been alerted to."""
     query = select(NOTIFIED.c.vpd, NOTIFIED.c.what, NOTIFIED.c.code).where(
         NOTIFIED.c.place == channel.key, NOTIFIED.c.what.in_(list(IssueKind))
     )
@@ -66,7 +66,7 @@ async def list_alerted(connection: AsyncConnection, channel: Channel) -> set[Iss
 
 
 async def find_last_summary(connection: AsyncConnection, channel: Channel, today: date) -> date | None:
-    """Return the day of a channel's last summary up to today."""
+    """Return the date of a channel's latest summary on or before ``today``."""
     query = select(func.max(NOTICES.c.day)).where(
         NOTICES.c.vpd == channel.vpd, NOTICES.c.place == channel.key, NOTICES.c.day <= today
     )
@@ -81,7 +81,7 @@ async def queue_notifications(
     texts: Sequence[NotificationText],
     now: datetime,
 ) -> None:
-    """Queue a channel's notifications, one text each, and record the causes that they alert to and resolve."""
+    """Queue a channel's notifications with their texts, and record which causes were alerted or resolved."""
     channel_key = channel.key
     for notification, message in zip(due.notifications, texts, strict=True):
         await connection.execute(
@@ -100,7 +100,7 @@ async def queue_notifications(
 
 
 async def prune(connection: AsyncConnection, now: datetime, served: Collection[str]) -> None:
-    """Delete old notifications, and the issues of trusts that have left: those end without being resolved."""
+    """Delete old notifications and the issues of removed trusts, without reporting those as resolved."""
     await connection.execute(delete(NOTICES).where(NOTICES.c.next_at.is_(None), NOTICES.c.made_at < now - RETENTION))
     for table in (ISSUES, NOTIFIED):
         has_left = table.c.vpd.not_in(list(served)) & table.c.what.not_in(_WITHOUT_SERVED_TRUST)

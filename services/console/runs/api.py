@@ -1,4 +1,4 @@
-"""The API of ``console`` for planning and running a replay or discard of many dead letters."""
+"""HTTP API for planning and running bulk replays and discards of dead letters."""
 
 from typing import Annotated
 
@@ -56,12 +56,12 @@ def _add_plans(router: APIRouter, reader: TrustReader, planner: BulkPlanner) -> 
 def _add_decisions(router: APIRouter, planner: BulkPlanner) -> None:
     @handle(router, contract.APPROVE_RUN)
     async def approve_run(vpd: Vpd, number: RunNumber, body: Reason) -> Json:
-        """Approve a plan. The person who proposed it cannot."""
+        """Approve a plan. The approver must not be the person who proposed it."""
         return await planner.approve(vpd, number, body.who, body.why)
 
     @handle(router, contract.START_RUN)
     async def start_run(vpd: Vpd, number: RunNumber, body: Reason) -> Json:
-        """Start a plan: a canary, a ramp, then the rest."""
+        """Start a plan with a small canary batch, then ramp up and process the rest."""
         return await planner.start(vpd, number, body.who, body.why)
 
     @handle(router, contract.PAUSE_RUN)
@@ -71,7 +71,7 @@ def _add_decisions(router: APIRouter, planner: BulkPlanner) -> None:
 
     @handle(router, contract.RESUME_RUN)
     async def resume_run(vpd: Vpd, number: RunNumber, body: Reason) -> Json:
-        """Resume a run that was paused, or that halted by itself."""
+        """Resume a run that was paused or automatically halted."""
         return await planner.resume(vpd, number, body.who, body.why)
 
     @handle(router, contract.STOP_RUN)
@@ -81,5 +81,5 @@ def _add_decisions(router: APIRouter, planner: BulkPlanner) -> None:
 
     @handle(router, contract.UNDO_RUN)
     async def undo_run(vpd: Vpd, number: RunNumber, body: Reason) -> Json:
-        """Reopen the dead letters that a discard closed."""
+        """Reopen the dead letters closed by a discard run."""
         return await planner.undo(vpd, number, body.who, body.why)

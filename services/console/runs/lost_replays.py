@@ -46,7 +46,7 @@ class LostReplayResender:
         self._polled_at = -POLL_INTERVAL_SECONDS
 
     async def run(self) -> int:
-        """Send lost records again; return how many there were."""
+        """Resend lost records and return their count."""
         if time.monotonic() - self._polled_at < POLL_INTERVAL_SECONDS:
             return 0
         self._polled_at = time.monotonic()

@@ -92,7 +92,7 @@ def _to_json(row: store.AnyRow) -> dict[str, Any]:
 
 
 async def lock_operation(uow: UnitOfWork, vpd: str, number: int) -> store.AnyRow:
-    """Return an operation, locked for a change. Raises DeadLetterError."""
+    """Lock and return an operation's row. Raises DeadLetterError if it does not exist."""
     statement = select(OPERATIONS).where(OPERATIONS.c.vpd == vpd, OPERATIONS.c.id == number).with_for_update()
     row = (await uow.connection.execute(statement)).first()
     if row is None:

@@ -112,7 +112,7 @@ class BulkPlanner:
         return await self.show(vpd, number)
 
     async def collect(self, vpd: str, number: int) -> bool:
-        """Collect the next letters of a plan; return whether there may be more."""
+        """Collect the next batch of dead letters for a plan and return whether more may remain."""
         async with self._work.unit() as uow:
             row = await lock_operation(uow, vpd, number)
             return row.state == "collecting" and await self._collect_chunk(uow, row)
@@ -171,7 +171,7 @@ class BulkPlanner:
             return await get_operation(connection, vpd, number)
 
     async def _collect_chunk(self, uow: UnitOfWork, row: store.AnyRow) -> bool:
-        """Add the next letters to a plan; return whether there may be more."""
+        """Add the next batch of dead letters to a plan and return whether more may remain."""
         progress = await self._collector.add_chunk(uow.connection, row)
         values: dict[str, Any] = {"total": progress.total, "collected": progress.seen, "after": progress.last}
         values["expected"] = progress.expected

@@ -1,4 +1,4 @@
-"""Responses that download a table as CSV or XLSX. No I/O here."""
+"""Builds CSV and XLSX download responses without performing I/O."""
 
 from collections.abc import Iterable, Sequence
 from typing import Any, Literal
@@ -16,7 +16,7 @@ def attachment_headers(name: str) -> dict[str, str]:
 
 
 def csv_response(name: str, rows: Iterable[Sequence[Any]]) -> Response:
-    """Return a CSV file."""
+    """Return a CSV download response."""
     return Response(write_csv(rows), media_type="text/csv", headers=attachment_headers(name))
 
 

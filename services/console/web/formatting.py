@@ -119,7 +119,7 @@ CODE_FIELDS: Final = frozenset({"code", "withheld_code", "reason"})
 
 
 def name_actor(entry: Attributed | Mapping[str, Any]) -> str:
-    """Return who did something, marked if the name is self-declared and was not passed on by the console."""
+    """Return the actor's name, flagged as self-declared unless the console verified it."""
     fields = dict(entry)
     is_marked = fields.get("self_declared") and fields.get("credential") != VIA_CONSOLE
     return f"{fields['who']} (self-declared)" if is_marked else str(fields["who"])

@@ -92,14 +92,14 @@ class NightData:
     matches: list[OpenMatch] | None = None
     site: LmsStatus | None = None
     letters: Mapping[str, int] = field(default_factory=dict)
-    """Open dead letters by code."""
+    """Counts of open dead letters by code."""
     uncounted: frozenset[str] = frozenset()
     """Codes whose count is only a lower bound."""
     settings: Sequence[str] = ()
     """Validation errors in the trust's settings."""
 
     def is_acknowledged(self, what: IssueKind) -> bool:
-        """Whether an issue of this kind is acknowledged."""
+        """Return whether an issue of this kind has been acknowledged."""
         return any(item.what is what for item in self.acknowledged)
 
     def of(self, key: str) -> list[Issue]:
@@ -144,7 +144,7 @@ def worst_state(parts: Sequence[SummarySection]) -> State:
 
 
 def date_in_file_name(name: str) -> date | None:
-    """Return the day in a file's name, if it has one."""
+    """Extract the date from a file name, or return None if it has no valid date."""
     match = _DATE.search(name)
     try:
         return datetime.strptime(match.group(1), "%Y%m%d").date() if match else None  # noqa: DTZ007 - a day only

@@ -23,7 +23,11 @@ REASON_REQUIRED_MESSAGE: Final = "Enter a reason, so that others can understand 
 async def fetch(
     context: PageRequest, operation: Operation[Fields, Result], /, *_: Fields.args, **fields: Fields.kwargs
 ) -> Result:
-    """Return a service's response. Raises RefusedError, or PageError if it is unavailable or lacks the resource."""
+    """Call a service and return its response.
+
+    Raises RefusedError if the request is rejected, or PageError if the service is unavailable or the resource is not
+    found.
+    """
     service = operation.service
     try:
         return await context.site.client.call(operation, *_, **fields)
@@ -46,9 +50,9 @@ async def fetch_optional(
 async def call_action(
     context: PageRequest, operation: Operation[Fields, Result], /, *_: Fields.args, **fields: Fields.kwargs
 ) -> Result:
-    """Call an action and audit it as its operation declares.
+    """Call an action and record the audit entry that its operation defines.
 
-    Raises RefusedError if the service refuses, and PageError if the outcome is unknown.
+    Raises RefusedError if the service rejects the action, or PageError if the outcome is unknown.
     """
     try:
         result = await context.site.client.call(operation, *_, **fields)
@@ -69,7 +73,7 @@ async def call_action(
 async def record_action(
     context: PageRequest, operation: AnyOperation, fields: Mapping[str, object], outcome: Outcome
 ) -> None:
-    """Add the console's own entry for an action that it passed on, under the signed-in user's name."""
+    """Record the console's audit entry for a forwarded action, attributed to the signed-in user."""
     if operation.audit is not None:
         values = {**fields, **operation.path_parameters, "who": context.caller.who}
         await AuditStore(context.site.work).record(
@@ -78,7 +82,7 @@ async def record_action(
 
 
 def audit_as(operation: Operation[Fields, Result], action: str, subject: str) -> Operation[Fields, Result]:
-    """Return the operation with the action name and subject template that one page records for it."""
+    """Return a copy of the operation with a page-specific audit action and subject template."""
     return replace(operation, audit=Audit(action, subject))
 
 

@@ -1,4 +1,4 @@
-"""Reads forms that contain a file, with Starlette's parser. Uploads hold personal data, so they stay in memory."""
+"""Parses file upload forms with Starlette, keeping uploads in memory because they contain personal data."""
 
 import asyncio
 from collections.abc import AsyncGenerator
@@ -11,15 +11,15 @@ from starlette.formparsers import MultiPartException, MultiPartParser
 from shared.formats.parsing.text import decode_text
 
 MAX_TEXT_FORM_BYTES: Final = 1024 * 1024
-"""Maximum bytes of a form whose file is read as text."""
+"""Size limit for a form whose file is decoded as text."""
 MAX_FILE_FORM_BYTES: Final = 16 * 1024 * 1024 + 10_000
-"""Maximum bytes of a form whose file is passed on unchanged."""
+"""Size limit for a form whose file is forwarded unchanged."""
 MAX_FIELDS: Final = 20
 
 
 @dataclass(frozen=True, slots=True)
 class Upload:
-    """A file as the browser sent it. Name and content are empty if no file was chosen."""
+    """An uploaded file. The name and content are empty if no file was selected."""
 
     name: str = ""
     content: bytes = b""
@@ -28,10 +28,12 @@ class Upload:
 async def parse_form(
     content_type: str, body: bytes, *, decode_files: bool = True
 ) -> tuple[dict[str, str], dict[str, Upload]]:
-    """Return the fields of a multipart form, and its files by field name. The caller limits the size of ``body``.
+    """Parse a multipart form into its fields and files, both keyed by field name.
 
-    With ``decode_files``, a file's field holds its text, from any encoding that editors save in; otherwise it is empty.
-    Raises NotTextError for a file that cannot be decoded, and ValueError for a malformed form.
+    The caller must limit the size of ``body``. If ``decode_files`` is true, each file's field contains its text,
+    decoded from any common editor encoding. Otherwise the field is empty.
+
+    Raises NotTextError if a file cannot be decoded, or ValueError if the form is malformed.
     """
 
     async def stream_body() -> AsyncGenerator[bytes, None]:
@@ -41,7 +43,7 @@ async def parse_form(
     parser = MultiPartParser(
         headers, stream_body(), max_files=MAX_FIELDS, max_fields=MAX_FIELDS, max_part_size=len(body)
     )
-    parser.spool_max_size = len(body)  # Starlette would move a larger file to disk
+    parser.spool_max_size = len(body)  # stop Starlette from spooling large files to disk
     try:
         form = await parser.parse()
     except MultiPartException:

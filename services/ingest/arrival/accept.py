@@ -30,5 +30,6 @@ async def accept_file(
         uow.emit(event, arrival.name, arrival.sha256)
     if outcome in (store.NEW, store.RECOVERED):
         path = archive_path(arrival.vpd, arrival.sha256)
-        await asyncio.to_thread(write_record, path, arrival, now)  # first: a record without its file is ignored
+        # write this first, as a record with no file is harmless
+        await asyncio.to_thread(write_record, path, arrival, now)
         await asyncio.to_thread(write_atomically, path, content)

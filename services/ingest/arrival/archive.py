@@ -27,13 +27,16 @@ from shared.errors import StorageUnavailableError
 CHUNK_BYTES: Final = 1024 * 1024
 
 STALE_COPY_SECONDS: Final = 24 * 3600
-"""Age at which an unfinished copy is certain to be left over from a crash."""
+"""A partial copy older than this is assumed to be left over from a crash."""
 
 log = structlog.get_logger(__name__)
 
 
 class Archive:
-    """One folder per trust: ``<sha256>.dat`` for each file, its arrival records, and confirmations in ``answers/``."""
+    """The on-disk archive, with one folder per trust.
+
+    Each folder holds files as ``<sha256>.dat``, their arrival records, and confirmations under ``answers/``.
+    """
 
     def __init__(self, folder: Path) -> None:
         self._folder = folder
@@ -86,7 +89,7 @@ class Archive:
         return temporary, digest.hexdigest()
 
     def clean_up(self, vpd: str, before: datetime) -> None:
-        """Remove unfinished copies, the records of purged files, and confirmations written before a time."""
+        """Delete stale partial copies, records of purged files, and confirmations older than ``before``."""
         folder = self._folder / vpd
         prune_records(folder)
         for part in folder.glob(".*.part"):
@@ -117,7 +120,7 @@ class ArchivePurger:
         self._archive = archive
 
     async def purge_trust(self, vpd: str) -> int:
-        """Purge a trust's files; return how many were removed."""
+        """Purge a trust's expired files and return the number removed."""
         before = self._work.clock.now() - timedelta(days=self._days[vpd])
         async with self._work.unit() as uow:
             rows = await _list_expired(uow.connection, vpd, before)

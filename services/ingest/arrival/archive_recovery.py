@@ -40,7 +40,7 @@ class ArchiveRecovery:
 
     @property
     def waiting(self) -> Mapping[str, str]:
-        """The code of each missing file, by trust and name."""
+        """The error code for each missing file, keyed by trust and file name."""
         return self._missing
 
     async def run(self) -> int:

@@ -83,7 +83,7 @@ class CalendarMonitor:
 
 
 async def list_alarms(connection: AsyncConnection, vpd: str) -> list[dict[str, Any]]:
-    """Return the alarms of a trust, the newest first."""
+    """Return a trust's alarms, newest first."""
     query = select(ALARMS).where(ALARMS.c.vpd == vpd).order_by(ALARMS.c.raised_at.desc(), ALARMS.c.subject)
     return [
         {"kind": row.kind, "subject": row.subject, "raised_at": row.raised_at.isoformat()}
@@ -117,7 +117,7 @@ async def _recent_arrivals(
 async def _filter_new(
     connection: AsyncConnection, candidates: Sequence[tuple[str, CalendarAlarm]]
 ) -> list[tuple[str, CalendarAlarm]]:
-    """Leave out alarms that were raised before."""
+    """Filter out alarms that have already been raised."""
     columns = {
         "vpd": [vpd for vpd, _ in candidates],
         "kind": [alarm.kind for _, alarm in candidates],

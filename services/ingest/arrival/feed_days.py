@@ -12,12 +12,12 @@ from shared.contracts.issues import IssueKind
 NIGHT_ENDS: Final = time(12)
 
 GRACE: Final = timedelta(hours=1)
-"""A file that arrives at the last minute still has to be applied."""
+"""Extra time allowed for applying a file that arrives just before the deadline."""
 
 
 @dataclass(frozen=True, slots=True)
 class FeedFile:
-    """A full or changes file of one day."""
+    """A full or changes file received for a given day."""
 
     received_at: datetime
     completed_at: datetime | None
@@ -27,7 +27,7 @@ class FeedFile:
 
 @dataclass(frozen=True, slots=True)
 class FeedDay:
-    """The result of one day."""
+    """The outcome of one day's feed."""
 
     applied: bool = False
     issues: dict[IssueKind, int] = field(default_factory=dict)

@@ -32,7 +32,7 @@ def make_feed_days_router(context: Context) -> APIRouter:
 
     @handle(router, contract.LIST_ALL_FEED_DAYS)
     async def list_for_all_trusts(query: contract.FeedDayQuery) -> list[dict[str, Any]]:
-        """For each trust and day: whether ESR's file was applied in its night, and the issues by kind."""
+        """List, for each trust and day, whether ESR's file was applied that night and the issues by kind."""
         async with context.work.reading() as connection:
             return await list_feed_days(connection, context.config.trusts, query.days, context.clock.now())
 
@@ -51,7 +51,7 @@ def make_feed_days_router(context: Context) -> APIRouter:
 async def list_feed_days(
     connection: AsyncConnection, trusts: Sequence[TrustConfig], count: int, now: datetime
 ) -> list[dict[str, Any]]:
-    """Return the last ``count`` days of each trust, the newest first."""
+    """Return each trust's last ``count`` days, newest first."""
     vpds = [trust.vpd for trust in trusts]
     days = [now.astimezone(LONDON).date() - timedelta(days=days_ago) for days_ago in range(count)]
     columns = (FILES.c.vpd, FILES.c.number, FILES.c.status, FILES.c.received_at, FILES.c.completed_at, FILES.c.fates)

@@ -25,23 +25,27 @@ class ArrivalRecord(msgspec.Struct, frozen=True):
 
 
 def name_record(sha256: str, name: str) -> str:
-    """Return a record's file name. The same bytes may arrive under several names, and a name may hold anything."""
+    """Return the file name for an arrival record.
+
+    It includes a hash of ``name``, because identical content can arrive under several names and names can contain
+    unsafe characters.
+    """
     return f"{sha256}.{hashlib.sha256(name.encode()).hexdigest()[:16]}.json"
 
 
 def write_record(archived_file: Path, arrival: Arrival, received_at: datetime) -> None:
-    """Store the record of a file in the archive. Raises StorageUnavailableError."""
+    """Write the arrival record for an archived file. Raises StorageUnavailableError."""
     path = archived_file.parent / FOLDER / name_record(arrival.sha256, arrival.name)
     write_atomically(path, msgspec.json.encode(ArrivalRecord(arrival, received_at)))
 
 
 def read_record(path: Path) -> ArrivalRecord:
-    """Read a record. Raises OSError, or ValueError if it is damaged."""
+    """Read an arrival record. Raises OSError if it is unreadable, or ValueError if it is corrupt."""
     return msgspec.json.decode(path.read_bytes(), type=ArrivalRecord)
 
 
 def prune_records(trust_folder: Path) -> None:
-    """Remove the records of files that have left the archive: a file's name may be a person's."""
+    """Delete the records of files no longer in the archive, since file names may contain personal data."""
     for path in (trust_folder / FOLDER).glob("*.json"):
         if not (trust_folder / f"{path.name.partition('.')[0]}.dat").exists():
             path.unlink(missing_ok=True)

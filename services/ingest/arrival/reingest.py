@@ -1,7 +1,7 @@
-"""Ingests again what the archive holds and the database lacks, as after a restore from a backup.
+"""Re-ingests archived files that are missing from the database, for example after a restore from backup.
 
-Files without a number of their own are applied in order of arrival. So this has to run before the folders are scanned
-and before any file is checked: otherwise an older list could be applied after a newer one.
+Files with no sequence number are applied in arrival order, so this must run before folders are scanned or any file is
+checked. Otherwise an older list could be applied after a newer one.
 """
 
 import asyncio
@@ -34,7 +34,7 @@ from shared.lms.files import FIELDS, WITHDRAWN
 JOB: Final = "reingest"
 
 INTERVAL_SECONDS: Final = 3600.0
-"""Between two comparisons after the first. They matter if the database was replaced under running services."""
+"""Interval between repeat checks, which detect a database that was replaced while the services were running."""
 
 RETRY_SECONDS: Final = 60.0
 
@@ -43,13 +43,13 @@ _BATCH_HEADERS: Final = {
     to_csv_bytes((*FIELDS, WITHDRAWN), []): "lms",
     to_csv_bytes(tuple(COLUMNS), []): "trust",
 }
-"""The first line of a batch that came by HTTP, and its origin."""
+"""Maps the header line of an HTTP batch to its origin."""
 
 log = structlog.get_logger(__name__)
 
 
 class ArchiveReingester:
-    """Compares each trust's archive with the table of files."""
+    """Compares each trust's archive with the files table and re-ingests anything missing."""
 
     def __init__(self, work: UnitOfWorkFactory, vpds: Sequence[str], files: Path, archive: Archive) -> None:
         self._work = work
@@ -62,7 +62,7 @@ class ArchiveReingester:
         """The error code of each trust whose archive cannot be read."""
 
     def precede(self, job: Callable[[], Awaitable[int]]) -> Callable[[], Awaitable[int]]:
-        """Return a job that does not start before the archive has been compared."""
+        """Wrap a job so that it only runs after the archive has been checked."""
 
         async def run() -> int:
             return await self.run() + await job()
@@ -70,7 +70,7 @@ class ArchiveReingester:
         return run
 
     async def run(self) -> int:
-        """Compare if it is due, and return the number of files that were added."""
+        """Check the archive if a check is due, and return the number of files added."""
         async with self._lock:
             if time.monotonic() < self._due_at:
                 return 0
@@ -109,7 +109,7 @@ class ArchiveReingester:
 
 
 def _find_missing(folder: Path, inboxes: Path, vpd: str, stored: Collection[Sequence[str]]) -> list[ArrivalRecord]:
-    """Return the arrivals that are not among ``stored`` (checksum and name), in the order of the table's key."""
+    """Return the arrivals that are not in ``stored`` (checksum and name pairs), in primary key order."""
     record_names = _list_names(folder / records.FOLDER, ".json")
     checksums = {name.removesuffix(".dat") for name in _list_names(folder, ".dat")}
     missing = []
@@ -131,7 +131,10 @@ def _find_missing(folder: Path, inboxes: Path, vpd: str, stored: Collection[Sequ
 
 
 def _is_in_inbox(arrival: Arrival, folder: Path, inboxes: Path) -> bool:
-    """A file from a folder may look like a batch. The scanner takes that one, under its own name."""
+    """Return whether an identical file is still in the inbox.
+
+    An inbox file can look like an HTTP batch, but the scanner must ingest it under its real name.
+    """
     inbox, archived = inboxes / INBOX_FOLDERS[arrival.origin], folder / f"{arrival.sha256}.dat"
     for name in _list_names(inbox, ""):
         with suppress(OSError):
@@ -149,7 +152,10 @@ def _list_names(folder: Path, suffix: str) -> set[str]:
 
 
 def _recognise_batch(path: Path, vpd: str) -> ArrivalRecord | None:
-    """Describe an HTTP batch that has no record because an earlier release archived it. Its name is its checksum."""
+    """Reconstruct the arrival record of an HTTP batch archived by an earlier release.
+
+    Those releases wrote no records, but a batch's name can be derived from its checksum.
+    """
     try:
         with path.open("rb") as file:
             origin = _BATCH_HEADERS.get(file.readline(max(map(len, _BATCH_HEADERS))))

@@ -34,7 +34,7 @@ def add_upload_route(
 
     @handle(router, contract.UPLOAD_FILE, raw_body=True, openapi_extra=_BODY)
     async def upload_file(vpd: Vpd, request: Request, query: contract.UploadQuery) -> dict[str, str]:
-        """Accept a file as if it had arrived in the folder of its origin. Look up its outcome by its name."""
+        """Accept a file as if it had arrived in the inbox for its origin. Use its name to look up the outcome."""
         name, origin = query.name, query.origin
         source = sources.get((vpd, origin))
         if source is None:

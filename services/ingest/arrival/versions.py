@@ -34,7 +34,8 @@ async def assign_name(connection: AsyncConnection, arrival: Arrival) -> Arrival:
         return _with_name(arrival, lost.name)
     if all(version.status in _FAILED and version.name == arrival.name for version in versions):
         return arrival
-    if known and known[0].name == versions[0].name and known[0].code != FileCode.F014:  # as earlier releases refused
+    # exclude files that earlier releases refused with F014
+    if known and known[0].name == versions[0].name and known[0].code != FileCode.F014:
         return _with_name(arrival, known[0].name)
     return _with_name(
         arrival, await _next_free_name(connection, arrival, len({version.name for version in versions}) + 1)

@@ -80,7 +80,7 @@ class AdmissionController:
             except OSError as error:  # unreadable; continue with the others
                 log.warning("failed to check file", vpd=row.vpd, error=type(error).__name__)
                 failure = StorageUnavailableError(f"could not read a file from the archive ({type(error).__name__})")
-            except Exception as error:  # noqa: BLE001 - the others must not wait for it
+            except Exception as error:  # noqa: BLE001 - one failure must not block other files
                 failure = failure or error
         return validated, failure
 
@@ -115,10 +115,10 @@ class AdmissionController:
             waiting = await store.streams_with_waiting(connection)
         for vpd, stream in waiting:
             if vpd not in self._policies:
-                continue  # a trust that is no longer served; its files stay where they are
+                continue  # the trust is no longer served, so leave its files alone
             try:
                 changed += await self._admit_stream(vpd, stream)
-            except Exception as error:  # noqa: BLE001 - the other trusts must not wait for it
+            except Exception as error:  # noqa: BLE001 - one failure must not block other trusts
                 failure = failure or error
         return changed, failure
 

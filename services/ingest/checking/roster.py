@@ -62,7 +62,7 @@ async def delete_mentions(connection: AsyncConnection, vpd: str, sha256: str) ->
 
 
 async def list_absent(connection: AsyncConnection, vpd: str) -> list[dict[str, str]]:
-    """Return the people whom a full file left out and no later file has brought back."""
+    """Return people who were missing from a full file and have not appeared in a later file."""
     query = select(ROSTER).where(ROSTER.c.vpd == vpd, ROSTER.c.absent_from != "").order_by(ROSTER.c.person_id)
     return [
         {"person_id": row.person_id, "absent_from": row.absent_from, "last_file": row.file}

@@ -1,1 +1,1 @@
-"""ESR's files as a source of records."""
+"""Reads records from ESR files."""

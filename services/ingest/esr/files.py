@@ -1,4 +1,4 @@
-"""ESR's files as a source of records, by the trust's profile."""
+"""Record source for ESR files, parsed according to the trust's profile."""
 
 from collections.abc import Iterator
 from pathlib import Path
@@ -14,7 +14,7 @@ from shared.messaging.topology import RECORDS
 
 
 class EsrFileSource:
-    """Reads the kinds of file that travel from ESR to us."""
+    """Reads inbound ESR files."""
 
     exchange = RECORDS
 
@@ -22,14 +22,14 @@ class EsrFileSource:
         self._profile = profile
 
     def canonical_name(self, name: str) -> str:
-        """Return the name as the profile spells it."""
+        """Return the file name normalised according to the profile."""
         try:
             return self._profile.parse_file_name(name).name
         except FileRefusedError:
             return name
 
     def identify(self, name: str) -> FileCheckResult:
-        """Return the kind and the number that the name gives, if it follows the profile."""
+        """Parse the file kind and number from the name, returning an empty result if it is invalid."""
         try:
             parsed = self._profile.parse_file_name(name)
         except FileRefusedError:
@@ -55,12 +55,12 @@ class EsrFileSource:
         )
 
     def read_people(self, path: Path, name: str) -> Iterator[PersonMention]:
-        """Yield the people of whom the person records speak; a file of another kind has none."""
+        """Yield the person mentioned by each person record. Files without person records yield nothing."""
         del name
         return read_person_mentions(path, self._profile)
 
     def read_records(self, path: Path, name: str, start: FileOffset) -> Iterator[SourceLine]:
-        """Yield data records; warnings are not faults."""
+        """Yield the data records, without treating warnings as errors."""
         after = Position(start.offset, start.line, start.position)
         for record in read_records(path, self._profile, start=after, name=name):
             yield SourceLine(

@@ -11,7 +11,7 @@ _ACTIONS = {"person.upsert": False, "person.delete": True}
 
 
 def read_person_mentions(path: Path, profile: Profile) -> Iterator[PersonMention]:
-    """Yield the person ID of each person record, in file order; blank ones are left out (R101 reports them)."""
+    """Yield each person record's ID in file order, skipping blank IDs (which R101 reports)."""
     delimiter = profile.delimiter.encode("ascii")
     record_types = {
         code.encode("ascii"): (_ACTIONS[routing], _id_column_index(profile, code))

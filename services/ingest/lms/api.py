@@ -70,7 +70,7 @@ log = structlog.get_logger(__name__)
 
 
 def add_completion_routes(router: APIRouter, context: Context, archive_path: ArchivePathResolver) -> None:
-    """Add the routes for completions by HTTP to those of one trust."""
+    """Add the completion submission routes to the per-trust router."""
     _add_batch_route(router, context.config, context.work, archive_path)
     _add_receipts(router, context.reader, context.work.ledger, archive_path)
 
@@ -80,7 +80,7 @@ def _add_batch_route(
 ) -> None:
     @handle(router, contract.SEND_COMPLETIONS, raw_body=True, openapi_extra=_BODY, responses=BATCH_ERRORS)
     async def accept_completions(vpd: Vpd, request: Request, response: Response) -> Json | Response:
-        """Accept a batch of completions, all or none. Sending it again returns the same receipt and changes nothing."""
+        """Accept a batch of completions atomically. Resending a batch is safe and returns the same receipt."""
         if config.trust(vpd) is None:
             raise HTTPException(404, "trust not found on this bridge")
         try:
@@ -143,7 +143,7 @@ def _add_receipts(
 
     @handle(router, contract.GET_RECEIPT)
     async def get_receipt(vpd: Vpd, receipt: Receipt, query: contract.ReceiptQuery) -> Json:
-        """Show the outcome of a batch, in total and for a page of its records."""
+        """Show a batch's totals and one page of its record outcomes."""
         offset, limit = query.offset, query.limit
         name = file_name(receipt)
         async with reader.trust(vpd) as connection:
@@ -156,7 +156,7 @@ def _add_receipts(
             blocks = await ledger.list_blocks(connection, (vpd, name))
             codes = await answers_store.load_error_codes(connection, vpd, name)
         path = archive_path(vpd, row.sha256)
-        purged = row.purged_at is not None or not path.exists()  # its retention has ended, or the archive was lost
+        purged = row.purged_at is not None or not path.exists()  # past retention, or the archive was lost
         references = [] if purged else await asyncio.to_thread(_read_references, path, vpd, row.origin)
         fates = {entry.line: entry for block in blocks for entry in block.lines()}
         page = references[offset : offset + limit]
@@ -174,7 +174,7 @@ def _add_receipts(
 
 
 def _read_references(path: FilePath, vpd: str, origin: str) -> list[tuple[str, int]]:
-    """Return the references of a batch, each with its line."""
+    """Return the (reference, line number) pairs in a batch."""
     profile = native_profile() if origin == "lms" else non_staff_profile()
     return [(record.fields["reference"], record.line) for record in read_completions(path, profile, vpd)]
 

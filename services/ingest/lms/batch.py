@@ -33,7 +33,7 @@ class BatchFault(msgspec.Struct, frozen=True):
 
 
 class BatchTooLargeError(ValueError):
-    """The batch has more completions than one request may have."""
+    """Raised when a batch exceeds the maximum number of completions per request."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -87,7 +87,7 @@ def read_batch(vpd: str, body: bytes, today: date | None = None) -> Batch | list
 
 
 def check_date_order(items: Sequence[object], profile: LmsProfile) -> list[BatchFault]:
-    """Return L009 for a batch whose dates have the month first, so that the sender corrects all of them."""
+    """Report L009 if a batch uses month-first dates, so that the sender corrects all of its dates."""
     order = MonthFirstDetector[tuple[int, str]]()
     headers = [field.header for field in profile.fields if field.name in profile.subject.times]
     for index, item in enumerate(items):

@@ -13,7 +13,7 @@ OWN_PREFIXES: Final = (
     HTTP_BATCH_PREFIX,
     *(prefix for prefix in FEED_PREFIXES if not prefix.startswith(HTTP_BATCH_PREFIX)),
 )
-"""Every such file starts with one of these."""
+"""The name prefixes of all files that the bridge generates."""
 
 FULL: Final = "full-"
 HISTORY: Final = "history-"
@@ -27,7 +27,7 @@ def _match_prefixes(reads: FeedContent, *others: str) -> str:
 COMPLETIONS_NAME: Final = re.compile(
     rf"{_match_prefixes(FeedContent.COMPLETIONS, HTTP_BATCH_PREFIX)}[0-9a-f]{{32}}\.csv"
 )
-"""Completions. They are always in the bridge's own format, whatever the trust's LMS exports."""
+"""Matches generated completion files, which use the bridge's native format regardless of the trust's LMS."""
 
 STATUSES_NAME: Final = re.compile(rf"{_match_prefixes(FeedContent.STATUSES)}({FULL}|{HISTORY}|)[0-9a-f]{{32}}\.csv")
-"""Certification statuses: all of them, earlier completions, or changes."""
+"""Matches certification status files, which hold a full snapshot, history or changes."""

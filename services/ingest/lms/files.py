@@ -1,4 +1,4 @@
-"""Completion files and certification reports of the LMS as a source of records, by the trust's profiles."""
+"""Record source for LMS completion files and certification reports, parsed using the trust's profiles."""
 
 from collections.abc import Iterator, Mapping
 from dataclasses import replace
@@ -45,7 +45,7 @@ class LmsFileSource:
         return FileCheckResult(STREAM, f"{self._profile_for(name).subject.record}s", "changes", 0, 0, 0)
 
     def check(self, path: Path, name: str, vpd: str) -> FileCheckResult:
-        """Check that the file is text, has the profile's header, and that every row has its columns."""
+        """Check that the file is text, has the expected header and has the right columns in every row."""
         del vpd
         result = check_lms_file(path, self._profile_for(name))
         return replace(self.identify(name), records=result.data_records, faults=result.faults, warnings=result.warnings)

@@ -22,13 +22,16 @@ from shared.lms.reader_port import Changes, ReadCompletion, ReadStatus, ReportPr
 STATUS_COLUMNS: Final = (
     "user_idnumber", "certification_idnumber", "status", "completed_at", "expires_on", "window_opens_on", "read",
 )  # fmt: skip
-"""``read`` holds the cursor, which makes each file unique: a status that returns must not look like an old file."""
+"""The ``read`` column holds the cursor, so that a recurring status is not mistaken for a duplicate file."""
 
 log = structlog.get_logger(__name__)
 
 
 class DatabaseReaderStore:
-    """Implements ``ReaderStore`` for one poll. The tables serve every product, whatever their names say."""
+    """Implements ``ReaderStore`` for one poll.
+
+    Despite their product-specific names, the tables are used for every LMS product.
+    """
 
     def __init__(
         self, work: UnitOfWorkFactory, archive_path: ArchivePathResolver, vpd: str, product: str, feed: Feed[Any]
@@ -68,12 +71,12 @@ class DatabaseReaderStore:
         self._count(len(files), len(changes.statuses) + len(changes.completions))
 
     async def load_report_progress(self, report: int) -> ReportProgress | None:
-        """Return how far a report has been read."""
+        """Load the read progress of a report."""
         async with self._work.reading() as connection:
             return await report_store.load_progress(connection, self._vpd, report)
 
     async def save_report_progress(self, report: int, progress: ReportProgress) -> None:
-        """Store how far a report has been read."""
+        """Save the read progress of a report."""
         async with self._work.engine.begin() as connection:
             await report_store.save_progress(connection, self._vpd, report, progress)
 
@@ -96,7 +99,7 @@ class DatabaseReaderStore:
         self._count(int(bool(new)), len(new))
 
     def _describe(self, kind: str, content: bytes) -> Arrival:
-        """Name a file after its content, with no modification time, so that the same content is the same file."""
+        """Build an arrival with a content-based name and no mtime, so that identical content is deduplicated."""
         sha256 = hashlib.sha256(content).hexdigest()
         name = f"{self._feed.file_prefix}{kind}{sha256[:32]}.csv"
         return Arrival(self._vpd, name, sha256, "lms", len(content), mtime_ns=0)

@@ -1,4 +1,4 @@
-"""Polls the feeds that the LMS products register, for every trust that has them enabled."""
+"""Polls the feeds registered by LMS products, for each trust that has enabled them."""
 
 import asyncio
 from collections import defaultdict
@@ -25,7 +25,10 @@ from shared.network.transport.poller import ConnectionPoller, PollResult, PollSe
 
 
 class FeedPoller:
-    """Polls one feed, each trust at its own pace. Tests pass a ``transport`` in place of the network."""
+    """Polls one feed on a separate schedule for each trust.
+
+    Tests can pass a ``transport`` to replace the network.
+    """
 
     def __init__(
         self,
@@ -68,7 +71,7 @@ class FeedPoller:
         context = ReaderContext(
             trust.vpd, trust.lms, self._work.clock, store, partial(create_secret_reader, trust.vpd), transport
         )
-        # Closing the transport drops its connections; it stays usable, and keeps its rate limit, for the next poll.
+        # Closing the transport only drops its connections. It keeps its rate limit and is reused for the next poll.
         async with self._acquire(self._feed.get_lock(trust.vpd, trust.lms)) as is_held, aclosing(transport):
             if not is_held:
                 return PollResult(0, interval_seconds)
@@ -81,7 +84,7 @@ class FeedPoller:
 
     @asynccontextmanager
     async def _acquire(self, lock: ReadLock | None) -> AsyncIterator[bool]:
-        """Wait for polls in this process that need the same lock. Yield False if another replica holds it."""
+        """Acquire the read lock, waiting for other polls in this process. Yield False if another replica holds it."""
         if lock is None:
             async with self._poller.transfer_slots:
                 yield True

@@ -13,14 +13,14 @@ from shared.lms.reader_port import ReportProgress, ReportRow
 
 
 async def load_progress(connection: AsyncConnection, vpd: str, report: int) -> ReportProgress | None:
-    """Return how far a report has been read, or None if it never was."""
+    """Load the read progress of a report, or return None if it has never been read."""
     query = select(MOODLE_READS).where(MOODLE_READS.c.vpd == vpd, MOODLE_READS.c.report == report)
     row = (await connection.execute(query)).first()
     return ReportProgress(row.high, row.full_at) if row else None
 
 
 async def save_progress(connection: AsyncConnection, vpd: str, report: int, progress: ReportProgress) -> None:
-    """Store how far a report has been read."""
+    """Save the read progress of a report."""
     row = insert(MOODLE_READS).values(vpd=vpd, report=report, high=progress.high, full_at=progress.full_at)
     values = {"high": row.excluded.high, "full_at": row.excluded.full_at}
     await connection.execute(row.on_conflict_do_update(index_elements=["vpd", "report"], set_=values))

@@ -1,1 +1,1 @@
-"""The register of people who are not in ESR, by file and by HTTP."""
+"""Ingests the register of people who are not in ESR, from files or over HTTP."""

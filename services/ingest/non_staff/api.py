@@ -41,7 +41,7 @@ def add_non_staff_route(router: APIRouter, context: Context, archive_path: Archi
 
     @handle(router, contract.SEND_NON_STAFF, raw_body=True, openapi_extra=_BODY, responses=BATCH_ERRORS)
     async def accept_non_staff(vpd: Vpd, request: Request, response: Response) -> Json | Response:
-        """Accept a batch of people, all or none. Sending it again returns the same receipt and changes nothing."""
+        """Accept a batch of people atomically. Resending a batch is safe and returns the same receipt."""
         if context.config.trust(vpd) is None:
             raise HTTPException(404, "trust not found on this bridge")
         try:

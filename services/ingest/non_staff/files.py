@@ -1,4 +1,4 @@
-"""A trust's lists of people who are not in ESR, as a source of records."""
+"""Record source for a trust's lists of people who are not in ESR."""
 
 from collections.abc import Iterator
 from dataclasses import replace
@@ -20,12 +20,12 @@ class NonStaffFileSource:
         return name
 
     def identify(self, name: str) -> FileCheckResult:
-        """All lists are of one kind."""
+        """Return the file kind, which is the same for all lists."""
         del name
         return FileCheckResult(TRUST_STREAM, "non_staff", "changes", 0, 0, 0)
 
     def check(self, path: Path, name: str, vpd: str) -> FileCheckResult:
-        """Check that the file is text, has the profile's header, and that every row has its columns."""
+        """Check that the file is text, has the expected header and has the right columns in every row."""
         del vpd
         result = check_lms_file(path, non_staff_profile())
         return replace(self.identify(name), records=result.data_records, faults=result.faults, warnings=result.warnings)

@@ -1,1 +1,1 @@
-"""Files split into one message per record."""
+"""Splits files into one message per record."""

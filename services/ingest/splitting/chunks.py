@@ -28,13 +28,13 @@ class RecordChunk:
     messages: list[Message] = field(default_factory=list)
     ignored: list[LineFate] = field(default_factory=list)
     faulty: list[tuple[Message, RecordError]] = field(default_factory=list)
-    """Messages that were not sent, because their record can never succeed."""
+    """Messages that were not published because their records are invalid."""
     rows: list[tuple[ReportRowKey, Message]] = field(default_factory=list)
     """Messages for a report's rows, before unchanged ones are filtered out."""
     seen: list[ReportRowKey] = field(default_factory=list)
     """Report rows that are present but not sent."""
     digests: dict[ReportRowKey, bytes] = field(default_factory=dict)
-    """Digests of the rows of a report that are sent."""
+    """Digests of the report rows being published."""
 
     def extend(self, chunk: "RecordChunk") -> None:
         """Append the following chunk, except its messages, which are already on the broker."""
@@ -60,7 +60,7 @@ class ChunkReader:
         self._offset = lease.resume_at
 
     def read(self, limit: int) -> RecordChunk:
-        """Return the next records, as many as ``limit`` unless they are large; none at the end of the file."""
+        """Read up to ``limit`` records, or fewer if they are large. The chunk is empty at the end of the file."""
         chunk = RecordChunk(self._offset)
         end = self._offset.offset + MAX_CHUNK_BYTES
         for line in itertools.islice(self._lines, limit):
@@ -97,7 +97,7 @@ class ChunkReader:
 def build_message(
     line: SourceLine, exchange: str, stream: str, origin: Origin, timestamp: int, trace: str = ""
 ) -> Message:
-    """Return the message of one record. ``trace``: its trace parent, if its trace is sampled."""
+    """Build the message for a record. ``trace`` is the trace parent if the trace is sampled."""
     return Message(
         exchange=exchange,
         type=line.type,

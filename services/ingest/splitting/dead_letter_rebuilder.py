@@ -1,7 +1,7 @@
-"""Publishes the dead letter of every dead-lettered line again, from the archive, after the broker has lost messages.
+"""Rebuilds dead letters from the archive and republishes them after the broker has lost messages.
 
-A rebuilt dead letter has the id of the original, so ``console`` ignores it if it has the original, in whatever state.
-The record is not sent to its service again: that could apply a record which an operator has discarded.
+A rebuilt dead letter keeps its original ID, so ``console`` ignores it if it already has the original in any state. The
+record is not resent to its service, because that could apply a record that an operator has discarded.
 """
 
 import asyncio
@@ -28,7 +28,7 @@ from shared.messaging.topology import Topology
 PART: Final = "dead-letters"
 
 MAX_LINES_PER_PAGE: Final = 20_000
-"""Lines read within one transaction, however few of them failed."""
+"""The maximum number of lines scanned per transaction, regardless of how many failed."""
 
 REBUILT_REASON: Final = "rebuilt from the archive after the broker lost it. Replay it to see the original reason"
 
@@ -36,7 +36,7 @@ log = structlog.get_logger(__name__)
 
 
 class DeadLetterRebuilder:
-    """Goes through a trust's files with dead-lettered lines, a page at a time."""
+    """Pages through a trust's files and republishes their dead-lettered lines."""
 
     def __init__(
         self,
@@ -50,7 +50,10 @@ class DeadLetterRebuilder:
         self._topology = Topology()
 
     async def __call__(self, uow: UnitOfWork, vpd: str, after: str, limit: int) -> str:
-        """Publish up to ``limit`` dead letters that follow the cursor ``after``; return the next, empty at the end."""
+        """Publish up to ``limit`` dead letters after the cursor ``after``.
+
+        Returns the next cursor, or an empty string when finished.
+        """
         name, start = _parse_cursor(after)
         # A file whose retention has ended was confirmed long ago.
         query = select(FILES).where(
@@ -66,7 +69,7 @@ class DeadLetterRebuilder:
         return f"{end.offset} {end.line} {end.position} {file.name}"
 
     async def _publish_page(self, uow: UnitOfWork, file: AnyRow, start: FileOffset, limit: int) -> FileOffset:
-        """Return where the next page begins; the file's beginning once it is finished."""
+        """Publish one page and return the next page's offset, or the start offset if the file is finished."""
         source = self._sources[file.vpd, file.origin]
         blocks = await self._ledger.list_blocks(uow.connection, (file.vpd, file.name))
         failed = {fate.line for block in blocks for fate in block.lines() if fate.fate is Fate.DEAD_LETTERED}
@@ -106,7 +109,10 @@ def _parse_cursor(cursor: str) -> tuple[str, FileOffset]:
 
 
 def _rebuild_error(line: SourceLine, stored_code: str | None) -> RecordError:
-    """Reading the line finds ingest's own errors again. Of another service's error only the code is stored."""
+    """Reconstruct a line's error.
+
+    Re-reading the line reproduces errors from ``ingest``. For errors from other services, only the code is available.
+    """
     if line.faults and stored_code in (None, line.faults[0].code):
         return RecordError(line.faults[0].code, line.faults[0].text)
     return RecordError(stored_code or MessageCode.UNEXPECTED, REBUILT_REASON)

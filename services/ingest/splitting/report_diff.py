@@ -84,7 +84,7 @@ async def record_rows(
 async def _load_digests(
     connection: AsyncConnection, lease: SplitLease, report: SnapshotReport, keys: Sequence[ReportRowKey]
 ) -> Mapping[ReportRowKey, bytes]:
-    """Return the digests of rows that an earlier file sent."""
+    """Return the digests of rows published from earlier files."""
     rows = await connection.execute(_DIGESTS, _columns(lease, report, keys))
     return {ReportRowKey(row.user_idnumber, row.certification_idnumber, row.moment): row.digest for row in rows}
 

@@ -30,7 +30,7 @@ from shared.messaging.broker import Broker
 from shared.messaging.topology import Topology
 
 CHUNK_RECORDS: Final = 1_000
-"""Records read and published together."""
+"""The number of records read and published per chunk."""
 
 MAX_RECORDS_PER_TURN: Final = 4_000
 """The most records of one file between two checkpoints, after which another waiting file gets a turn."""
@@ -236,7 +236,7 @@ def _in_flight_limits() -> InFlightLimits:
 
 
 def _available_capacity(in_flight: int, among_others: bool, *, bundled: bool) -> int:
-    """Return how many more records of a file may be sent."""
+    """Return how many more of a file's records can be published within the in-flight limit."""
     limit = (MAX_IN_FLIGHT_SHARED if among_others else MAX_IN_FLIGHT) * (leases.BUNDLED_LIMIT_FACTOR if bundled else 1)
     return limit - max(0, in_flight) if in_flight <= limit - limit // REFILL_DIVISOR else 0
 

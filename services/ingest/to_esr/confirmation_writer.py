@@ -34,7 +34,7 @@ from shared.network.transport.sent_files import OUTBOX, SentFileMarker, find_las
 NAME_LENGTH: Final = 60
 
 _FAILED: Final = ("quarantined", "refused", "discarded")
-"""Statuses of files of which nothing is loaded."""
+"""Statuses of files from which no records are loaded."""
 
 log = structlog.get_logger(__name__)
 
@@ -52,7 +52,7 @@ class FileSummary:
     text: str = ""
 
     def columns(self, profile: Profile, file: str) -> dict[str, str]:
-        """Return the record for the file of this name."""
+        """Return the columns of the summary record for the named file."""
         columns = {
             "confirmed_file": sanitise_text(profile, file)[:NAME_LENGTH] or "?",
             "file_status": self.status,
@@ -68,7 +68,7 @@ class FileSummary:
 
 
 class ConfirmationWriter:
-    """Writes and delivers the confirmations of every trust whose profile has any."""
+    """Writes and delivers confirmations for every trust whose profile defines them."""
 
     def __init__(
         self,
@@ -186,7 +186,7 @@ class ConfirmationWriter:
         self, uow: UnitOfWork, profile: Profile, kind: Kind, row: AnyRow, *, repeat: bool
     ) -> tuple[FileSummary, Iterator[tuple[RecordResult, dict[str, str]]]]:
         """Return the file's summary and the details of its records."""
-        if row.status in _FAILED:  # however often it came
+        if row.status in _FAILED:  # applies to repeats too
             return FileSummary("FAIL", kind="ERROR", code=row.code, text=row.reason), iter(())
         if repeat:
             code = FileCode.F007

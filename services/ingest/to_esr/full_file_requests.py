@@ -129,7 +129,7 @@ def request_kind(profile: Profile) -> Kind | None:
 
 
 async def list_requests(connection: AsyncConnection, vpd: str) -> list[dict[str, Any]]:
-    """Return the requests of a trust, the newest first."""
+    """Return a trust's full file requests, newest first."""
     query = select(REQUESTS).where(REQUESTS.c.vpd == vpd).order_by(REQUESTS.c.as_at.desc())
     return [
         {

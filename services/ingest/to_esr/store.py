@@ -47,7 +47,7 @@ async def lock_unconfirmed(connection: AsyncConnection, row: AnyRow) -> AnyRow |
 
 
 async def last_confirmation(connection: AsyncConnection, vpd: str) -> AnyRow | None:
-    """Return the last confirmation of a trust."""
+    """Return a trust's most recent confirmation."""
     query = select(ANSWERS).where(ANSWERS.c.vpd == vpd).order_by(ANSWERS.c.number.desc()).limit(1)
     return (await connection.execute(query)).first()
 
@@ -100,7 +100,7 @@ async def mark_not_required(connection: AsyncConnection, row: AnyRow) -> None:
 
 
 async def list_undelivered(connection: AsyncConnection, vpds: Sequence[str]) -> Sequence[AnyRow]:
-    """Return confirmations that are written but may not be in their folder."""
+    """Return confirmations that have been written but not yet marked as delivered."""
     query = select(ANSWERS).where(ANSWERS.c.delivered_at.is_(None), one_of(ANSWERS.c.vpd, vpds))
     return (await connection.execute(query.order_by(ANSWERS.c.vpd, ANSWERS.c.number))).all()
 
@@ -160,7 +160,7 @@ async def list_for_file(connection: AsyncConnection, vpd: str, file: str) -> lis
         .where(ANSWERS.c.vpd == vpd, ANSWERS.c.file == file)
         .order_by(ANSWERS.c.number)
     )
-    return [dict(row._mapping) for row in await connection.execute(query)]  # noqa: SLF001 - SQLAlchemy's public name
+    return [dict(row._mapping) for row in await connection.execute(query)]  # noqa: SLF001 - public SQLAlchemy API
 
 
 _UPSERT_CODES: Final = build_bulk_insert(LINE_CODES, ("vpd", "file", "line", "code"), on_conflict="update")

@@ -1,4 +1,4 @@
-"""The API of ``outbound`` for LMS accounts: matches, held suspensions and the connection to the LMS."""
+"""HTTP API for LMS accounts, covering matches, held suspensions and the LMS connection."""
 
 from time import monotonic
 
@@ -28,20 +28,21 @@ def make_people_router(work: UnitOfWorkFactory, reader: TrustReader, reconciler:
 def _add_accounts(router: APIRouter, work: UnitOfWorkFactory, reader: TrustReader) -> None:
     @handle(router, contract.LIST_MATCHES)
     async def list_matches(vpd: Vpd, query: RevealQuery) -> list[Json]:
-        """List the people whose account is uncertain, with the candidates. Personal values need ``reveal``."""
+        """List people with uncertain matches and their candidate accounts. Set ``reveal`` to see personal values."""
         async with reader.trust(vpd) as connection:
             return await commands.list_open_matches(connection, vpd, reveal=query.reveal)
 
     @handle(router, contract.DECIDE_MATCH, refusal_code=False)
     async def decide_match(vpd: Vpd, person_id: str, body: contract.MatchDecision) -> Json:
-        """Link an account, create a new one, or undo a link. 409 if the match's state does not allow that."""
+        """Link an account, create a new one or undo a link. Returns 409 if the match's state does not allow it."""
         return await AccountCommands(work, body.who).decide_match(vpd, person_id, body.decision, body.why, body.lms_id)
 
     @handle(router, contract.LIST_DECISIONS)
     async def list_decisions(vpd: Vpd, query: contract.DecisionQuery) -> list[Json]:
-        """List decisions by rules and operators, newest first. For the next page, set ``after`` to the last number.
+        """List automatic and operator decisions, newest first.
 
-        ``accounts`` lists only decisions on matches.
+        To get the next page, set ``after`` to the last decision's number. Set ``accounts`` to list only match
+        decisions.
         """
         async with reader.trust(vpd) as connection:
             return await commands.list_decisions(
@@ -50,9 +51,10 @@ def _add_accounts(router: APIRouter, work: UnitOfWorkFactory, reader: TrustReade
 
     @handle(router, contract.LIST_ACCOUNTS)
     async def list_accounts(vpd: Vpd, query: contract.AccountQuery) -> list[Json]:
-        """List accounts that are not created yet or were refused. For the next page, set ``after`` to the last ID.
+        """List accounts that have not been created yet or were rejected.
 
-        ``warnings`` lists instead the accounts that have a substitute for a value that the LMS would refuse.
+        To get the next page, set ``after`` to the last ID. Set ``warnings`` to list instead the accounts in which a
+        value was substituted because the LMS would reject it.
         """
         async with reader.trust(vpd) as connection:
             return await commands.list_pending_accounts(
@@ -78,7 +80,7 @@ def _add_suspensions(router: APIRouter, work: UnitOfWorkFactory, reader: TrustRe
 
     @handle(router, contract.GET_SUSPENSIONS)
     async def get_suspensions(vpd: Vpd, query: contract.SuspensionQuery) -> Json:
-        """Count the suspensions that are due and the active accounts, and list the first people."""
+        """Count due suspensions and active accounts, and list a sample of the people affected."""
         _require_trust(reconciler, vpd)
         policy = reconciler.trusts[vpd].trust.accounts
         async with reader.trust(vpd) as connection:
@@ -86,19 +88,19 @@ def _add_suspensions(router: APIRouter, work: UnitOfWorkFactory, reader: TrustRe
 
     @handle(router, contract.RELEASE_SUSPENSIONS, refusal_code=False)
     async def release_suspensions(vpd: Vpd, body: contract.SuspensionDecision) -> Json:
-        """Release the held suspensions. 409 if their number is not the expected one."""
+        """Release the held suspensions. Returns 409 if their count differs from ``expected``."""
         return await AccountCommands(work, body.who).release_suspensions(vpd, body.expected, body.why)
 
     @handle(router, contract.REFUSE_SUSPENSIONS, refusal_code=False)
     async def refuse_suspensions(vpd: Vpd, body: contract.SuspensionDecision) -> Json:
-        """Record that the suspensions must stay held. 409 if their number is not the expected one."""
+        """Record that the suspensions must stay held. Returns 409 if their count differs from ``expected``."""
         return await AccountCommands(work, body.who).refuse_suspensions(vpd, body.expected, body.why)
 
 
 def _add_lms(router: APIRouter, work: UnitOfWorkFactory, reader: TrustReader, reconciler: Reconciler) -> None:
     @handle(router, contract.GET_LMS_STATUS)
     async def get_lms_status(vpd: Vpd) -> Json:
-        """Show whether calls to the LMS are paused, and what needs fixing in its set-up."""
+        """Show whether calls to the LMS are paused, and any configuration problems."""
         _require_trust(reconciler, vpd)
         async with reader.trust(vpd) as connection:
             state = (await connection_state.load(connection, [vpd]))[vpd]
@@ -111,7 +113,7 @@ def _add_lms(router: APIRouter, work: UnitOfWorkFactory, reader: TrustReader, re
 
     @handle(router, contract.RETRY_LMS)
     async def retry_lms(vpd: Vpd, _: contract.StrictReason) -> Json:
-        """End the backoff and retry everything that the LMS refused, for example after its set-up was fixed."""
+        """Reset the backoff and retry all rejected changes, for example after fixing the LMS configuration."""
         _require_trust(reconciler, vpd)
         async with work.engine.begin() as connection:
             await connection_state.end_backoff(connection, vpd)

@@ -123,7 +123,7 @@ async def list_open_matches(connection: AsyncConnection, vpd: str, *, reveal: bo
 
 
 async def count_pending_decisions(connection: AsyncConnection, vpd: str) -> dict[str, int]:
-    """Return how many decisions of each kind wait for an operator: ``matches`` and ``suspensions``."""
+    """Count the ``matches`` and ``suspensions`` awaiting an operator's decision."""
     matches = int(await connection.scalar(_QUESTIONS, {"vpd": vpd}) or 0)
     return {"matches": matches, "suspensions": await guard.count_held(connection, vpd)}
 

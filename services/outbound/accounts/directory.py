@@ -1,7 +1,7 @@
-"""User names looked up in a trust's directory (LDAP).
+"""Looks up usernames in a trust's LDAP directory.
 
-The library is synchronous and its connections are cheap, so each batch of look-ups has a thread and a connection of
-its own, with a deadline for every step.
+ldap3 is synchronous and its connections are cheap, so each batch of lookups uses its own thread and connection, with a
+timeout on every step.
 """
 
 import asyncio
@@ -28,7 +28,7 @@ from shared.network.tls import (
 )
 
 SEARCH_BATCH_SIZE: Final = 50
-"""Employee numbers in one search."""
+"""The number of employee numbers per search."""
 
 _LOOPBACK_HOSTS: Final = ("localhost", "127.0.0.1", "::1")
 
@@ -45,7 +45,7 @@ _INCOMPLETE: Final = {
     ),
     RESULT_TIME_LIMIT_EXCEEDED: "stopped the search at its time limit. Index the attribute in 'search'",
 }
-"""Results for which ldap3 raises nothing, although entries may be missing."""
+"""Result codes for which ldap3 does not raise, even though the results may be incomplete."""
 
 
 class Directory:
@@ -61,7 +61,7 @@ class Directory:
         self._secured = address.scheme == "ldaps"
         self._local = address.hostname in _LOOPBACK_HOSTS
         self._host, self._port = address.hostname, address.port
-        _Tls(settings.ca_file)  # an unusable file is refused at once
+        _Tls(settings.ca_file)  # fail fast on an invalid CA file
 
     async def find_usernames(self, employee_numbers: Sequence[str]) -> dict[str, str]:
         """Return user names by employee number, omitting unknown or duplicated numbers.
@@ -89,7 +89,8 @@ class Directory:
     @contextmanager
     def _connect(self, tls: "_Tls") -> Iterator[ldap3.Connection]:
         settings = self._settings
-        # Made each time: ldap3 remembers an address that failed, and would then fail without trying or saying why.
+        # Create a new Server each time, because ldap3 caches failed addresses and then fails without retrying or giving
+        # a reason.
         server = ldap3.Server(
             self._host,
             port=self._port,
@@ -102,10 +103,10 @@ class Directory:
             server,
             user=settings.bind or None,
             password=self._password() if settings.bind else None,
-            receive_timeout=max(1, int(settings.timeout_seconds)),  # a struct of whole seconds
+            receive_timeout=max(1, int(settings.timeout_seconds)),  # must be a whole number of seconds
             raise_exceptions=True,
             read_only=True,
-            auto_referrals=False,  # the library would send the password to any server named, even without TLS
+            auto_referrals=False,  # referrals could send the password to any server, even without TLS
         )
         try:
             connection.open()
@@ -154,17 +155,17 @@ def _is_disabled(attributes: Mapping[str, Any]) -> bool:
 
 
 class _Tls(ldap3.Tls):
-    """TLS as the standard library does it. ldap3 would check the host's name by code copied from Python 3.4."""
+    """Uses the standard library's TLS verification instead of ldap3's Python 3.4-era hostname check."""
 
     def __init__(self, ca_file: Path | None) -> None:
         super().__init__(validate=ssl.CERT_REQUIRED)
         self._ca_file = ca_file
         self.failure: ssl.SSLCertVerificationError | None = None
-        """Kept here because ldap3 turns it into text when it has tried several addresses."""
+        """The original verification error, which ldap3 reduces to a string after trying several addresses."""
         self._context()
 
     def wrap_socket(self, connection: ldap3.Connection, do_handshake: bool = False) -> None:
-        """Secure a connection. The library asks for the handshake each time."""
+        """Wrap the connection's socket in TLS. ``do_handshake`` is ignored because ldap3 always sets it."""
         try:
             connection.socket = self._context().wrap_socket(connection.socket, server_hostname=connection.server.host)
         except ssl.SSLCertVerificationError as error:
@@ -176,6 +177,6 @@ class _Tls(ldap3.Tls):
         return get_shared_ssl_context() if self._ca_file is None else create_ssl_context(self._ca_file)
 
 
-def _as_strings(value: Any) -> list[str]:  # noqa: ANN401 - whatever the directory's schema makes of it
+def _as_strings(value: Any) -> list[str]:  # noqa: ANN401 - the type depends on the LDAP schema
     values = value if isinstance(value, list) else [value]
     return [str(item) for item in values if item not in (None, "")]

@@ -32,7 +32,7 @@ class SuspensionCounts:
 
 
 def should_hold(counts: SuspensionCounts, policy: AccountPolicy) -> bool:
-    """Whether these suspensions have to wait for an operator."""
+    """Return whether these suspensions must be held for an operator."""
     return counts.waiting > 0 and counts.waiting + counts.today > daily_limit(counts, policy)
 
 

@@ -30,7 +30,7 @@ class StoredMatch:
     excluded: tuple[str, ...] = ()
 
     def candidate(self, lms_id: str) -> Candidate | None:
-        """Return one of the candidates."""
+        """Return the candidate with this LMS ID, or None."""
         return next((option for option in self.candidates if option.lms_id == lms_id), None)
 
 
@@ -74,7 +74,7 @@ async def list_by_state(connection: AsyncConnection, vpd: str, state: str, rows:
 
 
 async def find_owners(connection: AsyncConnection, vpd: str, lms_ids: Sequence[str]) -> dict[str, str]:
-    """Return which of these accounts are linked already, and to whom."""
+    """Return a mapping of LMS ID to person ID for the accounts that are already linked."""
     rows = await connection.execute(_OWNERS, {"vpd": vpd, "lms_id": sorted(set(lms_ids))})
     return {row.lms_id: row.person_id for row in rows}
 

@@ -31,7 +31,7 @@ MatchReason = Literal[
 ]
 
 _BRIDGE_IDNUMBER: Final = re.compile(r"[0-9]{3,4}-\S+")
-"""Idnumbers the bridge gave: trust and person ID."""
+"""Matches idnumbers assigned by the bridge (``<vpd>-<person ID>``)."""
 
 
 @dataclass(frozen=True, slots=True)

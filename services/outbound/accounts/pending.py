@@ -38,7 +38,7 @@ class AccountRow:
     closed_on: date | None = None
     """When the bridge last suspended the account, or found it already suspended when due."""
     refused: str = ""
-    """The code of the last refusal."""
+    """The error code of the most recent rejection."""
     stream: str = ""
     file_no: int = 0
     """With ``stream``, the file that the person's latest event came from."""
@@ -117,7 +117,7 @@ async def load_pending_accounts(
 
 
 async def load_last_accepted(connection: AsyncConnection, vpd: str, idnumber: str) -> Account | None:
-    """Return the account with an idnumber as the LMS last accepted it."""
+    """Return the last version of the account that the LMS accepted, or None."""
     seen = await connection.scalar(_SEEN, {"vpd": vpd, "person_id": idnumber.removeprefix(f"{vpd}-")})
     return msgspec.convert(seen, Account) if seen else None
 

@@ -23,9 +23,10 @@ _NOT_IN_NAME: Final = re.compile(r"[\x00-\x1f\x7f<>]")
 def substitute_refused_values(
     desired: Account, current: Account | None, preferred_name: str, capabilities: Capability
 ) -> tuple[Account, list[AccountCode]]:
-    """Return the account as an LMS takes it, and a warning for each kind of substitute.
+    """Replace values that the LMS would reject, and return the account with a warning for each kind.
 
-    A value that the ``current`` account holds already stays: this LMS takes it, and its owner may log in with it.
+    Values already in the ``current`` account are kept, because this LMS accepts them and the user may sign in with
+    them.
     """
     warnings = set()
     if not desired.first_name.strip():
@@ -44,7 +45,7 @@ def substitute_refused_values(
         value = getattr(desired, field)
         if substitute != value and (current is None or getattr(current, field) != value):
             changes[field] = substitute
-            if substitute != value.lower():  # capitals make no other user name
+            if substitute != value.lower():  # lower-casing alone needs no warning
                 warnings.add(code)
     return replace(desired, **changes) if changes else desired, sorted(warnings)  # type: ignore[arg-type]
 

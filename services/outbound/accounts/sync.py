@@ -28,7 +28,7 @@ _EVENTS: Final = {"suspend": events.AccountSuspended, "reactivate": events.Accou
 
 
 class AccountSync:
-    """Brings one trust's accounts to the desired state."""
+    """Synchronises one trust's accounts with their desired state."""
 
     def __init__(
         self, work: UnitOfWorkFactory, trust: TrustConfig, accounts: Accounts, directory: Directory | None
@@ -132,7 +132,7 @@ class AccountSync:
         return steps, up_to_date
 
     def _build_desired(self, row: AccountRow, directory_name: str, day: date) -> tuple[Account, str]:
-        """Return the account that the LMS should hold, and the codes of its warnings."""
+        """Return the desired account and its warning codes."""
         desired = desired_account(self._trust.vpd, row.person, self._trust.accounts, day, directory_name)
         owned = preserve_ownership(desired, row.seen, row.matched)
         capabilities = self._trust.lms.accounts_capabilities

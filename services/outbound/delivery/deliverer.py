@@ -139,7 +139,7 @@ class FileDeliverer:
             raise
         await session.rename(target.folder, part, file.name)
         arrived = await session.find(target.folder, file.name)
-        if arrived is not None and arrived.size != file.size:  # None: it was collected at once
+        if arrived is not None and arrived.size != file.size:  # None means the recipient has already collected it
             raise TransportUnavailableError(f"{address}: a file is incomplete after being renamed to its final name")
 
 
@@ -167,7 +167,7 @@ async def _matches_remote(session: Session, folder: str, remote_entry: Entry, fi
     try:
         await session.fetch(folder, file.name, consume)
     except TransportFolderError:
-        return True  # our login may write there and not read
+        return True  # the login may have write-only access
     if bytes_read != remote_entry.size:
         raise TransportUnavailableError("a file downloaded for comparison is incomplete")
     return digest.hexdigest() == file.sha256

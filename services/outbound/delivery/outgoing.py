@@ -16,12 +16,12 @@ from shared.network.transport.poller import PollTarget
 from shared.network.transport.remote import LazyRemote
 
 MTIME_RESOLUTION_NS: Final = 2_000_000_000
-"""Coarsest time stamps of file systems in use."""
+"""The coarsest mtime resolution among common file systems."""
 
 
 @dataclass(frozen=True, slots=True)
 class OutgoingFile:
-    """A file to be delivered, as it was when it was read."""
+    """A snapshot of a file to be delivered."""
 
     path: Path
     size: int
@@ -70,7 +70,7 @@ class DeliveryTarget:
         return has_new
 
     def _new_paths(self) -> Iterator[Path]:
-        """Yield the files that are not known to have been delivered as they are now."""
+        """Yield the files whose current version is not known to have been delivered."""
         with translate_storage_errors():
             if not self._local.is_dir():
                 return

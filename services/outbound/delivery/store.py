@@ -14,7 +14,7 @@ from services.outbound.schema import DELIVERED
 async def find_delivered(
     connection: AsyncConnection, vpd: str, folder: str, files: Sequence[tuple[str, str]]
 ) -> set[tuple[str, str]]:
-    """Return which of these files, given as name and SHA-256, were delivered before."""
+    """Return the (name, SHA-256) pairs in ``files`` that have already been delivered."""
     names, checksums = [name for name, _ in files], [sha256 for _, sha256 in files]
     rows = await connection.execute(_FIND_DELIVERED, {"vpd": vpd, "folder": folder, "name": names, "sha256": checksums})
     return {(row.name, row.sha256) for row in rows}

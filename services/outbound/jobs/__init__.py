@@ -1,1 +1,1 @@
-"""Job assignments, organisations and positions in the LMS."""
+"""Synchronises job assignments, organisations and positions with the LMS."""

@@ -33,7 +33,7 @@ class JobsRow:
     closed: bool
     jobs: dict[str, JobAssignment]
     refused: str = ""
-    """The code of the last refusal."""
+    """The error code of the most recent rejection."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -77,7 +77,7 @@ async def load_pending_items(connection: AsyncConnection, vpd: str, rows: int) -
 async def find_existing_items(
     connection: AsyncConnection, vpd: str, keys: Sequence[tuple[str, str]]
 ) -> set[tuple[str, str]]:
-    """Return which of these (kind, ESR's key) the LMS holds and ESR still has."""
+    """Return the (kind, ESR key) pairs in ``keys`` that exist in both the LMS and ESR."""
     values = {"vpd": vpd, "kind": [kind for kind, _ in keys], "key": [key for _, key in keys]}
     return {(row.kind, row.key) for row in await connection.execute(_KNOWN_ITEMS, values)}
 

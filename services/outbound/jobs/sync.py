@@ -24,7 +24,7 @@ _NOTHING_TO_DO: Final = OperationResult("applied")
 
 
 class JobSync:
-    """Brings one trust's hierarchies and job assignments to the desired state."""
+    """Synchronises one trust's hierarchies and job assignments with their desired state."""
 
     def __init__(self, work: UnitOfWorkFactory, trust: TrustConfig, jobs: Jobs) -> None:
         self._work = work
@@ -33,7 +33,7 @@ class JobSync:
         self._followers = refusals.RefusalRetrier(trust.vpd, "jobs", jobs)
 
     async def run(self) -> int:
-        """Do one batch of items, or of people when no item is left; return how many."""
+        """Sync a batch of hierarchy items, or of people if no items are pending, and return the count."""
         vpd, rows = self._trust.vpd, self._trust.lms.rows
         async with self._work.reading() as connection:
             items = await due_jobs.load_pending_items(connection, vpd, rows)

@@ -27,7 +27,7 @@ class DeliveryRow:
     content: dict[str, Any]
     withdraw: bool = False
     refused: str = ""
-    """The code of the last refusal."""
+    """The error code of the most recent rejection."""
 
     @property
     def step(self) -> tuple[bool, str]:

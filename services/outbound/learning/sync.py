@@ -24,11 +24,11 @@ from shared.messaging.tracing.tracer import TRACER
 NO_CAUSE: Final = events.Cause("", "", 0)
 
 EXPIRED_CODES: Final = ("run-out", "window-passed")
-"""Refusals of a certification that would end, or reset the learner's progress, within the hour."""
+"""Rejection codes for a certification that would expire or reset the learner's progress within an hour."""
 
 
 class TrainingSync:
-    """Brings one trust's achievements into its LMS, for people whose account is there."""
+    """Delivers one trust's achievements to its LMS, for people who already have an account."""
 
     def __init__(self, work: UnitOfWorkFactory, trust: TrustConfig, learning: Learning) -> None:
         self._work = work
@@ -37,7 +37,7 @@ class TrainingSync:
         self._followers = refusals.RefusalRetrier(trust.vpd, "learning", learning)
 
     async def run(self) -> int:
-        """Do one batch; return how many."""
+        """Process one batch and return the number of achievements handled."""
         async with self._work.reading() as connection:
             day = self._work.clock.today()
             rows = await due_learning.load_pending_deliveries(

@@ -1,1 +1,1 @@
-"""Learning management systems behind one port, and a driver for each."""
+"""A common interface to learning management systems, with a driver for each product."""

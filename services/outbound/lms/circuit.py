@@ -13,7 +13,7 @@ INITIAL_BACKOFF_SECONDS: Final = 0.5
 MAX_BACKOFF_SECONDS: Final = 300.0
 MISCONFIGURED_BACKOFF_SECONDS: Final = 600.0
 BUSY_BACKOFF_SECONDS: Final = 60.0
-"""For a site that sends no ``Retry-After``: sites count calls by the minute."""
+"""Backoff used when there is no ``Retry-After`` header. Sites enforce their rate limits per minute."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -25,7 +25,7 @@ class Circuit:
     code: str = ""
 
     def allows_calls(self, now: float) -> bool:
-        """Whether the site may be tried."""
+        """Return whether calls to the site are currently allowed."""
         return self.until is None or now >= self.until
 
     def after_failure(self, now: float, code: str, retry_after_seconds: float | None = None) -> "Circuit":

@@ -21,7 +21,7 @@ class DriverStore:
         self._vpd = vpd
 
     async def get_account(self, idnumber: str) -> Account | None:
-        """Return the account with an idnumber as the LMS last accepted it, or None."""
+        """Return the last version of the account that the LMS accepted, or None."""
         async with self._engine.connect() as connection:
             return await pending.load_last_accepted(connection, self._vpd, idnumber)
 

@@ -42,7 +42,7 @@ DriverFactory = Callable[[TrustConfig, Path, Clock, WriterRecords], Awaitable[Lm
 
 
 async def create_drivers(trust: TrustConfig, files: Path, clock: Clock, records: WriterRecords) -> LmsDrivers:
-    """Return the drivers a trust has chosen. Raises ConfigurationError when a secret cannot be read."""
+    """Create a trust's configured drivers. Raises ConfigurationError if a secret cannot be read."""
     lms = trust.lms
     transport = RateLimitedTransport(create_external_transport(), lms.calls_per_minute) if lms.url else None
     context = WriterContext(
@@ -57,7 +57,7 @@ async def create_drivers(trust: TrustConfig, files: Path, clock: Clock, records:
         open_secret=partial(_open_checked_secret, trust.vpd),
         transport=transport,
     )
-    # Validation has checked that each driver has the capability for its part.
+    # Settings validation has already checked that each driver supports its assigned role.
     writers: dict[str, Any] = {name: await get_driver(name).create_writer(context) for name in sorted(lms.drivers)}
     jobs = writers[lms.jobs_driver] if lms.jobs_driver is not None else None
     return LmsDrivers(writers[lms.accounts_driver], jobs, writers[lms.learning_driver], transport)

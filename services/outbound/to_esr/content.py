@@ -15,7 +15,7 @@ CHANGE_REASONS: Mapping[str, str] = {"new": "NEW", "correction": "CORRECTION", "
 """The ``change_reason`` of a ``TCA`` record for each kind of change."""
 
 FREE_TEXT_COLUMNS = ("certification_method", "source_course")
-"""Columns that carry the LMS's own words. ESR matches nothing by them, so a near spelling does no harm."""
+"""Columns containing free text from the LMS. ESR does not match on them, so they are safe to transliterate."""
 
 
 class CompletionContent(msgspec.Struct, frozen=True, omit_defaults=True):
@@ -46,7 +46,7 @@ def parse_content(stored: Mapping[str, Any]) -> CompletionContent:
 
 
 def person_columns(person: Person) -> dict[str, str]:
-    """Return the columns of a ``TCA`` record that name the person, without blanks."""
+    """Return the non-blank ``TCA`` columns that identify the person."""
     columns = {
         "employee_number": person.employee_number,
         "applicant_number": "" if person.employee_number else person.applicant_number,
@@ -59,7 +59,7 @@ def person_columns(person: Person) -> dict[str, str]:
 def completion_record(
     vpd: str, reference: str, person: Person, content: CompletionContent, change: str = "new", replaces: str = ""
 ) -> dict[str, str]:
-    """Return the columns of a ``TCA`` record (completion, LMS to ESR), without blanks."""
+    """Return the non-blank columns of a ``TCA`` record (a completion sent from the LMS to ESR)."""
     columns = {
         "lms_reference": reference,
         "vpd_code": vpd,
@@ -79,7 +79,7 @@ def completion_record(
 
 
 def fit_free_text(columns: Mapping[str, str], encoding: str, delimiter: str) -> dict[str, str]:
-    """Return a record whose free text has only characters that ESR's files can carry."""
+    """Return the record with its free text restricted to the characters allowed in ESR files."""
     fitted = {
         name: transliterate(columns[name], encoding).replace(delimiter, "-").strip()
         for name in FREE_TEXT_COLUMNS

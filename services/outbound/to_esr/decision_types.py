@@ -37,7 +37,7 @@ class DesiredCompletion:
     """Whether ESR should hold it: neither the LMS nor an operator has withdrawn it."""
     abandoned: bool = False
     resend_requested: bool = False
-    """An operator wants the last item sent again."""
+    """Whether an operator has asked for the last item to be resent."""
     held_by_esr: bool = False
     """ESR reported the same achievement. If nothing was sent yet, that is ESR's own record."""
     awaits_withdrawal: bool = False
@@ -70,4 +70,4 @@ class NextStep:
     reference: str = ""
     replaces: str = ""
     fault_column: str = ""
-    """The column of ESR's record that makes it unsendable."""
+    """The invalid column that prevents the record from being sent."""

@@ -1,4 +1,4 @@
-"""Carries out an operator's decision on completions."""
+"""Applies operator decisions to completions."""
 
 from services.outbound.to_esr.commands import CompletionCommands
 from shared.common.json_types import Json
@@ -8,7 +8,7 @@ __all__ = ["CompletionDecision", "apply_decision"]
 
 
 async def apply_decision(commands: CompletionCommands, vpd: str, request: CompletionDecision) -> Json:
-    """Carry out a decision. Raises DecisionError."""
+    """Apply an operator's decision. Raises DecisionError."""
     if request.decision == "resend":
         return await commands.resend(
             vpd, request.why, reference=request.reference, file=request.file, code=request.code

@@ -31,7 +31,7 @@ log = structlog.get_logger(__name__)
 
 
 class CompletionFileDelivery:
-    """Delivers the completion files of every trust, each trust's in order."""
+    """Delivers completion files for all trusts, preserving the order within each trust."""
 
     def __init__(self, work: UnitOfWorkFactory, trusts: Sequence[TrustConfig], files: Path) -> None:
         self._work = work
@@ -79,7 +79,7 @@ class CompletionFileDelivery:
         return done
 
     async def _deliver_file(self, trust: TrustConfig, file: OutFile) -> tuple[int, bool]:
-        """Return how many steps were taken, and whether the file is delivered."""
+        """Advance a file's delivery, returning the number of steps taken and whether it is complete."""
         delivered_at, steps = file.delivered_at, 0
         if delivered_at is None:
             delivered_at, steps = await self._transfer(trust, file)

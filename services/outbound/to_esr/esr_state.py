@@ -43,7 +43,7 @@ class CompletionItem:
 
     @property
     def is_load(self) -> bool:
-        """Whether it asks ESR to load something."""
+        """Whether the item loads a completion into ESR rather than withdrawing one."""
         return self.change != "withdrawal"
 
 

@@ -125,7 +125,7 @@ class CompletionFileBuilder:
         return decided
 
     def _has_room(self, case: CompletionCase, next_step: NextStep, draft: FileDraft) -> bool:
-        """Whether the file may hold one record more, of this person and competence."""
+        """Return whether the file has room for another record for this person and competence."""
         achievement_key = (case.person_id, next_step.content.competence_id)
         policy = self._trust.completions
         if (
@@ -152,7 +152,7 @@ class CompletionFileBuilder:
             columns = fit_free_text(columns, self._profile.encoding, self._profile.delimiter)
             faults = [error for error in check_fields(self._profile, LOAD, columns) if not error.warning]
             if faults:
-                tomorrow = today + timedelta(days=1)  # the profile may be corrected, which no event announces
+                tomorrow = today + timedelta(days=1)  # recheck daily, as profile fixes publish no event
                 code, column = faults[0].code, faults[0].column or ""
                 return None, NextStep(
                     "unsendable", code=code, waits_for="operator", look_on=tomorrow, fault_column=column

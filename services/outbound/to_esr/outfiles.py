@@ -19,7 +19,10 @@ from shared.network.transport.sent_files import SentFileMarker
 
 @dataclass(frozen=True, slots=True)
 class OutFile:
-    """A completion file: its number in the trust's counter. ``current_run`` is UK local time."""
+    """A completion file.
+
+    ``number`` comes from the trust's file counter, and ``current_run`` is in UK local time.
+    """
 
     vpd: str
     number: int
@@ -45,7 +48,7 @@ class NewRecord:
 
 @dataclass(frozen=True, slots=True)
 class SentRecord:
-    """A record in a file that was delivered."""
+    """A record in a delivered file."""
 
     position: int
     reference: str
@@ -134,7 +137,7 @@ async def list_pending(connection: AsyncConnection, vpd: str) -> list[OutFile]:
 
 
 async def load_content(connection: AsyncConnection, file: OutFile) -> bytes:
-    """Return the bytes of a file."""
+    """Load a file's content."""
     query = select(OUTFILES.c.content).where(OUTFILES.c.vpd == file.vpd, OUTFILES.c.number == file.number)
     return bytes(await connection.scalar(query) or b"")
 

@@ -21,7 +21,7 @@ IMMEDIATELY: Final = date.min
 """The ``look_on`` value that means: decide at the next file, whatever the day."""
 
 CompletionKey = tuple[str, str]
-"""(person ID, key) within the trust."""
+"""Identifies a completion within a trust by (person ID, key)."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -59,7 +59,7 @@ async def lock_pending(
 
 
 async def load_cases(connection: AsyncConnection, vpd: str, keys: Sequence[CompletionKey]) -> list[CompletionCase]:
-    """Return completions in order of their key."""
+    """Load the given completions, ordered by key."""
     params = {"vpd": vpd, "person_id": [part for part, _ in keys], "key": [part for _, part in keys]}
     return [_row_to_case(row) for row in (await connection.execute(_CASES, params)).mappings()]
 
@@ -126,7 +126,7 @@ async def save_decisions(
 
 
 async def get_counter(connection: AsyncConnection, vpd: str, name: str) -> int:
-    """Return a counter's value, zero at first; the caller holds the trust's lock."""
+    """Return a counter's value, or 0 if it is unset. The caller must hold the trust's lock."""
     query = select(COUNTERS.c.value).where(COUNTERS.c.vpd == vpd, COUNTERS.c.name == name)
     return int(await connection.scalar(query) or 0)
 

@@ -13,7 +13,10 @@ OrgUnitKind = Literal["organisation", "position"]
 
 
 class OrgUnitDetails(msgspec.Struct, frozen=True, omit_defaults=True, gc=False):
-    """An organisation or a position. ``active`` is false before its first day, after its last, and once deleted."""
+    """An organisation or position.
+
+    ``active`` is false outside its effective dates and after it is deleted.
+    """
 
     name: str = ""
     parent: str = ""

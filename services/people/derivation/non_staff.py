@@ -1,4 +1,4 @@
-"""Volunteers, students, bank and honorary staff, whom a trust adds itself. No I/O here."""
+"""Derives the non-staff that a trust adds itself: volunteers, students, bank and honorary staff. No I/O."""
 
 from collections.abc import Sequence
 from datetime import date, timedelta

@@ -35,7 +35,7 @@ NO_APPLICATION_TYPES: Final = frozenset({"EMP", "EX_EMP", "EX_APL", "CWK"})
 """Person types with no open application. Any leftover applicant record is ignored (Oracle HR)."""
 
 END_OF_TIME: Final = date(4712, 12, 31)
-"""Oracle's end of time; a blank end date means the same."""
+"""Oracle's sentinel for an open-ended date range. A blank end date is equivalent."""
 
 
 class PersonSlice(msgspec.Struct, frozen=True, kw_only=True, gc=False):
@@ -63,7 +63,10 @@ class PersonSlice(msgspec.Struct, frozen=True, kw_only=True, gc=False):
 
     @property
     def employed(self) -> bool:
-        """Whether the type is an employee's. An incoming secondee may have no system type of its own."""
+        """Whether the person type is an employed type.
+
+        Incoming secondees may have no system person type, so their user person type is checked instead.
+        """
         if self.system_person_type in EMPLOYED_TYPES:
             return True
         known = self.system_person_type in LEFT_TYPES or self.system_person_type.endswith("APL")
@@ -75,7 +78,7 @@ class PersonSlice(msgspec.Struct, frozen=True, kw_only=True, gc=False):
         return self.system_person_type not in NO_APPLICATION_TYPES
 
     def has_left(self, day: date) -> bool:
-        """Whether the last day was before ``day``."""
+        """Return whether the person's last day was before ``day``."""
         last = self.last_day(day)
         return last is not None and last < day
 
@@ -112,17 +115,20 @@ class AssignmentSlice(msgspec.Struct, frozen=True, kw_only=True, gc=False):
 
     @property
     def of_employment(self) -> bool:
-        """Whether it is an employee's or a contingent worker's, not an applicant's."""
+        """Whether the assignment belongs to an employee or contingent worker rather than an applicant."""
         return self.assignment_type in ("E", "C")
 
     @property
     def in_scope_application(self) -> bool:
-        """Whether this is an application that has reached the offer."""
+        """Whether this is an application that has reached the offer stage."""
         return self.assignment_type == "A" and self.user_assignment_status.lower() in APPLICANT_STATUSES
 
     @property
     def employs(self) -> bool:
-        """Whether this is an assignment that has not ended. An unknown user status is read by its system status."""
+        """Whether this is a current employment assignment.
+
+        If the user status is unknown, the system status decides.
+        """
         return (
             self.of_employment
             and self.system_assignment_status != "TERM_ASSIGN"
@@ -136,7 +142,7 @@ class AssignmentSlice(msgspec.Struct, frozen=True, kw_only=True, gc=False):
 
     @property
     def normalised_status(self) -> str:
-        """The user status in lower case, with a plain hyphen: ESR writes some with a dash."""
+        """The user status in lower case, with ESR's occasional en dashes replaced by hyphens."""
         return self.user_assignment_status.lower().replace("\u2013", "-")
 
     @property
@@ -168,7 +174,7 @@ class Organisation(msgspec.Struct, frozen=True, kw_only=True, gc=False):
 
 
 class NonStaff(msgspec.Struct, frozen=True, kw_only=True, gc=False):
-    """Someone whom the trust adds itself: a row of its list, or of a request."""
+    """A non-staff person supplied by the trust, in a file or an HTTP request."""
 
     reference: str
     kind: str

@@ -35,7 +35,7 @@ def event_for_state(person: events.Person) -> _EventType:
 
 
 def with_revision(person: events.Person, revision: int) -> events.Person:
-    """Return the person with another revision."""
+    """Return a copy of the person with the given revision."""
     return msgspec.structs.replace(person, revision=revision)
 
 

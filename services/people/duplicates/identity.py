@@ -1,4 +1,4 @@
-"""Whether two entries of a trust's list under one reference are two people. No I/O here."""
+"""Detects when a trust's non-staff list uses the same reference for two different people. No I/O."""
 
 import re
 import unicodedata
@@ -9,7 +9,7 @@ from typing import Final
 Entry = Mapping[str, str]
 
 _MIN_SIMILARITY: Final = 0.75
-"""Of two spellings of one name: a wrong letter in four."""
+"""Minimum similarity for two spellings to count as the same name: one wrong letter in four."""
 _WORD: Final = re.compile(r"[^\W_]+")
 
 
@@ -24,12 +24,12 @@ def is_another_person(known: Entry, new: Entry, *, same_file: bool) -> bool:
         return False
     same_birth, same_email = _agree(known, new, "date_of_birth"), _agree(known, new, "email")
     if same_birth is False:
-        return first_differs or not same_email  # a family may share an address
+        return first_differs or not same_email  # family members may share an e-mail address
     if same_birth or same_email:
         return False
     if same_file or (first_differs and last_differs):
         return True
-    # Two people called Jones, unless it is Katherine who has become Kate.
+    # Treat these as two people who share a surname, unless the initial matches (Katherine and Kate).
     more_differs = same_email is False or _agree(known, new, "start") is False
     return first_differs and more_differs and _split(known, "first_name")[0][0] != _split(new, "first_name")[0][0]
 
@@ -46,7 +46,7 @@ def _are_swapped(known: Entry, new: Entry) -> bool:
 
 
 def _differ(known: Entry, new: Entry, known_field: str, new_field: str) -> bool:
-    """Whether two names share no word, allowing for typing errors, short forms and initials."""
+    """Return whether two names have no word in common, allowing for typos, short forms and initials."""
     known_words, new_words = _split(known, known_field), _split(new, new_field)
     if not (known_words and new_words):
         return False
@@ -61,6 +61,6 @@ def _resemble(left: str, right: str) -> bool:
 
 
 def _split(entry: Entry, field: str) -> list[str]:
-    """Return the words of a name, without capitals, accents and apostrophes."""
+    """Split a name into lower-case words, with accents and apostrophes removed."""
     letters = unicodedata.normalize("NFKD", entry.get(field, "").casefold().replace("'", ""))
     return _WORD.findall("".join(letter for letter in letters if not unicodedata.combining(letter)))

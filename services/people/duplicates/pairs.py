@@ -15,7 +15,7 @@ from services.people.store import PersonKey, key_columns
 PairState = Literal["open", "gone", "same", "different"]
 
 PairKey = tuple[str, str, str]
-"""(trust, lower person ID, higher person ID)."""
+"""A (VPD, lower person ID, higher person ID) tuple."""
 
 MAX_SHARED_RECORDS: Final = 20
 """A birth date and name, or an NI number, shared by more records than this is a placeholder.
@@ -62,7 +62,7 @@ async def find_candidates(
 
 
 async def load_pair_keys(connection: AsyncConnection, people: Iterable[PersonKey]) -> set[PairKey]:
-    """Return the pairs, in whatever state, that these people are in."""
+    """Return the keys of all pairs that include any of these people, regardless of state."""
     rows = await connection.execute(_PAIRS_OF, key_columns(people))
     return {(row.vpd, row.person_id, row.other_person_id) for row in rows}
 

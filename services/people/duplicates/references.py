@@ -29,7 +29,7 @@ _KnownReferences = dict[tuple[str, str], list[str]]
 """Known references, by trust and folded form."""
 
 _Entries = dict[tuple[str, str], tuple[Version, Entry]]
-"""The newest entry under each trust and reference, also of a person who was removed: their account still exists."""
+"""The latest entry by (VPD, reference). Removed people are included because their accounts still exist."""
 
 
 async def normalise_references(connection: AsyncConnection, batch: Batch) -> None:
@@ -126,4 +126,4 @@ _SIMILAR_REFERENCES: Final = text(
     "CROSS JOIN LATERAL (SELECT file, file_no, line, data FROM people.facts "
     "WHERE (vpd, entity, key) = (k.vpd, 'non_staff', k.key) LIMIT 1) f ORDER BY 1, 2"
 )
-"""A trust's list is short beside its staff, and the primary key begins with trust and entity."""
+"""Cheap because a trust has few non-staff compared with staff, and the primary key starts with (vpd, entity)."""

@@ -41,33 +41,33 @@ class Connection(BaseModel):
 
     transport: Literal["folder", "sftp", "ftps"] = "folder"
     path: Path | None = None
-    """Transport ``folder``: a folder that another system shares, for example a mounted file share."""
+    """For the ``folder`` transport: a folder shared with another system, such as a mounted file share."""
     host: Annotated[str, StringConstraints(pattern=r"^[^\s/@]*$")] = ""
     port: int | None = Field(default=None, ge=1, le=65535)
     """The default is 22 for SFTP and 21 for FTPS."""
     user: Annotated[str, StringConstraints(pattern=r"^[^\x00-\x1f\x7f]*$")] = ""
     password_file: Path | None = None
     key_file: Path | None = None
-    """A private key in any form OpenSSH writes."""
+    """A private key in any OpenSSH-supported format."""
     key_passphrase_file: Path | None = None
     host_key: str = ""
-    """The server's public key as OpenSSH writes it (``ssh-ed25519 AAAA...``); several lines while it is changed."""
+    """The server's public key in OpenSSH format (``ssh-ed25519 AAAA...``). During key rotation, list one per line."""
     host_key_file: Path | None = None
-    """A file of such lines, in place of ``host_key``."""
+    """A file of host keys, as an alternative to ``host_key``."""
     ca_file: Path | None = None
     """CA certificates (PEM) for an FTPS server. The default is the system's trust store."""
     collect_from: RemoteFolder = "Out"
     deliver_to: RemoteFolder = "In"
     pattern: Annotated[str, StringConstraints(min_length=1, pattern=r"^[^\x00-\x1f\x7f/]*$")] | None = None
-    """Names that are collected, with ``*``, ``?`` and ``[...]``, whatever their case."""
+    """A case-insensitive glob pattern (``*``, ``?``, ``[...]``) that selects the files to collect."""
     remove: bool = False
-    """Whether a file is removed from the server once it is stored here."""
+    """Whether to delete a file from the server once it has been stored locally."""
     every_seconds: float = Field(default=60.0, ge=1, le=86400)
     """The polling interval."""
     timeout_seconds: float = Field(default=30.0, gt=0, le=100)
     """The timeout of one step: connecting, logging in, a response, or the next block."""
     transfer_seconds: float = Field(default=3600.0, gt=0)
-    """How long one file may take altogether."""
+    """The timeout for transferring one complete file."""
 
     @model_validator(mode="after")
     def _check_consistency(self) -> Self:
@@ -110,7 +110,7 @@ class Connection(BaseModel):
 
     @property
     def port_number(self) -> int:
-        """The port, or the transport's usual one."""
+        """The configured port, or the transport's default."""
         return self.port or _DEFAULT_PORTS.get(self.transport, 0)
 
     def resolve_paths(self, folder: Path) -> "Connection":

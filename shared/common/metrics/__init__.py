@@ -1,1 +1,1 @@
-"""Prometheus metrics. docs/monitoring.md lists them."""
+"""Prometheus metrics. See docs/monitoring.md for the full list."""

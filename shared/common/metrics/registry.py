@@ -6,7 +6,10 @@ from shared.common.metrics.snapshot import SnapshotCollector
 
 
 class Metrics:
-    """A registry and its metrics. Each application has its own, so those that share a process do not mix values."""
+    """A Prometheus registry and its metrics.
+
+    Each application has its own instance, so applications in the same process keep separate values.
+    """
 
     def __init__(self) -> None:
         self.registry = CollectorRegistry()
@@ -14,7 +17,7 @@ class Metrics:
         for collector in (GC_COLLECTOR, PLATFORM_COLLECTOR, PROCESS_COLLECTOR, self.snapshots):
             self.registry.register(collector)
         self.wait_codes: set[str] = set()
-        """Every code that a loop has waited for: once the wait is over, it is exposed as 0."""
+        """Every error code that has paused a loop, kept so that its gauge can report 0 after recovery."""
         self._trust_gauges: list[Gauge] = []
         counter, gauge = self._add_counter, self._add_gauge
 
@@ -89,7 +92,10 @@ class Metrics:
         )
 
     def clear_trust_gauges(self) -> None:
-        """Drop all per-trust gauge values, or a removed trust would raise alerts for ever. Jobs set them again."""
+        """Clear all per-trust gauges so that removed trusts stop raising alerts.
+
+        Background tasks repopulate the gauges for the remaining trusts.
+        """
         for gauge in self._trust_gauges:
             gauge.clear()
 

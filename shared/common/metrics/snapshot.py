@@ -1,7 +1,7 @@
-"""Gauges that a service reads from its tables periodically.
+"""Gauges that a service refreshes periodically from its database.
 
-All values of such a gauge are replaced at once. A removed trust therefore disappears with the next reading, and no
-series is missing while the settings reload, which would restart the ``for`` period of an alert.
+All of a gauge's values are replaced at once. A removed trust therefore disappears at the next refresh, and no series
+goes missing during a settings reload, which would reset an alert's ``for`` period.
 """
 
 from collections.abc import Iterator, Mapping
@@ -14,7 +14,7 @@ from prometheus_client.registry import Collector
 
 @dataclass(frozen=True, slots=True)
 class SnapshotGauge:
-    """The definition of a gauge. Its values are in each application's ``SnapshotCollector``."""
+    """A gauge definition. The values are held by each application's ``SnapshotCollector``."""
 
     name: str
     documentation: str
@@ -22,10 +22,10 @@ class SnapshotGauge:
 
 
 GaugeValues = Mapping[tuple[str, ...], float]
-"""A gauge's values, by label values."""
+"""A gauge's values, keyed by label values."""
 
 GaugeReading = Mapping[SnapshotGauge, GaugeValues]
-"""Gauges that were read together."""
+"""The values of several gauges from a single refresh."""
 
 ATTENTION: Final = SnapshotGauge(
     "esrbridge_attention", "Issues of a trust that need attention.", ("vpd", "what", "code")
@@ -56,7 +56,7 @@ class SnapshotCollector(Collector):
         }
 
     def replace_values(self, reading: GaugeReading) -> None:
-        """Replace all values of the gauges in ``reading``; other gauges keep theirs."""
+        """Replace all values of the gauges in ``reading``, leaving other gauges unchanged."""
         self._values.update(reading)
 
     def collect(self) -> Iterator[Metric]:

@@ -1,1 +1,1 @@
-"""The database roles of an installation, and what each is granted."""
+"""Database roles and their privileges."""

@@ -1,7 +1,7 @@
-"""The names of an installation's roles, and which database they belong to.
+"""Names an installation's roles and tracks which database owns them.
 
-Roles belong to the whole server. Two databases that shared them would set each other's passwords and read each other's
-data, so each role's comment names its database.
+PostgreSQL roles are server-wide. Two databases sharing roles would overwrite each other's passwords and could read each
+other's data, so each role's comment records its database.
 """
 
 import re
@@ -18,7 +18,7 @@ PREFIX_VARIABLE: Final = "ESRBRIDGE_ROLE_PREFIX"
 DEFAULT_PREFIX: Final = "esrbridge"
 
 _VALID_PREFIX: Final = re.compile(r"(?!pg(_|$))[a-z][a-z0-9_]{0,39}")
-"""Needs no quoting, and leaves room for ``_confirmations_reader`` in PostgreSQL's 63 bytes."""
+"""A valid prefix needs no quoting and leaves room for ``_confirmations_reader`` in a 63-byte identifier."""
 
 _COMMENT: Final = "ESR Bridge role of database "
 
@@ -37,7 +37,7 @@ class Roles:
             )
 
     def login(self, service: str) -> str:
-        """Return the role that a service logs in with."""
+        """Return the name of a service's login role."""
         return f"{self.prefix}_{service}"
 
     def reader(self, service: str) -> str:
@@ -46,7 +46,7 @@ class Roles:
 
     @property
     def names(self) -> list[str]:
-        """Every login and reader."""
+        """The names of all login and reader roles."""
         return [name for service in SERVICES for name in (self.login(service), self.reader(service))]
 
 
@@ -54,17 +54,17 @@ DEFAULT_ROLES: Final = Roles()
 
 
 async def create_missing_roles(connection: AsyncConnection, roles: Roles, service: str) -> None:
-    """Create a service's login and reader, unless they exist."""
+    """Create a service's login and reader roles if they do not exist."""
     for name, option in ((roles.reader(service), "NOLOGIN"), (roles.login(service), "LOGIN")):
         if await connection.scalar(text("SELECT to_regrole(:name)"), {"name": name}) is None:
             await connection.execute(text(f"CREATE ROLE {name} {option} NOSUPERUSER NOBYPASSRLS NOINHERIT"))
 
 
 async def claim_roles(connection: AsyncConnection, requested: Roles | None, *, take_over: bool) -> Roles:
-    """Make the roles this database's own, and take its rights away from those of a former prefix.
+    """Claim the roles for this database, and revoke privileges from roles with a previous prefix.
 
-    Without ``requested`` the database keeps the roles it has. Raises ConfigurationError, before changing anything, if
-    the roles belong to another database.
+    If ``requested`` is None, the existing roles are kept. Raises ConfigurationError, before changing anything, if the
+    roles belong to another database.
     """
     current = [Roles(prefix) for prefix in await connection.scalars(_PREFIXES) if _VALID_PREFIX.fullmatch(prefix)]
     roles = requested or next(iter(current), DEFAULT_ROLES)
@@ -88,7 +88,7 @@ async def claim_roles(connection: AsyncConnection, requested: Roles | None, *, t
 
 
 async def _execute_each(connection: AsyncConnection, query: str, **parameters: object) -> None:
-    """Run the statements that a query returns."""
+    """Execute each SQL statement that ``query`` returns."""
     for statement in (await connection.scalars(text(query), parameters)).all():
         await connection.exec_driver_sql(statement)
 
@@ -98,8 +98,9 @@ SELECT DISTINCT left(role, -length(schemaname) - 1) FROM pg_policies, unnest(rol
 WHERE policyname = 'work' AND right(role, length(schemaname) + 1) = '_' || schemaname ORDER BY 1
 """)
 
-# Releases before the comments left none. Then, of the databases that grant the roles anything, the owner is the one
-# that they are logged in to, else the oldest. These catalogues cover the whole server, and anyone may read them.
+# Older releases did not set a role comment. In that case, consider the databases that grant the roles any privilege:
+# prefer one that the roles are connected to, and otherwise take the oldest. These catalogues are server-wide and
+# readable by every user.
 _OWNER: Final = text("""
 SELECT d.datname FROM pg_database d CROSS JOIN pg_roles r CROSS JOIN LATERAL (
     SELECT coalesce(shobj_description(r.oid, 'pg_authid') = CAST(:comment AS text) || d.datname, false) AS is_named,

@@ -32,7 +32,7 @@ RabbitMQ takes a message back from a hung consumer after half an hour, so anothe
 log = structlog.get_logger(__name__)
 
 _CounterKey = tuple[str, str, int, str, int]
-"""(trust, stream, file number, service, shard)."""
+"""A (VPD, stream, file number, service, shard) tuple."""
 
 
 @dataclass(slots=True)

@@ -1,1 +1,1 @@
-"""The profiles that come with the product, one YAML file each; see ``shared.esr.profile.load_profile``."""
+"""The built-in profiles, one per YAML file. See ``shared.esr.profile.load_profile``."""

@@ -18,7 +18,7 @@ WindowCheck = Literal["previous_run_equals_last_current_run", "none"]
 OnBreak = Literal["hold_and_offer_full", "hold_and_request_full"]
 ConfirmDetail = Literal["exceptions_only", "every_record", "file_only"]
 
-#: Settings that exist to say how things are; the product knows this one way.
+#: These settings are informational: each has only one supported value.
 _SINGLE_VALUE_SETTINGS = {"structural_error": "quarantine_whole_file", "record_error": "reject_record_continue"}
 _SETTINGS = (*_SINGLE_VALUE_SETTINGS, "interface_versions", "trailer_count", "sequence", "window", "confirm_detail")
 
@@ -38,10 +38,10 @@ class Sequence:
 
 @dataclass(frozen=True, slots=True)
 class Window:
-    """The span of time a changes file covers.
+    """Rules for the time window that a changes file covers.
 
-    ``check``: whether it must begin where the last file's ended. ``on_break``: whether, when it does not, the held file
-    offers to request a full one, or the request is made at once.
+    ``check`` controls whether the window must start where the previous file's ended. If it does not, the file is held,
+    and ``on_break`` controls whether a full file is requested automatically or the request is offered to an operator.
     """
 
     check: WindowCheck
@@ -64,7 +64,7 @@ class Control:
 
 
 def read_control(section: Section, kinds: Mapping[str, Kind]) -> Control:
-    """Read the ``control`` section. Raises ConfigurationError for a mistake or for what is not supported."""
+    """Read the ``control`` section. Raises ConfigurationError if it is invalid or unsupported."""
     section.only(_SETTINGS)
     for setting, supported in _SINGLE_VALUE_SETTINGS.items():
         section.one_of(setting, (supported,))

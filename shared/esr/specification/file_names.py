@@ -11,15 +11,15 @@ from shared.esr.specification.layout import SEQUENCE_SPAN, FileName
 from shared.esr.specification.yaml_source import Section
 from shared.esr.values import TimeFormat
 
-_NAME_DATE_FORMAT = TimeFormat("YYYYMMDD")  # in names, whatever form dates take inside the files
+_NAME_DATE_FORMAT = TimeFormat("YYYYMMDD")  # file names always use this, regardless of the format inside files
 _PARTS = ("vpd", "kind", "date", "seq")
 
 
 @dataclass(frozen=True, slots=True)
 class FileNames:
-    """The rule for file names: a pattern to read them and a template to write them.
+    """The file naming convention: a pattern for parsing names and a template for generating them.
 
-    ``lowest`` gives the kinds that have names, and the lowest number of each.
+    ``lowest`` maps each kind of file that has a name to its lowest sequence number.
     """
 
     pattern: re.Pattern[str]
@@ -37,7 +37,7 @@ class FileNames:
                 return FileName(self.spell(vpd, kind, day, int(seq)), vpd, kind, day, int(seq))
         except ValueError:
             pass  # the pattern accepted a name that the template cannot produce; reject it too
-        # The name itself is not repeated: a stray file may be named after a person.
+        # Do not echo the name, because a stray file may be named after a person.
         raise FileRefusedError(FileCode.F001, f"The file's name does not follow {self.form}.")
 
     def spell(self, vpd: str, kind: str, day: date, seq: int) -> str:
@@ -64,7 +64,7 @@ def read_file_names(section: Section, lowest: Mapping[str, int], vpd_digits: int
     if section.texts("order_by") != ("date", "seq"):
         raise ConfigurationError(f"{section.place}: order_by must be [date, seq].")
     constants = section.section("constants")
-    # ASCII: without it, ignoring case would also accept the long s and the Kelvin sign.
+    # Without re.ASCII, case-insensitive matching would also accept the long s and the Kelvin sign.
     flags = re.ASCII if section.flag("case_sensitive", default=False) else re.ASCII | re.IGNORECASE
     try:
         pattern = re.compile(section.text("regex"), flags)

@@ -1,4 +1,4 @@
-"""Turns the kinds of a profile's YAML into kinds of file. Raises ConfigurationError for any mistake."""
+"""Parses the file kinds in a profile's YAML. Raises ConfigurationError if they are invalid."""
 
 from collections.abc import Mapping
 from typing import cast, get_args
@@ -8,11 +8,11 @@ from shared.esr.specification.layout import Flow, Kind, Mode, RecordLayout
 from shared.esr.specification.parts import RECORD_TYPE
 from shared.esr.specification.yaml_source import Section
 
-#: What a header line holds: the long form, or the short one of a request.
+#: Header fields. Request files use the short form; all others use the long form.
 _LONG_HEADER = {"file_name", "created", "vpd", "previous_run", "current_run", "interface_version"}
 _SHORT_HEADER = {"file_name", "as_at"}
 _TRAILER = ["record_type", "record_count"]
-#: The counter of requests: they all have the number 1.
+#: The counter for request files, which always have sequence number 1.
 _REQUEST_COUNTER = "fixed_1"
 _KIND_SETTINGS = ("flow", "mode", "counter", "confirmed_by", "confirms", "header", "trailer", "seed")
 

@@ -1,4 +1,4 @@
-"""The parts a profile is made of: columns, record layouts, kinds of file, file names."""
+"""The building blocks of a profile: columns, record layouts, file kinds and file names."""
 
 from dataclasses import dataclass
 from datetime import date
@@ -7,13 +7,16 @@ from typing import Literal
 Flow = Literal["esr_to_lms", "lms_to_esr"]
 Mode = Literal["full", "changes", "confirm", "request"]
 
-#: Leaves 8 digits for the file's number behind the 8 digits of its date.
+#: Reserves 8 digits for a file's sequence number after the 8 digits of its date.
 SEQUENCE_SPAN = 10**8
 
 
 @dataclass(frozen=True, slots=True)
 class ValueList:
-    """The values a column may hold. In an open list another value is kept with a warning, in a closed one refused."""
+    """The allowed values of a column.
+
+    An unlisted value is rejected if the list is closed, and accepted with a warning if it is open.
+    """
 
     name: str
     values: frozenset[str]
@@ -24,10 +27,10 @@ class ValueList:
 class Column:
     """One column of a record.
 
-    ``type``: X text up to ``length``, F text of exactly ``length``, N number of up to ``length`` digits with ``scale``
-    of them after the point, L number of exactly ``length`` digits, D date, T timestamp, DT either (HEE's notation for
-    the DE interface, with our D, T, DT). ``use``: M mandatory, C conditional, O optional, I present but never kept,
-    U unused.
+    ``type`` is X (text up to ``length``), F (text of exactly ``length``), N (a number of up to ``length`` digits,
+    including ``scale`` decimal places), L (a number of exactly ``length`` digits), D (date), T (timestamp) or DT (date
+    or timestamp). This is HEE's notation for the DE interface, extended with D, T and DT.
+    ``use`` is M (mandatory), C (conditional), O (optional), I (present but never stored) or U (unused).
     """
 
     name: str
@@ -45,12 +48,12 @@ class Column:
 
     @property
     def required(self) -> bool:
-        """Whether the column must be filled: it is mandatory or part of the key."""
+        """Whether the column must have a value, because it is mandatory or part of the key."""
         return self.use == "M" or self.key
 
     @property
     def form(self) -> str:
-        """The type as the profile writes it, for messages."""
+        """The type in the profile's notation, for use in messages."""
         if self.type in ("D", "T", "DT"):
             return self.type
         return f"{self.type}({self.length},{self.scale})" if self.scale else f"{self.type}({self.length})"
@@ -102,6 +105,9 @@ class FileName:
 
     @property
     def number(self) -> int:
-        """Date and number as one integer: sorts the files of a counter; the version of every fact in the file."""
+        """The date and sequence number combined into one integer.
+
+        It orders the files that share a counter, and serves as the version of every fact in the file.
+        """
         day = self.date.year * 10_000 + self.date.month * 100 + self.date.day
         return day * SEQUENCE_SPAN + self.seq

@@ -1,4 +1,4 @@
-"""Turns lists and records of a profile's YAML into layouts. Raises ConfigurationError for any mistake."""
+"""Parses the value lists and record layouts in a profile's YAML. Raises ConfigurationError if invalid."""
 
 import re
 from collections.abc import Mapping
@@ -19,7 +19,7 @@ _NOT_ROUTED = "none"
 
 
 def read_lists(section: Section) -> dict[str, ValueList]:
-    """The lists of values that columns refer to with ``@name``."""
+    """Read the value lists that columns refer to as ``@name``."""
     lists = {}
     for name in section:
         entry = section.section(name)
@@ -30,7 +30,10 @@ def read_lists(section: Section) -> dict[str, ValueList]:
 
 
 def read_records(section: Section, routing: Section, lists: Mapping[str, ValueList]) -> dict[str, RecordLayout]:
-    """The record layouts by name. Control lines may share a code: ``HDR_SHORT`` is another form of ``HDR``."""
+    """Read the record layouts, keyed by name.
+
+    Control records can share a code; for example, ``HDR_SHORT`` is a variant of ``HDR``.
+    """
     records = {}
     for name in section:
         location = f"{section.place}, {name}"
@@ -65,7 +68,10 @@ def _read_routing(routing: Section, name: str) -> str:
 
 
 def _check_deletes(location: str, records: Mapping[str, RecordLayout]) -> None:
-    """A delete names one id and removes all its date slices; a profile that means otherwise is not understood."""
+    """Check that each delete record has exactly one key column.
+
+    A delete removes all date slices of one ID. Other delete semantics are not supported.
+    """
     keys = {layout.routing: layout.key for layout in records.values() if layout.routing}
     for routing, key in keys.items():
         entity, _, action = routing.partition(".")
@@ -115,5 +121,5 @@ def _parse_column(location: str, line: str, lists: Mapping[str, ValueList]) -> C
             f"{location}: @{list_name} is not a list in this profile, or is used on a date column."
         )
     values = lists[list_name] if list_name is not None else None
-    # The patterns above leave only the literals of Column.
+    # The regular expressions above guarantee valid literal values for Column.
     return Column(match["name"], form, length, scale, use, values, bool(match["key"]))  # type: ignore[arg-type]

@@ -11,12 +11,12 @@ from shared.esr.values import IsoTable, TimeFormat
 
 ColumnCount = Literal["strict", "record"]
 
-#: Encodings in which delimiter, digits and line ends are single ASCII bytes.
+#: Encodings in which delimiters, digits and line endings are single ASCII bytes.
 _ENCODINGS = ("iso-8859-1", "iso-8859-15", "windows-1252", "utf-8", "us-ascii")
-#: Settings that exist to say how the files are; the code knows this one way.
+#: These settings are informational: each has only one supported value.
 _SINGLE_VALUE_SETTINGS = {"quoting": "none", "escaping": "none", "timezone": "Europe/London"}
-#: What Windows-1252 has where ISO 8859 has invisible control characters. Its apostrophes become the plain one: a name
-#: is to be the same wherever it is compared.
+#: The Windows-1252 characters for bytes that are control characters in ISO 8859. Curly apostrophes become plain ones so
+#: that names compare equal everywhere.
 _WINDOWS_1252_REPLACEMENTS = {byte: bytes([byte]).decode("windows-1252", "replace") for byte in range(0x80, 0xA0)}
 _WINDOWS_1252_REPLACEMENTS |= dict.fromkeys((0x91, 0x92), "'")
 _SETTINGS = (
@@ -37,9 +37,10 @@ _SETTINGS = (
 
 @dataclass(frozen=True, slots=True)
 class Syntax:
-    """The physical rules of a file. ``line_ending`` is what gets written; any line end is read.
+    """The physical format of a file.
 
-    ``column_count``: whether a record with a wrong number of columns is a fault of the file, or of that record only.
+    ``line_ending`` is used for writing; any line ending is accepted when reading. ``column_count`` controls whether a
+    wrong number of columns invalidates the whole file or only that record.
     """
 
     encoding: str
@@ -67,12 +68,12 @@ class Syntax:
         return self._tables[cache_key]
 
     def timestamp_to_iso(self, text: str) -> str | None:
-        """ISO form of a timestamp, ``""`` for the null timestamp, None for neither."""
+        """Convert a timestamp to ISO format. Return ``""`` for the null timestamp, or None if it is invalid."""
         return "" if text == self.null_timestamp else self.timestamps.to_iso(text)
 
 
 def read_syntax(section: Section) -> Syntax:
-    """Read the ``physical`` section. Raises ConfigurationError for a mistake or for what is not supported."""
+    """Read the ``physical`` section. Raises ConfigurationError if it is invalid or unsupported."""
     section.only(_SETTINGS)
     for setting, supported in _SINGLE_VALUE_SETTINGS.items():
         section.one_of(setting, (supported,))

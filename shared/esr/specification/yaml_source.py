@@ -41,13 +41,13 @@ class Section:
                 )
 
     def raw(self, key: str) -> object:
-        """The value as it is written."""
+        """Return the unconverted value of a required key."""
         if key not in self._values:
             raise ConfigurationError(f"{self.place}: {key} is missing.")
         return self._values[key]
 
     def section(self, key: str) -> "Section":
-        """A mapping below this one."""
+        """Return the nested mapping under ``key``."""
         return Section(f"{self.place}, {key}", self.raw(key))
 
     def text(self, key: str, default: str | None = None) -> str:
@@ -88,7 +88,7 @@ class Section:
         return parsed
 
     def number(self, key: str, lowest: int, highest: int) -> int:
-        """A whole number between two bounds."""
+        """Return an integer from ``lowest`` to ``highest`` inclusive."""
         value = self.raw(key)
         number = int(value) if isinstance(value, str) and _NUMBER.fullmatch(value) else lowest - 1
         if not lowest <= number <= highest:
@@ -97,7 +97,7 @@ class Section:
 
 
 def parse_yaml(text: str, place: str) -> Section:
-    """The document as a Section."""
+    """Parse a YAML document into a Section."""
     try:
         document = read_yaml(text)
     except InvalidYamlError as error:

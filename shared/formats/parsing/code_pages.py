@@ -21,11 +21,11 @@ _SYMBOL: Final = f"[^\\x00-\\x7f{_LETTER}{_PUNCTUATION}]"
 _IMPLAUSIBLE: Final = re.compile(
     "|".join(
         (
-            "[\ufffd\u2500-\u25ff]",  # undefined, or for drawing boxes
+            "[\ufffd\u2500-\u25ff]",  # undefined or box-drawing characters
             f"(?<=[{_LETTER}]){_SYMBOL}|{_SYMBOL}(?=[{_LETTER}])",
-            f"(?<=[{_LETTER}])[\u2018\u201c\u00a3\u20ac\u2022]",  # these stand before a word
-            f"[\u201d\u2122\u00ae\u2026](?=[a-z{_LOWER}])",  # and these after one
-            f"\u00fc(?![{_LETTER}])",  # hardly a word ends so, and a stray byte 0x81 would pass as MS-DOS
+            f"(?<=[{_LETTER}])[\u2018\u201c\u00a3\u20ac\u2022]",  # opening punctuation after a letter
+            f"[\u201d\u2122\u00ae\u2026](?=[a-z{_LOWER}])",  # closing punctuation before a letter
+            f"\u00fc(?![{_LETTER}])",  # rare at the end of a word; a stray 0x81 would otherwise suggest MS-DOS
             f"(?<=[a-z{_LOWER}])[{_UPPER}]|[{_LOWER}](?=[A-Z])|(?<=[{_LETTER}])[{_UPPER}](?=[A-Z]?[a-z])",
             f"(?<![{_LETTER}])(?![\u00e0\u00e8\u00e9\u00d3\u00f3])[{_UPPER}{_LOWER}](?![{_LETTER}])",  # a letter alone
         )
@@ -39,7 +39,10 @@ _GARBLED_NAME: Final = re.compile(
 
 
 def choose_code_page(sample: bytes) -> str:
-    """Return the codec that reads these lines best. Windows-1252 wins a tie, unless the lines end as on a Mac."""
+    """Return the codec that decodes the sample most plausibly.
+
+    Ties go to Windows-1252, unless the sample has classic Mac line endings.
+    """
     candidates = list(CODE_PAGE_NAMES)
     if b"\r\n" not in sample:
         candidates = [WINDOWS, "mac_roman", "cp850"]
@@ -47,10 +50,10 @@ def choose_code_page(sample: bytes) -> str:
         candidates = ["mac_roman", WINDOWS, "cp850"]
     implausible_counts = {codec: len(_IMPLAUSIBLE.findall(sample.decode(codec, "replace"))) for codec in candidates}
     best = min(candidates, key=implausible_counts.__getitem__)
-    # The other two decode any bytes, so a damaged file must not pass as one of them.
+    # The other two codecs accept any bytes, so guard against mistaking a damaged file for one of them.
     return best if implausible_counts[best] <= _MAX_ODD_SHARE * sum(byte > 0x7F for byte in sample) else WINDOWS
 
 
 def is_garbled_name(name: str) -> bool:
-    """Whether a name holds a symbol or a question mark, as when a program has used the wrong encoding for it."""
+    """Return whether a name contains a symbol or question mark, which suggests an encoding error."""
     return _GARBLED_NAME.search(name) is not None

@@ -8,7 +8,7 @@ CENTURY_PIVOT: Final = 70
 """Two-digit years from this value are in the 1900s, as in POSIX."""
 
 BIRTH_CENTURY_PIVOT: Final = 30
-"""The same for births, as in Excel."""
+"""The two-digit year pivot for dates of birth, matching Excel's."""
 
 Order = Literal["day", "month"]
 LocationT = TypeVar("LocationT")
@@ -32,15 +32,15 @@ _FORMS: Final = tuple(
     )
 )
 _SERIAL: Final = re.compile(r"[1-9][0-9]{4}(?:\.[0-9]+)?")
-"""Days since the last day but one of 1899, as spreadsheets count; shorter ones would be years or numbers."""
-EXCEL_EPOCH: Final = datetime(1899, 12, 30)  # noqa: DTZ001 - the zone is the reader's
+"""A spreadsheet date serial (days since 30 December 1899). Shorter values are treated as years or numbers."""
+EXCEL_EPOCH: Final = datetime(1899, 12, 30)  # noqa: DTZ001 - the caller applies the time zone
 _DAY_MILLISECONDS: Final = 86_400_000
 _NUMBERS: Final = re.compile(r"\s*([0-9]{1,2})[/.-]([0-9]{1,2})[/.-](?:[0-9]{4}|[0-9]{2})(?![0-9])")
 
 
 def parse_datetime(text: str, *, birth: bool = False) -> datetime | None:
     """Parse a date and optional time (default midnight). Return None if the text is not a date."""
-    text = " ".join(text.split())  # thin and hard blanks among them
+    text = " ".join(text.split())  # also normalises thin and non-breaking spaces
     if _SERIAL.fullmatch(text):
         return convert_serial(float(text), EXCEL_EPOCH)
     for form in _FORMS:
@@ -63,11 +63,11 @@ def convert_serial(serial: float, epoch: datetime) -> datetime | None:
 
 
 class MonthFirstDetector(Generic[LocationT]):
-    """Finds out whether a table writes the month first, in which case its other dates would be misread."""
+    """Detects whether a table uses month-first dates, which would cause its ambiguous dates to be misread."""
 
     def __init__(self) -> None:
         self.location: LocationT | None = None
-        """Of the first date that has the month first, as long as no date has the day first."""
+        """The location of the first month-first date, or None once a day-first date has been seen."""
         self.day_first = False
         """Whether any date has the day first. A month above 12 is then a typo, and an error in its row only."""
 
@@ -102,12 +102,12 @@ def _build_datetime(parts: dict[str, str | None], pivot: int) -> datetime | None
     month = int(parts.get("month") or 0) or _month_number(parts.get("name") or "")
     clock = (hour, int(parts["minute"] or 0), int(parts["second"] or 0))
     try:
-        return datetime(int(year), month, int(parts["day"] or 0), *clock)  # noqa: DTZ001 - the zone is the reader's
+        return datetime(int(year), month, int(parts["day"] or 0), *clock)  # noqa: DTZ001 - caller applies the zone
     except ValueError:
         return None
 
 
 def _month_number(name: str) -> int:
-    """Return the number of a month by as much of its name as is written; 0 for none."""
+    """Return the number of the month whose name starts with ``name``, or 0 if there is none."""
     prefix = name.casefold()
     return next((number for number, month in enumerate(_MONTHS, start=1) if month.startswith(prefix)), 0)

@@ -12,7 +12,7 @@ ExtraColumnPolicy = Literal["refuse", "unlike", "ignore"]
 _SIGNS: Final = re.compile(r"[\W_]+")
 _WORDS: Final = re.compile(r"[^\W_]+")
 _TOO_COMMON: Final = frozenset({"id", "idnumber", "name", "of", "on", "the", "number", "no", "date"})
-"""Words that make no two headings alike."""
+"""Words that are too common to indicate that two headings are similar."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -22,7 +22,7 @@ class Heading:
     name: str
     needed: bool = True
     aliases: tuple[str, ...] = ()
-    """Other headings that mean the same; they count only where the table lacks ``name``."""
+    """Alternative headings, used only if the table has no column called ``name``."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -33,7 +33,7 @@ class HeadingMatch:
     missing: tuple[str, ...] = ()
     duplicated: tuple[str, ...] = ()
     unexpected: tuple[tuple[int, str], ...] = ()
-    """Columns, from 1, that are refused, each with the missing one that it may be meant as, if any."""
+    """Rejected columns, as (1-based index, the missing heading that was probably intended, if any)."""
 
     @property
     def is_match(self) -> bool:
@@ -56,7 +56,7 @@ class HeadingMatch:
 
 @dataclass(frozen=True, slots=True)
 class Headings:
-    """The columns of a kind of table."""
+    """The expected columns for one kind of table."""
 
     wanted: tuple[Heading, ...]
     further: ExtraColumnPolicy = "ignore"
@@ -96,7 +96,7 @@ class Headings:
         }
         unexpected = []
         for index, cell in enumerate(cells):
-            if index in known or not cell.strip():  # spreadsheets leave columns without a heading
+            if index in known or not cell.strip():  # spreadsheets often export columns with no heading
                 continue
             similar = next((name for name, words in absent.items() if words & _significant_words(cell)), "")
             if similar or self.further == "refuse":
@@ -111,7 +111,7 @@ def fold_heading(heading: str) -> str:
 
 
 def column_letters(number: int) -> str:
-    """Return what spreadsheets call a column: A, B, ... Z, AA."""
+    """Convert a column number to spreadsheet letters: A, B, ... Z, AA."""
     text = ""
     while number:
         number, rest = divmod(number - 1, 26)

@@ -3,9 +3,9 @@
 from typing import Final
 
 _IGNORED_PREFIXES: Final = (".", "~$")
-"""Hidden files, and those by which Office notes that a document is open."""
+"""Hidden files and Microsoft Office lock files."""
 _IGNORED_SUFFIXES: Final = (".part", ".filepart", ".tmp", ".crdownload")
-"""Of files that WinSCP, browsers and others have not finished; they rename them then."""
+"""Suffixes that WinSCP, browsers and other tools use until a transfer is complete."""
 _WINDOWS_SYSTEM_FILES: Final = ("thumbs.db", "desktop.ini")
 
 

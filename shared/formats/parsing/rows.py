@@ -15,10 +15,10 @@ from shared.errors import FileRefusedError
 from shared.formats.parsing.code_pages import choose_code_page
 
 MAX_ROW_BYTES: Final = 512 * 1024
-"""Bytes of one row, over however many lines; more is a quotation mark that is never closed, or not such a file."""
+"""The size limit of a row, even a multi-line one. Exceeding it suggests an unclosed quote or a wrong file type."""
 
 MAX_VALUE_CHARACTERS: Final = 64 * 1024
-"""Characters of one value."""
+"""The maximum length of a value."""
 
 _CHUNK_BYTES: Final = 64 * 1024
 _SAMPLE_BYTES: Final = 256 * 1024
@@ -35,17 +35,20 @@ class TextFormat(Protocol):
 
     @property
     def delimiter(self) -> str:
-        """The sign between two values."""
+        """The character that separates values."""
         ...
 
     @property
     def quote(self) -> str:
-        """The sign around a value, doubled within it; empty when nothing is quoted."""
+        """The quote character, which is escaped by doubling. Empty if values are never quoted."""
         ...
 
 
 class Row(msgspec.Struct, frozen=True):
-    """One row that is not blank. ``line``: where it begins; ``last_line``, ``offset``: where the next may begin."""
+    """A non-blank row.
+
+    ``line`` is its first line. ``last_line`` and ``offset`` mark its end, where reading can resume.
+    """
 
     line: int
     last_line: int
@@ -94,7 +97,7 @@ def _dialect(form: TextFormat) -> dict[str, Any]:
 
 
 class _ReadPosition:
-    """How far a file was read."""
+    """The current read position in a file."""
 
     __slots__ = ("line", "offset", "row_bytes")
 
@@ -102,15 +105,15 @@ class _ReadPosition:
         self.offset = offset
         self.line = line
         self.row_bytes = 0
-        """Of the row that is being read."""
+        """The bytes read so far in the current row."""
 
 
 def _decode_lines(file: BinaryIO, encoding: str, position: _ReadPosition) -> Iterator[str]:
-    """Yield the decoded lines of a file to ``csv.reader``, which asks for the next only when a row goes on."""
+    """Yield decoded lines for ``csv.reader``, which reads no further than the end of the current row."""
     codec = "utf-8"
     for raw in _raw_lines(file):
         if raw is None or position.row_bytes + len(raw) > MAX_ROW_BYTES:
-            raise csv.Error  # as for a quotation mark that is never closed, which it mostly is
+            raise csv.Error  # report it as an unclosed quote, which is the usual cause
         size = len(raw)
         content = raw if position.offset else raw.removeprefix(_BYTE_ORDER_MARK)
         position.line += 1
@@ -155,11 +158,11 @@ def _is_utf_8(line: bytes) -> bool:
 
 
 def _raw_lines(file: BinaryIO) -> Iterator[bytes | None]:
-    """Yield lines with their ends; None for one that is too long for any row, and then no more."""
+    """Yield lines including their line endings. If a line exceeds the row limit, yield None and stop."""
     rest = b""
     while chunk := file.read(_CHUNK_BYTES):
-        lines = (rest + chunk).splitlines(keepends=True)  # of bytes: at CR, LF and CR LF only
-        rest = lines.pop()  # it may go on, and a CR at its end may belong to an LF
+        lines = (rest + chunk).splitlines(keepends=True)  # bytes split only at CR, LF and CRLF
+        rest = lines.pop()  # may be incomplete, or end in the CR of a CRLF
         yield from lines
         if len(rest) > MAX_ROW_BYTES:
             yield None

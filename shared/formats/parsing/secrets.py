@@ -7,7 +7,7 @@ from shared.formats.parsing.text import NotTextError, read_text
 
 
 def read_key(path: Path) -> str:
-    """Return a file's whole text: a key, or several lines. Raises ConfigurationError when it cannot be read."""
+    """Return the full text of a file, such as a multi-line key. Raises ConfigurationError if it is unreadable."""
     try:
         return read_text(path)
     except OSError as error:
@@ -17,9 +17,9 @@ def read_key(path: Path) -> str:
 
 
 def read_secret(path: Path) -> str:
-    """Return the one line of a secret file, without blanks around it.
+    """Read a single-line secret and strip surrounding whitespace.
 
-    Raises ConfigurationError when it cannot be read, is empty or has several lines.
+    Raises ConfigurationError if the file is unreadable, empty or has more than one line.
     """
     secret = read_key(path).strip()
     if not secret:

@@ -22,7 +22,7 @@ _MAX_NAMED_COLUMNS: Final = 30
 _MAX_HEADING_CHARACTERS: Final = 40
 _DELIMITERS: Final = ",;\t|"
 _MAX_FOOTNOTE_CELLS: Final = 3
-"""Filled cells that a note below a table has at most."""
+"""The maximum number of non-empty cells in a footnote row."""
 _SUM: Final = re.compile(
     r"(?:(?:grand |sub-?)?totals?|sum|count|(?:number of )?(?:rows|records|entries|people))\b[\s:=]*[\d.,]*"
     r"|[\d,]+ (?:rows?|records?|entries|people)",
@@ -38,7 +38,7 @@ _FIGURE: Final = re.compile(r"[\d.,\s]*")
 
 @dataclass(frozen=True, slots=True)
 class CsvFormat:
-    """How a text table is written."""
+    """The format of a delimited text file."""
 
     encoding: str = "utf-8"
     delimiter: str = ","
@@ -53,18 +53,18 @@ class Table:
         """Of the headings."""
         self.columns: Final[Mapping[str, int]] = heading_match.columns
         self.width: Final = len(row.cells)
-        """Cells of a row. One that has another number is damaged."""
+        """The expected number of cells per row. A row with any other number is malformed."""
         self._min_width = max(heading_match.columns.values()) + 1
         self._head = row
         self._blank_columns = {index for index, heading in enumerate(row.cells) if not heading.strip()}
-        """Columns without a heading in which no value has been seen."""
+        """Columns that have no heading and no values so far."""
 
     def rows(self, offset: int = 0, line: int = 0) -> Iterator[Row]:
-        """Yield the rows below the headings, or those from behind a row on."""
+        """Yield the data rows, optionally resuming after the row that ends at ``offset`` and ``line``."""
         raise NotImplementedError
 
     def scan(self) -> Iterator[Row]:
-        """Yield every row, and note for ``list_warnings`` which columns without a heading hold values."""
+        """Yield every row, recording for ``list_warnings`` which columns have values but no heading."""
         blank = self._blank_columns
         for row in self.rows():
             if blank and len(row.cells) == self.width:
@@ -72,7 +72,7 @@ class Table:
             yield row
 
     def list_warnings(self) -> list[tuple[LmsCode, str]]:
-        """After ``scan``, return the code and the text of each thing that the file's sender should check."""
+        """Return a (code, message) pair for each warning to the file's sender. Call ``scan`` first."""
         ignored = sorted(set(range(self.width)) - set(self.columns.values()) - self._blank_columns)
         return [(LmsCode.L301, f"these columns are ignored: {self._name_columns(ignored)}")] if ignored else []
 
@@ -111,7 +111,7 @@ class _TextTable(Table):
         middle, wide = width // 2, width > _MAX_FOOTNOTE_CELLS
         for row in read_rows(self._file, self._form, start, before):
             cells = row.cells
-            if len(cells) == width and cells[0] and cells[middle] and cells[-1] and wide:  # no note is so full
+            if len(cells) == width and cells[0] and cells[middle] and cells[-1] and wide:  # too full for a footnote
                 yield row
             elif (repaired := self._repair_row(cells)) is not None:
                 yield row if repaired is cells else Row(row.line, row.last_line, row.offset, repaired)
@@ -133,7 +133,7 @@ class _SheetTable(Table):
         for row in self._sheet.rows(line if offset else self._head.last_line):
             if (cells := self._repair_row(_pad(row.cells, self.width))) is not None:
                 for column, first_row, text in row.merged:
-                    if first_row > self.line:  # a heading that is merged downwards is no value
+                    if first_row > self.line:  # do not treat a vertically merged heading as a value
                         cells[column] = text
                 yield Row(row.number, row.number, row.number, cells)
 
@@ -189,7 +189,10 @@ def _open_workbook_table(file: BinaryIO, headings: Headings) -> Table:
 
 
 def _refuse_near_miss(number: int, sheet: Sheet, headings: Headings) -> None:
-    """A sheet with rows under all but one of the needed headings was meant to be read, and must not be dropped."""
+    """Raise an error if a sheet has data rows and lacks at most one required heading.
+
+    Such a sheet was probably meant to be imported, so it must not be skipped silently.
+    """
     for row in itertools.islice(sheet.rows(), MAX_HEADING_SEARCH_ROWS):
         match = headings.find(row.cells)
         if len(match.missing) <= 1 < len(match.columns) and next(sheet.rows(row.number), None):
@@ -222,7 +225,7 @@ class _HeadingSearch:
         return None
 
     def to_error(self) -> UnreadableFileError:
-        """Return what is wrong with the table."""
+        """Return the error that best explains why the table cannot be read."""
         if self._best and self._best[0]:
             _, line, heading_match = self._best
             return UnreadableFileError(LmsCode.L002, line, f"{LmsCode.L002.meaning}: {heading_match.error_message}")

@@ -24,7 +24,7 @@ def decode_text(raw: bytes) -> str:
         except UnicodeDecodeError:
             continue
         if "\0" in text:
-            break  # a workbook, a certificate in DER, UTF-16 without its mark
+            break  # binary data, such as a workbook, a DER certificate or UTF-16 without a BOM
         return text
     raise NotTextError
 

@@ -1,4 +1,4 @@
-"""Text in the characters that an encoding has, for destinations that do not take Unicode."""
+"""Transliterates text into a limited encoding, for destinations that do not support Unicode."""
 
 import unicodedata
 from typing import Final
@@ -11,11 +11,14 @@ _LOOK_ALIKES: Final = {
     "\u0141": "L", "\u0142": "l", "\u0110": "D", "\u0111": "d", "\u0131": "i", "\u0152": "OE", "\u0153": "oe",
     "\u00c6": "AE", "\u00e6": "ae", "\u00d8": "O", "\u00f8": "o", "\u00df": "ss",
 }  # fmt: skip
-"""Characters that Unicode does not decompose."""
+"""Replacements for characters that have no Unicode decomposition."""
 
 
 def transliterate(text: str, encoding: str) -> str:
-    """Replace what the encoding lacks by the nearest ASCII, or by a question mark; control characters become blanks."""
+    """Replace characters that the encoding lacks with the closest ASCII, or with a question mark.
+
+    Control characters become spaces.
+    """
     if text.isascii() and text.isprintable():
         return text
     return "".join(_convert_character(character, encoding) for character in unicodedata.normalize("NFC", text))
@@ -27,7 +30,7 @@ def _convert_character(character: str, encoding: str) -> str:
         return " "
     if character != "\ufffd" and character.encode(encoding, "ignore"):
         return character
-    if category in ("Mn", "Cf"):  # accents without a letter, and invisible characters
+    if category in ("Mn", "Cf"):  # standalone combining marks and invisible characters
         return ""
     if category == "Pd":
         return "-"

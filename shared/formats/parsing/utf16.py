@@ -15,7 +15,7 @@ def as_utf_8(file: BinaryIO) -> BinaryIO:
     head = file.read(_SNIFF_BYTES)
     file.seek(0)
     encoding = next((name for bom, name in BYTE_ORDER_MARKS.items() if head.startswith(bom) and name != "utf-8"), "")
-    if not encoding and head.count(0) > len(head) // 4:  # without a mark, every other byte of plain text is zero
+    if not encoding and head.count(0) > len(head) // 4:  # no BOM, but every other byte of ASCII text is zero
         encoding = "utf-16-be" if head[0] == 0 else "utf-16-le"
     return io.BufferedReader(_TranscodingReader(file, encoding), _CHUNK_BYTES) if encoding else file
 

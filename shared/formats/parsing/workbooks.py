@@ -1,4 +1,4 @@
-"""The sheets of a workbook as rows of text, compressed in memory so that reading can resume at any row."""
+"""Reads workbook sheets as rows of text, compressed in memory so that reading can resume at any row."""
 
 import io
 import os
@@ -20,9 +20,9 @@ from shared.formats.parsing.xlsx.values import ValueConverter
 MAX_FILE_BYTES: Final = 32 * 1024 * 1024
 """The maximum file size."""
 MAX_UNPACKED_BYTES: Final = 256 * 1024 * 1024
-"""Bytes of the parts that are read."""
+"""The maximum uncompressed size of all the parts that are read."""
 MAX_TEXT_BYTES: Final = 128 * 1024 * 1024
-"""Of all cells together. A shared string counts each time that it is used."""
+"""The maximum total size of all cell text. A shared string counts once per use."""
 
 _CACHE_BYTES: Final = 32 * 1024 * 1024
 _CACHE_WORKBOOKS: Final = 16
@@ -31,7 +31,7 @@ _ZIP_SIGNATURE: Final = b"PK\x03\x04"
 _OLE_SIGNATURE: Final = b"\xd0\xcf\x11\xe0"
 """File signatures: current workbooks, and legacy or password-protected ones."""
 _DAMAGED: Final = (zipfile.BadZipFile, zlib.error, ExpatError, RuntimeError, EOFError, ValueError, LookupError, OSError)
-"""Raised for bad content. OSError is no disk fault here: the file is in memory by then."""
+"""Exceptions that indicate corrupt content. The file is already in memory, so OSError is not a disk failure."""
 
 _ENCODER: Final = msgspec.json.Encoder()
 _DECODER: Final = msgspec.json.Decoder(SheetRow)
@@ -43,24 +43,24 @@ def is_workbook(head: bytes) -> bool:
 
 
 class Sheet:
-    """The rows of a sheet that are not blank, in compressed blocks. ``width``: columns up to the last one in use."""
+    """A sheet's non-blank rows, stored in compressed blocks. ``width`` extends to the last used column."""
 
     def __init__(self, max_text_bytes: int) -> None:
         self.width = 0
         self.text_bytes = 0
         self._max_text_bytes = max_text_bytes
         self._blocks: list[tuple[int, bytes]] = []
-        """Each with the number of its last row."""
+        """(last row number, compressed rows) pairs."""
         self._pending = bytearray()
         self._last_number = 0
 
     @property
     def stored_bytes(self) -> int:
-        """The memory that the rows take."""
+        """The compressed size of the stored rows."""
         return sum(len(block) for _, block in self._blocks)
 
     def add(self, row: SheetRow) -> None:
-        """Append a row. Raises UnreadableFileError (L008)."""
+        """Append a row. Raises UnreadableFileError (L008) if the text size limit is exceeded."""
         if self.text_bytes + len(self._pending) > self._max_text_bytes:
             raise UnreadableFileError(LmsCode.L008, row.number)
         _ENCODER.encode_into(row, self._pending, -1)
@@ -70,28 +70,28 @@ class Sheet:
             self.flush()
 
     def flush(self) -> None:
-        """Make the rows that were added readable."""
+        """Compress the pending rows into a block, making them available to ``rows``."""
         self._blocks.append((self._last_number, zlib.compress(self._pending, 1)))
         self.text_bytes += len(self._pending)
         self._pending.clear()
 
     def rows(self, after: int = 0) -> Iterator[SheetRow]:
-        """Yield the rows below row ``after``. They may have fewer cells than ``width``."""
+        """Yield the rows after row number ``after``. A row may have fewer cells than ``width``."""
         for last_number, block in self._blocks:
             if last_number > after:
                 yield from (row for row in _DECODER.decode_lines(zlib.decompress(block)) if row.number > after)
 
 
 _cache: Final[dict[tuple[int, ...], tuple[Sheet, ...]]] = {}
-"""Workbooks that were read last, the newest at the end: files are split in turns, and opened again for each."""
+"""Recently read workbooks, newest last. Files are split round robin and reopened for each chunk."""
 _unpack_lock: Final = threading.Lock()
-"""Only one workbook is unpacked at a time, so that the peaks of two do not add up."""
+"""Limits peak memory by allowing only one workbook to be unpacked at a time."""
 
 
 def read_sheets(file: BinaryIO) -> tuple[Sheet, ...]:
     """Return the visible sheets. Raises UnreadableFileError (L007, L008); OSError propagates."""
     identity = _identify(file)
-    if sheets := _cache.get(identity):  # without waiting for another workbook to be unpacked
+    if sheets := _cache.get(identity):  # a cache hit need not wait for the lock
         return sheets
     with _unpack_lock:
         file.seek(0)
@@ -111,7 +111,7 @@ def _trim_cache() -> None:
 
 
 def _identify(file: BinaryIO) -> tuple[int, ...]:
-    """Return what distinguishes a file from others and from its earlier versions; nothing for one in memory."""
+    """Return a cache key for this version of the file, or an empty tuple for an in-memory file."""
     try:
         stat = os.fstat(file.fileno())
     except io.UnsupportedOperation:

@@ -17,7 +17,7 @@ class InvalidYamlError(ValueError):
         super().__init__(text)
         self.text = text
         self.line = line
-        """From 1; 0 when it is not known."""
+        """The 1-based line number, or 0 if unknown."""
 
 
 class LineMap:
@@ -27,7 +27,7 @@ class LineMap:
         self._line_by_path = dict(entries)
 
     def line_of(self, path: KeyPath) -> int:
-        """Return the line, from 1; 0 when not even the section is there."""
+        """Return the 1-based line number of a key or its nearest ancestor, or 0 if none exists."""
         while path and path not in self._line_by_path:
             path = path[:-1]
         return self._line_by_path.get(path, 0)
@@ -41,7 +41,7 @@ class DuplicateKey:
     first: int
     line: int
     in_list: bool
-    """Whether the section is an entry of a list: then the second may be meant to begin another entry."""
+    """Whether the section is a list item, in which case the duplicate may have been meant to start a new item."""
 
     @property
     def text(self) -> str:
@@ -59,7 +59,7 @@ class YamlDocument:
 
     def __init__(self, loader: yaml.SafeLoader | yaml.BaseLoader) -> None:
         self._node = loader.get_single_node()
-        # Looked for first: what is merged from elsewhere becomes keys of the section.
+        # Find duplicates first, because constructing the document copies merged keys into each section.
         self.duplicates: Final = tuple(_find_duplicates((), self._node, set())) if self._node else ()
         self.data: Any = loader.construct_document(self._node) if self._node else None
 
@@ -133,7 +133,7 @@ def _find_duplicates(path: KeyPath, node: yaml.Node, seen: set[int]) -> Iterator
 
 
 def _children(path: KeyPath, node: yaml.Node) -> Iterator[tuple[yaml.ScalarNode | None, KeyPath, yaml.Node]]:
-    """Yield what a section or list holds, with its key if it has one."""
+    """Yield (key, path, node) for each child of a mapping or list. The key is None for list items."""
     if isinstance(node, yaml.MappingNode):
         for key, value in node.value:
             if isinstance(key, yaml.ScalarNode):

@@ -7,7 +7,7 @@ from shared.codes import Code
 from shared.esr.faults import is_warning
 
 MAX_FIELD_LENGTH: Final = 255
-"""Characters of any field: more than any LMS gives an id number."""
+"""The maximum length of any field, which is longer than any LMS allows for an ID number."""
 
 
 @dataclass(frozen=True, slots=True)

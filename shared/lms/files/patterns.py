@@ -9,7 +9,7 @@ from shared.errors import ConfigurationError
 from shared.esr.specification.yaml_source import Section
 
 ISO: Final = "iso"
-"""The format of dates and times after ISO 8601: ``2026-03-03``, ``2026-03-03T14:22:10+00:00``."""
+"""The name of the ISO 8601 format, as in ``2026-03-03`` or ``2026-03-03T14:22:10+00:00``."""
 
 _PATTERN: Final = re.compile(r"(?:[^%]|%[aAdmyYbBHIMSp])+")
 _MONTH_FIRST: Final = re.compile(r"[^%]*%m[^%]*%d")
@@ -17,7 +17,7 @@ _SAMPLE_DATE: Final = datetime(2026, 3, 4)  # noqa: DTZ001 - only the date is us
 
 
 def read_time_zone(times: Section) -> ZoneInfo:
-    """Return the zone of times without an offset. Raises ConfigurationError."""
+    """Return the time zone for times that have no UTC offset. Raises ConfigurationError if it is unknown."""
     name = times.text("zone", "Europe/London")
     try:
         return ZoneInfo(name)

@@ -4,19 +4,22 @@ from datetime import date, timedelta
 from typing import Final
 
 FIRST_PLAUSIBLE_DAY: Final = date(1980, 1, 1)
-"""Earlier dates are what systems write for "none" (1970, 1900), or a date of birth in the wrong column."""
+"""Earlier dates are usually null placeholders (1900, 1970) or a date of birth in the wrong column."""
 
 CLOCK_TOLERANCE: Final = timedelta(days=1)
 """A sender's clock or time zone may be ahead of ours."""
 
 
 def is_in_future(day: date, today: date) -> bool:
-    """Whether nothing can have been achieved on ``day`` yet."""
+    """Return whether ``day`` is in the future, allowing for clock skew."""
     return day - today > CLOCK_TOLERANCE
 
 
 def find_impossible_date(completed: date, expires: date | None, today: date | None) -> tuple[str, str] | None:
-    """Return the field whose date cannot be right, and why. Without ``today``, future dates pass."""
+    """Return (field, reason) for the first impossible date, or None.
+
+    Future dates are not checked if ``today`` is None.
+    """
     if completed < FIRST_PLAUSIBLE_DAY:
         return "completed_at", f"is before {FIRST_PLAUSIBLE_DAY.year}"
     if today is not None and is_in_future(completed, today):

@@ -24,7 +24,7 @@ NATIVE_PROFILE_NAME: Final = "esrbridge-completions"
 """The name of the profile for the bridge's own format."""
 
 NON_STAFF: Final = "esrbridge-non-staff"
-"""The name of the profile of a trust's list of people who are not in ESR."""
+"""The name of the profile for a trust's non-staff list."""
 
 STATUS_PROFILE_NAME: Final = "totara-standings"
 """The name of the profile for statuses from the Totara plugin."""
@@ -33,7 +33,7 @@ Requirement = Literal["value", "column", "nothing"]
 PersonForm = Literal["vpd-person_id", "person_id"]
 
 _ENCODINGS: Final = ("utf-8", "iso-8859-1", "windows-1252")
-"""Encodings in which a line end is one byte that means nothing else, so that lines can be found before decoding."""
+"""Encodings in which line endings are unambiguous single bytes, so lines can be split before decoding."""
 
 _SETTINGS: Final = (
     "lms_profile",
@@ -50,9 +50,10 @@ _SETTINGS: Final = (
 
 @dataclass(frozen=True, slots=True)
 class Field:
-    """Where one field comes from: a column, one value for all rows, or (``reference``) the other fields.
+    """The source of a field: a column, a constant or, for ``reference``, the other fields.
 
-    ``needed``: "value", every row has one; "column", it may be blank; "nothing", even the column may be missing.
+    ``needed`` is "value" if every row must have a value, "column" if the column must exist but may be blank, and
+    "nothing" if the column is optional.
     """
 
     name: str
@@ -89,7 +90,7 @@ class LmsProfile:
 
     @property
     def headings(self) -> Headings:
-        """The columns that its files have."""
+        """The columns expected in this profile's files."""
         columns = [
             Heading(column.header, column.needed != "nothing", column.aliases)
             for column in self.fields
@@ -99,7 +100,7 @@ class LmsProfile:
 
     @property
     def month_first(self) -> bool:
-        """Whether its files write the month before the day, so that no other reading may be tried."""
+        """Whether any date format is month-first, in which case day-first fallbacks must not be tried."""
         return any(has_month_first(form) for forms in self.formats.values() for form in forms)
 
     @property
@@ -147,7 +148,7 @@ def native_profile() -> LmsProfile:
 
 @cache
 def non_staff_profile() -> LmsProfile:
-    """Return the profile of a trust's list of people who are not in ESR."""
+    """Return the profile for a trust's non-staff list."""
     return load_lms_profile(NON_STAFF)
 
 
@@ -264,7 +265,7 @@ def _read_statuses(source: Section, fields: tuple[Field, ...], subject: Subject)
 
 
 def _read_delimiter_and_quote(file: Section) -> tuple[str, str]:
-    """Return delimiter and quotation mark; the latter empty for ``none``."""
+    """Return the delimiter and quote character. The quote is empty if it is set to ``none``."""
     delimiter, quote = file.text("delimiter", ","), file.text("quote", '"')
     quote = "" if quote == "none" else quote
     for character in (delimiter, quote):

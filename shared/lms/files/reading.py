@@ -84,7 +84,7 @@ def _parse_row(
         return Completion(row.line, row.last_line, row.offset, position, {}, (), ignored=True)
     try:
         fields, errors = parser.parse(values)
-    except Exception as error:  # noqa: BLE001 - earlier rows are on their way, so only this one may fail
+    except Exception as error:  # noqa: BLE001 - earlier rows are already published, so fail only this row
         text = f"{MessageCode.UNEXPECTED.meaning} ({type(error).__name__})"
         fault = Fault(MessageCode.UNEXPECTED, row.line, None, text)
         raw_fields = {name: value for name, value in values.items() if value}

@@ -88,7 +88,7 @@ STATUSES: Final = ("assigned", "certified", "window-open", "expired")
 """A person's possible statuses in a certification (Totara's four states)."""
 
 HISTORY: Final = "history"
-"""The status of a completion that is not the current one."""
+"""The status of a past completion, as opposed to the current one."""
 
 GONE: Final = "gone"
 """The status of someone who has left a snapshot report. Only the bridge's status files state it explicitly."""

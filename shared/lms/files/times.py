@@ -15,7 +15,7 @@ _MAX_CACHE_ENTRIES: Final = 20_000
 """Cache size. Most rows repeat the same few dates, and parsing them is the costliest step."""
 
 _LONG_MONTHS: Final = re.compile(r"\b(?:June|July|Sept)\b", re.IGNORECASE)
-"""Months that British English abbreviates to more than three letters, or not at all."""
+"""Month names that British English writes with four letters instead of three."""
 
 
 class DateParser(dict[str, str]):
@@ -46,7 +46,7 @@ class DateParser(dict[str, str]):
         return self._to_iso(parsed, kind) if parsed else ""
 
     def _parse_iso(self, text: str, kind: type[date]) -> str:
-        """Return the text, empty when it is not what the service that owns the record will accept."""
+        """Return the ISO value, or an empty string if the service that owns the record would reject it."""
         try:
             parsed = msgspec.convert(text, kind)
             if not isinstance(parsed, datetime):
@@ -59,11 +59,11 @@ class DateParser(dict[str, str]):
         return text
 
     def _parse_with_pattern(self, text: str, pattern: str, kind: type[date]) -> str:
-        if not text.isascii():  # strptime takes digits of any script
+        if not text.isascii():  # strptime would accept non-ASCII digits
             return ""
         try:
             short = _LONG_MONTHS.sub(lambda month: month[0][:3], text) if "%b" in pattern else text
-            return self._to_iso(datetime.strptime(short, pattern), kind)  # noqa: DTZ007 - the zone is the profile's
+            return self._to_iso(datetime.strptime(short, pattern), kind)  # noqa: DTZ007 - the profile sets the zone
         except ValueError:
             return ""
 

@@ -18,7 +18,7 @@ from shared.lms.files.profile import LmsProfile
 from shared.lms.files.reading import read_completions
 
 MAX_LISTED_ERRORS: Final = 1_000
-"""How many faults ``validate_lms_file`` lists; all are counted."""
+"""The maximum number of errors that ``validate_lms_file`` lists. The rest are only counted."""
 
 _PROGRESS_INTERVAL_ROWS: Final = 10_000
 
@@ -37,7 +37,7 @@ class LmsStructure:
 
     @property
     def records_by_type(self) -> Mapping[str, int]:
-        """Rows below the header, as a result for ESR files has them."""
+        """The data row count by record type, matching the interface of ESR validation results."""
         return {self.record_type: self.data_records}
 
 

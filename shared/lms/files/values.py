@@ -116,6 +116,6 @@ class RowParser:
 
 
 def derived_reference(fields: Mapping[str, str]) -> str:
-    """Return the reference of a completion that has none: the same for the same person, certification and time."""
+    """Derive a stable reference from the person, certification and time of a completion that has none."""
     identity = "|".join(fields.get(name, "") for name in _DERIVED_FROM)
     return f"D{hashlib.sha256(identity.encode()).hexdigest()[:31]}"

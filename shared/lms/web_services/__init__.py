@@ -1,1 +1,1 @@
-"""The REST web service protocol of Moodle, which Totara has inherited and its plugin also uses."""
+"""Moodle's REST web service protocol, which Totara inherits and the Totara plugin also uses."""

@@ -21,14 +21,14 @@ from shared.network.http_client import create_external_client
 Verdict = Literal["done", "refused", "conflict", "odd", "lost", "barred"]
 
 FIXED_VARIABLE_COUNT: Final = 3
-"""Variables every form begins with: token, function, format."""
+"""The number of variables in every form: token, function and format."""
 
 MAX_FORM_BYTES: Final = 1_000_000
-"""Bytes of a form; servers drop one over their limit whole (8 MB is PHP's own) and then ask for the token."""
+"""Servers discard an oversized form entirely (PHP's default limit is 8 MB) and then report a missing token."""
 
 _PATH: Final = "/webservice/rest/server.php"
 _NEVER_SENT: Final = (httpx2.ConnectError, httpx2.ConnectTimeout, httpx2.PoolTimeout, httpx2.ProxyError)
-"""Failures before anything was sent."""
+"""Errors that occur before any data is sent."""
 _FORM_HEADERS: Final = {"Content-Type": "application/x-www-form-urlencoded"}
 
 
@@ -47,7 +47,7 @@ class Reply:
 
 
 class MoodleClient:
-    """Calls functions of one site. ``variables``: the longest form it may be sent."""
+    """Calls web service functions on one site. ``variables`` is the maximum number of variables per form."""
 
     def __init__(
         self,
@@ -68,9 +68,9 @@ class MoodleClient:
         await self._client.aclose()
 
     async def query(self, function: str, pairs: Sequence[tuple[str, str]] = ()) -> Any:  # noqa: ANN401 - any JSON
-        """Call a function that changes nothing and return its value.
+        """Call a read-only function and return its result.
 
-        Raises LmsUnavailableError, LmsBusyError and LmsMisconfiguredError.
+        Raises LmsUnavailableError, LmsBusyError or LmsMisconfiguredError.
         """
         reply = await self.call(function, pairs)
         if reply.verdict == "lost":
@@ -82,7 +82,10 @@ class MoodleClient:
         return reply.value
 
     async def call(self, function: str, pairs: Sequence[tuple[str, str]]) -> Reply:
-        """Call a function. Raises LmsUnavailableError, LmsBusyError and, when barred, LmsMisconfiguredError."""
+        """Call a function and return its reply.
+
+        Raises LmsUnavailableError or LmsBusyError, or LmsMisconfiguredError if access is denied.
+        """
         reply = await self.exchange(function, pairs)
         if reply.finding is not None and reply.verdict == "barred":
             raise LmsMisconfiguredError(reply.finding.sentence, reply.finding.code)
@@ -114,7 +117,7 @@ class MoodleClient:
 
 def _classify_response(response: httpx2.Response) -> Reply:
     status = response.status_code
-    # 403 is Moodle's own way to say that web services are off.
+    # Moodle returns 403 when web services are disabled.
     if finding := errors.SERVICES_OFF if status == HTTPStatus.FORBIDDEN else check_status(response):
         return Reply("barred", finding=finding)
     if status == HTTPStatus.REQUEST_TIMEOUT:

@@ -12,10 +12,10 @@ UNAVAILABLE: Final = frozenset({"sitemaintenance", "dbconnectionfailed", "upgrad
 """Codes, sent with HTTP 200, that mean the site is unavailable. The call can be retried later."""
 
 REFUSED: Final = "invalidparameter"
-"""A parameter or a rule: the same code for all of them, and the whole call is refused."""
+"""Moodle's code for any invalid parameter or rule violation. The whole call is rejected."""
 
 CONFLICT: Final = "dmlwriteexception"
-"""The database refused: a value too long, or one that must be unique and is not."""
+"""A database write failed, because a value is too long or violates a unique constraint."""
 
 
 def _finding(code: str, message: str) -> Finding:
@@ -79,4 +79,4 @@ WARNINGS: Final[Mapping[str, str]] = {
     "usernotupdatedguest": "protected-account",
     "usernotupdatedremote": "protected-account",
 }
-"""Our code for each of Moodle's warnings about one account of an update."""
+"""Maps Moodle's per-account update warnings to the bridge's error codes."""

@@ -48,14 +48,14 @@ class Spans:
         )
 
     def close(self) -> None:
-        """Send what was not sent yet."""
+        """Flush pending spans and shut down the exporter."""
         self._processor.shutdown()  # type: ignore[no-untyped-call]
 
 
 def _create_exporter() -> OTLPSpanExporter:
-    """Return an exporter with the proxy rules and authorities of every other external client."""
+    """Create an exporter that uses the same proxy rules and trusted CAs as other external clients."""
     session = requests.Session()
-    session.trust_env = False  # REQUESTS_CA_BUNDLE would replace the authorities
+    session.trust_env = False  # otherwise REQUESTS_CA_BUNDLE would override the CA bundle
     if proxy := find_proxy(_read_otlp_setting("ENDPOINT") or "http://localhost"):
         session.proxies = {"all": proxy}
     authorities = _read_otlp_setting("CERTIFICATE") or str(ca_bundle_path())

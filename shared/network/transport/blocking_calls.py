@@ -1,4 +1,4 @@
-"""Blocking calls of one session, in a thread of its own."""
+"""Runs a session's blocking calls in a dedicated thread."""
 
 import asyncio
 from collections.abc import Callable
@@ -22,12 +22,12 @@ class BlockingCallRunner:
         self._clean_up = clean_up
 
     async def run(self, seconds: float, call: Callable[[], T]) -> T:
-        """Return what ``call`` returns. Raises TimeoutError."""
+        """Run ``call`` in the thread and return its result. Raises TimeoutError after ``seconds``."""
         async with asyncio.timeout(seconds):
             return await asyncio.get_running_loop().run_in_executor(self._thread, call)
 
     def close(self) -> None:
-        """Cut short whatever is under way, and let the thread end. Does not wait."""
+        """Abort any call in progress and shut down the thread without waiting."""
         self._hang_up()
         self._thread.submit(self._clean_up)
         self._thread.shutdown(wait=False)

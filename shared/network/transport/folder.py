@@ -1,4 +1,4 @@
-"""A folder that another system shares with us, such as a mounted file share."""
+"""Transport for a folder shared with another system, such as a mounted file share."""
 
 import os
 import stat
@@ -39,7 +39,7 @@ class FolderRemote:
 
 
 class FolderSession:
-    """Works on the folders in a thread, because a share may hang."""
+    """A session that runs file operations in a thread, because a network share can hang."""
 
     def __init__(self, connection: Connection, runner: BlockingCallRunner) -> None:
         self._root = connection.path or Path()
@@ -56,7 +56,7 @@ class FolderSession:
         return await self._run(self._step_timeout, folder, lambda: _entry(name, self._path(folder, name)))
 
     async def fetch(self, folder: str, name: str, sink: Sink) -> None:
-        """Read block by block."""
+        """Stream a file to ``sink`` in blocks."""
         await self._run(self._transfer_timeout, folder, lambda: _stream_file(self._path(folder, name), sink))
 
     async def put(self, folder: str, name: str, path: Path) -> None:

@@ -35,7 +35,7 @@ class DataSocket(ssl.SSLSocket):
 
     def unwrap(self) -> socket.socket:
         """Attempt the TLS shutdown with a short timeout."""
-        with suppress(OSError):  # among them ssl.SSLError
+        with suppress(OSError):  # includes ssl.SSLError
             self.settimeout(TLS_SHUTDOWN_SECONDS)
             super().unwrap()
         return self
@@ -54,11 +54,13 @@ class FtpClient(ftplib.FTP_TLS):
         self._folder: str | None = None
         self._data: socket.socket | None = None
         self._supports_mlsd = True
-        """Whether the server has MLSD and MLST. Where it has not, times come from MDTM, in lists too: servers are known
-        whose two clocks differ."""
+        """Whether the server supports MLSD and MLST.
+
+        If not, MDTM supplies all times, including in listings, because on some servers the two sources disagree.
+        """
 
     def connect_and_login(self, connection: Connection, password: str) -> None:
-        """Connect, secure, log in. Raises TransportUntrustedError and what ``ftplib`` raises."""
+        """Connect, negotiate TLS and log in. Raises TransportUntrustedError or any ``ftplib`` error."""
         self.connect(connection.host, connection.port_number)
         if self.sock is not None:
             self.sock.setsockopt(socket.SOL_SOCKET, socket.SO_KEEPALIVE, 1)
@@ -71,7 +73,7 @@ class FtpClient(ftplib.FTP_TLS):
         self._home = self.pwd()
 
     def change_folder(self, folder: str) -> None:
-        """Change to a folder that is named from where the login began."""
+        """Change to a folder, relative to the login's home directory."""
         if self._folder != folder:
             self._folder = None
             self.cwd(self._home)
@@ -79,7 +81,7 @@ class FtpClient(ftplib.FTP_TLS):
             self._folder = folder
 
     def entries(self, wanted: NameFilter, location: str) -> list[Entry]:
-        """Return the plain files of the current folder: by MLSD, else one by one."""
+        """List the regular files in the current folder, using MLSD if available or else querying each file."""
         try:
             listing = self._list_facts(wanted, location)
         except ftplib.error_perm as error:
@@ -96,7 +98,7 @@ class FtpClient(ftplib.FTP_TLS):
             name = _from_wire(raw)
             if name and wanted(name):
                 listing.append(_entry(name, facts))
-        self.voidcmd("TYPE I")  # lists are text, and in text files have no size
+        self.voidcmd("TYPE I")  # listings switch to ASCII mode, in which SIZE is unavailable
         return listing
 
     def _list_names(self, wanted: NameFilter, location: str) -> list[str]:
@@ -109,13 +111,13 @@ class FtpClient(ftplib.FTP_TLS):
         try:
             self.retrlines("NLST", collect)
         except ftplib.error_perm as error:
-            if not str(error).startswith("550"):  # how many servers say that there is none
+            if not str(error).startswith("550"):  # many servers reply 550 for an empty folder
                 raise
         self.voidcmd("TYPE I")
         return [name for name in map(_from_wire, names) if name and wanted(name)]
 
     def find(self, name: str) -> Entry | None:
-        """Return a file of the current folder by name, None when there is no file of that name."""
+        """Return the entry for a file in the current folder, or None if it does not exist."""
         try:
             if self._supports_mlsd:
                 try:
@@ -133,8 +135,8 @@ class FtpClient(ftplib.FTP_TLS):
         return _entry(name, {"type": "file", "size": str(size), "modify": time[3:].strip()})
 
     def ntransfercmd(self, cmd: str, rest: int | str | None = None) -> tuple[socket.socket, int | None]:
-        """Open a data connection in the TLS session of the control connection."""
-        # FTP_TLS's own way here knows no sessions, so its parent's is taken.
+        """Open a data connection that resumes the control connection's TLS session."""
+        # Bypass FTP_TLS's implementation, which does not support session resumption.
         self._data, size = super(ftplib.FTP_TLS, self).ntransfercmd(cmd, rest)
         session = self.sock.session if isinstance(self.sock, ssl.SSLSocket) else None
         try:
@@ -145,11 +147,11 @@ class FtpClient(ftplib.FTP_TLS):
         return self._data, size
 
     def hang_up(self) -> None:
-        """Break both connections, so that whatever call is under way in another thread ends."""
+        """Shut down both sockets to interrupt any call in progress in another thread."""
         for end in (self._data, self.sock):
             if end is not None:
                 with suppress(OSError):
-                    socket.socket.shutdown(end, socket.SHUT_RDWR)  # not SSLSocket's: another thread is at work on it
+                    socket.socket.shutdown(end, socket.SHUT_RDWR)  # bypass SSLSocket, which another thread is using
 
 
 def to_wire(text: str) -> str:
@@ -162,14 +164,14 @@ def _from_wire(text: str) -> str:
 
 
 def _parse_facts(reply: str) -> dict[str, str]:
-    """Read the facts of an MLST answer: a line between two others, ``type=file;size=3;modify=20260303072050; name``."""
+    """Parse the facts from the middle line of an MLST reply, such as ``type=file;size=3;modify=...; name``."""
     lines = reply.splitlines()
     facts = lines[1].strip().partition(" ")[0] if len(lines) > 2 else ""
     return {key.lower(): value for key, _, value in (fact.partition("=") for fact in facts.split(";"))}
 
 
 def _entry(name: str, facts: dict[str, str]) -> Entry | None:
-    """Return a plain file, None for a folder or the like, and for what comes without size and time."""
+    """Build the entry for a regular file. Return None for other types, or if the size or time is missing."""
     try:
         if facts["type"].lower() == "file":
             return Entry(name, int(facts["size"]), _nanoseconds(facts["modify"]))
@@ -179,7 +181,7 @@ def _entry(name: str, facts: dict[str, str]) -> Entry | None:
 
 
 def _nanoseconds(text: str) -> int:
-    """Read ``YYYYMMDDHHMMSS[.sss]``, which is UTC (RFC 3659 2.3)."""
+    """Convert a UTC ``YYYYMMDDHHMMSS[.sss]`` time (RFC 3659 section 2.3) to epoch nanoseconds."""
     whole, _, part = text.partition(".")
     timestamp = datetime.strptime(whole, "%Y%m%d%H%M%S").replace(tzinfo=UTC)
     return int(timestamp.timestamp()) * 1_000_000_000 + int(f"{part[:9]:0<9}")

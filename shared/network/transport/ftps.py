@@ -1,6 +1,6 @@
-"""FTP over explicit TLS (RFC 4217): the server's certificate is verified, and nothing ever travels in the clear.
+"""FTP over explicit TLS (RFC 4217). The server's certificate is verified, and no data is sent unencrypted.
 
-Made of the standard library's ``ftplib``, in a thread.
+Uses the standard library's ``ftplib`` in a worker thread.
 """
 
 import ftplib
@@ -31,10 +31,10 @@ T = TypeVar("T")
 
 
 class FtpsRemote:
-    """A folder tree on an FTP server that speaks TLS."""
+    """A folder tree on an FTPS server."""
 
     def __init__(self, connection: Connection) -> None:
-        """Check certificates and password. Raises ConfigurationError."""
+        """Validate the certificates and password file. Raises ConfigurationError."""
         self._connection = connection
         self._password()
         self._context()
@@ -51,7 +51,7 @@ class FtpsRemote:
         try:
             password = self._password()
             with _translate_login_errors(settings.address):
-                # Each step has the socket's deadline; all of them together may take a few such.
+                # The socket timeout applies to each step, so allow several of them for the whole login.
                 await runner.run(4 * settings.timeout_seconds, lambda: ftp.connect_and_login(settings, password))
             yield FtpsSession(settings, ftp, runner)
             with suppress(*ftplib.all_errors):
@@ -60,7 +60,7 @@ class FtpsRemote:
             runner.close()
 
     def _password(self) -> str:
-        return read_secret(self._connection.password_file or Path())  # never the latter: the settings see to it
+        return read_secret(self._connection.password_file or Path())  # settings validation ensures that it is set
 
     def _context(self) -> ssl.SSLContext:
         file = self._connection.ca_file
@@ -73,7 +73,7 @@ class FtpsRemote:
 
 
 class FtpsSession:
-    """One control connection, logged in."""
+    """An authenticated control connection."""
 
     def __init__(self, connection: Connection, ftp: FtpClient, runner: BlockingCallRunner) -> None:
         self._address = connection.address
@@ -82,11 +82,11 @@ class FtpsSession:
         self._runner = runner
 
     async def entries(self, folder: str, wanted: NameFilter) -> list[Entry]:
-        """List by MLSD, or by asking for each wanted name's size and time where the server does not have that."""
+        """List files using MLSD, or query each matching file's size and time if MLSD is unsupported."""
         return await self._run(folder, lambda: self._ftp.entries(wanted, f"{self._address}: folder '{folder}'"))
 
     async def find(self, folder: str, name: str) -> Entry | None:
-        """Ask for size and time."""
+        """Return a file's size and modification time, or None if it does not exist."""
         return await self._run(folder, lambda: self._ftp.find(name))
 
     async def fetch(self, folder: str, name: str, sink: Sink) -> None:
@@ -117,7 +117,7 @@ class FtpsSession:
         await self._run(folder, lambda: self._ftp.rename(to_wire(name), to_wire(to)))
 
     async def remove(self, folder: str, name: str) -> None:
-        """Delete (DELE). A refusal counts only when the file is still there."""
+        """Delete a file with DELE. A rejection is an error only if the file still exists."""
 
         def remove() -> None:
             try:
@@ -144,7 +144,7 @@ class _BlockReader:
         self._read = read
 
     def read(self, _size: int = -1, /) -> bytes:
-        """Return the next block, whatever its size; empty at the end."""
+        """Return the next block, ignoring the requested size, or empty bytes at end of file."""
         return self._read()
 
 
@@ -164,7 +164,7 @@ def _translate_login_errors(address: str) -> Iterator[None]:
         raise TransportRefusedError(
             f"{address}: the server rejected the login. Check 'user' and the password with the server's owner"
         ) from None
-    except (ftplib.Error, OSError, EOFError) as error:  # among them TimeoutError and ssl.SSLError
+    except (ftplib.Error, OSError, EOFError) as error:  # includes TimeoutError and ssl.SSLError
         raise TransportUnavailableError(f"{address}: cannot connect ({type(error).__name__})") from None
 
 
@@ -181,5 +181,5 @@ def _translate_errors(address: str, folder: str) -> Iterator[None]:
         raise TransportUnavailableError(
             f"{address}: the server could not complete the request. Its disk may be full (FTP reply {answer})"
         ) from None
-    except (OSError, EOFError) as error:  # among them TimeoutError and ssl.SSLError
+    except (OSError, EOFError) as error:  # includes TimeoutError and ssl.SSLError
         raise TransportUnavailableError(f"{address}: the connection was lost ({type(error).__name__})") from None

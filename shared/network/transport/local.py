@@ -31,11 +31,11 @@ class AtomicDownload:
 
     @property
     def sha256(self) -> str:
-        """Checksum of what was received."""
+        """The SHA-256 hex digest of the bytes received."""
         return self._digest.hexdigest()
 
     def write(self, block: bytes) -> None:
-        """Take the next block. Raises TransportUnavailableError when more comes than was announced."""
+        """Write the next block. Raises TransportUnavailableError if the file exceeds its expected size."""
         self.received += len(block)
         if self.received > self._size:
             raise TransportUnavailableError("a file grew while it was being downloaded")
@@ -58,7 +58,7 @@ class AtomicDownload:
             sync_folder(self._path.parent)
 
     def discard(self) -> None:
-        """Leave nothing behind. Harmless after ``finish``."""
+        """Close and delete the partial file. Safe to call after ``finish``."""
         try:
             self._file.close()
         except OSError:
@@ -76,7 +76,7 @@ def clear_unfinished(folder: Path) -> None:
 
 @contextmanager
 def open_local_file(path: Path) -> Iterator[BinaryIO]:
-    """Open a local file to be read. Raises StorageUnavailableError."""
+    """Open a local file for reading. Raises StorageUnavailableError."""
     with translate_storage_errors():
         file = path.open("rb")
     with file:
@@ -90,7 +90,7 @@ def read_block(file: BinaryIO, length: int = BLOCK_BYTES) -> bytes:
 
 
 def sync_folder(folder: Path) -> None:
-    """Make a rename outlast a power cut."""
+    """Flush a directory to disk so that a rename survives a power failure."""
     descriptor = os.open(folder, os.O_RDONLY)
     try:
         os.fsync(descriptor)

@@ -7,11 +7,14 @@ from shared.formats.parsing.names import is_ignored_name
 from shared.network.transport.port import NameFilter
 
 MAX_NAME_BYTES: Final = 200
-"""Bytes. Names here may have 255, and a file that is being fetched has a few more than its own."""
+"""Local names are limited to 255 bytes, and a partial download's name is longer than the final one."""
 
 
 def decode_name(name: str | bytes) -> str:
-    """Return a name as text, empty when it is not UTF-8: no profile has such a name, and no database would take it."""
+    """Return a name as text, or an empty string if it is not valid UTF-8.
+
+    Such a name cannot match any profile or be stored in the database.
+    """
     try:
         return name.decode() if isinstance(name, bytes) else name.encode().decode()
     except UnicodeError:

@@ -16,7 +16,7 @@ log = structlog.get_logger(__name__)
 
 @dataclass(frozen=True, slots=True)
 class PollTarget:
-    """One connection of one trust: ``folder`` is ``esr`` or ``lms``, whichever pair of folders it serves."""
+    """A trust's connection. ``folder`` is ``esr`` or ``lms``, depending on which pair of folders it serves."""
 
     vpd: str
     folder: str
@@ -33,14 +33,14 @@ class PollSettings:
     refused_backoff: float = 900.0
     """Backoff after a refused login, because servers lock accounts after too many attempts."""
     wait_seconds: float = 1.0
-    """How long one call of ``run`` waits for what is under way."""
+    """How long each call to ``run`` waits for polls in progress."""
     max_polls: int = 8
     """Connections polled concurrently, including unresponsive ones.
 
     OpenSSH drops some connections when more than 10 log in at once, and many trusts may share a server.
     """
     max_transfers: int = 4
-    """Connections over which files move at the same time. Each holds a connection to the database meanwhile."""
+    """The maximum number of concurrent transfers. Each one holds a database connection."""
     clock: Callable[[], float] = time.monotonic
 
 
@@ -81,7 +81,7 @@ class ConnectionPoller:
 
     @property
     def waiting(self) -> dict[str, str]:
-        """Code of the last failure of each connection that waits, by trust and folder (``999/esr``)."""
+        """The last error code of each connection in backoff, keyed by trust and folder (``999/esr``)."""
         return {f"{target.vpd}/{target.folder}": state.code for target, state in self._states.items() if state.code}
 
     async def run(self, targets: Iterable[PollTarget] | None = None) -> int:

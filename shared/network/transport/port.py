@@ -12,14 +12,14 @@ from pathlib import Path
 from typing import Final, Protocol
 
 BLOCK_BYTES: Final = 256 * 1024
-"""Bytes moved in one step."""
+"""The size of each transfer block."""
 
 MAX_LISTING_ENTRIES: Final = 100_000
 """Names listed per folder, to bound memory. More means that the folder is never cleared."""
 
 NameFilter = Callable[[str], bool]
 Sink = Callable[[bytes], None]
-"""Takes the blocks of a file in order; called from whatever thread has them. What it raises ends the transfer."""
+"""Receives a file's blocks in order, and may be called from any thread. An exception aborts the transfer."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -36,27 +36,27 @@ class Session(Protocol):
     """An open connection to a remote. ``folder`` is as in the connection's settings."""
 
     async def entries(self, folder: str, wanted: NameFilter) -> list[Entry]:
-        """Return the plain files of a folder whose names are wanted, in no order."""
+        """Return the regular files in a folder whose names pass the filter, in no particular order."""
         ...
 
     async def find(self, folder: str, name: str) -> Entry | None:
-        """Return a file of a folder, or None when there is none of that name."""
+        """Return the entry for a file, or None if it does not exist."""
         ...
 
     async def fetch(self, folder: str, name: str, sink: Sink) -> None:
-        """Pass a whole file to ``sink``. It may have been cut short all the same: compare its size."""
+        """Stream a file to ``sink``. The transfer can be truncated without an error, so check the size."""
         ...
 
     async def put(self, folder: str, name: str, path: Path) -> None:
-        """Write the local file ``path`` under ``name``, over anything that is there. Not atomic: rename afterwards."""
+        """Upload ``path`` as ``name``, overwriting any existing file. This is not atomic, so rename afterwards."""
         ...
 
     async def rename(self, folder: str, name: str, to: str) -> None:
-        """Give a file its final name, in one step where the other side can. The name must be free."""
+        """Rename a file, atomically if the server supports it. The new name must not exist."""
         ...
 
     async def remove(self, folder: str, name: str) -> None:
-        """Remove a file; one that is gone already is fine."""
+        """Remove a file. It is not an error if the file does not exist."""
         ...
 
 

@@ -18,7 +18,7 @@ from shared.esr.structure import check_structure
 from shared.network.transport.local import translate_storage_errors
 
 OUTBOX: Final = "to-esr"
-"""The folder of a trust that ESR's files lie in until they are collected."""
+"""The trust subfolder where files for ESR wait to be collected."""
 
 MARKER_FOLDER: Final = "sent-to-esr"
 """The folder of markers for the last file of each kind, since ESR removes the files themselves."""
@@ -42,12 +42,12 @@ def record_sent_file(trust: Path, kind: str, file: SentFileMarker) -> None:
     """Write the marker for a file in a trust's outbox. Raises StorageUnavailableError."""
     path = trust / MARKER_FOLDER / f"{kind}.json"
     marker = _read_marker(path)
-    if marker is None or marker.number < file.number:  # an older one may be put there again
+    if marker is None or marker.number < file.number:  # an older file may be delivered again
         write_atomically(path, msgspec.json.encode(file))
 
 
 def find_last_sent_file(trust: Path, profile: Profile, kind: str) -> SentFileMarker | None:
-    """Return the file of a kind that left with the highest number. Raises StorageUnavailableError."""
+    """Return the highest-numbered sent file of a kind, or None. Raises StorageUnavailableError."""
     marker = _read_marker(trust / MARKER_FOLDER / f"{kind}.json")
     pending = max(_list_outbox(trust / OUTBOX, profile, kind), key=lambda name: name.seq, default=None)
     if pending is None or (marker is not None and pending.seq <= marker.number):

@@ -1,4 +1,4 @@
-"""SFTP, by asyncssh: the server's host key is pinned, and nothing of the machine's own SSH settings is used."""
+"""SFTP transport using asyncssh. The host key is pinned, and the machine's SSH configuration is ignored."""
 
 import asyncio
 from collections.abc import AsyncGenerator, AsyncIterator, Iterator, Sequence
@@ -33,7 +33,7 @@ _SIGNATURES: Final = {
     "ecdsa-sha2-nistp521": ("ecdsa-sha2-nistp521",),
     "ssh-rsa": ("rsa-sha2-512", "rsa-sha2-256"),
 }
-"""How a host key of each type may sign. SHA-1, which old servers use with RSA keys, is not among them."""
+"""The allowed signature algorithms for each host key type. SHA-1, used for RSA by old servers, is excluded."""
 
 _REGULAR_FILE_TYPES: Final = (asyncssh.FILEXFER_TYPE_REGULAR, asyncssh.FILEXFER_TYPE_UNKNOWN)
 _MISSING: Final = (asyncssh.SFTPNoSuchFile, asyncssh.SFTPNoSuchPath)
@@ -44,7 +44,7 @@ class SftpRemote:
     """A folder tree on an SSH server."""
 
     def __init__(self, connection: Connection) -> None:
-        """Check keys and passwords. Raises ConfigurationError."""
+        """Validate the configured keys and passwords. Raises ConfigurationError."""
         self._connection = connection
         self._credentials()
         self._host_keys()
@@ -96,7 +96,7 @@ class SftpRemote:
         if settings.password_file is not None:
             methods = ("password", "keyboard-interactive")
             return {"password": read_secret(settings.password_file), "client_keys": None, "preferred_auth": methods}
-        key_file = settings.key_file or Path()  # never the latter: the settings see to it
+        key_file = settings.key_file or Path()  # settings validation ensures that it is set
         passphrase = read_secret(settings.key_passphrase_file) if settings.key_passphrase_file else None
         try:
             key = asyncssh.import_private_key(read_key(key_file), passphrase)
@@ -129,7 +129,7 @@ class SftpSession:
         self._write_length = min(BLOCK_BYTES, max(MIN_BLOCK_BYTES, client.limits.max_write_len))
 
     async def entries(self, folder: str, wanted: NameFilter) -> list[Entry]:
-        """List by SSH_FXP_READDIR, a few names at a time."""
+        """List files incrementally using SSH_FXP_READDIR."""
         files: list[Entry] = []
         count = 0
         with _translate_errors(self._address, folder):
@@ -153,7 +153,7 @@ class SftpSession:
             return await anext(names, None)
 
     async def find(self, folder: str, name: str) -> Entry | None:
-        """Ask by SSH_FXP_LSTAT."""
+        """Look up a file using SSH_FXP_LSTAT."""
         with _translate_errors(self._address, folder):
             try:
                 async with asyncio.timeout(self._step_timeout):
@@ -162,7 +162,7 @@ class SftpSession:
                 return None
 
     async def fetch(self, folder: str, name: str, sink: Sink) -> None:
-        """Read block by block."""
+        """Stream a file to ``sink`` in blocks."""
         with _translate_errors(self._address, folder):
             async with asyncio.timeout(self._transfer_timeout), self._open_file(folder, name, "rb") as file:
                 while True:
@@ -173,7 +173,7 @@ class SftpSession:
                     await asyncio.to_thread(sink, block)
 
     async def put(self, folder: str, name: str, path: Path) -> None:
-        """Write block by block."""
+        """Upload a file in blocks."""
         with open_local_file(path) as local, _translate_errors(self._address, folder):
             async with asyncio.timeout(self._transfer_timeout), self._open_file(folder, name, "wb") as file:
                 while block := await asyncio.to_thread(read_block, local, self._write_length):
@@ -181,7 +181,7 @@ class SftpSession:
                         await file.write(block)
 
     async def rename(self, folder: str, name: str, to: str) -> None:
-        """Rename in the old way of SFTP, which fails when the name is taken."""
+        """Rename a file using the standard SFTP rename, which fails if the target exists."""
         with _translate_errors(self._address, folder):
             async with asyncio.timeout(self._step_timeout):
                 await self._client.rename(_path(folder, name), _path(folder, to))
@@ -198,15 +198,16 @@ class SftpSession:
             # No parallel requests (block size 0): if several are interrupted together, asyncssh abandons all but one,
             # and their exceptions cannot be handled.
             file = await self._client.open(_path(folder, name), mode, encoding=None, block_size=0)
-        yield file  # after a failure the handle ends with the session
+        yield file  # on failure, the handle is released when the session closes
         async with asyncio.timeout(self._step_timeout):  # a server may not report a failed write until now
             await file.close()
 
 
 def _algorithms(pinned: Sequence[asyncssh.SSHKey]) -> list[str]:
-    """Return what a server may sign with: first what the pinned keys can, so that it shows the one we know.
+    """Return the host key algorithms to offer, starting with those of the pinned keys.
 
-    The others follow because a server that finds none it has just hangs up, like one that is down.
+    This order makes the server present a pinned key. The other algorithms are still offered, because a server with no
+    algorithm in common simply disconnects, which looks like an outage.
     """
     known = {key.get_algorithm() for key in pinned}
     kinds = sorted(known | set(_SIGNATURES), key=lambda kind: kind not in known)

@@ -29,12 +29,12 @@ _DECODER: Final = msgspec.json.Decoder(Bundle)
 
 
 def encode_bundle(bundle: Bundle) -> bytes:
-    """Return the message body."""
+    """Encode a bundle as a message body."""
     return msgspec.json.encode(bundle)
 
 
 def decode_bundle(body: bytes) -> Bundle:
-    """Read a message body. Raises msgspec.DecodeError."""
+    """Decode a message body. Raises msgspec.DecodeError if it is invalid."""
     return _DECODER.decode(body)
 
 

@@ -55,7 +55,7 @@ class StateRepublisher:
         self._marker = f"{work.service}.mark"
         self._declared = 0
         marked = f" OR EXISTS (SELECT FROM {work.service}.told WHERE marked IS NOT NULL)" if work.sequencer else ""
-        self._has_pending = text(f"SELECT EXISTS (SELECT FROM {self._table}){marked}")  # noqa: S608 - names of our own
+        self._has_pending = text(f"SELECT EXISTS (SELECT FROM {self._table}){marked}")  # noqa: S608 - trusted names
 
     async def request(self, vpd: str, who: str, why: str) -> list[dict[str, Any]]:
         """Start republishing a trust's whole state; return the pending parts."""

@@ -17,7 +17,7 @@ class RunHistory:
     """Reports which of a service's steps were due, ran or are late. ``steps`` are its trusts' current steps."""
 
     def __init__(self, service: str, metadata: MetaData, steps: Mapping[StepKey, Step], clock: Clock) -> None:
-        """Take the tables from ``metadata``, the service's own."""
+        """Look up the scheduler tables in the service's ``metadata``."""
         schema = metadata.schema
         self.store = SchedulerStore(metadata.tables[f"{schema}.nights"], metadata.tables[f"{schema}.night_runs"])
         self._service = service
@@ -25,14 +25,14 @@ class RunHistory:
         self._clock = clock
 
     async def get_overview(self, connection: AsyncConnection, vpd: str, day: date) -> dict[str, Any]:
-        """Return a trust's steps of one day, and those of any day that are late."""
+        """Return a trust's steps for one day, plus late steps from any day."""
         rows = await self.store.list_for_day(connection, vpd, day)
         manual_runs = await self.store.list_manual_runs(connection, vpd, day)
         steps = [self._describe(row, [run for run in manual_runs if run.step == row.step]) for row in rows]
         return {"day": day.isoformat(), "steps": steps, "late": await self.list_late(connection, vpd)}
 
     async def list_late(self, connection: AsyncConnection, vpd: str) -> list[dict[str, Any]]:
-        """Return a trust's steps of any day that are late or have failed, oldest first."""
+        """Return all of a trust's late or failed steps, oldest first."""
         entries = [self._describe(row, ()) for row in await self.store.list_due(connection, vpd, self._clock.now())]
         return [item for item in entries if item["late"] or item["state"] == "failed"]
 

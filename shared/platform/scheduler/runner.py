@@ -43,7 +43,7 @@ class Scheduler:
     def __init__(
         self, work: UnitOfWorkFactory, trusts: Sequence[TrustConfig], tasks: Sequence[ScheduledTask], metadata: MetaData
     ) -> None:
-        """Take the tables from ``metadata``, the service's own."""
+        """Set up each trust's steps, using the scheduler tables in the service's ``metadata``."""
         self._work = work
         self._steps: dict[StepKey, Step] = {}
         self._tasks: dict[StepKey, ScheduledTask] = {}
@@ -56,7 +56,7 @@ class Scheduler:
         self._planner = RunPlanner(self._store, self._steps)
         self._planned_on: date | None = None
         self.late: dict[StepKey, int] = {}
-        """How many days of a step are late and not done."""
+        """The number of overdue, unfinished days for each step."""
         self.waiting: dict[str, str] = {}
         """The error codes of failed steps that will be retried, by a key such as ``completion-file 999``."""
 
@@ -65,7 +65,7 @@ class Scheduler:
         return [name for trust, name in self._steps if trust == vpd]
 
     async def run(self) -> int:
-        """Run what is due; return how many steps were tried."""
+        """Run the steps that are due and return the number attempted."""
         now = self._work.clock.now()
         if self._planned_on != now.date():
             async with self._work.engine.begin() as connection:

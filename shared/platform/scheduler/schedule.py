@@ -36,7 +36,7 @@ class Step:
     at: str
     """Local time, ``HH:MM``."""
     missed: Literal["each", "latest"] = "latest"
-    """After an outage ``each`` missed day is run, oldest first, or only the ``latest``, which covers those before."""
+    """How to catch up after an outage: run ``each`` missed day in order, or only the ``latest``, which covers all."""
     days: tuple[Weekday, ...] = WEEKDAYS
     late_minutes: int = LATE_MINUTES
 
@@ -69,7 +69,7 @@ def compute_due_at(day: date, at: str) -> datetime:
     """Return the first instant (UTC) at which London time has reached this time on that day."""
     local_time = datetime.combine(day, time.fromisoformat(at))
     instant = min(local_time.replace(tzinfo=LONDON, fold=fold).astimezone(UTC) for fold in (0, 1))
-    while instant.astimezone(LONDON).replace(tzinfo=None) < local_time:  # only where the clocks go forward over it
+    while instant.astimezone(LONDON).replace(tzinfo=None) < local_time:  # the time falls in the spring DST gap
         instant += _MINUTE
     return instant
 
@@ -115,7 +115,7 @@ def compute_retry_delay(attempts: int) -> timedelta:
 
 
 def is_late(step: Step, due: datetime, ended_or_now: datetime) -> bool:
-    """Whether a step that ended then, or has not ended until now, is late."""
+    """Return whether a step is late, given its end time, or the current time if it has not ended."""
     return ended_or_now > due + timedelta(minutes=step.late_minutes)
 
 

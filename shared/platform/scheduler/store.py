@@ -66,7 +66,7 @@ class SchedulerStore:
         return (await connection.execute(query.where(table.c.due_at <= upto).with_for_update())).all()
 
     async def get_last_planned(self, connection: AsyncConnection, keys: Iterable[StepKey]) -> dict[StepKey, date]:
-        """Return the last day each of these steps was planned for, if it ever was."""
+        """Return the last planned day of each step, omitting steps that have never been planned."""
         table = self._nights
         query = select(table.c.vpd, table.c.step, func.max(table.c.day).label("day"))
         query = query.where(tuple_(table.c.vpd, table.c.step).in_(list(keys))).group_by(table.c.vpd, table.c.step)
@@ -157,7 +157,7 @@ class SchedulerStore:
         await connection.execute(update(self._runs).where(condition).values(values))
 
     async def list_for_day(self, connection: AsyncConnection, vpd: str, day: date) -> Sequence[AnyRow]:
-        """Return a trust's steps of one day, in the order in which they are due."""
+        """Return a trust's steps for one day, ordered by due time."""
         table = self._nights
         query = select(table).where(table.c.vpd == vpd, table.c.day == day)
         return (await connection.execute(query.order_by(table.c.due_at, table.c.step))).all()

@@ -37,11 +37,12 @@ _SCOPE: Final[ContextVar[_Scope | None]] = ContextVar("audit scope", default=Non
 
 
 def create_audit_dependency(component: Component) -> Callable[[Request], AsyncIterator[None]]:
-    """Return the FastAPI dependency under which a service's routes are audited."""
+    """Create the FastAPI dependency that enables auditing for a service's routes."""
     record = component.record_audit or partial(_add_to_outbox, component.work)
 
     async def open_scope(request: Request) -> AsyncIterator[None]:
-        # The trail's owner makes its own IDs. A caller that could choose one could hide other entries behind it.
+        # The service that owns the audit trail generates its own request IDs. Otherwise a caller could reuse an ID to
+        # hide entries.
         request_id = "" if component.record_audit else request.headers.get(REQUEST_HEADER, "")
         reset = _SCOPE.set(_Scope(component.name, request.path_params, record))
         try:
@@ -55,7 +56,7 @@ def create_audit_dependency(component: Component) -> Callable[[Request], AsyncIt
 
 @asynccontextmanager
 async def audit_call(audit: Audit | None, arguments: Mapping[str, object]) -> AsyncIterator[None]:
-    """Record the block's outcome before the response is sent, so that no data leaves without an entry."""
+    """Record the block's outcome before the response is sent, so that no data is returned unaudited."""
     scope = _SCOPE.get()
     if audit is None or scope is None:
         yield
@@ -78,7 +79,7 @@ async def audit_call(audit: Audit | None, arguments: Mapping[str, object]) -> As
 
 
 def create_audit_entry(service: str, audit: Audit, values: Mapping[str, Any], outcome: Outcome) -> AuditEntry:
-    """Return the entry for a call, given its path parameters and request fields."""
+    """Build the audit entry for a call from its path parameters and request fields."""
     texts = {"service": service} | {name: "" if value is None else str(value) for name, value in values.items()}
     texts = defaultdict(str, texts)  # a caller may leave out optional fields
     subject = audit.subject.format_map(texts)
@@ -107,11 +108,11 @@ def _classify_error(error: Exception) -> Outcome:
 
 
 def _clean(text: str, max_length: int = MAX_NAME_LENGTH) -> str:
-    """Return text that PostgreSQL can store, so that odd input cannot keep an entry out of the trail."""
+    """Sanitise text for PostgreSQL, so that malformed input cannot prevent an audit entry from being stored."""
     return text[:max_length].replace("\0", "\ufffd").encode(errors="replace").decode()
 
 
 async def _add_to_outbox(work: UnitOfWorkFactory, entry: AuditEntry) -> None:
-    """Leave publishing to the outbox sweep, so that a request never waits for the broker."""
+    """Add an entry to the outbox for the sweep to publish, so that a request never waits for the broker."""
     async with work.engine.begin() as connection:
         await work.outbox.add(connection, [entry.to_message()])

@@ -1,4 +1,4 @@
-"""Who may call a service's API: the holder of the shared token everywhere, a trust's sender on the sender routes."""
+"""Authenticates API calls. The shared token allows every route; a sender token allows only sender routes."""
 
 import secrets
 from collections.abc import AsyncIterator, Callable, Collection, Sequence
@@ -14,7 +14,7 @@ from shared.config.secret_file import read_sender_tokens
 
 Bearer = Annotated[HTTPAuthorizationCredentials | None, Depends(HTTPBearer(auto_error=False))]
 Guard = Callable[[Request, HTTPAuthorizationCredentials | None], AsyncIterator[None]]
-"""A FastAPI dependency that refuses a request, or sets its credential for as long as it is handled."""
+"""A FastAPI dependency that either rejects a request or sets its credential while it is handled."""
 
 log = structlog.get_logger(__name__)
 
@@ -57,10 +57,10 @@ def get_route(request: Request) -> tuple[str, str]:
 
 
 def is_same_token(presented: str, expected: str) -> bool:
-    """Compare in constant time; an empty token matches nothing."""
+    """Compare tokens in constant time. An empty token never matches."""
     return bool(expected) and secrets.compare_digest(presented.encode(), expected.encode())
 
 
 def create_unauthorized_error() -> HTTPException:
-    """Return the response to a request without a known token."""
+    """Create the 401 error for a missing or unknown token."""
     return HTTPException(401, "a valid bearer token is required", headers={"WWW-Authenticate": "Bearer"})

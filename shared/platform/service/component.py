@@ -31,7 +31,7 @@ async def _release_nothing() -> None:
 
 @dataclass(frozen=True, slots=True)
 class Context:
-    """Everything a service is built from."""
+    """The dependencies needed to build a service."""
 
     config: BridgeConfig
     work: UnitOfWorkFactory
@@ -41,7 +41,7 @@ class Context:
     files: Path
     archive: Path
     embedded: bool = field(kw_only=True)
-    """All services share one process, which works on a folder and ends when it is idle."""
+    """Whether all services run in one process, which works on a folder and exits when idle."""
     settle_seconds: float = 0.0
     claim_seconds: float = 15.0
     every_record: bool = False
@@ -53,14 +53,14 @@ class Context:
     faults: Callable[[], Mapping[str, Sequence[str]]] = dict
     """Settings errors by trust, which leave the previous settings active."""
     removals: Callable[[], Mapping[str, datetime]] = dict
-    """When trusts were removed from the settings."""
+    """The removal time of each trust that was removed from the settings."""
     peers: Callable[[str], httpx2.AsyncClient] | None = None
-    """Connects to another service in this process, by name. Without it, services are called over HTTP."""
+    """Returns an in-process client for the named service. If None, services are called over HTTP."""
 
 
 @dataclass(frozen=True, slots=True)
 class BackgroundTask:
-    """Background work that is not caused by a message. ``run`` returns how much it did, zero when idle."""
+    """A background task that is not triggered by messages. ``run`` returns the amount of work done, 0 if idle."""
 
     name: str
     run: Callable[[], Awaitable[int]]
@@ -107,17 +107,17 @@ class Component:
     leave: Callable[[], Awaitable[None]] = _release_nothing
     """Releases the resources that tasks hold between runs, after they have stopped."""
     guard: Callable[..., Any] | None = None
-    """A FastAPI dependency that decides who may use the router, in place of the check of the one token."""
+    """A FastAPI dependency that authorises access to the router, replacing the shared token check."""
     record_audit: Callable[[AuditEntry], Awaitable[None]] | None = None
-    """Stores an audit entry, in the service that owns the trail. The others send theirs through the outbox."""
+    """Stores an audit entry. Set only in the service that owns the audit trail; the others use the outbox."""
     sender_routes: frozenset[tuple[str, str]] = frozenset()
-    """Method and path of the routes that a trust's sender token opens, and that the public port serves."""
+    """The (method, path) of each route that accepts a sender token and is served on the public port."""
     pages: ASGIApp | None = None
     """Web pages, mounted below the router. They do their own authorisation."""
 
     @cached_property
     def router(self) -> APIRouter:
-        """The service's API, built on first use: that is slow, and most commands on a folder never need it."""
+        """The service's API router, built lazily because it is slow and most folder commands never need it."""
         return self.build_router()
 
 

@@ -1,4 +1,4 @@
-"""Calls to a service in the same process, through its own routes."""
+"""Calls a service's HTTP routes within the same process."""
 
 from collections.abc import Sequence
 
@@ -14,7 +14,10 @@ from shared.platform.service.web import create_api_router
 
 
 def connect_in_process(component: Component, reader: TrustReader, trusts: Sequence[TrustConfig]) -> httpx2.AsyncClient:
-    """Return an HTTP client for a component's API. No token is needed: the caller's credential stays in use."""
+    """Create an in-process HTTP client for a component's API.
+
+    No token is needed, because the caller's current credential is used.
+    """
     app = FastAPI(openapi_url=None)
     app.include_router(create_api_router(component, reader, lambda: trusts))
     transport = httpx2.ASGITransport(app)

@@ -34,7 +34,7 @@ class MetricsCollector:
         self._broker = broker
         self._trusts = trusts
         self._next_due = 0.0
-        # Alerts take this series as the sign that the service is up, so it exists before the first reading.
+        # Alerts use this series to detect that the service is up, so create it before the first collection.
         self._metrics.outbox_rows.labels(component.name)
         self._kinds = {
             "outbox": self._read_outbox,
@@ -51,7 +51,7 @@ class MetricsCollector:
             try:
                 async with asyncio.timeout(COLLECT_TIMEOUT_SECONDS):
                     await read()
-            except Exception as error:  # noqa: BLE001 - a figure is no reason to call the service unready
+            except Exception as error:  # noqa: BLE001 - a metrics failure must not affect readiness
                 log_failure = log.warning if is_transient(error) else log.exception
                 log_failure("metrics collection failed", kind=kind, code=get_error_code(error))
                 self._metrics.figures_unread.labels(self._component.name, kind).set(1)

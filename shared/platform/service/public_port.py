@@ -1,7 +1,7 @@
-"""A second port that serves only what may be published: ingest's sender routes and the console's pages.
+"""A second port that serves only public content: ingest's sender routes and the console's pages.
 
-Sender routes have the trust in the middle of their path, which neither an Ingress nor an HTTPRoute can match in a
-portable way. So the service draws the line itself, and a reverse proxy may forward anything to this port.
+Sender routes have the trust in the middle of the path, which neither an Ingress nor an HTTPRoute can match portably.
+The service therefore filters requests itself, and a reverse proxy can safely forward everything to this port.
 """
 
 from collections.abc import Callable, Sequence
@@ -14,13 +14,13 @@ from starlette.types import ASGIApp, Receive, Scope, Send
 from shared.platform.service.component import Component
 
 HEALTH_ROUTE: Final = ("GET", "/health/serving")
-"""For load balancers, which probe the port that they forward to. It names no trust."""
+"""Served for load balancers, which probe the port they forward to. The response identifies no trust."""
 
 PublicFilter = Callable[[Scope], bool]
 
 
 def create_public_filter(component: Component, routes: Sequence[BaseRoute]) -> PublicFilter:
-    """Return the test of whether a request is for something public. ``routes``: all that the service has."""
+    """Create a predicate for whether a request is public. ``routes`` must list all of the service's routes."""
     allowed = [(method, compile_path(path)[0]) for method, path in (*component.sender_routes, HEALTH_ROUTE)]
     private = [route for route in routes if not isinstance(route, Mount)]
 
@@ -33,7 +33,7 @@ def create_public_filter(component: Component, routes: Sequence[BaseRoute]) -> P
 
 
 class PublicPortMiddleware:
-    """Answers 404 to whatever arrives on the public port and is not public."""
+    """Returns 404 for requests to non-public routes on the public port."""
 
     def __init__(self, app: ASGIApp, port: int, is_public: PublicFilter) -> None:
         self._app = app
@@ -41,6 +41,6 @@ class PublicPortMiddleware:
         self._is_public = is_public
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
-        """Handle a request. ``server`` is the socket's own address, which no header can change."""
+        """Handle a request, taking the port from the socket address in ``server``, which headers cannot spoof."""
         is_refused = scope["type"] == "http" and scope["server"][1] == self._port and not self._is_public(scope)
         await (JSONResponse({"detail": "Not Found"}, 404) if is_refused else self._app)(scope, receive, send)

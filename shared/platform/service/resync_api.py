@@ -16,7 +16,7 @@ def make_resync_router(republisher: StateRepublisher, reader: TrustReader) -> AP
 
     @handle(router, common.GET_RESYNC)
     async def get_resync(vpd: Vpd) -> list[Json]:
-        """List the parts of a trust's state that are still to be republished."""
+        """List the parts of a trust's state that have not been republished yet."""
         async with reader.trust(vpd) as connection:
             return await republisher.list_pending(connection, vpd)
 

@@ -24,12 +24,12 @@ def handle(
     raw_body: bool = False,
     **options: Any,  # noqa: ANN401 - FastAPI's route options
 ) -> Callable[[Handler], Handler]:
-    """Return a decorator that serves an operation with a handler.
+    """Return a decorator that registers a function as the handler of an operation.
 
-    The handler takes the path parameters and the operation's request model, and returns the response model or JSON
-    that fits it. A DecisionError becomes 409; without ``refusal_code`` its detail does not start with the code.
-    With ``raw_body`` the handler reads the body itself, and the request model is the query.
-    The call is audited as the operation declares.
+    The handler receives the path parameters and the operation's request model, and returns the response model or
+    equivalent JSON. A DecisionError becomes a 409 response, whose detail starts with the error code unless
+    ``refusal_code`` is false. If ``raw_body`` is true, the handler reads the body itself and the request model is taken
+    from the query string. Calls are audited as declared by the operation.
     """
 
     def bind(handler: Handler) -> Handler:
@@ -61,7 +61,7 @@ def handle(
 
 
 def validate_response(operation: AnyOperation, result: object) -> object:
-    """Return a handler's result as the response model. The tests wrap this to reject undeclared keys."""
+    """Convert a handler's result to the response model. Tests wrap this function to reject undeclared keys."""
     return operation.parse(result)
 
 

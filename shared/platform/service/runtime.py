@@ -114,7 +114,7 @@ def make_app(name: str, build: Build, settings: Settings, config: BridgeConfig |
         app.add_middleware(
             PublicPortMiddleware,
             port=settings.public_port,
-            is_public=lambda scope: app.state.is_public(scope),  # noqa: PLW0108 - replaced with the routes
+            is_public=lambda scope: app.state.is_public(scope),  # noqa: PLW0108 - late binding is needed
         )
     for kind in (DBAPIError, PoolTimeoutError, TransientError, OSError):
         app.add_exception_handler(kind, _handle_backend_error)
@@ -128,7 +128,7 @@ async def _handle_backend_error(_: Request, error: Exception) -> Response:
         return JSONResponse({"detail": f"the {what} unavailable. Try again later", "code": get_error_code(error)}, 503)
     if get_sqlstate(error).startswith(
         "22"
-    ):  # PostgreSQL's class "data exception": a NUL in a text, a number out of range
+    ):  # PostgreSQL's "data exception" class, such as a NUL in text or an out-of-range number
         return JSONResponse({"detail": "a value is out of range or contains a character that cannot be stored"}, 422)
     raise error
 

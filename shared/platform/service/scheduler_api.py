@@ -1,4 +1,4 @@
-"""The routes of scheduled steps, which are the same in every service that has steps."""
+"""The scheduler routes, shared by every service that has scheduled steps."""
 
 from datetime import date
 from typing import Annotated
@@ -22,7 +22,7 @@ def make_scheduler_router(scheduler: Scheduler, reader: TrustReader, clock: Cloc
 
     @handle(router, common.GET_NIGHT)
     async def get_night(vpd: Vpd, query: common.NightQuery) -> Json:
-        """Show when each of a day's steps was due and ran, and the late steps of any day."""
+        """Show the due and run times of a day's steps, plus late steps from any day."""
         async with reader.trust(vpd) as connection:
             return await scheduler.history.get_overview(connection, vpd, query.day or clock.today())
 

@@ -59,7 +59,7 @@ def create_http_app(
 def create_api_router(
     component: Component, reader: TrustReader, trusts: Callable[[], Sequence[TrustConfig]]
 ) -> APIRouter:
-    """Return a service's own routes and the common ones, audited but without authentication."""
+    """Build a router with a service's own routes and the common ones. It audits but does not authenticate."""
     router = APIRouter(dependencies=[Depends(create_audit_dependency(component))])
     router.include_router(component.router)
     if component.guard is None:
@@ -77,7 +77,7 @@ def health_routes(name: str, context: Context, loops: ServiceLoops, follower: Co
 
     @handle(router, common.GET_LIVENESS)
     async def get_liveness(response: Response) -> dict[str, object]:
-        """Whether every loop makes progress. A loop that waits for something that is down is alive."""
+        """Report whether every loop is making progress. Waiting for an unavailable dependency counts as alive."""
         stuck = [progress.name for progress in loops.progress if progress.stuck]
         dead = loops.ended
         response.status_code = 503 if stuck or dead else 200
@@ -85,7 +85,10 @@ def health_routes(name: str, context: Context, loops: ServiceLoops, follower: Co
 
     @handle(router, common.GET_READINESS)
     async def get_readiness(response: Response) -> dict[str, object]:
-        """Whether the database and broker are available. A trust's unavailable server is listed, with status 200."""
+        """Report whether the database and broker are available.
+
+        An unavailable trust server is listed, but the status is still 200.
+        """
         waiting = {progress.name: progress.waiting_for for progress in loops.progress if progress.waiting_for}
         waiting |= await _check_database(context)
         response.status_code = 503 if waiting else 200
@@ -94,14 +97,14 @@ def health_routes(name: str, context: Context, loops: ServiceLoops, follower: Co
 
     @handle(router, common.GET_SERVING)
     async def get_serving(response: Response) -> dict[str, object]:
-        """Whether HTTP requests can be served, which needs the database but not the broker."""
+        """Report whether HTTP requests can be served, which requires the database but not the broker."""
         waiting = await _check_database(context)
         response.status_code = 503 if waiting else 200
         return {"waiting": waiting}
 
     @router.get("/metrics", response_class=Response)
     async def metrics() -> Response:
-        """Prometheus metrics of this service. A scrape runs no query, so it works while the database is unavailable."""
+        """Return the service's Prometheus metrics. No queries are run, so this works while the database is down."""
         service_metrics = context.work.metrics
         waiting = {progress.name for progress in loops.progress if progress.waiting_for}
         stuck = {progress.name for progress in loops.progress if progress.stuck}
@@ -131,6 +134,6 @@ async def _check_database(context: Context) -> dict[str, str]:
     try:
         async with asyncio.timeout(5), context.work.reading() as connection:
             await connection.execute(text("SELECT 1"))
-    except Exception as error:  # noqa: BLE001 - whatever it is, the database is of no use
+    except Exception as error:  # noqa: BLE001 - any failure means that the database is unusable
         return {"database": get_error_code(error)}
     return {}

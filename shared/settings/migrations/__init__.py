@@ -1,1 +1,1 @@
-"""The history of the tables of settings."""
+"""Alembic migrations for the settings schema."""

@@ -1,4 +1,4 @@
-"""Sends to Teams, Slack and the other services that Apprise knows."""
+"""Sends chat notifications to Teams, Slack and other services supported by Apprise."""
 
 import hashlib
 import logging
@@ -14,23 +14,26 @@ from shared.formats.parsing.secrets import read_secret
 from shared.network.tls import NOT_TRUSTED, ca_bundle_path
 
 MAX_BODY_CHARACTERS: Final = 20_000
-"""Teams drops a message of more than about 28 kB."""
+"""Teams drops messages larger than about 28 kB."""
 
 _MARKUP: Final = re.compile(r"[\\`*_\[\]<>~|]|&(?=#?\w+;)|^[#+-]|(?<=\d)[.)](?= )")
 _HTTP_STATUS: Final = re.compile(r"\berror=([1-5]\d\d)\b")
 
 
 def load_chat_services(address_file: Path) -> list[Any]:
-    """Return an Apprise plugin for each URL in the file. Raises ConfigurationError, which never quotes a URL."""
+    """Load an Apprise plugin for each URL in the file.
+
+    Raises ConfigurationError, whose message never includes a URL.
+    """
     urls = read_secret(address_file)
     if re.search(r"(^|[\s,])msteams://|\.webhook\.office\.com/", urls, re.IGNORECASE):
         raise ConfigurationError(
             f"{address_file}: Teams connectors (msteams://) have been retired. Use a Teams workflow URL"
         )
     logger = logging.getLogger("apprise")
-    logger.propagate = False  # its messages may quote the URL, which is a secret
-    logger.setLevel(logging.DEBUG)  # only at this level do results name a connection's error
-    services = import_module("apprise").Apprise()  # imported late: it loads more than a hundred plugins
+    logger.propagate = False  # log messages may contain the secret URL
+    logger.setLevel(logging.DEBUG)  # connection errors are only logged at DEBUG
+    services = import_module("apprise").Apprise()  # imported lazily, as it loads over 100 plugins
     if not services.add(urls) or not len(services):
         raise ConfigurationError(f"{address_file} does not contain a URL that Apprise supports")
     return list(services)
@@ -39,9 +42,10 @@ def load_chat_services(address_file: Path) -> list[Any]:
 def post_to_chat(
     address_file: Path, text: NotificationText, console_url: str, finished: set[str]
 ) -> DeliveryFailure | None:
-    """Send to each URL in the file that is not in ``finished``, and add those that need no retry. Blocks.
+    """Send a message to each URL in the file that is not in ``finished``.
 
-    Returns the failure if there is one, a temporary one before a final one.
+    URLs that need no retry are added to ``finished``. Returns None on success, otherwise a failure, preferring
+    temporary failures to permanent ones. This call blocks.
     """
     failures = []
     for service in load_chat_services(address_file):
@@ -57,7 +61,10 @@ def post_to_chat(
 
 
 def escape_markdown(text: str) -> str:
-    """Escape what could be read as markup. Apprise's own escaping also covers dots and dashes, and breaks links."""
+    """Escape Markdown syntax.
+
+    Apprise's own escaping is not used because it escapes dots and dashes, which breaks links.
+    """
     return _MARKUP.sub(r"\\\g<0>", text)
 
 
@@ -74,7 +81,10 @@ def _post(service: Any, text: NotificationText, console_url: str) -> DeliveryFai
 
 
 def _classify(log_entries: list[tuple[str, str]]) -> DeliveryFailure:
-    """Apprise reports the cause in its log only. Without a cause there, the failure counts as temporary."""
+    """Classify a failure from Apprise's log, which is the only place it reports the cause.
+
+    Failures with no logged cause are treated as temporary.
+    """
     for level, message in log_entries:
         if level != "DEBUG" and (status := _HTTP_STATUS.search(message)):
             return DeliveryFailure.from_http_status(int(status[1]), "the channel")

@@ -1,4 +1,4 @@
-"""Sends e-mail, with a result for each recipient."""
+"""Sends e-mail notifications and reports the result for each recipient."""
 
 import asyncio
 import re
@@ -21,20 +21,20 @@ from shared.formats.parsing.secrets import read_secret
 from shared.network.tls import get_shared_ssl_context
 
 MAX_CONNECTIONS: Final = 3
-"""Microsoft 365 allows no more for one mailbox."""
+"""Microsoft 365's limit on concurrent connections per mailbox."""
 
 Results = dict[str, DeliveryFailure | None]
-"""By e-mail address; None means delivered."""
+"""Delivery results keyed by e-mail address, with None for success."""
 
 _PLAIN_ADDRESS: Final = re.compile(r"[\w.+'-]+@[\w.-]+", re.ASCII)
 
 
 class _LoginError(DeliveryError):
-    """The server did not accept the password or the token."""
+    """Raised when the server rejects the password or token."""
 
 
 class Mailer:
-    """The client of the one mail server that all trusts share."""
+    """SMTP client for the mail server shared by all trusts."""
 
     def __init__(self, server: MailServer) -> None:
         self._server = server
@@ -44,14 +44,17 @@ class Mailer:
     async def send(
         self, everyone: Sequence[str], recipients: Sequence[str], message_id: str, text: NotificationText
     ) -> Results:
-        """Send a message that is addressed to ``everyone`` to those ``recipients`` who have not had it yet."""
+        """Send a message to ``recipients``, listing ``all_recipients`` in the To header.
+
+        ``recipients`` contains only the addresses that have not received the message yet.
+        """
         content = _compose(self._server.sender, everyone, message_id, text)
         refused: Results = {}
         failure = None
         try:
             async with self._connections:
                 await self._submit(recipients, content, refused)
-        except (OSError, DeliveryError, ConfigurationError) as error:  # smtplib's errors are OSErrors
+        except (OSError, DeliveryError, ConfigurationError) as error:  # smtplib errors subclass OSError
             failure = DeliveryFailure.from_error(error, f"the mail server {self._server.host}")
         return {address: refused.get(address, failure) for address in recipients}
 
@@ -59,7 +62,7 @@ class Mailer:
         session = partial(_run_session, self._server, recipients, content, refused)
         if self._tokens is None:
             return await run_in_own_thread(partial(session, ""))
-        # A cached token may have been revoked, so a refusal counts only for a new one.
+        # A cached token may have been revoked, so retry with a fresh one before giving up.
         for is_cached in (True, False) if self._tokens.has_token else (False,):
             try:
                 return await run_in_own_thread(partial(session, await self._tokens.get_token()))
@@ -73,18 +76,18 @@ class Mailer:
 def _compose(sender: str, everyone: Sequence[str], message_id: str, text: NotificationText) -> bytes:
     message = EmailMessage(SMTP.clone(cte_type="7bit"))
     message["Subject"], message["From"] = " ".join(text.title.split()), sender
-    # An unusual address still gets the message, but must not make the header invalid for everyone else.
+    # Omit unusual addresses so that they cannot invalidate the header. They still receive the message.
     message["To"] = ", ".join(filter(_PLAIN_ADDRESS.fullmatch, everyone)) or "undisclosed-recipients:;"
     message["Date"] = datetime.now(UTC)
     message["Message-ID"] = f"<{message_id}@{sender.partition('@')[2]}>"
     message["Auto-Submitted"] = "auto-generated"  # suppresses out-of-office replies
     message.set_content(text.body + "\n")
-    # At 78 columns Python may fold before the subject's first word, which leaves a space in front of it.
+    # With a 78-column limit, Python may fold before the subject's first word, adding a leading space.
     return message.as_bytes(policy=SMTP.clone(max_line_length=998 if text.title.isascii() else 78))
 
 
 def _run_session(server: MailServer, recipients: Sequence[str], content: bytes, refused: Results, token: str) -> None:
-    """Submit a message, and record in ``refused`` the recipients that the server rejects. Blocks."""
+    """Send a message over a blocking SMTP session, recording rejected recipients in ``refused``."""
     try:
         with closing(_connect(server)) as connection:
             if server.security == "starttls":
@@ -92,7 +95,7 @@ def _run_session(server: MailServer, recipients: Sequence[str], content: bytes, 
             connection.ehlo_or_helo_if_needed()
             _log_in(connection, server, token)
             _transfer(connection, server.sender, recipients, content, refused)
-            with suppress(OSError):  # the message is accepted: a retry would duplicate it
+            with suppress(OSError):  # already accepted, so a retry would send a duplicate
                 connection.quit()
     except smtplib.SMTPAuthenticationError as error:
         raise _LoginError(DeliveryFailure.from_smtp_status(error.smtp_code, "the login")) from None
@@ -114,7 +117,7 @@ def _connect(server: MailServer) -> smtplib.SMTP:
 def _log_in(connection: smtplib.SMTP, server: MailServer, token: str) -> None:
     if token:
         credentials = f"user={server.user or server.sender}\x01auth=Bearer {token}\x01\x01"
-        # A challenge with content describes an error; the server sends its status after an empty response.
+        # A non-empty challenge describes an error. The server sends its status once we reply with an empty response.
         connection.auth("XOAUTH2", lambda challenge=None: "" if challenge else credentials)
     elif server.password_file:
         connection.login(server.user, read_secret(server.password_file))
@@ -123,7 +126,10 @@ def _log_in(connection: smtplib.SMTP, server: MailServer, token: str) -> None:
 def _transfer(
     connection: smtplib.SMTP, sender: str, recipients: Sequence[str], content: bytes, refused: Results
 ) -> None:
-    """Give the commands one by one: ``sendmail`` loses the recipients' own replies when a later step fails."""
+    """Send the SMTP commands individually.
+
+    ``sendmail`` is not used because it discards per-recipient replies if a later step fails.
+    """
     use_utf8 = connection.has_extn("smtputf8") and not all(address.isascii() for address in recipients)
     status, _ = connection.mail(sender, ["SMTPUTF8"] if use_utf8 else [])
     if status != 250:

@@ -1,4 +1,4 @@
-"""Access tokens for SMTP, by the OAuth2 client credentials grant."""
+"""Obtains SMTP access tokens using the OAuth2 client credentials grant."""
 
 import asyncio
 import time
@@ -23,7 +23,7 @@ class _TokenResponse(BaseModel):
 
 
 class AccessTokenCache:
-    """Fetches a token, and reuses it until shortly before it expires."""
+    """Caches an access token until shortly before it expires."""
 
     def __init__(self, settings: MailOAuth) -> None:
         self._settings = settings
@@ -36,11 +36,14 @@ class AccessTokenCache:
         return time.monotonic() < self._renew_at
 
     def discard_token(self) -> None:
-        """Make the next ``get_token`` fetch a new one."""
+        """Invalidate the cached token."""
         self._renew_at = 0.0
 
     async def get_token(self) -> str:
-        """Return a token. Raises DeliveryError, and ConfigurationError if the secret cannot be read."""
+        """Return a cached or new token.
+
+        Raises DeliveryError if the request fails, or ConfigurationError if the secret cannot be read.
+        """
         if not self.has_token:
             token = await self._fetch_token()
             self._token = token.access_token
@@ -59,7 +62,8 @@ class AccessTokenCache:
                 response = await client.post(self._settings.token_url, data=form)
         except (httpx2.HTTPError, OSError) as error:
             raise DeliveryError(DeliveryFailure.from_error(error, _SERVER)) from None
-        # Never final: nothing has refused the message, and it can leave once an expired secret is replaced.
+        # Always temporary, since the message itself was not rejected and can be sent once an expired secret is
+        # replaced.
         if not response.is_success:
             raise DeliveryError(DeliveryFailure(NOT_SENT, f"{_SERVER} returned {response.status_code}"))
         try:

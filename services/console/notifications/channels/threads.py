@@ -1,4 +1,4 @@
-"""Runs smtplib and Apprise, which block."""
+"""Runs blocking smtplib and Apprise calls in threads."""
 
 import asyncio
 from collections.abc import Callable
@@ -9,7 +9,7 @@ Result = TypeVar("Result")
 
 
 async def run_in_own_thread(call: Callable[[], Result]) -> Result:
-    """Run a call outside asyncio's small shared pool, which a few hanging channels would fill."""
+    """Run a call in a dedicated thread, so that hung channels cannot exhaust asyncio's shared pool."""
     executor = ThreadPoolExecutor(max_workers=1, thread_name_prefix="notification")
     try:
         return await asyncio.get_running_loop().run_in_executor(executor, call)

@@ -1,4 +1,4 @@
-"""Posts JSON, signed as https://www.standardwebhooks.com describes."""
+"""Posts JSON webhooks, signed according to the Standard Webhooks spec (https://www.standardwebhooks.com)."""
 
 import asyncio
 import base64
@@ -20,7 +20,7 @@ SECRET_PREFIX: Final = "whsec_"  # noqa: S105 - marks a base64 key
 
 
 def check_url(url: str) -> None:
-    """Raise ConfigurationError unless a request can be made to the URL."""
+    """Raise ConfigurationError if the URL lacks a valid host or port."""
     try:
         parsed = httpx2.URL(url)
         is_valid = bool(parsed.host) and 0 < (443 if parsed.port is None else parsed.port) < 65536
@@ -31,7 +31,10 @@ def check_url(url: str) -> None:
 
 
 def read_signing_key(secret_file: Path) -> bytes:
-    """Return the key of a ``whsec_`` secret, or the text of a plain one. Raises ConfigurationError."""
+    """Read the signing key, decoding it from base64 if it has the ``whsec_`` prefix.
+
+    Raises ConfigurationError.
+    """
     secret = read_secret(secret_file)
     if not secret.startswith(SECRET_PREFIX):
         return secret.encode()
@@ -46,9 +49,9 @@ def read_signing_key(secret_file: Path) -> bytes:
 
 
 async def post_webhook(url: str, secret_file: Path, message_id: str, text: NotificationText) -> DeliveryFailure | None:
-    """Post a message, and return the failure if there is one."""
+    """Post a message and return None on success, otherwise the failure."""
     body = json.dumps({"id": message_id, "title": text.title, "lines": text.lines}, ensure_ascii=False).encode()
-    sent_at = datetime.now(UTC)  # not the business clock: receivers reject a timestamp that is five minutes off
+    sent_at = datetime.now(UTC)  # use real time, as receivers reject timestamps 5 minutes off
     try:
         check_url(url)
         headers = {

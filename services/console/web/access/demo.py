@@ -16,7 +16,7 @@ ACCOUNTS: Final[dict[str, tuple[RoleName, ...]]] = {
     "viewer": ("viewer",),
     "everything": ALL_ROLES,
 }
-"""One account for each role, at every trust of the demonstration."""
+"""One account per role, valid for every trust in the demo."""
 
 
 @dataclass(frozen=True, slots=True)

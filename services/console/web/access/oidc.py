@@ -31,7 +31,7 @@ MAX_USER_ID_LENGTH: Final = 100
 
 
 class SignInError(BridgeError):
-    """A sign-in cannot be accepted."""
+    """Raised when a sign-in attempt is rejected."""
 
     code = "SIGN_IN"
 

@@ -17,9 +17,9 @@ class Right(Enum):
     """A permission that a user can have at a trust."""
 
     SEE = auto()
-    """See what happened: nights, files, dead letters. Personal values are masked."""
+    """View nights, files and dead letters, with personal values masked."""
     SETTINGS = auto()
-    """See how a trust is configured. Secrets are never shown."""
+    """View a trust's settings. Secrets are never shown."""
     REVEAL = auto()
     """Reveal one personal value at a time, with an audited reason."""
     PERSON = auto()
@@ -51,9 +51,9 @@ class OpenAccess(Enum):
     """Access levels for routes that need no right at a trust."""
 
     PUBLIC = auto()
-    """Anybody, signed in or not."""
+    """No sign-in is required."""
     SIGNED_IN = auto()
-    """Anybody who is signed in."""
+    """Any signed-in user has access."""
 
 
 ROLES: Final[Mapping[RoleName, frozenset[Right]]] = MappingProxyType(
@@ -100,8 +100,8 @@ API: Final[Mapping[tuple[str, str], Right]] = MappingProxyType(
         ("POST", f"{_LETTER}/undo"): Right.DISCARD,
         ("POST", "/v1/trusts/{vpd}/people/file"): Right.PERSON,
         ("POST", "/v1/trusts/{vpd}/notices/test"): Right.RESOLVE,
-        ("POST", "/v1/notices/test"): Right.RESOLVE,  # names no trust, so only the shared token may
-        ("GET", "/v1/needs"): Right.SEE,  # names no trust, so only the shared token may
+        ("POST", "/v1/notices/test"): Right.RESOLVE,  # not trust-specific, so it requires the shared token
+        ("GET", "/v1/needs"): Right.SEE,  # not trust-specific, so it requires the shared token
         ("GET", "/v1/trusts/{vpd}/needs"): Right.SEE,
         ("POST", "/v1/trusts/{vpd}/needs/acknowledge"): Right.RESOLVE,
         ("POST", "/v1/trusts/{vpd}/needs/unacknowledge"): Right.RESOLVE,
@@ -119,7 +119,7 @@ API: Final[Mapping[tuple[str, str], Right]] = MappingProxyType(
         ("POST", f"{_RUN}/undo"): Right.DISCARD,
     }
 )
-"""Routes of the API, by method and path."""
+"""The permission required for each API route, keyed by method and path."""
 
 PAGES: Final[Mapping[tuple[str, str], Right | OpenAccess]] = MappingProxyType(
     {
@@ -225,7 +225,7 @@ PAGES: Final[Mapping[tuple[str, str], Right | OpenAccess]] = MappingProxyType(
         ("POST", "/trusts/{vpd}/completions/write"): Right.RESOLVE,
     }
 )
-"""Pages, by method and path."""
+"""The permission required for each page, keyed by method and path."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -249,7 +249,7 @@ class Caller:
 
     @property
     def trusts(self) -> list[str]:
-        """The trusts where they have a role."""
+        """The trusts in which the user has a role."""
         return sorted(vpd for vpd, roles in self.roles.items() if roles)
 
 

@@ -1,1 +1,1 @@
-"""The pages, one module for each subject."""
+"""The console's web pages, with one module per topic."""

@@ -158,21 +158,21 @@ async def edit(context: PageRequest) -> Response:
 
 
 async def replay(context: PageRequest) -> Response:
-    """Send the record to the queue it came from."""
+    """Republish the record to its original queue."""
     return await _run_action(
         context, "replay", lambda operator, letter_id, why: operator.replay(context.vpd, letter_id, why)
     )
 
 
 async def discard(context: PageRequest) -> Response:
-    """Close the case without a replay."""
+    """Close the dead letter without replaying it."""
     return await _run_action(
         context, "discard", lambda operator, letter_id, why: operator.discard(context.vpd, letter_id, why)
     )
 
 
 async def undo(context: PageRequest) -> Response:
-    """Open a discarded case again."""
+    """Reopen a discarded dead letter."""
     return await _run_action(
         context, "undo", lambda operator, letter_id, why: operator.undo(context.vpd, letter_id, why)
     )

@@ -41,7 +41,7 @@ SUCCESS_MESSAGES: Final = {
 
 
 async def list_pairs(context: PageRequest) -> Response:
-    """List the pairs of a state."""
+    """List possible duplicate pairs in the requested state."""
     return await _render_list(context, context.query_param("state") or "open")
 
 
@@ -69,7 +69,7 @@ async def _render_list(context: PageRequest, state: str, after: str = "") -> Res
 
 
 async def show(context: PageRequest) -> Response:
-    """Show two records side by side, values hidden."""
+    """Show two records side by side, with their values masked."""
     return _render_pair(context, await _fetch_pair(context))
 
 

@@ -250,7 +250,7 @@ def _reason_text(match: OpenMatch) -> str:
 
 
 def _field_names(match: OpenMatch) -> list[str]:
-    """Return the names of all fields of the person and of the accounts, the person's first."""
+    """Return the unique field names of the person, followed by those of the candidate accounts."""
     names = [*match.person, *(name for candidate in match.candidates for name in candidate.account)]
     return list(dict.fromkeys(names))
 

@@ -83,7 +83,7 @@ _PACE_FIELDS: Final = {
 
 
 async def list_plans(context: PageRequest) -> Response:
-    """List plans and runs, the newest first, in pages."""
+    """Show a page of plans and runs, newest first."""
     before = context.query_param("before")
     last = int(before) if before.isascii() and before.isdecimal() and len(before) < 19 else 0
     async with context.site.reader.trust(context.vpd) as connection:

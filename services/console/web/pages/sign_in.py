@@ -1,4 +1,4 @@
-"""Signing in and out."""
+"""Sign-in and sign-out pages."""
 
 from typing import Final
 from urllib.parse import urlsplit
@@ -92,7 +92,7 @@ async def callback(context: PageRequest) -> Response:
 
 
 async def sign_out(context: PageRequest) -> Response:
-    """End the session here, and at the identity provider where it offers that."""
+    """End the local session, and the identity provider's session if it supports sign-out."""
     site = context.site
     if context.session is not None:
         await site.sessions.close(context.session)

@@ -1,4 +1,4 @@
-"""The rows and the merged cells of one sheet, from its XML."""
+"""Parses the rows and merged cells from a sheet's XML."""
 
 import re
 from array import array
@@ -16,25 +16,28 @@ from shared.formats.parsing.xlsx.package import Attributes
 from shared.formats.parsing.xlsx.values import RichTextHandler, ValueConverter
 
 MAX_ROWS: Final = 250_000
-"""Of a sheet, blank ones among them."""
+"""The maximum number of rows in a sheet, including blank rows."""
 MAX_CELLS: Final = 3_000_000
-"""From A1 to the last row and column that hold a value. Formats may reach further."""
+"""The maximum size of the range from A1 to the last row and column with a value. Formatting is not counted."""
 
 _COLUMN: Final = re.compile(r"[A-Z]{1,3}")
 _RANGE: Final = re.compile(r"([A-Z]{1,3})([0-9]{1,7}):([A-Z]{1,3})([0-9]{1,7})")
 
 
 class SheetRow(msgspec.Struct, array_like=True, gc=False):
-    """A row that is not blank, with its number as the spreadsheet shows it."""
+    """A non-blank row, with the row number shown in the spreadsheet."""
 
     number: int
     cells: list[str]
     merged: tuple[tuple[int, int, str], ...] = ()
-    """Cells that a merge covers: the index of the column, the first row of the merge, and the text to read there."""
+    """Cells covered by a merge, as (column index, first row of the merge, merged text)."""
 
 
 class SheetHandler(RichTextHandler):
-    """Passes on each row of a sheet as it ends. Raises UnreadableFileError (L008) at the first cell beyond a limit."""
+    """Parses a sheet and calls ``on_row`` for each row.
+
+    Raises UnreadableFileError (L008) as soon as a cell exceeds a limit.
+    """
 
     def __init__(self, converter: ValueConverter, on_row: Callable[[SheetRow], None]) -> None:
         super().__init__()
@@ -48,13 +51,13 @@ class SheetHandler(RichTextHandler):
         self._value = ""
         self._has_formula = False
         self._merges: dict[int, array[int]] = defaultdict(lambda: array("I"))
-        """Left column, right column and last row of each merge, by its first row."""
+        """The left column, right column and last row of each merge, keyed by its first row."""
 
     def start(self, name: str, attributes: Attributes) -> None:
-        """Note where a row or a cell is. One that does not name its place follows the one before."""
+        """Track the current row and cell. An element with no reference follows the previous one."""
         if name == "c":
             self._cell, self._value, self._has_formula = attributes, "", False
-        elif name == "row" and self._in_data:  # drawings have rows too
+        elif name == "row" and self._in_data:  # drawings also contain row elements
             self._row, self._column = int(attributes.get("r") or self._row + 1), 0
         elif name == "rPh":
             super().start(name, attributes)
@@ -64,7 +67,7 @@ class SheetHandler(RichTextHandler):
             self._add_merge(attributes.get("ref", ""))
 
     def end(self, name: str) -> None:
-        """Collect a value, a cell or a row."""
+        """Finish the current value, cell or row."""
         if not self._in_data:
             return
         if name == "c":
@@ -86,7 +89,10 @@ class SheetHandler(RichTextHandler):
         return bool(self._merges)
 
     def mark_merges(self, rows: Iterable[SheetRow]) -> Iterator[SheetRow]:
-        """Yield the rows with what their merged cells show. A sheet lists its merges only after its rows."""
+        """Yield the rows with their merged cells filled in.
+
+        This needs a second pass, because a sheet lists its merges after its rows.
+        """
         covering: dict[int, tuple[int, int, str]] = {}
         for row in rows:
             covering = {column: merge for column, merge in covering.items() if merge[1] >= row.number}
@@ -106,7 +112,7 @@ class SheetHandler(RichTextHandler):
             text = self.take_string()
         elif self._value:
             text = self._converter.convert(self._value, cell.get("t", "n"), cell.get("s", "0"))
-        else:  # a formula whose result is the empty text has the type "str"
+        else:  # a formula that evaluates to an empty string has type "str"
             text = NO_RESULT if self._has_formula and cell.get("t") != "str" else ""
         if not text:
             return
@@ -154,7 +160,7 @@ class SheetHandler(RichTextHandler):
 
 @cache
 def _number_column(letters: str) -> int:
-    """Return the number of a column, from 1. Raises ValueError."""
+    """Convert column letters to a 1-based number. Raises ValueError if they are invalid."""
     if not _COLUMN.fullmatch(letters):
         raise ValueError("invalid cell reference")
     number = 0

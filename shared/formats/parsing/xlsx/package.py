@@ -1,4 +1,4 @@
-"""The ZIP package of a workbook: its XML parts as streams, and where its sheets, strings and styles are."""
+"""Reads a workbook's ZIP package: locates its sheets, strings and styles, and streams their XML."""
 
 import posixpath
 import zipfile
@@ -16,13 +16,13 @@ _MAX_TAG_BYTES: Final = 4 * 1024 * 1024
 _MAX_DEPTH: Final = 64
 _MAX_ELEMENT_NAMES: Final = 2_000
 _MAX_LISTED_ELEMENTS: Final = 70_000
-"""Sheets, relationships or styles. Excel allows 65,490 styles."""
+"""The maximum number of sheets, relationships or styles. Excel allows 65,490 styles."""
 
 Attributes = dict[str, str]
 
 
 class PartHandler:
-    """Receives the elements of an XML part, by their names without a prefix."""
+    """Base class for XML part handlers. Element names are passed without a namespace prefix."""
 
     def __init__(self) -> None:
         self.text: list[str] = []
@@ -37,7 +37,7 @@ class PartHandler:
 
 @dataclass(frozen=True, slots=True)
 class Contents:
-    """The parts of a workbook. A part that it lacks has an empty name."""
+    """The names of a workbook's parts. The name is empty if the part is missing."""
 
     visible_sheets: tuple[str, ...]
     strings: str
@@ -54,7 +54,7 @@ class Package:
         self._bytes_left = max_unpacked_bytes
 
     def read_contents(self) -> Contents:
-        """Find the parts through the workbook's relationships: their names are up to the program that saved it."""
+        """Locate the parts through the workbook's relationships, since their names vary between applications."""
         if _MAIN_PART not in self._names:
             message = "the file is not an Excel workbook (.xlsx). Save it as .xlsx or as CSV UTF-8"
             raise UnreadableFileError(LmsCode.L007, 1, message)
@@ -72,7 +72,7 @@ class Package:
         return Contents(tuple(sheets), self._name_if_present(strings), self._name_if_present(styles), counts_from_1904)
 
     def list_elements(self, part: str, names: set[str]) -> list[tuple[str, str, Attributes]]:
-        """Return the parent's name, the name and the attributes of each element with one of these names."""
+        """Return (parent name, name, attributes) for each element whose name is in ``names``."""
         collector = _ElementCollector(names)
         self.parse(part, collector)
         return collector.elements
@@ -90,7 +90,7 @@ class Package:
 
     def _read_chunks(self, part: str) -> Iterator[bytes]:
         with self._archive.open(self._names[part.lower()]) as file:
-            while chunk := file.read(_CHUNK_BYTES):  # counted here: the sizes in the ZIP directory need not be true
+            while chunk := file.read(_CHUNK_BYTES):  # count actual bytes; the ZIP directory's sizes may be wrong
                 self._bytes_left -= len(chunk)
                 if self._bytes_left < 0:
                     raise UnreadableFileError(LmsCode.L008, 1)
@@ -120,7 +120,7 @@ class _ElementCollector(PartHandler):
 
 
 class _LocalNames(dict[str, str]):
-    """Element names without their prefix: ``c`` for ``x:c``."""
+    """Caches element names with their namespace prefix removed, such as ``c`` for ``x:c``."""
 
     def __missing__(self, name: str) -> str:
         if len(self) > _MAX_ELEMENT_NAMES:

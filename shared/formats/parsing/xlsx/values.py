@@ -1,4 +1,4 @@
-"""Cell values as the text that a program would write into a CSV file."""
+"""Converts cell values to the text that a CSV export would contain."""
 
 import re
 from array import array
@@ -12,19 +12,19 @@ from shared.formats.parsing.rows import UnreadableFileError
 from shared.formats.parsing.xlsx.package import Attributes, Contents, Package, PartHandler
 
 _MAX_EXACT_NUMBER: Final = 10**15
-"""Spreadsheets keep fifteen digits of a number."""
-_EPOCH_1904: Final = datetime(1904, 1, 1)  # noqa: DTZ001 - the zone is the reader's
+"""Spreadsheets store 15 significant digits."""
+_EPOCH_1904: Final = datetime(1904, 1, 1)  # noqa: DTZ001 - the caller applies the time zone
 _FIRST_MARCH_1900: Final = 61
-"""Excel counts a 29 February 1900, so earlier serials are a day behind."""
+"""Excel treats 1900 as a leap year, so serials before this one are off by a day."""
 _BUILT_IN_DATE_FORMATS: Final = frozenset(map(str, (*range(14, 23), *range(27, 37), 45, 47, *range(50, 59))))
 _FORMAT_LITERALS: Final = re.compile(r'"[^"]*"|[\\_*].|\[[^\]]*\]')
 _DATE_LETTERS: Final = re.compile(r"[dmyhs]", re.IGNORECASE)
 _ESCAPE: Final = re.compile(r"_x((?![Dd][89A-Fa-f])[0-9A-Fa-f]{4})_")
-"""How a workbook writes characters that XML cannot carry. Half of a surrogate pair stays as it is written."""
+"""Matches the escape for characters that XML cannot represent. Surrogate escapes are left unchanged."""
 
 
 class RichTextHandler(PartHandler):
-    """Collects a string from its runs of formatted text, without phonetic hints."""
+    """Joins rich text runs into a string, skipping phonetic hints."""
 
     def __init__(self) -> None:
         super().__init__()
@@ -32,27 +32,30 @@ class RichTextHandler(PartHandler):
         self._runs_before_hint = 0
 
     def start(self, name: str, attributes: Attributes) -> None:
-        """Note where a phonetic hint begins."""
+        """Record the start of a phonetic hint."""
         del attributes
         if name == "rPh":
             self._runs_before_hint = len(self.runs)
 
     def end(self, name: str) -> None:
-        """Keep a run of text, or drop those of a hint."""
+        """Store a finished text run, or discard the runs of a phonetic hint."""
         if name == "t":
             self.runs.append("".join(self.text))
         elif name == "rPh":
             del self.runs[self._runs_before_hint :]
 
     def take_string(self) -> str:
-        """Return the string that was collected, and start the next."""
+        """Return the collected string and reset the buffer."""
         string = "".join(self.runs)
         self.runs.clear()
         return _ESCAPE.sub(lambda escape: chr(int(escape[1], 16)), string) if "_x" in string else string
 
 
 class SharedStrings(RichTextHandler):
-    """The workbook's table of strings in one buffer: as Python objects they would take five times the memory."""
+    """The workbook's shared string table, stored in one buffer.
+
+    Separate Python strings would use five times as much memory.
+    """
 
     def __init__(self, max_bytes: int) -> None:
         super().__init__()
@@ -71,14 +74,14 @@ class SharedStrings(RichTextHandler):
             raise UnreadableFileError(LmsCode.L008, 1)
 
     def get(self, index: int) -> str:
-        """Return a string. Raises IndexError."""
+        """Return the string at ``index``. Raises IndexError if it is out of range."""
         if index < 0:
             raise IndexError(index)
         return self._buffer[self._offsets[index] : self._offsets[index + 1]].decode()
 
 
 class ValueConverter:
-    """Turns the stored values of one workbook's cells into text."""
+    """Converts a workbook's raw cell values to text."""
 
     def __init__(self, package: Package, contents: Contents, max_text_bytes: int) -> None:
         self._strings = SharedStrings(max_text_bytes)
@@ -88,7 +91,7 @@ class ValueConverter:
         self._counts_from_1904 = contents.counts_from_1904
 
     def convert(self, value: str, cell_type: str, style: str) -> str:
-        """Return the text of a value that is not empty. Raises ValueError and IndexError."""
+        """Convert a non-empty value to text. Raises ValueError or IndexError if it is malformed."""
         if cell_type == "s":
             return self._strings.get(int(value))
         if cell_type == "e":
@@ -100,14 +103,14 @@ class ValueConverter:
     def _convert_number(self, value: str, style: str) -> str:
         try:
             number = float(value)
-        except ValueError:  # some programs write text without saying so
+        except ValueError:  # some applications store text without setting the cell type
             return value
         if style in self._date_styles and (timestamp := self._convert_date(number)):
             return timestamp
         return str(int(number)) if number.is_integer() and abs(number) < _MAX_EXACT_NUMBER else str(number)
 
     def _convert_date(self, serial: float) -> str:
-        """Return a date, a time or both in ISO 8601; empty for a number outside the calendar."""
+        """Convert a serial to an ISO 8601 date, time or datetime. Return an empty string if it is out of range."""
         if self._counts_from_1904:
             timestamp = convert_serial(serial, _EPOCH_1904)
         else:
@@ -120,7 +123,7 @@ class ValueConverter:
 
 
 def _find_date_styles(package: Package, part: str) -> set[str]:
-    """Return the numbers of the cell styles that show a number as a date or time."""
+    """Return the indexes of the cell styles that format numbers as dates or times."""
     elements = package.list_elements(part, {"numFmt", "xf"})
     is_date = dict.fromkeys(_BUILT_IN_DATE_FORMATS, True)
     for parent, _, attributes in elements:

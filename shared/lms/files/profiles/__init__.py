@@ -1,1 +1,1 @@
-"""The built-in profiles of completion files."""
+"""Built-in completion file profiles."""

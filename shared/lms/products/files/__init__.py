@@ -1,1 +1,1 @@
-"""Any LMS that is fed by files: operations are written to a folder."""
+"""File-based integration for any LMS: operations are written to a folder."""

@@ -23,7 +23,10 @@ class FolderDriver(Driver[SiteSettings]):
 
 
 class Files(Product):
-    """Any LMS that is loaded by other means. It has no feed: ``ingest`` collects the files that any LMS exports."""
+    """A generic LMS that imports files by its own means.
+
+    It needs no feed, because ``ingest`` already collects exported files from every LMS.
+    """
 
     name = "files"
     drivers = (FolderDriver(),)

@@ -49,7 +49,7 @@ _JOB_COLUMNS: Final = (
 
 
 class FilesDriver:
-    """Writes ``<operation>_<vpd>_<date>_<number>.csv``: UTF-8, comma, a header row."""
+    """Writes ``<operation>_<vpd>_<date>_<number>.csv`` files: UTF-8, comma-separated, with a header row."""
 
     commit_delay_seconds: float = 0.0
 
@@ -59,29 +59,29 @@ class FilesDriver:
         self._clock = clock
 
     async def ensure_account(self, accounts: Sequence[Account]) -> list[OperationResult]:
-        """Write accounts to create or update."""
+        """Write a file of accounts to create or update."""
         return await self._write_accounts("ensure_account", accounts)
 
     async def update_account(self, accounts: Sequence[Account]) -> list[OperationResult]:
-        """Write accounts to change."""
+        """Write a file of accounts to update."""
         return await self._write_accounts("update_account", accounts)
 
     async def suspend(self, idnumbers: Sequence[str]) -> list[OperationResult]:
-        """Write accounts to suspend."""
+        """Write a file of accounts to suspend."""
         return await self._write("suspend", ("idnumber",), [(idnumber,) for idnumber in idnumbers])
 
     async def reactivate(self, idnumbers: Sequence[str]) -> list[OperationResult]:
-        """Write accounts to reactivate."""
+        """Write a file of accounts to reactivate."""
         return await self._write("reactivate", ("idnumber",), [(idnumber,) for idnumber in idnumbers])
 
     async def record_completion(self, certifications: Sequence[Certification]) -> list[OperationResult]:
-        """Write completions to record."""
+        """Write a file of completions to record."""
         header = ("idnumber", "certification", "completed_on", "expires_on")
         rows = [(item.idnumber, item.certification, item.completed_on, item.expires_on) for item in certifications]
         return await self._write("record_completion", header, rows)
 
     async def add_evidence(self, evidence: Sequence[Evidence]) -> list[OperationResult]:
-        """Write evidence to add."""
+        """Write a file of evidence items to add."""
         header = ("idnumber", "reference", "name", "completed_on", "expires_on")
         rows = [(item.idnumber, item.reference, item.name, item.completed_on, item.expires_on) for item in evidence]
         return await self._write("add_evidence", header, rows)
@@ -97,13 +97,13 @@ class FilesDriver:
         return await self._write("withdraw_evidence", ("idnumber", "reference"), rows)
 
     async def put_hierarchy(self, items: Sequence[HierarchyItem]) -> list[OperationResult]:
-        """Write organisations and positions to create or change, parents first."""
+        """Write a file of organisations and positions to create or update, parents first."""
         header = ("kind", "idnumber", "full_name", "parent_idnumber")
         rows = [(item.kind, item.idnumber, item.full_name, item.parent) for item in items]
         return await self._write("put_hierarchy", header, rows)
 
     async def put_job_assignment(self, jobs: Sequence[JobAssignment]) -> list[OperationResult]:
-        """Write job assignments to create or change."""
+        """Write a file of job assignments to create or update."""
         return await self._write("put_job_assignment", _JOB_COLUMNS, [_job_row(job) for job in jobs])
 
     async def remove_job_assignment(self, jobs: Sequence[JobAssignment]) -> list[OperationResult]:

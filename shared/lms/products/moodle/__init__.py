@@ -1,1 +1,1 @@
-"""Moodle, through its REST web services."""
+"""Moodle integration using its REST web services."""

@@ -16,7 +16,7 @@ _USERS: Final = "core_user_get_users_by_field"
 _COURSES: Final = "core_course_get_courses_by_field"
 _STATUS: Final = "core_completion_get_course_completion_status"
 _AGGREGATION_ALL: Final = 1
-"""Moodle's number for a course that needs all of its criteria."""
+"""Moodle's aggregation method for a course that requires all of its criteria."""
 _LOOKUP_BATCH_SIZE: Final = 45
 """Accounts per lookup, chosen to fit the smallest configurable form."""
 

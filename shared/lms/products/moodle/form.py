@@ -21,14 +21,14 @@ MAX_ACCOUNTS_PER_CALL: Final = 100
 
 @dataclass(frozen=True, slots=True)
 class UserEntry:
-    """One account of a creating or updating call. ``custom``: profile fields by short name."""
+    """One account in a create or update call. ``custom`` holds profile fields by short name."""
 
     values: Mapping[str, str]
     custom: Sequence[tuple[str, str]] = field(default=())
 
     @property
     def is_empty(self) -> bool:
-        """Whether there is nothing to write but the id."""
+        """Whether the entry has no values other than the ID."""
         return not self.custom and set(self.values) <= {"id"}
 
     def pairs(self, index: int) -> Pairs:
@@ -44,12 +44,12 @@ class UserEntry:
 
 
 def users_form(entries: Sequence[UserEntry]) -> Pairs:
-    """Return the variables of a call for several accounts."""
+    """Build the form variables for a call with several accounts."""
     return [pair for index, entry in enumerate(entries) for pair in entry.pairs(index)]
 
 
 def fits_in_form(entry: UserEntry, variables: int) -> bool:
-    """Whether one account fits into a form of so many variables."""
+    """Return whether one account fits in a form limited to ``variables`` variables."""
     pairs = entry.pairs(MAX_ACCOUNTS_PER_CALL)
     return FIXED_VARIABLE_COUNT + len(pairs) <= variables and _encoded_size(pairs) <= MAX_FORM_BYTES // 2
 

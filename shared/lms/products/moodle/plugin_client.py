@@ -15,9 +15,9 @@ MAX_IDNUMBERS_PER_CALL: Final = 10_000
 
 
 class MoodlePlugin:
-    """The plugin of one site, if it has it.
+    """A client for the plugin on one site, where it may or may not be installed.
 
-    Methods raise LmsUnavailableError, LmsBusyError and LmsMisconfiguredError.
+    Methods can raise LmsUnavailableError, LmsBusyError or LmsMisconfiguredError.
     """
 
     def __init__(self, call: MoodleClient, search: MoodleSearch) -> None:

@@ -15,7 +15,7 @@ if TYPE_CHECKING:
 
 
 class RestDriver(Driver[MoodleSiteSettings]):
-    """Accounts, and completions as competency ratings. Moodle has no job assignments."""
+    """Writes accounts, and records completions as competency ratings. Moodle has no job assignments."""
 
     name = "moodle-rest"
     capabilities = (
@@ -44,11 +44,11 @@ class RestDriver(Driver[MoodleSiteSettings]):
 
 
 class CompletionFeed(Feed[MoodleSiteSettings]):
-    """Course completions from a custom report, whichever driver writes to the site."""
+    """Reads course completions from a custom report, regardless of which driver writes to the site."""
 
     name = "moodle-completions"
     reads = FeedContent.COMPLETIONS
-    file_prefix = "moodle-"  # older than the rule for prefixes; archived files and an index depend on it
+    file_prefix = "moodle-"  # predates the prefix convention; archived files and an index depend on it
 
     def is_enabled(self, settings: MoodleSiteSettings, routing: Routing) -> bool:
         return settings.moodle.completions.report is not None
@@ -62,7 +62,10 @@ class CompletionFeed(Feed[MoodleSiteSettings]):
         return settings.moodle.completions.every_minutes * 60.0
 
     def get_lock(self, vpd: str, settings: MoodleSiteSettings) -> ReadLock:
-        """Moodle stores one filter for each token and report, so trusts that share a report must take turns."""
+        """Return a lock shared by all trusts that use the report.
+
+        Moodle stores only one filter per token and report, so they cannot poll concurrently.
+        """
         return ReadLock("", f"moodle:{settings.url}:{settings.moodle.completions.report}")
 
     def list_secret_files(self, settings: MoodleSiteSettings) -> Mapping[str, Path | None]:
@@ -70,7 +73,7 @@ class CompletionFeed(Feed[MoodleSiteSettings]):
 
 
 class CompetencyFeed(Feed[MoodleSiteSettings]):
-    """The competencies of the trust's framework, which mappings name as certifications."""
+    """Reads the competencies in the trust's framework, which mappings refer to as certifications."""
 
     name = "moodle-competencies"
     reads = FeedContent.CERTIFICATIONS

@@ -15,20 +15,20 @@ from shared.lms.reader_port import Changes, ReadCompletion, ReportProgress, Repo
 from shared.lms.web_services.client import MoodleClient
 
 COMMIT_LAG_SECONDS: Final = 2
-"""The newest seconds are left for the next poll, because calls in flight may still write completions in them."""
+"""The most recent seconds are left for the next poll, because in-flight calls may still add completions to them."""
 
 ROWS_PER_FILE: Final = 200
-"""Also the most look-ups that are wasted when a process is killed."""
+"""This also limits how many lookups are lost if the process is killed."""
 
 MAX_ROWS_PER_POLL: Final = 2000
-"""Lets other trusts be polled during a long first read."""
+"""Allows other trusts to be polled during a long initial read."""
 
 
 class CompletionReader:
-    """Reads each completion in a trust's report once.
+    """Reads each completion in a trust's report exactly once.
 
-    A completion can appear late with an earlier time, so each poll goes back several days and the whole report is read
-    from time to time. Person, course and second identify a completion.
+    Completions can be backdated, so each poll overlaps the previous one by several days and the whole report is reread
+    periodically. A completion is identified by its person, course and timestamp in seconds.
     """
 
     def __init__(self, context: ReaderContext[MoodleSiteSettings]) -> None:
@@ -65,7 +65,10 @@ class CompletionReader:
         await self._client.close()
 
     def _find_first_second(self, last: int, progress: ReportProgress | None) -> int:
-        """Return the second to read from: some days before the last read ended, or the earliest for a full read."""
+        """Return the epoch second at which to start reading.
+
+        An incremental read starts a few days before the previous one ended. A full read starts at the earliest time.
+        """
         since = self._settings.since
         earliest = int(datetime.combine(since, time(), LONDON).timestamp()) if since else EARLIEST_TIMESTAMP
         if progress is not None:
@@ -83,7 +86,7 @@ class CompetencyReader:
         self._client = _create_client(context)
 
     async def read(self) -> bool:
-        """Save the list. Moodle does not say how long a competency lasts, so the periods are empty."""
+        """Save the list of competencies. Their periods are empty because Moodle has no validity periods."""
         query = [("filters[0][column]", "competencyframeworkid"), ("filters[0][value]", str(self._settings.framework))]
         names = _parse_names(await self._client.query("core_competency_list_competencies", query))
         certifications = [

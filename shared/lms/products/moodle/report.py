@@ -56,7 +56,10 @@ class CompletionReport:
         return await self.fetch_rows(first, middle) | await self.fetch_rows(middle + 1, last)
 
     async def _fetch_page(self, first: int, last: int, size: int) -> tuple[set[ReportRow], int]:
-        """Return rows and how many there are in all; those without a user or a course are left out. Size 0: all."""
+        """Return up to ``size`` rows and the total row count. A size of 0 fetches all rows.
+
+        Rows with no user or course are omitted.
+        """
         filter_values = {f"{_TIME}_operator": _RANGE_OPERATOR, f"{_TIME}_from": first, f"{_TIME}_to": last}
         await self._request(_FILTER, [("parameters", "{}"), ("values", json.dumps(filter_values))])
         response = await self._request(_RETRIEVE, [("page", "0"), ("perpage", str(size))])

@@ -14,11 +14,11 @@ class ReportColumns(Section):
     course: int = Field(default=1, ge=0)
     """The course's idnumber."""
     completed: int = Field(default=2, ge=0)
-    """The time of completion. It is compared as text, never read."""
+    """The completion time. It is compared as text and never parsed."""
 
 
 class MoodleCompletions(Section):
-    """Course completions that are read from a custom report of Moodle."""
+    """Settings for reading course completions from a Moodle custom report."""
 
     report: int | None = Field(default=None, ge=1)
     """The report's id. If unset, no completions are read. It needs the filter "time completed"."""
@@ -33,7 +33,7 @@ class MoodleCompletions(Section):
 
 
 class MoodleSettings(Section):
-    """Moodle's REST web services."""
+    """Settings for Moodle's REST web services."""
 
     known_user: str = ""
     """Idnumber of an existing account other than the token's own.

@@ -16,7 +16,7 @@ _CREATE: Final = "core_user_create_users"
 _UPDATE: Final = "core_user_update_users"
 
 LOST: Final = "outcome-unknown"
-"""The reply did not arrive; the call may still commit."""
+"""No response was received, and the call may still commit."""
 NOT_TRIED: Final = "not-tried"
 """Not sent, because an earlier response was lost."""
 REFUSED: Final = "refused-by-moodle"
@@ -24,20 +24,23 @@ REFUSED: Final = "refused-by-moodle"
 UNSURE: Final = "unsure"
 """The call failed and may or may not have changed the account, so it must be read back."""
 WRITE_FAILED: Final = "write-failed"
-"""Its database refused the values."""
+"""Moodle's database rejected the values."""
 
 Code = str
 """An error code. Empty if the response reported no error."""
 
 
 class MoodleWriter:
-    """Writes to one site. Methods raise LmsUnavailableError, LmsBusyError and LmsMisconfiguredError."""
+    """Writes accounts to one Moodle site.
+
+    Methods can raise LmsUnavailableError, LmsBusyError or LmsMisconfiguredError.
+    """
 
     def __init__(self, call: MoodleClient) -> None:
         self._call = call
 
     def fits(self, entry: UserEntry) -> bool:
-        """Whether one account can be sent at all."""
+        """Return whether a single account fits within the form size limits."""
         return fits_in_form(entry, self._call.variables)
 
     async def create(self, entry: UserEntry) -> Verdict:
@@ -77,7 +80,7 @@ class MoodleWriter:
 
 
 def _parse_warnings(value: object) -> dict[Key, Code]:
-    """Return our codes for Moodle's warnings, by the id of the account they are about."""
+    """Map Moodle's warnings to the bridge's error codes, keyed by account ID."""
     try:
         warnings = value["warnings"]  # type: ignore[index]
         return {int(warning["itemid"]): _map_warning_code(warning["warningcode"]) for warning in warnings}

@@ -97,7 +97,7 @@ class MoodleRest:
         return await self._apply_to_accounts(accounts, self._accounts.update)
 
     async def suspend(self, idnumbers: Sequence[str]) -> list[OperationResult]:
-        """Suspend accounts: their open sessions end at once."""
+        """Suspend accounts, which immediately ends their sessions."""
         return await self._set_suspended(idnumbers, suspended=True)
 
     async def reactivate(self, idnumbers: Sequence[str]) -> list[OperationResult]:
@@ -105,7 +105,7 @@ class MoodleRest:
         return await self._set_suspended(idnumbers, suspended=False)
 
     async def find_account(self, idnumber: str) -> Candidate | None:
-        """Return the account as Moodle holds it, or None. Of several with this idnumber it is the oldest."""
+        """Return the Moodle account with this idnumber, or None. If there are several, return the oldest."""
         rows = (await self._search.by_idnumbers([idnumber])).get(idnumber)
         return to_candidate(rows[0]) if rows else None
 
@@ -114,14 +114,14 @@ class MoodleRest:
         return await self._plugin.find_missing_accounts(idnumbers)
 
     async def find_candidates(self, sought: Sequence[AccountSearchCriteria]) -> list[list[Candidate]]:
-        """Return, for each person, the accounts with the same idnumber, username, address or last name.
+        """For each person, return the accounts with a matching idnumber, username, e-mail address or last name.
 
-        The employee number counts as an idnumber and as a username.
+        The employee number is tried as both an idnumber and a username.
         """
         return await search_candidates(self._search, sought)
 
     async def adopt(self, lms_id: str, idnumber: str, *, instead_of: str = "") -> OperationResult:
-        """Give an account our idnumber, unless that is another's, or the account already is another person's."""
+        """Set an account's idnumber, unless it is already in use or the account is linked to someone else."""
         async with self._locks.hold([f"id/{idnumber}"]):
             return await adopt(self._search, self._writer, lms_id, idnumber, instead_of)
 
@@ -130,7 +130,7 @@ class MoodleRest:
         return await self._ratings.record(certifications)
 
     async def add_evidence(self, evidence: Sequence[Evidence]) -> list[OperationResult]:
-        """Note evidence under the competency that is set for it; without one it is refused with ``no-evidence``."""
+        """Record evidence under the configured competency, or reject it with ``no-evidence`` if none is set."""
         return await self._ratings.add_evidence(evidence)
 
     async def _apply_to_accounts(

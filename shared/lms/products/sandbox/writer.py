@@ -1,4 +1,4 @@
-"""Driver ``sandbox``: HTTP to the sandbox LMS."""
+"""Driver ``sandbox``: writes to the sandbox LMS over HTTP."""
 
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
@@ -37,7 +37,7 @@ class SandboxDriver:
         )
 
     async def check(self) -> list[Finding]:
-        """Return nothing: the sandbox keeps what it is sent."""
+        """Return no findings, because the sandbox stores everything it receives."""
         return []
 
     async def ensure_account(self, accounts: Sequence[Account]) -> list[OperationResult]:
@@ -59,7 +59,7 @@ class SandboxDriver:
         )
 
     async def adopt(self, lms_id: str, idnumber: str, *, instead_of: str = "") -> OperationResult:
-        """Give an account another idnumber, whatever it has now."""
+        """Set an account's idnumber, replacing any existing value."""
         del instead_of
         return (await self._send_operations([{"operation": "adopt", "account": int(lms_id), "idnumber": idnumber}]))[0]
 
@@ -84,11 +84,11 @@ class SandboxDriver:
         )
 
     async def put_hierarchy(self, items: Sequence[HierarchyItem]) -> list[OperationResult]:
-        """Create or change organisations and positions."""
+        """Create or update organisations and positions."""
         return await self._send_operations([_hierarchy_payload(item) for item in items])
 
     async def put_job_assignment(self, jobs: Sequence[JobAssignment]) -> list[OperationResult]:
-        """Create or change job assignments."""
+        """Create or update job assignments."""
         return await self._send_operations([_job_payload(item) for item in jobs])
 
     async def remove_job_assignment(self, jobs: Sequence[JobAssignment]) -> list[OperationResult]:
@@ -98,7 +98,7 @@ class SandboxDriver:
         )
 
     async def find_account(self, idnumber: str) -> Candidate | None:
-        """Look an account up."""
+        """Return the account with this idnumber, or None."""
         response = await self._send("GET", f"/api/accounts/{idnumber}")
         if response.status_code == httpx2.codes.NOT_FOUND:
             return None
@@ -106,7 +106,7 @@ class SandboxDriver:
             return _parse_candidate(response.json())
 
     async def find_candidates(self, sought: Sequence[AccountSearchCriteria]) -> list[list[Candidate]]:
-        """Look for accounts with the same user name, e-mail address, first or last name."""
+        """Find accounts with a matching username, e-mail address, first name or last name."""
         matches = []
         for person in sought:
             criteria = {"username": person.username, "email": person.email, "lastname": person.last_name}

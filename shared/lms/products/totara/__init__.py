@@ -1,1 +1,1 @@
-"""Totara, through its GraphQL API, HR Import, completion upload and the ESR Bridge plugin."""
+"""Totara integration using its GraphQL API, HR Import, completion upload and the ESR Bridge plugin."""

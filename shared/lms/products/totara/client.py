@@ -18,7 +18,7 @@ TOKEN_PATH: Final = "/totara/oauth2/token.php"  # noqa: S105 - a path
 API_PATH: Final = "/api/graphql.php"
 
 Document = Mapping[str, Any]
-"""A query or one mutation, with its variables."""
+"""A GraphQL query or single mutation, with its variables."""
 
 _NEVER_SENT: Final = (
     httpx2.ConnectError,
@@ -56,7 +56,7 @@ class TotaraClient:
         self._secret = secret
         self._token = ""
         self._deferred: tuple[LmsUnavailableError, float] | None = None
-        """A request to wait that ``mutate`` could not raise without losing replies, and when the wait ends."""
+        """A backoff error that ``mutate`` deferred to avoid losing replies, and the time at which it expires."""
         self._client = create_external_client(
             base_url=settings.url, timeout=settings.timeout_seconds, transport=transport
         )
@@ -70,9 +70,9 @@ class TotaraClient:
         return (await self.request_batch([document]))[0]
 
     async def mutate(self, documents: Sequence[Document]) -> list[Reply]:
-        """Send mutations, some in each request, and return a reply to each; the code ``unknown`` where none came.
+        """Send mutations in batches and return one reply for each, with code ``unknown`` if none was received.
 
-        Raises as ``request_batch``, but only while nothing is known of any of them.
+        Raises the same errors as ``request_batch``, but only if no replies have been received yet.
         """
         replies: list[Reply] = []
         while batch := documents[len(replies) : len(replies) + self._batch_size]:
@@ -92,10 +92,10 @@ class TotaraClient:
         return replies + [LOST] * (len(documents) - len(replies))
 
     async def request_batch(self, documents: Sequence[Document]) -> list[Reply]:
-        """Return the replies to documents that go in one request; a token that is refused is renewed once.
+        """Send documents in one request and return their replies. A rejected token is renewed once.
 
-        Raises LmsBusyError over the rate limit, LmsUnavailableError when nothing was done, LostReplyError when that
-        is not known, LmsMisconfiguredError when the client, its service account or the request is refused.
+        Raises LmsBusyError if rate limited, LmsUnavailableError if nothing was executed, LostReplyError if the outcome
+        is unknown, and LmsMisconfiguredError if the client, its service account or the request is rejected.
         """
         self._raise_deferred()
         is_new_token = not self._token
@@ -130,7 +130,7 @@ class TotaraClient:
             body = response.json()
         except ValueError:
             raise LostReplyError("Totara's response cannot be read") from None
-        if isinstance(body, dict):  # the request as a whole is refused
+        if isinstance(body, dict):  # the whole request was rejected
             return [self._handle_rejection(read_reply(body))]
         if not isinstance(body, list) or len(body) != len(documents):
             raise LostReplyError("Totara returned the wrong number of results")
@@ -144,7 +144,7 @@ class TotaraClient:
             raise LmsMisconfiguredError(
                 "the API client's service account is suspended or deleted in Totara", "service-account-locked"
             )
-        if reply.code in (TOKEN, ERROR_HIDDEN):  # an error level of "none" hides that a token ran out
+        if reply.code in (TOKEN, ERROR_HIDDEN):  # error level "none" can mask an expired token
             return Reply(None, TOKEN)
         raise LmsMisconfiguredError(
             "Totara rejected the API request. Check that the site runs Totara 17 or later", "api-differs"
@@ -157,7 +157,7 @@ class TotaraClient:
             "client_secret": self._secret(),
         }
         response = await self._send(TOKEN_PATH, data=form)
-        if response.status_code in (HTTPStatus.BAD_REQUEST, HTTPStatus.UNAUTHORIZED):  # as OAuth 2 refuses a client
+        if response.status_code in (HTTPStatus.BAD_REQUEST, HTTPStatus.UNAUTHORIZED):  # OAuth 2 client rejection
             raise LmsMisconfiguredError(f"{_CLIENT_REJECTED} (HTTP {response.status_code})", "client-refused")
         _require_success(response)
         try:

@@ -59,7 +59,7 @@ class DropFolder(Protocol):
 
 
 class LocalDropFolder:
-    """Folders of this machine: ``ready`` for files, ``reports`` for the log report."""
+    """A drop folder on the local machine: ``ready`` holds import files and ``reports`` holds the log report."""
 
     def __init__(self, ready: Path, reports: Path) -> None:
         self._ready = ready
@@ -74,11 +74,11 @@ class LocalDropFolder:
         await asyncio.to_thread(self._deliver, name, content)
 
     async def stage(self, name: str, content: bytes) -> None:
-        """Write under a hidden name."""
+        """Write the file under a hidden staging name."""
         await asyncio.to_thread(self._stage, name, content)
 
     async def publish(self, name: str) -> bool:
-        """Rename in one step: a process that dies leaves the file under one of its names, never both."""
+        """Rename the staged file atomically, so that a crash never leaves it under both names."""
         return await asyncio.to_thread(self._publish, name)
 
     async def read_report(self, pattern: str) -> bytes | None:
@@ -204,7 +204,7 @@ class RemoteDropFolder:
             await session.put(self._ready, part, path)
         arrived = await session.find(self._ready, part)
         if arrived is None or arrived.size != len(content):
-            with suppress(BridgeError):  # the next attempt writes over it
+            with suppress(BridgeError):  # the next attempt overwrites it anyway
                 await session.remove(self._ready, part)
             raise LmsUnavailableError("a file upload was incomplete")
 
@@ -240,12 +240,12 @@ def _is_report(name: str, pattern: str) -> bool:
 
 
 def _link(part: Path, path: Path) -> None:
-    """Give a file its name in one step. Raises FileExistsError where another has it."""
+    """Atomically give a file its final name. Raises FileExistsError if the name is taken."""
     try:
         path.hardlink_to(part)
     except FileExistsError:
         raise
-    except OSError:  # a share that has no hard links
+    except OSError:  # the share does not support hard links
         if path.exists():
             raise FileExistsError from None
         part.rename(path)

@@ -20,10 +20,10 @@ MIN_PROTOCOL_VERSION: Final = 1
 """The oldest plugin protocol version that this bridge supports."""
 
 MAX_ROWS_PER_CALL: Final = 500
-"""Rows in one call."""
+"""The maximum number of rows sent in one call."""
 
 MAX_FORM_VARIABLES: Final = 50
-"""Ample: a call over REST sends its whole input as one JSON variable."""
+"""More than enough, because a REST call sends its entire input as one JSON variable."""
 
 NAME: Final = "local_esrbridge"
 PluginResponse = Mapping[str, Any]
@@ -80,7 +80,7 @@ OPERATIONS: Final[Mapping[str, Operation]] = {
 
 
 class PluginClient(Protocol):
-    """The plugin of one site."""
+    """A client for the plugin on one site."""
 
     async def request(self, operation: str, params: Mapping[str, Any] | None = None) -> PluginResponse:
         """Run an operation and return its response.

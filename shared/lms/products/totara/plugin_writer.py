@@ -64,7 +64,7 @@ class TotaraPlugin:
         return await self._send_rows("record_completions", [_completion_row(item) for item in certifications])
 
     async def add_evidence(self, evidence: Sequence[Evidence]) -> list[OperationResult]:
-        """Add to people's evidence banks. The same reference is added once, or replaced where it differs."""
+        """Add items to people's evidence banks. An existing reference is updated rather than duplicated."""
         return await self._send_rows(
             "add_evidence",
             [

@@ -19,7 +19,7 @@ _PEOPLE: Final = Capability.ACCOUNTS | Capability.JOBS | Capability.VALIDATES_AC
 
 
 class GraphqlDriver(Driver[TotaraSiteSettings]):
-    """Accounts and job assignments through the external API."""
+    """Writes accounts and job assignments through the external API."""
 
     name = "totara-graphql"
     capabilities = _PEOPLE | _HTTPS
@@ -38,7 +38,7 @@ class GraphqlDriver(Driver[TotaraSiteSettings]):
 
 
 class HrImportDriver(Driver[TotaraSiteSettings]):
-    """Accounts, job assignments and hierarchies as files for HR Import."""
+    """Writes accounts, job assignments and hierarchies as files for HR Import."""
 
     name = "totara-hr-import"
     capabilities = _PEOPLE
@@ -52,14 +52,14 @@ class HrImportDriver(Driver[TotaraSiteSettings]):
         return bool(settings.hr_import.log)
 
     def get_batch_size(self, settings: TotaraSiteSettings) -> int:
-        return 5_000  # HR Import takes one file a night
+        return 5_000  # HR Import processes one file per night
 
     def list_connections(self, settings: TotaraSiteSettings) -> Mapping[str, Connection]:
         return {"hr_import.connection": settings.hr_import.connection}
 
 
 class PluginDriver(Driver[TotaraSiteSettings]):
-    """Completions and evidence through the ESR Bridge plugin."""
+    """Writes completions and evidence through the ESR Bridge plugin."""
 
     name = "totara-plugin"
     capabilities = Capability.LEARNING | _HTTPS
@@ -79,7 +79,7 @@ class PluginDriver(Driver[TotaraSiteSettings]):
 
 
 class CompletionUploadDriver(Driver[TotaraSiteSettings]):
-    """Completions and evidence as files that an administrator uploads."""
+    """Writes completions and evidence to files for an administrator to upload."""
 
     name = "totara-completion-upload"
     capabilities = Capability.LEARNING | Capability.MANUAL_UPLOAD
@@ -90,14 +90,14 @@ class CompletionUploadDriver(Driver[TotaraSiteSettings]):
         return await create_upload_writer(context, context.records.driver_storage(self.name))
 
     def get_batch_size(self, settings: TotaraSiteSettings) -> int:
-        return settings.completion_upload.rows  # full files, so that there are few to upload
+        return settings.completion_upload.rows  # fill each file to minimise manual uploads
 
     def list_connections(self, settings: TotaraSiteSettings) -> Mapping[str, Connection]:
         return {"completion_upload.connection": settings.completion_upload.connection}
 
 
 class StatusFeed(Feed[TotaraSiteSettings]):
-    """Certification statuses and the list of certifications, from the plugin."""
+    """Reads certification statuses and the list of certifications from the plugin."""
 
     name = "totara-standings"
     reads = FeedContent.STATUSES | FeedContent.CERTIFICATIONS
@@ -115,7 +115,7 @@ class StatusFeed(Feed[TotaraSiteSettings]):
         return settings.plugin.every_minutes * 60.0
 
     def get_lock(self, vpd: str, settings: TotaraSiteSettings) -> ReadLock:
-        return ReadLock(vpd, "totara")  # the name that earlier releases lock during a rolling upgrade
+        return ReadLock(vpd, "totara")  # must match earlier releases' lock name for rolling upgrades
 
 
 class Totara(Product):

@@ -12,10 +12,10 @@ from shared.lms.reader_port import Changes, ReadStatus
 
 
 class StatusReader:
-    """Reads every status once and then only changes.
+    """Reads all statuses on the first poll and only changes afterwards.
 
-    If the plugin does not know the cursor (the site was restored, or the plugin reinstalled), it sends everything
-    again, which shows who is no longer assigned.
+    If the plugin does not recognise the cursor, for example after a site restore or a reinstall, it resends everything.
+    The full list also reveals who is no longer assigned.
     """
 
     def __init__(self, context: ReaderContext[TotaraSiteSettings]) -> None:

@@ -15,7 +15,7 @@ ERROR_HIDDEN: Final = "untold"
 NOT_FOUND: Final = "not-found"
 TOO_COMPLEX: Final = "too-complex"
 
-#: Anchored where Totara's own words stand, as the rest of a text may be anybody's.
+#: Patterns are anchored to Totara's fixed wording, because the rest of a message may contain user data.
 _ERROR_PATTERNS: Final = tuple(
     (re.compile(pattern, re.IGNORECASE | re.DOTALL), code)
     for pattern, code in (
@@ -63,7 +63,7 @@ class Reply:
 
     @property
     def is_outcome_unknown(self) -> bool:
-        """Whether a document that failed may have been carried out all the same."""
+        """Whether a failed document may still have been executed."""
         return self.code in (UNKNOWN, ERROR_HIDDEN, TOO_COMPLEX, TOKEN)
 
 
@@ -84,7 +84,7 @@ def read_reply(body: object) -> Reply:
             raise LmsUnavailableError("the response is not from Totara's API")
         return Reply(None, _error_code(errors[0]), "trace" in errors[0])
     data = body.get("data")
-    if data == []:  # so PHP writes an object that holds nothing
+    if data == []:  # PHP encodes an empty object as []
         return Reply({})
     return Reply(data) if isinstance(data, dict) else LOST
 
@@ -92,7 +92,7 @@ def read_reply(body: object) -> Reply:
 def _error_code(error: Mapping[str, Any]) -> str:
     extensions = error.get("extensions")
     inner = extensions if isinstance(extensions, dict) else {}
-    detail = error.get("debugMessage") or inner.get("debugMessage")  # beside the message; elsewhere in other releases
+    detail = error.get("debugMessage") or inner.get("debugMessage")  # its location varies by Totara release
     for text in (detail, error.get("message")):
         for pattern, code in _ERROR_PATTERNS:
             if isinstance(text, str) and pattern.search(text):
@@ -119,5 +119,5 @@ def has_missing_fields(data: object, selection: Mapping[str, Any]) -> bool:
 
 
 def format_selection(selection: Mapping[str, Any]) -> str:
-    """Return fields as a GraphQL selection."""
+    """Format nested fields as a GraphQL selection set."""
     return " ".join(f"{name} {{ {format_selection(inner)} }}" if inner else name for name, inner in selection.items())

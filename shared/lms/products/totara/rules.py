@@ -18,7 +18,7 @@ TOO_LONG: Final = "value-too-long"
 _USERNAME: Final = re.compile(r"[-._@a-z0-9]+")
 _EMAIL: Final = re.compile(r"[^@\s<>(),;:\"\\]+@[A-Za-z0-9-]+(\.[A-Za-z0-9-]+)+")
 _UNCLEAN: Final = re.compile(r"[\x00-\x1f\x7f<>]")
-"""Control characters, and what is taken for a tag and removed."""
+"""Matches control characters, and angle brackets, which Totara strips as HTML tags."""
 
 _AUTH: Final = re.compile(r"[a-z][a-z0-9_]*")
 
@@ -40,12 +40,12 @@ def normalise_account(account: Account) -> Account:
 
 
 def normalise_job(job: JobAssignment) -> JobAssignment:
-    """Return a job assignment with its name as Totara keeps it."""
+    """Return a copy of a job assignment with its name normalised as Totara stores it."""
     return replace(job, full_name=_normalise_text(job.full_name))
 
 
 def normalise_item(item: HierarchyItem) -> HierarchyItem:
-    """Return an organisation or a position with its name as Totara keeps it."""
+    """Return a copy of a hierarchy item with its name normalised as Totara stores it."""
     return replace(item, full_name=_normalise_text(item.full_name))
 
 
@@ -115,7 +115,7 @@ def validate_item(item: HierarchyItem) -> str:
 
 
 def validate_text(value: str, limit: int, *, required: bool) -> str:
-    """Return ``missing``, ``too-long`` or ``characters``, or nothing."""
+    """Return an error code (``missing``, ``too-long`` or ``characters``), or an empty string if valid."""
     if not value.strip():
         return "missing" if required or value else ""
     if len(value) > limit:
@@ -136,7 +136,7 @@ def _normalise_text(text: str) -> str:
 
 
 def is_iso_date(text: str) -> bool:
-    """Whether a text is a day of the calendar as ``YYYY-MM-DD``."""
+    """Return whether text is a valid ``YYYY-MM-DD`` date."""
     try:
         return date.fromisoformat(text).isoformat() == text
     except ValueError:

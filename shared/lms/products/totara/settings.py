@@ -10,16 +10,16 @@ from shared.lms.settings import Section, SiteSettings
 
 
 class GraphqlSettings(Section):
-    """Totara's external GraphQL API (17 and later): an OAuth2 client bound to a service account."""
+    """Settings for the external GraphQL API (Totara 17+), using an OAuth2 client bound to a service account."""
 
     client_id: str = ""
     client_secret_file: Path | None = None
     batch: int = Field(default=20, ge=1, le=50)
-    """Mutations in one request, each a document of its own: one document of many mutations can be applied in half."""
+    """Mutations per request. Each is a separate document, since a multi-mutation document can be partly applied."""
 
 
 class HrImportSettings(Section):
-    """Totara's HR Import by CSV files."""
+    """Settings for Totara's CSV-based HR Import."""
 
     connection: Connection = Connection()
     """Delivers to the site's folder ``.../csv/ready`` and collects its log report.
@@ -28,15 +28,15 @@ class HrImportSettings(Section):
     files.
     """
     totara_version: Literal[12, 13, 17] = 17
-    """Version 13 renamed the column of a manager's job assignment."""
+    """The Totara version. The column for a manager's job assignment was renamed in version 13."""
     date_format: Literal["d/m/Y", "Y-m-d", "m/d/Y"] = "d/m/Y"
     """The site's ``csvdateformat``."""
     delimiter: Literal[",", ";", "|", ":", "\t"] = ","
     encoding: Literal["UTF-8", "ISO-8859-1"] = "UTF-8"
     delete_mode: Literal["suspend", "keep"] = "suspend"
-    """The site's setting for deletions. ``suspend``: column ``deleted`` suspends; ``keep``: column ``suspended``."""
+    """The site's deletion setting. ``suspend`` uses the ``deleted`` column to suspend; ``keep`` uses ``suspended``."""
     columns: tuple[str, ...] = ()
-    """Further columns that the site's source has enabled; they are sent empty, as a missing one refuses the file."""
+    """Extra columns enabled in the site's source. They are sent empty, because a missing column fails the file."""
     organisation_framework: str = ""
     """Idnumber of the organisation framework. If empty, no ``org.csv`` is sent."""
     position_framework: str = ""
@@ -56,13 +56,13 @@ class CompletionUploadSettings(Section):
     rows: int = Field(default=500, ge=1, le=10_000)
     """Rows per file. A failure in Totara's import task affects a whole file."""
     date_format: Literal["Y-m-d", "Y/m/d", "d/m/Y", "d-m-Y", "d.m.Y", "m/d/Y"] = "Y-m-d"
-    """As chosen on the form."""
+    """Must match the date format selected on the upload form."""
     delimiter: Literal[",", ";", "|", ":", "\t"] = ","
     encoding: Literal["UTF-8", "ISO-8859-1"] = "UTF-8"
 
 
 class PluginSettings(Section):
-    """ESR Bridge's plugin in Totara."""
+    """Settings for the ESR Bridge plugin in Totara."""
 
     every_minutes: int = Field(default=60, ge=1)
     """How often to poll the plugin for changes to people's certifications."""
@@ -78,5 +78,5 @@ class TotaraSiteSettings(SiteSettings):
 
     @property
     def plugin_secret(self) -> Path | None:
-        """The secret file for calls to the plugin: the API client's secret, or else a web service token."""
+        """The secret file for plugin calls: the API client's secret if there is a client, otherwise the token."""
         return self.graphql.client_secret_file if self.graphql.client_id else self.token_file

@@ -1,4 +1,4 @@
-"""Creates the writer of each Totara driver for one trust."""
+"""Factory functions for the writers of Totara's drivers."""
 
 from shared.lms.contexts import WriterContext
 from shared.lms.driver_state import DriverStateStorage
@@ -16,7 +16,7 @@ Context = WriterContext[TotaraSiteSettings]
 
 
 def create_graphql_writer(context: Context, *, has_plugin: bool) -> TotaraGraphql:
-    """Return the writer for the external API. It looks accounts up through the plugin where the site has it."""
+    """Create the external API writer, which uses the plugin for account lookups if it is installed."""
     return TotaraGraphql(
         context.settings,
         context.open_secret(context.settings.graphql.client_secret_file),
@@ -27,17 +27,18 @@ def create_graphql_writer(context: Context, *, has_plugin: bool) -> TotaraGraphq
 
 
 def create_plugin_writer(context: Context) -> TotaraPlugin:
-    """Return the writer for the plugin."""
+    """Create the plugin writer."""
     return TotaraPlugin(_create_plugin_client(context), context.settings.time_zone)
 
 
 async def create_hr_import_writer(context: Context, storage: DriverStateStorage) -> HrImport:
-    """Return the writer for HR Import, with its stored state."""
+    """Create the HR Import writer and load its stored state."""
     folder, hr_import = context.folder / "hr-import", context.settings.hr_import
     for name in ("ready", "reports"):
         (folder / name).mkdir(parents=True, exist_ok=True)
     drop_folder = create_drop_folder(hr_import.connection, folder / "ready", folder / "reports")
-    # The site's source has the trust's profile fields enabled, so every file needs them, even one of suspensions only.
+    # The trust's profile fields are enabled in the site's source, so every file needs those columns, even if it
+    # contains only suspensions.
     columns = (*hr_import.columns, *(f"customfield_{field.to}" for field in context.fields))
     settings = context.settings.model_copy(update={"hr_import": hr_import.model_copy(update={"columns": columns})})
     state = await import_state.ImportState.load(storage, folder / "memory.json")
@@ -45,7 +46,7 @@ async def create_hr_import_writer(context: Context, storage: DriverStateStorage)
 
 
 async def create_upload_writer(context: Context, storage: DriverStateStorage) -> CompletionUpload:
-    """Return the writer of completion upload files, with its stored state."""
+    """Create the completion upload writer and load its stored state."""
     folder, settings = context.folder / "completion-upload", context.settings.completion_upload
     (folder / "ready").mkdir(parents=True, exist_ok=True)
     drop_folder = create_drop_folder(settings.connection, folder / "ready", folder / "ready")

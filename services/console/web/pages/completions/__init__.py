@@ -1,1 +1,1 @@
-"""Pages about completions on their way to ESR."""
+"""Pages for tracking completions sent to ESR."""

@@ -24,7 +24,7 @@ Result = TypeVar("Result")
 
 
 async def list_items(context: PageRequest) -> Response:
-    """List items: all, or those of a state, a code or a file."""
+    """List items, optionally filtered by state, code, file or reference."""
     filters = {name: context.query_param(name) for name in ("state", "code", "file", "reference")}
     if filters["state"] not in ("", *STATES):
         raise PageError(404, "This status does not exist.")
@@ -79,7 +79,7 @@ async def list_unmatched(context: PageRequest) -> Response:
 
 
 async def list_cases(context: PageRequest) -> Response:
-    """Show the completions that wait for an operator."""
+    """Show the completions awaiting an operator's decision."""
     return await _render_cases(context, "", "")
 
 

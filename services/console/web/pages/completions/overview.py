@@ -160,7 +160,7 @@ async def _render_completions(
 async def _find_fault_columns(
     context: PageRequest, completions: list[confirmations.CompletionHistory]
 ) -> dict[tuple[str, str], str]:
-    """Return the column that makes a completion unsendable, by person and key. Only ``outbound`` knows it."""
+    """Fetch from ``outbound`` the invalid column of each withheld completion, keyed by person and key."""
     columns: dict[tuple[str, str], str] = {}
     for person_id in {completion.person_id for completion in completions if completion.withheld}:
         cases = await fetch_optional(

@@ -31,12 +31,12 @@ class Plot:
     """The chart's geometry, in SVG units."""
 
     past: str
-    """Points of the line up to today."""
+    """The points of the trend line up to today."""
     ahead: str
     """Points of the forecast from today; empty if there is none."""
     today: Point
     target: float
-    """Height of the target's line."""
+    """The y coordinate of the target line."""
     months: Sequence[AxisLabel]
     scale: Sequence[AxisLabel]
     words: str

@@ -60,7 +60,7 @@ async def show_line(context: PageRequest) -> Response:
 
 
 async def save(context: PageRequest) -> Response:
-    """Change or add one mapping of the draft."""
+    """Add or update a mapping in the draft."""
     content, _ = await fetch_current(context)
     number, before = _find_row(context, content)
     values = {name: form_field(context, name, 700) for name in FIELDS}

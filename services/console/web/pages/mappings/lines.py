@@ -36,7 +36,7 @@ def table_rows(content: Json) -> list[Json]:
 
 
 def form_values(row: MappingRow) -> dict[str, str]:
-    """Return a mapping as the fields of a form."""
+    """Convert a mapping to form field values."""
     return {
         "competence_id": row.competence_id,
         "competence": row.competence,

@@ -28,27 +28,27 @@ class DisplayNames:
         return self.competences.get(competence_id) or name or competence_id
 
     def competence_id(self, name: str) -> str:
-        """Return the id of the competence with exactly this name, empty where there is none."""
+        """Return the ID of the competence with exactly this name, or an empty string if there is none."""
         return next((key for key, label in self.competences.items() if label == name), "")
 
     def certification(self, idnumber: str) -> str:
-        """Return a certification's name, or its ID number where no name is known."""
+        """Return a certification's name, falling back to its ID number."""
         known = self.certifications.get(idnumber)
         return known.name if known and known.name else idnumber
 
     @property
     def certification_choices(self) -> list[Choice]:
-        """The certifications to choose from: name, ID number and period."""
+        """The certification options, labelled with name, ID number and period."""
         return choices(self.certifications.values())
 
     @property
     def competence_choices(self) -> list[Choice]:
-        """The competences to choose from, by name."""
+        """The competence options, sorted by name."""
         return sorted(self.competences.items(), key=lambda item: (item[1].casefold(), item[0]))
 
 
 def choices(certifications: Iterable[mappings.CertificationChoice]) -> list[Choice]:
-    """Return certifications as choices, by name."""
+    """Convert certifications to form options, sorted by name."""
     return sorted(
         ((item.idnumber, certification_label(item)) for item in certifications), key=lambda item: item[1].casefold()
     )

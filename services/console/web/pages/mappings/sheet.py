@@ -41,7 +41,7 @@ class SheetError(ValueError):
 
 
 def to_rows(mapping_set: MappingSet, names: DisplayNames, proposed: Sequence[ProposedMapping] = ()) -> list[list[str]]:
-    """Return mappings as rows, then what is proposed for the competences that have none."""
+    """Convert mappings to rows, followed by the proposals for unmapped competences."""
     rows = [
         [
             row.competence_id,
@@ -80,7 +80,7 @@ def read(content: bytes, existing: MappingSet, names: DisplayNames) -> MappingSe
 
 
 def read_with_warnings(content: bytes, existing: MappingSet, names: DisplayNames) -> tuple[MappingSet, list[str]]:
-    """As ``read``, with warnings about the file, such as the columns that were ignored."""
+    """Like ``read``, but also return warnings about the file, such as ignored columns."""
     cells = {_normalise(words): idnumber for idnumber, words in _certification_aliases(names)}
     rows: list[MappingRow] = []
     errors: list[str] = []
@@ -102,7 +102,7 @@ def read_with_warnings(content: bytes, existing: MappingSet, names: DisplayNames
 
 
 def _read_values(table: Table, errors: list[str]) -> Iterator[tuple[int, dict[str, str]]]:
-    """Yield the number and the values of each row that names a certification, with days in ISO form."""
+    """Yield (row number, values) for each row that has a certification, with dates in ISO format."""
     order = MonthFirstDetector[str]()
     for line in table.scan():
         values = {name: _cell(line.cells, table.columns.get(heading)) for name, heading in _FIELDS.items()}

@@ -89,7 +89,7 @@ def _unmapped_items(
 
 
 def _covers(row: MappingRow, missing: mappings.UnmappedTraining) -> bool:
-    """Whether a mapping covers all training of a kind, whenever it was."""
+    """Return whether a mapping covers the unmapped training regardless of its date."""
     if row.starts or row.until:
         return False
     if missing.kind == "certification":
@@ -142,7 +142,7 @@ async def _render_draft(context: PageRequest, status: int = 200, **extra: Any) -
 
 
 async def preview(context: PageRequest) -> Response:
-    """Show whom applying the draft would change, and how."""
+    """Preview how applying the draft would affect each person."""
     try:
         result = await fetch(context, mappings.PREVIEW_DRAFT.at(context.vpd), limit=PREVIEW_SAMPLE_SIZE)
     except RefusedError as error:

@@ -1,1 +1,1 @@
-"""The first pages: last night, what needs attention, and its acknowledgement."""
+"""Overview pages: last night's summary, the needs-attention list and acknowledgements."""

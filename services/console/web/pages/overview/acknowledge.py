@@ -1,4 +1,4 @@
-"""The page on which an issue is acknowledged, and an acknowledgement undone."""
+"""Page for acknowledging an issue or withdrawing an acknowledgement."""
 
 from typing import Final
 
@@ -14,7 +14,7 @@ CONFLICT_MESSAGE: Final = "This issue has got worse since you opened the page. C
 
 
 async def show(context: PageRequest, status: int = 200, problem: tuple[str, str] | None = None) -> Response:
-    """Show one issue, with the form to acknowledge it or to undo that."""
+    """Show an issue with a form to acknowledge it or withdraw its acknowledgement."""
     cause = (context.vpd, context.request.path_params["what"], context.query_param("code"))
     needs = await context.site.fetch_issues([context.trust])
     issue = next((item for item in needs.issues if item.cause == cause), None)
@@ -32,7 +32,7 @@ async def show(context: PageRequest, status: int = 200, problem: tuple[str, str]
 
 
 async def decide(context: PageRequest) -> Response:
-    """Acknowledge the issue as it was shown, or undo its acknowledgement."""
+    """Acknowledge the issue as displayed, or withdraw its acknowledgement."""
     why, code, who = form_reason(context), context.query_param("code"), context.caller.who
     if not why or context.request.path_params["what"] not in list(IssueKind):
         return await show(context, 422, ("why", REASON_REQUIRED_MESSAGE))

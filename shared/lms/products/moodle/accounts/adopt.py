@@ -53,11 +53,10 @@ def _employee_username(sought: AccountSearchCriteria) -> str:
 async def adopt(
     search: MoodleSearch, writer: MoodleWriter, lms_id: str, idnumber: str, instead_of: str = ""
 ) -> OperationResult:
-    """Give an account an idnumber; another key it may have had, such as an employee number, is replaced.
+    """Set an account's idnumber, replacing any existing value such as an employee number.
 
-    A key of ours is replaced only if it is ``instead_of``: the link to that person is undone.
-
-    Raises LmsUnavailableError, LmsBusyError and LmsMisconfiguredError.
+    An idnumber assigned by the bridge is replaced only if it equals ``instead_of``, which unlinks that person.
+    Raises LmsUnavailableError, LmsBusyError or LmsMisconfiguredError.
     """
     row = await _find_by_id(search, lms_id)
     holders = (await search.by_idnumbers([idnumber])).get(idnumber, [])
@@ -83,7 +82,10 @@ async def _find_by_id(search: MoodleSearch, lms_id: str) -> MoodleUser | None:
 def _rejection_code(
     row: MoodleUser | None, holders: Sequence[MoodleUser], idnumber: str, own_id: int, instead_of: str
 ) -> str:
-    """Return why an account may not have this idnumber. Moodle itself would give it to any number of accounts."""
+    """Return the code for why the account cannot take this idnumber, if any.
+
+    Moodle itself does not enforce unique idnumbers.
+    """
     if row is None:
         return "unknown-account"
     if not idnumber or len(idnumber) > 255 or not is_sendable(idnumber):

@@ -30,7 +30,7 @@ _WRITE_PROBES: Final = (
         "core_user_create_users",
         "create-right-missing",
         "moodle/user:create",
-        # Refused for its blank name, its address and its missing password, should one rule ever be dropped.
+        # Invalid in three ways (blank name, e-mail address, no password), in case Moodle ever drops one check.
         (
             ("users[0][username]", "nobody"),
             ("users[0][firstname]", " "),
@@ -89,7 +89,10 @@ def _check_service_account(info: dict[str, Any]) -> list[Finding]:
 
 
 async def _check_time_zone(search: MoodleSearch) -> list[Finding]:
-    """Dates we write become midnights in the zone of the service account; ``99`` is the site's own zone."""
+    """Check the service account's time zone, because Moodle stores our dates as midnight in that zone.
+
+    The value ``99`` means the site's default zone.
+    """
     own_id = str(await search.own_id())
     rows = await search.by_field("id", [own_id])
     if not rows:

@@ -17,7 +17,7 @@ from shared.lms.writer_port import Account, OperationResult
 
 
 class AccountCreator:
-    """Creates accounts of one site."""
+    """Creates accounts on one Moodle site."""
 
     def __init__(
         self, search: MoodleSearch, writer: MoodleWriter, updater: AccountUpdater, pending_writes: PendingWrites
@@ -85,7 +85,7 @@ def _creation_entry(account: Account) -> UserEntry:
     if account.middle_names:
         values["middlename"] = account.middle_names
     if auth == "manual":
-        # Moodle makes a password, sends it to the person, and has it changed.
+        # Moodle generates a password, e-mails it to the user and forces a change.
         values["createpassword"] = "1"
     elif auth == "nologin":
         values["password"] = f"{secrets.token_urlsafe(24)}aA1!"

@@ -12,15 +12,16 @@ from shared.lms.writer_port import Account, Candidate, ProfileField
 
 _CORE_FIELDS: Final = ("username", "firstname", "lastname", "email", "auth")
 _MAX_ZONE_DIFFERENCE: Final = timedelta(hours=26)
-"""No two time zones are further apart."""
+"""The largest possible difference between two time zones."""
 
 
 @dataclass(frozen=True, slots=True)
 class MoodleUser:
-    """An account. ``missing``: core fields Moodle did not show, because the token may not see them.
+    """A Moodle account.
 
-    ``days`` holds the moments of its date fields, ``fields`` all of its profile fields as text: a date is an ISO day
-    when it is a midnight in the zone we share with the site, else a date and time.
+    ``missing`` lists the core fields that the token is not permitted to see. ``days`` holds the timestamps of date
+    fields. ``fields`` holds all profile fields as text; a date field is an ISO date if it is midnight in the site's
+    time zone, and a date and time otherwise.
     """
 
     id: int
@@ -109,7 +110,7 @@ def core_fields(account: Account) -> dict[str, str]:
 
 
 def wire_value(field: ProfileField) -> str:
-    """Return the value a profile field is sent with: an empty checkbox is one that is not ticked."""
+    """Return the value to send for a profile field. An empty checkbox is sent as unticked."""
     return field.value or ("0" if field.kind == "checkbox" else "")
 
 

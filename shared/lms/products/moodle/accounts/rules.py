@@ -45,12 +45,12 @@ def _normalise_text(text: str) -> str:
 
 
 def is_sendable(text: str) -> bool:
-    """Whether a text can be sent at all: a NUL or half of a surrogate pair refuses the whole call."""
+    """Return whether text is safe to send. A NUL or lone surrogate makes Moodle reject the whole call."""
     return not any(character == "\0" or "\ud800" <= character <= "\udfff" for character in text)
 
 
 def is_username(text: str) -> bool:
-    """Whether Moodle looks a username up at all; anything else refuses the whole call."""
+    """Return whether text is a valid username. Looking up an invalid one makes Moodle reject the whole call."""
     return _USERNAME.fullmatch(text) is not None
 
 

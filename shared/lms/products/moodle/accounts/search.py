@@ -15,9 +15,10 @@ _SEARCH: Final = "core_user_get_users"
 
 
 class MoodleSearch:
-    """Look-ups on one site. ``known_user``: idnumber of an account that is there and is not the token's own.
+    """Looks up accounts on one Moodle site.
 
-    All methods raise LmsUnavailableError, LmsBusyError and LmsMisconfiguredError.
+    ``known_user`` is the idnumber of an existing account other than the service account. All methods can raise
+    LmsUnavailableError, LmsBusyError or LmsMisconfiguredError.
     """
 
     def __init__(self, call: MoodleClient, known_user: str, zone: ZoneInfo) -> None:
@@ -28,13 +29,13 @@ class MoodleSearch:
         self._functions: frozenset[str] = frozenset()
 
     async def own_id(self) -> int:
-        """Return the id of the service account, which must never change itself: it could lock itself out."""
+        """Return the service account's ID. That account must never be modified, to avoid locking the bridge out."""
         if self._own_id is None:
             self.load_site_info(await self._call.query("core_webservice_get_site_info"))
         return self._own_id or 0
 
     async def has_function(self, function: str) -> bool:
-        """Whether the site's external service has a function."""
+        """Return whether the site's external service provides a function."""
         await self.own_id()
         return function in self._functions
 
@@ -81,7 +82,7 @@ class MoodleSearch:
         return {row.username: row for row in rows}
 
     async def by_field(self, name: str, values: Sequence[str]) -> list[MoodleUser]:
-        """Return accounts whose field is exactly one of these values; they must fit into one form."""
+        """Return accounts whose field exactly matches one of the values, which must fit in a single request."""
         pairs = [("field", name), *((f"values[{index}]", value) for index, value in enumerate(values))]
         return parse_users(await self._call.query(_BY_FIELD, pairs), self.zone)
 
@@ -99,12 +100,12 @@ class MoodleSearch:
         return matches
 
     async def by_email(self, email: str) -> list[MoodleUser]:
-        """Return accounts with this address in any letter case, as Moodle compares when it creates."""
+        """Return accounts with this e-mail address, ignoring case as Moodle does when creating an account."""
         rows = await self._search_like("email", email)
         return [row for row in rows if row.email.casefold() == email.casefold()]
 
     async def by_name(self, key: Literal["firstname", "lastname"], name: str) -> list[MoodleUser]:
-        """Return accounts with this first or last name in any letter case."""
+        """Return accounts with this first or last name, ignoring case."""
         rows = await self._search_like(key, name)
         return [row for row in rows if row.core.get(key, "").casefold() == name.casefold()]
 

@@ -34,9 +34,9 @@ def unknown(code: str = LOST) -> OperationResult:
 
 
 class AccountUpdater:
-    """Changes accounts of one site. All maps are by idnumber.
+    """Updates accounts on one Moodle site. All mappings are keyed by idnumber.
 
-    Methods raise LmsUnavailableError, LmsBusyError and LmsMisconfiguredError.
+    Methods can raise LmsUnavailableError, LmsBusyError or LmsMisconfiguredError.
     """
 
     def __init__(self, search: MoodleSearch, writer: MoodleWriter, pending_writes: PendingWrites) -> None:
@@ -70,7 +70,7 @@ class AccountUpdater:
         return results, rows
 
     async def apply_changes(self, desired: DesiredAccounts, rows: Mapping[str, MoodleUser]) -> ResultsByIdnumber:
-        """Write what differs, and read all of it back."""
+        """Write the changed values, then read them back to verify them."""
         entries = {key: self._build_entry(row, desired[key]) for key, row in rows.items()}
         results = {key: rejected("form-too-long") for key, entry in entries.items() if not self._writer.fits(entry)}
         results |= {key: APPLIED for key, entry in entries.items() if entry.is_empty}

@@ -1,1 +1,1 @@
-"""Learning in Moodle, as competency ratings."""
+"""Records training in Moodle as competency ratings."""

@@ -16,7 +16,7 @@ from shared.lms.products.moodle.write_calls import NOT_TRIED
 from shared.lms.writer_port import OperationResult
 
 MAX_RATINGS_PER_CALL: Final = 200
-"""Ratings of one call: Moodle takes some hundredths of a second for each, and the call has to end in time."""
+"""Moodle takes tens of milliseconds per rating, so this limit keeps a call within its timeout."""
 
 
 class BulkRatingWriter:
@@ -79,7 +79,7 @@ class BulkRatingWriter:
         return results
 
     def _grade(self, row: Json) -> int:
-        """Return the grade that is set, else the highest proficient one; 0 when the scale does not have it."""
+        """Return the configured grade, defaulting to the highest proficient one, or 0 if it is not on the scale."""
         scale = row["grades"] or {"values": 0, "proficient": []}
         grade: int = self._settings.grade or max(scale["proficient"], default=0)
         return grade if grade <= scale["values"] else 0

@@ -25,9 +25,10 @@ class Competency:
 
 
 class CompetencyLookup:
-    """Looks competencies up in the trust's framework. Make one for each batch: scales and competencies change.
+    """Looks up and caches competencies in the trust's framework.
 
-    Methods raise LmsUnavailableError, LmsBusyError and LmsMisconfiguredError.
+    Create a new instance for each batch, because scales and competencies can change. Methods can raise
+    LmsUnavailableError, LmsBusyError or LmsMisconfiguredError.
     """
 
     def __init__(self, call: MoodleClient, settings: MoodleSettings) -> None:
@@ -38,14 +39,14 @@ class CompetencyLookup:
         self._cache: dict[str, Competency | None] = {}
 
     async def find(self, idnumber: str) -> Competency | None:
-        """Return the competency with exactly this idnumber, letter by letter, or None."""
+        """Return the competency whose idnumber matches exactly, or None."""
         if idnumber not in self._cache:
             rows = await self._list("idnumber", idnumber) if idnumber else []
             self._cache[idnumber] = await self._parse_competency(rows[0]) if len(rows) == 1 else None
         return self._cache[idnumber]
 
     async def find_any(self) -> Competency | None:
-        """Return some competency of the framework, or None when it has none."""
+        """Return any competency in the framework, or None if it is empty."""
         rows = await self._list("", "")
         return await self._parse_competency(rows[0]) if rows else None
 
@@ -61,7 +62,7 @@ class CompetencyLookup:
         return rows
 
     async def _parse_competency(self, row: Mapping[str, Any]) -> Competency:
-        """A competency without a scale of its own has its framework's."""
+        """Parse a competency, falling back to the framework's scale if it has none."""
         if not row.get("scaleid"):
             if self._framework is None:
                 self._framework = await self._call.query(_FRAMEWORK, [("id", str(self._settings.framework))])
@@ -75,8 +76,8 @@ class CompetencyLookup:
                 f"Moodle sent a competency in an unexpected format ({type(error).__name__})"
             ) from None
 
-    async def _grade(self, scale_owner: Any) -> int:  # noqa: ANN401 - JSON; what it lacks is caught by the caller
-        """Return the grade that is set, else the highest proficient one; 0 when the scale does not have it."""
+    async def _grade(self, scale_owner: Any) -> int:  # noqa: ANN401 - JSON; the caller handles missing keys
+        """Return the configured grade, defaulting to the highest proficient one, or 0 if it is not on the scale."""
         scale = int(scale_owner["scaleid"])
         if scale not in self._values:
             values = await self._call.query(_VALUES, [("scaleid", str(scale))])

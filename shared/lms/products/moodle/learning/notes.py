@@ -47,7 +47,7 @@ def from_evidence(item: Evidence) -> Note:
 
 
 def format_note(note: Note) -> str:
-    """Return the text of a note; a ``<`` would be taken for the beginning of a tag."""
+    """Serialise a note as JSON, escaping ``<`` so that Moodle does not treat it as an HTML tag."""
     payload = {name: value for name, value in asdict(note).items() if value}
     return json.dumps({**payload, "source": SOURCE}).replace("<", "\\u003c")
 

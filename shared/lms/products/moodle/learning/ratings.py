@@ -53,12 +53,12 @@ class MoodleRatings:
         self._bulk_writer = BulkRatingWriter(self._plugin, settings, commit_delay_seconds, clock)
 
     async def record(self, certifications: Sequence[Certification]) -> list[OperationResult]:
-        """Rate the competency whose idnumber is the certification's."""
+        """Record each certification as a rating of the competency with the same idnumber."""
         ratings = [Rating(item.idnumber, item.certification, notes.from_certification(item)) for item in certifications]
         return await self._rate_all(ratings, "unknown-certification")
 
     async def add_evidence(self, evidence: Sequence[Evidence]) -> list[OperationResult]:
-        """Note evidence under the competency that is set for it: Moodle has no call that makes evidence."""
+        """Record evidence as ratings of the configured evidence competency, since Moodle has no evidence API."""
         competency = self._settings.evidence_competency
         if not competency:
             return [rejected("no-evidence") for _ in evidence]
@@ -148,7 +148,7 @@ def _pair_params(pair: tuple[int, int]) -> list[tuple[str, str]]:
 
 
 def _note_texts(summary: Any) -> list[str]:  # noqa: ANN401 - JSON
-    """Return the notes of a summary, newest first as Moodle sends them."""
+    """Return the notes in a summary, in Moodle's order (newest first)."""
     try:
         return [item["note"] or "" for item in summary["evidence"]]
     except (KeyError, TypeError) as error:

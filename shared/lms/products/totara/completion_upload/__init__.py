@@ -1,1 +1,1 @@
-"""Driver ``totara-completion-upload``: learning as files that an administrator uploads."""
+"""Driver ``totara-completion-upload``: writes training records to files for an administrator to upload."""

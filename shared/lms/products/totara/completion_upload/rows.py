@@ -18,16 +18,16 @@ from shared.lms.products.totara.settings import CompletionUploadSettings
 from shared.lms.writer_port import Certification, Evidence
 
 COLUMNS: Final = ("username", "certificationshortname", "certificationidnumber", "completiondate", "duedate")
-"""The form asks for exactly these."""
+"""The exact columns that the upload form requires."""
 
 EVIDENCE_PREFIX: Final = "ESR-"
-"""Before the reference of an evidence item: no certification's idnumber begins so, or evidence would certify."""
+"""Prefix for evidence references. A certification idnumber with this prefix would let evidence certify people."""
 
 _MAX_USERNAME_LENGTH: Final = 100
 _MAX_SHORTNAME_LENGTH: Final = 255
 _MAX_IDNUMBER_LENGTH: Final = 100
 _FIRST_YEAR: Final = 1970
-"""Dates are kept as seconds since then, and nought is no date."""
+"""Totara stores dates as Unix timestamps and treats zero as no date."""
 
 _STRFTIME: Final = {
     "Y-m-d": "%Y-%m-%d",
@@ -130,7 +130,7 @@ def _build_row(
 
 def _username_error(username: str) -> str:
     if username != username.lower():
-        return "username-invalid"  # Totara keeps user names in small letters and compares exactly
+        return "username-invalid"  # Totara stores usernames in lower case and compares them exactly
     return _text_error(username, _MAX_USERNAME_LENGTH, "username-invalid", "username-invalid")
 
 

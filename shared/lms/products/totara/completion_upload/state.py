@@ -41,7 +41,7 @@ class UploadState:
         await self._state.flush()
 
     def next_number(self) -> int:
-        """Return the number of the next file: names are never used twice."""
+        """Allocate the next file number, so that file names are never reused."""
         number = int(self._state.get_namespace("last").get("number", 0)) + 1
         self._state.put("last", "number", number)
         return number
@@ -80,7 +80,7 @@ def read_legacy_file(path: Path) -> StateEntries:
     try:
         stored: dict[str, Any] = json.loads(path.read_text(encoding="utf-8"))
         files = stored.get("files", [])
-        if stored.get("pending"):  # there was one file in the folder once, and no groups were noted
+        if stored.get("pending"):  # the oldest format had a single pending file and no groups
             files = [{"name": stored["name"], "rows": stored["pending"], "groups": []}]
         pending = {
             f"file/{entry['name']}": [[*map(str, entry["rows"])], [*map(str, entry["groups"])]] for entry in files

@@ -24,13 +24,13 @@ from shared.lms.products.totara.settings import CompletionUploadSettings
 from shared.lms.writer_port import Account, Certification, Evidence, Finding, OperationResult
 
 AccountLookup = Callable[[str], Awaitable[Account | None]]
-"""Returns the account with an idnumber as the LMS last accepted it, or None: the upload knows user names only."""
+"""Returns the last accepted version of an account, or None. Needed because uploads identify users by username."""
 
 COMPLETIONS: Final = "completions"
 EVIDENCE: Final = "evidence"
 
 FILE_PATTERN: Final = "esrbridge-*.csv"
-"""Names of our files, of every kind and trust."""
+"""Matches the bridge's upload files of every kind and trust."""
 
 LATER_FILE: Final = "later-file"
 """The code for a deferred row: another date for the same pair is pending, or the file is full."""
@@ -39,7 +39,7 @@ ACCEPTED: Final = OperationResult("accepted")
 
 
 class CompletionUpload:
-    """Files for one site's upload form."""
+    """Writes files for one site's completion upload form."""
 
     def __init__(
         self,
@@ -67,7 +67,10 @@ class CompletionUpload:
         """Do nothing: there are no connections."""
 
     async def record_completion(self, certifications: Sequence[Certification]) -> list[OperationResult]:
-        """Write completions to a file, one of each person and certification; others are unknown and wait."""
+        """Write completions to a file, at most one per person and certification.
+
+        Further completions get an unknown outcome and wait for a later file.
+        """
         names = await self._usernames([item.idnumber for item in certifications])
         today = self._clock.today()
         rows = [
@@ -79,7 +82,7 @@ class CompletionUpload:
         return await self._send(COMPLETIONS, rows)
 
     async def add_evidence(self, evidence: Sequence[Evidence]) -> list[OperationResult]:
-        """Write evidence to a file of its own; what was sent once is not sent again."""
+        """Write evidence to a separate file, skipping items that were already sent."""
         names = await self._usernames([item.idnumber for item in evidence])
         today = self._clock.today()
         rows = [
@@ -129,7 +132,7 @@ class CompletionUpload:
             if not (file.name in pending or await self._drop_folder.publish(file.name)):
                 state.remove_file(file)
             elif f"-{EVIDENCE}-" in file.name:
-                state.record_evidence(file.rows)  # earlier releases did so only once they had placed it
+                state.record_evidence(file.rows)  # earlier releases recorded evidence only after delivery
         await state.flush()
 
     async def _deliver_file(self, kind: str, rows: Sequence[UploadRow]) -> None:

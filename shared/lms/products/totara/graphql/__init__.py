@@ -1,1 +1,1 @@
-"""Driver ``totara-graphql``: accounts and job assignments by Totara's external API."""
+"""Driver ``totara-graphql``: writes accounts and job assignments through Totara's external API."""

@@ -12,7 +12,7 @@ from shared.lms.writer_port import Account, Candidate, OperationResult, ProfileF
 APPLIED: Final = OperationResult("applied")
 
 DATE_NOT_KEPT: Final = OperationResult("rejected", "date-not-kept", account_exists=True)
-"""A profile date came out as another day."""
+"""Totara stored a profile date as a different day."""
 
 NOT_KEPT: Final = OperationResult("rejected", "not-kept", account_exists=True)
 
@@ -58,7 +58,7 @@ def build_update(account: Account, current: Candidate, dates: DateCorrector) -> 
 
 
 def build_edit(current: Candidate, values: Mapping[str, Any]) -> Document:
-    """Return the document that changes some values of an account, if it is still the one we know."""
+    """Build a mutation that updates an account, provided that its ID and idnumber still match."""
     target = {"id": current.lms_id}
     if current.idnumber:
         target["idnumber"] = current.idnumber
@@ -66,7 +66,7 @@ def build_edit(current: Candidate, values: Mapping[str, Any]) -> Document:
 
 
 def extract_user(data: Mapping[str, Any] | None) -> Mapping[str, Any] | None:
-    """Return the user in the answer to a mutation, None where something of them is missing."""
+    """Return the user from a mutation response, or None if any expected field is missing."""
     for result in (data or {}).values():
         user = result.get("user") if isinstance(result, dict) else None
         if isinstance(user, dict) and not has_missing_fields(user, USER):

@@ -11,7 +11,7 @@ from shared.lms.writer_port import Finding
 
 STATUS_QUERY: Final = "query { totara_webapi_status { status } }"
 
-#: Nobody has it: ids start at 1.
+#: An ID that no real user has, since IDs count up from 1.
 MISSING_USER_ID: Final = "2147483647"
 
 ERROR_LEVEL: Final = Finding(
@@ -58,7 +58,10 @@ async def check_site(call: TotaraClient, *, by_email: bool) -> list[Finding]:
 
 
 async def _check_user_visibility(call: TotaraClient, *, by_email: bool) -> list[Finding]:
-    """A missing right gives no error: the list is then empty, or holds the service account alone."""
+    """Check that the client can list users.
+
+    A missing permission causes no error; the list is simply empty or contains only the service account.
+    """
     query = {"pagination": {"limit": 2, "cursor": ""}, "sort": [{"column": "id", "direction": "ASC"}]}
     reply = await call.request({"query": QUERY, "variables": {"query": query}})
     if reply.data is not None:

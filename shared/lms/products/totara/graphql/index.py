@@ -63,7 +63,10 @@ class AccountCache:
         return candidate
 
     def is_email_taken(self, email: str, idnumber: str) -> bool:
-        """Whether another account is seen to have this address, whatever its case. Most sites hide addresses."""
+        """Return whether another cached account has this e-mail address, ignoring case.
+
+        Most sites hide e-mail addresses, so this can miss a conflict.
+        """
         address = email.lower()
         return any(item.email.lower() == address and item.idnumber != idnumber for item in self._users.values())
 
@@ -85,7 +88,7 @@ class AccountCache:
         return match_accounts(sought, self._users.values())
 
     async def _load(self) -> None:
-        """Read all users, where that was not done within the hour."""
+        """Load new users, first discarding the cache if it is more than an hour old."""
         if self._loaded_at is not None and self._clock() - self._loaded_at >= STALE_SECONDS:
             self._users, self._ids, self._cursors, self._last_ids = {}, {}, [""], []
             self._loaded_at = None
@@ -98,7 +101,7 @@ class AccountCache:
             self._loaded_at = self._clock()
 
     async def refresh_account(self, idnumber: str) -> Candidate | None:
-        """Return an account as it is now."""
+        """Refetch an account and return its current state."""
         known = self.get(idnumber)
         if known is None or self._loaded_at is None:
             await self._read_new()
@@ -120,7 +123,7 @@ class AccountCache:
             del self._ids[previous.idnumber]
 
     async def _scan(self) -> None:
-        """Read from the last page on."""
+        """Fetch all pages, starting from the last known one."""
         while True:
             page = await self._fetch_page(self._cursors[-1])
             for user in page["items"]:
@@ -176,9 +179,10 @@ def extract_user_page(data: Mapping[str, Any] | None, code: str) -> Mapping[str,
 
 
 def parse_field_value(data: str, kind: str, zone: ZoneInfo) -> str:
-    """Return a profile field as we write it. Dates are stored in seconds: noon UTC of the day, or a local time.
+    """Convert a stored profile field value to the form in which the bridge writes it.
 
-    The API writes the kind in capitals.
+    Totara stores dates as Unix timestamps: noon UTC for a date, or local time for a datetime. The API returns ``kind``
+    in upper case.
     """
     kind = kind.lower()
     if kind not in ("date", "datetime") or not data.lstrip("-").isdigit() or not int(data):

@@ -1,4 +1,4 @@
-"""Job assignments through Totara's API."""
+"""Writes job assignments through Totara's API."""
 
 from collections.abc import Callable, Mapping, Sequence
 from datetime import date, datetime, time
@@ -63,7 +63,7 @@ class JobAssignmentWriter:
         return [results.get(index) or OperationResult("unknown") for index in range(len(jobs))]
 
     async def remove(self, jobs: Sequence[JobAssignment]) -> list[OperationResult]:
-        """Remove job assignments; one that is not there is done."""
+        """Remove job assignments, treating any that do not exist as already removed."""
         documents = [{"query": DELETE, "variables": {"target": _reference(job)}} for job in jobs]
         replies = await self._call.mutate(documents)
         return [
@@ -116,7 +116,7 @@ class JobAssignmentWriter:
         return {"query": CREATE, "variables": {"input": self._values(job) | identity}}
 
     def _values(self, job: JobAssignment) -> dict[str, Any]:
-        """Return what is common to both; null clears."""
+        """Return the input shared by create and update mutations. A null value clears the field."""
         return {
             "fullname": job.full_name,
             "start_date": self._to_timestamp(job.start),
@@ -126,7 +126,7 @@ class JobAssignmentWriter:
         }
 
     def _to_timestamp(self, day: str) -> int | None:
-        """Return midnight of a day in the site's time zone."""
+        """Return the timestamp of midnight on ``day`` in the site's time zone, or None if ``day`` is empty."""
         return int(datetime.combine(date.fromisoformat(day), time(), self._zone).timestamp()) if day else None
 
     def _verify(self, job: JobAssignment, reply: Reply, *, managed: bool) -> OperationResult:

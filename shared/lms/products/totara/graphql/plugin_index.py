@@ -25,7 +25,7 @@ class PluginAccountCache:
         self._users: dict[str, Candidate] = {}
 
     def get(self, idnumber: str) -> Candidate | None:
-        """Return the account with this idnumber as it was last seen."""
+        """Return the cached account with this idnumber, or None."""
         return next((account for account in self._users.values() if account.idnumber == idnumber), None)
 
     def cache_user(self, user: Mapping[str, Any]) -> Candidate:
@@ -35,7 +35,7 @@ class PluginAccountCache:
         return account
 
     def is_email_taken(self, email: str, idnumber: str) -> bool:
-        """Whether another account has this address, whatever its case."""
+        """Return whether another account has this e-mail address, ignoring case."""
         address = email.lower()
         return any(
             account.email.lower() == address and account.idnumber != idnumber for account in self._users.values()
@@ -54,14 +54,14 @@ class PluginAccountCache:
                 self._users[account.lms_id] = account
 
     async def refresh_account(self, idnumber: str) -> Candidate | None:
-        """Return an account as it is now."""
+        """Refetch an account and return its current state."""
         accounts = await self._fetch_accounts({"idnumbers": [idnumber]})
         self._users = {key: account for key, account in self._users.items() if account.idnumber != idnumber}
         self._users |= {account.lms_id: account for account in accounts}
         return self.get(idnumber)
 
     async def find_candidates(self, sought: Sequence[AccountSearchCriteria]) -> list[list[Candidate]]:
-        """Return, for each person, accounts that share a key, an address, a number or a birth date with them."""
+        """For each person, return the accounts with a matching identifier, e-mail address, number or birth date."""
         results: list[list[Candidate]] = []
         for start in range(0, len(sought), MAX_PEOPLE_PER_CALL):
             batch = sought[start : start + MAX_PEOPLE_PER_CALL]
@@ -90,7 +90,7 @@ class PluginAccountCache:
 
 
 def _noon_timestamp(day: str) -> str:
-    """Return a day as a profile field of kind date stores it."""
+    """Return the timestamp of noon UTC on ``day``, which is how date profile fields are stored."""
     return str(int(datetime.combine(date.fromisoformat(day), time(12), UTC).timestamp()))
 
 

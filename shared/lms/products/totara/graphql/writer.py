@@ -30,12 +30,12 @@ from shared.lms.writer_port import (
 )
 
 COMMIT_DELAY_SECONDS: Final = 60.0
-"""Seconds beyond the time-out of a call within which the site may still finish it."""
+"""How long after a call times out the site may still complete it."""
 
 NO_LINKS: Final = LinkSettings()
 
 PROTECTED_USER_IDS: Final = ("1", "2")
-"""The guest and the administrator every site is installed with. The API would let us change even the latter."""
+"""The built-in guest and administrator accounts. The API itself does not protect the administrator."""
 
 
 class TotaraGraphql:
@@ -84,7 +84,7 @@ class TotaraGraphql:
         return await self._writes.put(accounts, create=False)
 
     async def suspend(self, idnumbers: Sequence[str]) -> list[OperationResult]:
-        """Suspend accounts; their sessions end."""
+        """Suspend accounts, which ends their sessions."""
         return await self._writes.set_suspended(idnumbers, suspended=True)
 
     async def reactivate(self, idnumbers: Sequence[str]) -> list[OperationResult]:
@@ -92,7 +92,7 @@ class TotaraGraphql:
         return await self._writes.set_suspended(idnumbers, suspended=False)
 
     async def find_account(self, idnumber: str) -> Candidate | None:
-        """Return an account as the site shows it now."""
+        """Fetch an account's current state from the site."""
         return await self._index.refresh_account(idnumber)
 
     async def find_candidates(self, sought: Sequence[AccountSearchCriteria]) -> list[list[Candidate]]:
@@ -103,7 +103,7 @@ class TotaraGraphql:
         ]
 
     async def adopt(self, lms_id: str, idnumber: str, *, instead_of: str = "") -> OperationResult:
-        """Give an account another idnumber, whatever it has now."""
+        """Set an account's idnumber, replacing any existing value."""
         del instead_of
         if validate_text(idnumber, 255, required=True):
             return OperationResult("rejected", "idnumber-invalid")
@@ -114,11 +114,11 @@ class TotaraGraphql:
         return await self._writes.set_idnumber(lms_id, idnumber)
 
     async def put_hierarchy(self, items: Sequence[HierarchyItem]) -> list[OperationResult]:
-        """Refuse: the API cannot."""
+        """Reject all items, because the API cannot write hierarchies."""
         return [OperationResult("rejected", NOT_BY_THIS_DRIVER)] * len(items)
 
     async def put_job_assignment(self, jobs: Sequence[JobAssignment]) -> list[OperationResult]:
-        """Create or change job assignments."""
+        """Create or update job assignments."""
         return await self._jobs.put(jobs)
 
     async def remove_job_assignment(self, jobs: Sequence[JobAssignment]) -> list[OperationResult]:

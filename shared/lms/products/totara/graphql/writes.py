@@ -79,7 +79,7 @@ class AccountWriter:
         return [results[index] for index in range(len(idnumbers))]
 
     async def set_idnumber(self, lms_id: str, idnumber: str) -> OperationResult:
-        """Give an account an idnumber."""
+        """Set an account's idnumber."""
         (reply,) = await self._call.mutate([build_edit(Candidate(lms_id, "", ""), {"idnumber": idnumber})])
         if reply.code == NOT_FOUND:
             return NO_ACCOUNT
@@ -95,7 +95,7 @@ class AccountWriter:
             elif self._index.is_email_taken(account.email, account.idnumber):
                 results[index] = OperationResult(
                     "rejected", "email-taken"
-                )  # to the API, another case is another address
+                )  # the API itself compares e-mail addresses case-sensitively
             else:
                 documents[index] = (
                     build_update(account, current, self._dates) if current else build_create(account, self._dates)

@@ -1,1 +1,1 @@
-"""Driver ``totara-hr-import``: accounts, jobs and hierarchies as files for HR Import."""
+"""Driver ``totara-hr-import``: writes accounts, jobs and hierarchies as files for HR Import."""

@@ -1,4 +1,4 @@
-"""Organisations and positions as ``org.csv`` and ``pos.csv``, of which one bad row refuses the whole file."""
+"""Writes organisations and positions to ``org.csv`` and ``pos.csv``. One bad row fails the whole file."""
 
 from collections.abc import Sequence
 from typing import Final
@@ -14,7 +14,7 @@ _ELEMENTS: Final = {"organisation": "org", "position": "pos"}
 
 
 class HierarchyWriter:
-    """Writes hierarchies whose frameworks the settings name."""
+    """Writes hierarchy items for the frameworks configured in the settings."""
 
     def __init__(self, uploader: ImportUploader, settings: HrImportSettings) -> None:
         self._uploader = uploader

@@ -45,7 +45,7 @@ _USER_PATTERNS: Final = tuple(
     )
 )  # fmt: skip
 _JOB_KEY: Final = re.compile(r"job assignment '(?P<key>[^']*)'")
-"""A manager's job assignment is named with a capital letter, or before the row's own."""
+"""Log messages mention a manager's job assignment either capitalised or before the row's own assignment."""
 
 _JOB_PATTERNS: Final = tuple(
     (re.compile(pattern), code)
@@ -104,13 +104,13 @@ class ImportRun:
 
 
 def read_log(content: bytes) -> list[LogLine]:
-    """Return the lines of a report in order. Raises LmsMisconfiguredError when it is not the report we need."""
+    """Parse a log report into ordered lines. Raises LmsMisconfiguredError if it is not the expected report."""
     try:
         rows = list(csv.reader(io.StringIO(content.decode("utf-8-sig"), newline="")))
         header = [re.sub(r"[^a-z]", "", name.lower()) for name in rows[0]] if rows else []
         indexes = [header.index(name) for name in COLUMNS]
         records = [[row[index] for index in indexes] for row in rows[1:] if row]
-        # The report writes levels with a capital; who set it up may have chosen another form for the others.
+        # Lower-case the values: the report capitalises levels, and the case of other columns depends on its setup.
         lines = [
             LogLine(int(cells[0]), cells[1].lower(), cells[2].lower(), cells[3].lower(), cells[4], cells[5])
             for cells in records

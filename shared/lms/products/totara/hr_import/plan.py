@@ -57,7 +57,7 @@ def find_duplicates(accounts: Mapping[str, Account]) -> dict[str, str]:
 
 @dataclass(frozen=True, slots=True)
 class JobPlan:
-    """Jobs in order, managers first; the keys of those that go without their manager for now."""
+    """Jobs in import order (managers first), and the keys of those sent without their manager for now."""
 
     order: Sequence[JobAssignment]
     unmanaged: frozenset[str]
@@ -76,7 +76,7 @@ def plan_jobs(jobs: Mapping[str, JobAssignment]) -> JobPlan:
 
 @dataclass(frozen=True, slots=True)
 class ItemPlan:
-    """Organisations or positions in order, parents first, and the code for each that cannot go."""
+    """Hierarchy items in import order (parents first), and an error code for each item that cannot be sent."""
 
     order: Sequence[HierarchyItem]
     refused: Mapping[str, str]

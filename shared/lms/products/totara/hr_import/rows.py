@@ -1,4 +1,4 @@
-"""Rows of HR Import's files, by Totara's columns."""
+"""Builds the rows of HR Import files, using Totara's column names."""
 
 import csv
 import io
@@ -10,7 +10,7 @@ from shared.lms.products.totara.settings import HrImportSettings
 from shared.lms.writer_port import Account, HierarchyItem, JobAssignment
 
 Row = dict[str, str]
-"""A row by column, without its time of change."""
+"""A row's values by column name, excluding ``timemodified``."""
 
 USER_COLUMNS: Final = (
     "idnumber", "timemodified", "username", "deleted", "firstname", "lastname", "middlename", "email", "auth",
@@ -21,17 +21,17 @@ JOB_COLUMNS: Final = (
 )  # fmt: skip
 ITEM_COLUMNS: Final = ("idnumber", "fullname", "frameworkidnumber", "parentidnumber", "timemodified", "deleted")
 
-#: To be applied whatever time of change the LMS holds.
+#: A ``timemodified`` value that forces a row to be applied regardless of the LMS's own modification time.
 FORCED: Final = "0"
 
 _STRFTIME: Final = {"d/m/Y": "%d/%m/%Y", "m/d/Y": "%m/%d/%Y", "Y-m-d": "%Y-%m-%d"}
 
 
 def account_row(account: Account, settings: HrImportSettings) -> Row:
-    """Return the row that creates or changes an account; of one to be suspended, the row that suspends it.
+    """Build the row that creates, updates or suspends an account.
 
-    Where ``deleted`` suspends, a row that is not deleted opens the account. Where ``suspended`` does, it is left
-    empty, which changes nothing: an administrator may have suspended them.
+    If the site suspends through the ``deleted`` column, any non-deleted row reactivates the account. If it uses the
+    ``suspended`` column, that is left empty for active accounts, to preserve suspensions made by an administrator.
     """
     if account.suspended and settings.delete_mode == "suspend":
         return suspended_row(account.idnumber)
@@ -79,7 +79,7 @@ def job_row(job: JobAssignment, settings: HrImportSettings, *, removed: bool = F
 
 
 def item_row(item: HierarchyItem, framework: str) -> Row:
-    """Return the row of an organisation or a position."""
+    """Build the row for an organisation or position."""
     return {
         "idnumber": item.idnumber,
         "fullname": item.full_name,
@@ -95,7 +95,10 @@ def manager_job_column(settings: HrImportSettings) -> str:
 
 
 def user_columns(rows: Iterable[Mapping[str, str]], settings: HrImportSettings) -> list[str]:
-    """Return the header of ``user.csv``: a column that is enabled there and missing here refuses the whole file."""
+    """Return the header of ``user.csv``.
+
+    HR Import rejects the whole file if any column enabled on the site is missing.
+    """
     columns = list(USER_COLUMNS)
     if settings.delete_mode == "keep":
         columns.append("suspended")
@@ -129,5 +132,5 @@ def render_csv(columns: Sequence[str], rows: Iterable[Mapping[str, str]], settin
 
 
 def format_date(iso: str, settings: HrImportSettings) -> str:
-    """Return a day in the site's format; empty stays empty."""
+    """Convert an ISO date to the site's date format. An empty value stays empty."""
     return date.fromisoformat(iso).strftime(_STRFTIME[settings.date_format]) if iso else ""

@@ -16,7 +16,7 @@ from shared.errors import ConfigurationError
 from shared.lms.driver_state import DriverState, DriverStateStorage, StateEntries
 
 STARTED: Final = time.time()
-"""When this process began."""
+"""The start time of this process."""
 
 
 @dataclass(slots=True)
@@ -66,7 +66,7 @@ class ImportState:
 
     @property
     def last_log_id(self) -> int:
-        """The last line of the log that was read."""
+        """The ID of the last log line read."""
         return int(self._log_value("last", 0))
 
     @last_log_id.setter
@@ -92,11 +92,11 @@ class ImportState:
         self._state.put("log", "deleted_at", time.time())
 
     def pending_files(self, element: str) -> list[list[SentRow]]:
-        """Return the files of a kind whose outcome is not known, oldest first."""
+        """Return the files of one kind whose outcome is still unknown, oldest first."""
         return [[SentRow(*row) for row in file] for file in self._state.get_namespace("sent").get(element, [])]
 
     def set_pending_files(self, element: str, files: Sequence[Sequence[SentRow]]) -> None:
-        """Remember these files of a kind, and no others."""
+        """Replace the list of pending files of one kind."""
         self._state.put("sent", element, [[astuple(row) for row in file] for file in files])
 
     def items(self, element: str) -> Mapping[str, bool]:
@@ -108,7 +108,7 @@ class ImportState:
         self._state.put(f"{element}-there", key, exists)
 
     def drop_item(self, element: str, key: str) -> None:
-        """An organisation or a position was refused."""
+        """Remove a rejected organisation or position from the state."""
         self._state.delete(f"{element}-there", key)
 
     def assign_modified_time(self, element: str, key: str, cells: Sequence[str], now: int) -> tuple[int, bool]:
@@ -157,6 +157,6 @@ def read_legacy_file(path: Path) -> StateEntries:
 
 
 def _legacy_key(name: str, suffix: str = "") -> str:
-    """Return the entry of what an earlier release called ``<element>:<key>``."""
+    """Convert an earlier release's ``<element>:<key>`` name to the current state key."""
     element, _, key = name.partition(":")
     return f"{element}{suffix}/{key}"

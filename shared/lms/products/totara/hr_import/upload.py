@@ -39,7 +39,7 @@ class ImportUploader:
         self._returned_count = 0
 
     def items(self, element: str) -> Mapping[str, bool]:
-        """Return organisations or positions sent so far by idnumber, and whether they are known to be there."""
+        """Map the idnumber of each organisation or position sent so far to whether it is known to exist."""
         return self._state.items(element)
 
     async def check(self) -> list[Finding]:
@@ -87,7 +87,7 @@ class ImportUploader:
         await self.deliver("jobassignment", rows.job_columns(self._settings), list(new_rows), untracked=untracked)
 
     async def require_no_pending_file(self, element: str) -> None:
-        """Raise LmsBusyError while a file of this kind waits to be imported."""
+        """Raise LmsBusyError if a file of this kind is still waiting to be imported."""
         if await self._drop_folder.is_pending(f"{element}.csv"):
             raise LmsBusyError(f"'{element}.csv' has not been imported yet, and a new file would overwrite it")
 

@@ -43,7 +43,7 @@ from shared.lms.writer_port import (
 )
 
 RESEND_DELAY_SECONDS: Final = 900.0
-"""Seconds after which a row that had to wait for another is sent again, if the folder is free by then."""
+"""The delay before resending a row that depended on another, provided that the folder is free by then."""
 
 ACCEPTED: Final = OperationResult("accepted")
 
@@ -83,22 +83,22 @@ class HrImport:
         return await self._uploader.fetch_deferred_results()
 
     async def acknowledge_results(self) -> None:
-        """Forget what was returned last."""
+        """Discard the most recently returned results."""
         await self._uploader.acknowledge_results()
 
     async def close(self) -> None:
         """Do nothing: there are no connections."""
 
     async def ensure_account(self, accounts: Sequence[Account]) -> list[OperationResult]:
-        """Write rows that create accounts or bring them to these values."""
+        """Write rows that create or update accounts."""
         return await self._write(accounts, forced=False)
 
     async def update_account(self, accounts: Sequence[Account]) -> list[OperationResult]:
-        """Write rows that change accounts: the same rows."""
+        """Write rows that update accounts. HR Import uses the same rows as for ``ensure_account``."""
         return await self._write(accounts, forced=False)
 
     async def suspend(self, idnumbers: Sequence[str]) -> list[OperationResult]:
-        """Write rows that suspend."""
+        """Write rows that suspend accounts."""
         if self._settings.delete_mode == "suspend":
             valid = {
                 idnumber: rows.suspended_row(idnumber)
@@ -126,7 +126,7 @@ class HrImport:
         return [[] for _ in sought]
 
     async def adopt(self, lms_id: str, idnumber: str, *, instead_of: str = "") -> OperationResult:
-        """Refuse: HR Import finds accounts by idnumber and would make a second one."""
+        """Reject the request, because HR Import matches by idnumber and would create a duplicate account."""
         del lms_id, idnumber, instead_of
         return OperationResult("rejected", NOT_BY_THIS_DRIVER)
 
@@ -135,14 +135,14 @@ class HrImport:
         return await self._hierarchy.put(items)
 
     async def put_job_assignment(self, jobs: Sequence[JobAssignment]) -> list[OperationResult]:
-        """Write rows that create job assignments or bring them to these values."""
+        """Write rows that create or update job assignments."""
         jobs = [normalise_job(job) for job in jobs]
         errors = [validate_job(job) for job in jobs]
         owners: dict[str, str] = {}
         desired: dict[str, JobAssignment] = {}
         for index, job in enumerate(jobs):
             if not errors[index] and owners.setdefault(job.idnumber, job.account) != job.account:
-                errors[index] = "job-taken"  # HR Import takes one person's for the other's
+                errors[index] = "job-taken"  # HR Import would confuse the two people's jobs
             if not errors[index] and not rows.is_encodable(rows.job_row(job, self._settings), self._settings):
                 errors[index] = "encoding"
             if not errors[index]:
