@@ -5,7 +5,7 @@ from esrbridge.local_client import create_local_client
 from services.console.notifications.notifier import Notifier
 
 
-def create_notice_desk(bridge: Bridge) -> Notifier:
+def create_notifier(bridge: Bridge) -> Notifier:
     """Create a notifier for an embedded bridge that calls the other services in-process."""
     console = bridge.components["console"]
     return Notifier(console.work, bridge.config, create_local_client(bridge), console.attention)

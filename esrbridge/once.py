@@ -11,7 +11,7 @@ from rich.console import Console
 from esrbridge.embedded import Bridge, open_bridge
 from esrbridge.folder import CONFIG, NOW, STATE, clock_at, lock_folder, log_file
 from esrbridge.lms import embedded_site
-from esrbridge.notifications import create_notice_desk
+from esrbridge.notifications import create_notifier
 from esrbridge.progress import progress_bars
 from esrbridge.reports.issues import record_issues
 from esrbridge.reports.report import collect_report
@@ -32,7 +32,7 @@ async def run_once(folder: Path, now: datetime | None, screen: Console, *, bars:
             await bridge.until_idle(on_progress)
         await record_issues(bridge)
         if list_channels(bridge.config):
-            await create_notice_desk(bridge).run_one_shot()
+            await create_notifier(bridge).run_one_shot()
         return await collect_report(bridge)
 
     await asyncio.to_thread(wait_for_writers, folder, load_config(folder / CONFIG))

@@ -55,9 +55,9 @@ def create_moodle_site(state: Path) -> SandboxMoodle:
 
 def create_totara_site(state: Path) -> SandboxTotara:
     """Create a Totara site with the standard profile fields and the frameworks ``ORGS`` and ``POSTS``."""
-    fresh = not state.exists()
+    is_new = not state.exists()
     totara = SandboxTotara(state, clock=time.time)
-    if fresh:
+    if is_new:
         totara.define_field("accounttype", "menu", ACCOUNT_TYPES)
         totara.define_field("dob", "date")
         totara.define_field("nino", "text")

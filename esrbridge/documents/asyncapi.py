@@ -29,8 +29,8 @@ def asyncapi() -> dict[str, Any]:
     """
     topology = Topology()
     kinds: list[type[msgspec.Struct]] = [*events.TYPES.values(), Outcomes, Bundle, AuditEntry]
-    _, described = msgspec.json.schema_components(kinds, ref_template="#/components/schemas/{name}")
-    schemas = msgspec.json.decode(msgspec.json.encode(described))  # round-trip to turn tuples into lists
+    _, components = msgspec.json.schema_components(kinds, ref_template="#/components/schemas/{name}")
+    schemas = msgspec.json.decode(msgspec.json.encode(components))  # round-trip to turn tuples into lists
     messages = {name: _event(name, kind) for name, kind in sorted(events.TYPES.items())}
     messages["record"] = {
         "title": "A record",

@@ -78,8 +78,8 @@ class FailureBurst(Incident):
     def prepare(self) -> None:
         """Create the files needed before the first night, including the faulty profile."""
         super().prepare()
-        whole = resources.files("shared.esr.profiles").joinpath("esr-cstf.yaml").read_text("utf-8")
-        (self.place.folder / self._profile).write_text(whole.replace(RIGHT, WRONG), "utf-8")
+        profile_text = resources.files("shared.esr.profiles").joinpath("esr-cstf.yaml").read_text("utf-8")
+        (self.place.folder / self._profile).write_text(profile_text.replace(RIGHT, WRONG), "utf-8")
 
     def night(self, number: int) -> Files:
         """Return the ESR files for the given night."""

@@ -62,8 +62,8 @@ class Incident(ABC):
 
     kind: ClassVar[str]
 
-    def __init__(self, place: DrillTrust, seed: int) -> None:
-        self.place = place
+    def __init__(self, drill_trust: DrillTrust, seed: int) -> None:
+        self.place = drill_trust
         self.rng = random.Random(f"{seed}-{self.kind}")  # noqa: S311 - a game
         self.people = ids()
 

@@ -105,14 +105,14 @@ def _open(stack: ExitStack, work_dir: Path, external_url: str | None, prefer_ins
     return LocalRabbitMQ(f"amqp://guest:guest@127.0.0.1:{node.port}/", "private", node)
 
 
-def find_server(places: tuple[Path, ...] = SERVER_PATHS, path: str | None = None) -> Path | None:
+def find_server(candidates: tuple[Path, ...] = SERVER_PATHS, path: str | None = None) -> Path | None:
     """Return the path of ``rabbitmq-server``, or None if it is not installed.
 
     ESRBRIDGE_RABBITMQ_SERVER overrides the search. ``path`` is the search path and defaults to PATH.
     """
-    if chosen := os.environ.get("ESRBRIDGE_RABBITMQ_SERVER"):
-        return Path(chosen)
-    for candidate in places:
+    if override := os.environ.get("ESRBRIDGE_RABBITMQ_SERVER"):
+        return Path(override)
+    for candidate in candidates:
         if candidate.exists():
             return candidate
     search = path if path is not None else f"{os.environ.get('PATH', os.defpath)}:/usr/local/sbin:/usr/sbin"

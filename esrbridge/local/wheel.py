@@ -114,15 +114,15 @@ def _copy_readable(folders: Sequence[Path], base: Path, target: Path) -> None:
     """Copy the folders to a temporary location, then rename it so that a partial copy is never used."""
     CACHE.mkdir(exist_ok=True)
     CACHE.chmod(0o755)
-    unfinished = Path(tempfile.mkdtemp(dir=CACHE))
+    staging_dir = Path(tempfile.mkdtemp(dir=CACHE))
     try:
         for folder in folders:
-            shutil.copytree(folder, unfinished / folder.relative_to(base))
-        for path in (unfinished, *unfinished.rglob("*")):
+            shutil.copytree(folder, staging_dir / folder.relative_to(base))
+        for path in (staging_dir, *staging_dir.rglob("*")):
             path.chmod(0o755 if path.stat().st_mode & 0o100 else 0o644)
-        unfinished.rename(target)
+        staging_dir.rename(target)
     except OSError:
         if not target.exists():  # if it exists, another process won the race
             raise
     finally:
-        shutil.rmtree(unfinished, ignore_errors=True)
+        shutil.rmtree(staging_dir, ignore_errors=True)

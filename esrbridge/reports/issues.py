@@ -49,7 +49,7 @@ async def record_issues(bridge: Bridge) -> None:
     now = bridge.clock.now()
     issues = [issue for trust in bridge.config.trusts for issue in await _list_issues(bridge.readers, trust, now)]
     async with bridge.components["console"].work.engine.begin() as connection:
-        covered = await acknowledgements.follow_issues(connection, issues, complete=True)
+        covered = await acknowledgements.reconcile_acknowledgements(connection, issues, complete=True)
         await history.record_night_issues(connection, [issue for issue in issues if issue.cause not in covered], now)
 
 

@@ -88,7 +88,7 @@ class ConfirmationHandlers:
             count_refusals(uow.messages, self._work.metrics)
             files |= attribution.files
             remaining, first = (
-                {key: file_lines for key, file_lines in remaining.items() if key in attribution.more},
+                {key: file_lines for key, file_lines in remaining.items() if key in attribution.unfinished_files},
                 False,
             )
         await self._matcher.apply_file_outcomes(files)

@@ -25,15 +25,15 @@ from shared.platform.service.routing import Vpd, handle
 def make_router(
     reader: TrustReader,
     work: UnitOfWorkFactory,
-    schemas: RecordValidator | None = None,
-    watch: AgeMonitor | None = None,
+    validator: RecordValidator | None = None,
+    age_monitor: AgeMonitor | None = None,
 ) -> APIRouter:
     """Create the dead letter router. Bulk replay and discard routes are in ``runs.api``."""
     router = APIRouter(tags=["dead letters"], dependencies=[Depends(reject_nul_characters)])
-    schemas = schemas or RecordValidator()
-    _add_lists(router, reader, work, watch or AgeMonitor(work, ()))
-    _add_bulk_actions(router, work, schemas)
-    _add_letter(router, reader, work, schemas)
+    validator = validator or RecordValidator()
+    _add_lists(router, reader, work, age_monitor or AgeMonitor(work, ()))
+    _add_bulk_actions(router, work, validator)
+    _add_letter(router, reader, work, validator)
     return router
 
 

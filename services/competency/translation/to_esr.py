@@ -46,8 +46,8 @@ def decide_completion(
     completion: Completion,
     catalogue: Catalogue,
     in_esr: EsrAchievements,
-    before: PreviousDecisions,
-    brought: WrittenByBridge = NOTHING_WRITTEN,
+    previous: PreviousDecisions,
+    written_by_bridge: WrittenByBridge = NOTHING_WRITTEN,
 ) -> list[Decision]:
     """Derive the decisions for an LMS completion."""
     key, certification = completion.key, completion.certification_idnumber
@@ -57,7 +57,7 @@ def decide_completion(
         return [Decision("lms", key, "not_staff", fact.version, certification=certification)]
     already_sent = {
         previous_key.removeprefix(f"{key}|"): decision
-        for (source, previous_key), decision in before.items()
+        for (source, previous_key), decision in previous.items()
         if source == "lms" and decision.verdict == "to_esr" and previous_key.startswith(f"{key}|")
     }
     sent = {decision.competence_id for decision in already_sent.values()}
@@ -73,10 +73,10 @@ def decide_completion(
         verdict: Verdict = "not_for_esr" if catalogue.is_mapped(certification, completion.day) else "unmapped"
         return [Decision("lms", key, verdict, fact.version, certification=certification)]
     decided = [
-        _decide_competence(f"{key}|{name}", fact, completion, mapped, catalogue, in_esr, before)
+        _decide_competence(f"{key}|{name}", fact, completion, mapped, catalogue, in_esr, previous)
         for name, mapped in competences.items()
     ]
-    if completion.day.isoformat() not in brought.get(certification, ()):
+    if completion.day.isoformat() not in written_by_bridge.get(certification, ()):
         return decided
     reason = "the bridge copied it from ESR to the LMS"
     return [

@@ -29,7 +29,7 @@ class Attribution:
     """Completion files that were confirmed."""
     waiting: list[tuple[str, str, int]] = field(default_factory=list)
     """Lines that cannot be attributed yet."""
-    more: set[FileKey] = field(default_factory=set)
+    unfinished_files: set[FileKey] = field(default_factory=set)
     """Confirmation files with more lines for another transaction."""
     writes: list[tuple[TextClause, dict[str, Any]]] = field(default_factory=list)
     """Statements to run once the completion files are also locked."""
@@ -45,13 +45,14 @@ async def attribute_lines(
 ) -> None:
     """Attribute the confirmations in one file. ``lines`` are those just received.
 
-    Locks the confirmation file and writes nothing. ``first`` is false when continuing a file listed in ``more``.
+    Locks the confirmation file and writes nothing. ``first`` is false when continuing a file listed in
+    ``unfinished_files``.
     """
     params = {"vpd": key[0], "file": key[1]}
     stored = (await connection.execute(_LOCK, params)).one()
-    upto, more = await _extend_prefix(connection, params, stored.prefix, complete=stored.complete)
-    if more:
-        attribution.more.add(key)
+    upto, unfinished_files = await _extend_prefix(connection, params, stored.prefix, complete=stored.complete)
+    if unfinished_files:
+        attribution.unfinished_files.add(key)
     headers = list(await connection.execute(_HEADERS, params))
     late = [header.line for header in headers if first and header.line in lines and header.line <= stored.prefix]
     after = min([stored.prefix, *late])

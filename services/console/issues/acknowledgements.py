@@ -55,17 +55,19 @@ def split_acknowledged(
     issues: Iterable[Issue], stored: Mapping[IssueCause, Acknowledgement]
 ) -> tuple[list[Issue], list[Acknowledgement]]:
     """Return the unacknowledged issues and the acknowledgements that cover the rest."""
-    open_, covering = [], []
+    unacknowledged, covering = [], []
     for issue in merge_issues(issues):
         acknowledgement = stored.get(issue.cause)
         if acknowledgement and acknowledgement.covers(issue):
             covering.append(acknowledgement)
         else:
-            open_.append(issue)
-    return open_, covering
+            unacknowledged.append(issue)
+    return unacknowledged, covering
 
 
-async def follow_issues(connection: AsyncConnection, issues: Iterable[Issue], *, complete: bool) -> set[IssueCause]:
+async def reconcile_acknowledgements(
+    connection: AsyncConnection, issues: Iterable[Issue], *, complete: bool
+) -> set[IssueCause]:
     """Reduce or remove acknowledgements to match the current issues of all trusts.
 
     Returns the causes that are still covered. Set ``complete`` if every service has reported, meaning that a missing or
@@ -76,13 +78,13 @@ async def follow_issues(connection: AsyncConnection, issues: Iterable[Issue], *,
     for cause, acknowledgement in (await load_all(connection)).items():
         issue = current.get(cause)
         # Also match the timestamp, because an operator may be renewing the acknowledgement concurrently.
-        same = _is_cause(cause) & (ACKNOWLEDGEMENTS.c.at == acknowledgement.at)
+        is_same_row = _is_cause(cause) & (ACKNOWLEDGEMENTS.c.at == acknowledgement.at)
         if complete if issue is None else not acknowledgement.covers(issue):
-            await connection.execute(delete(ACKNOWLEDGEMENTS).where(same))
+            await connection.execute(delete(ACKNOWLEDGEMENTS).where(is_same_row))
             continue
         covered.add(cause)
         if issue and complete and issue.number < acknowledgement.number:
-            await connection.execute(update(ACKNOWLEDGEMENTS).where(same).values(number=issue.number))
+            await connection.execute(update(ACKNOWLEDGEMENTS).where(is_same_row).values(number=issue.number))
     return covered
 
 
@@ -99,11 +101,11 @@ async def acknowledge(
 
     If ``code`` is None, match any code. Raises DecisionError if no issue matches or no reason is given.
     """
-    chosen = [issue for issue in issues if issue.what is what and code in (None, issue.code)]
-    if not chosen:
+    matching = [issue for issue in issues if issue.what is what and code in (None, issue.code)]
+    if not matching:
         listed = ", ".join(dict.fromkeys(f"{issue.what} {issue.code}".strip() for issue in issues))
         raise DecisionError(f"no matching issue needs attention in this trust. Current issues: {listed or 'none'}")
-    created = [Acknowledgement(m.vpd, what, m.code, m.number, m.latest, who, why, now) for m in chosen]
+    created = [Acknowledgement(m.vpd, what, m.code, m.number, m.latest, who, why, now) for m in matching]
     for acknowledgement in created:
         await _audit(connection, acknowledgement, "acknowledge", who, why)
         row = asdict(acknowledgement)
@@ -120,13 +122,13 @@ async def withdraw(
     Raises DecisionError if none match.
     """
     stored = (await load_all(connection)).values()
-    chosen = [item for item in stored if (item.vpd, item.what) == (vpd, what) and code in (None, item.code)]
-    if not chosen:
+    matching = [item for item in stored if (item.vpd, item.what) == (vpd, what) and code in (None, item.code)]
+    if not matching:
         raise DecisionError("no matching issue has been acknowledged in this trust")
-    for acknowledgement in chosen:
+    for acknowledgement in matching:
         await _audit(connection, acknowledgement, "undo acknowledgement", who, why)
         await connection.execute(delete(ACKNOWLEDGEMENTS).where(_is_cause((vpd, what, acknowledgement.code))))
-    return chosen
+    return matching
 
 
 async def read_metrics(connection: AsyncConnection, _: Sequence[TrustConfig], __: datetime) -> GaugeReading:

@@ -13,7 +13,7 @@ from shared.platform.service.component import Context, IssueReader
 from shared.platform.service.routing import Vpd, handle
 
 
-def make_attention_router(context: Context, client: ServiceClient, own: IssueReader) -> APIRouter:
+def make_attention_router(context: Context, client: ServiceClient, read_own_issues: IssueReader) -> APIRouter:
     """Create the needs-attention router. ``read_own_issues`` returns the console's own issues."""
     router = APIRouter(tags=["attention"], dependencies=[Depends(reject_nul_characters)])
 
@@ -21,7 +21,7 @@ def make_attention_router(context: Context, client: ServiceClient, own: IssueRea
         """Collect a trust's issues, allowing for removed trusts, which are not served but still have an issue."""
         trust, now = context.config.trust(vpd), context.work.clock.now()
         async with context.reader.trust(vpd) as connection:
-            report = await collect_issues(client, own, connection, [trust] if trust else [], now)
+            report = await collect_issues(client, read_own_issues, connection, [trust] if trust else [], now)
         if trust is None and not (report.of(vpd) or report.acknowledged_in(vpd)):
             raise HTTPException(404, "trust not found on this bridge")
         return report
@@ -39,7 +39,9 @@ def make_attention_router(context: Context, client: ServiceClient, own: IssueRea
     async def list_for_all_trusts() -> dict[str, dict[str, Any]]:
         """List issues by VPD, including unserved trusts. Issues with no trust are listed under an empty key."""
         async with context.work.reading() as connection:
-            report = await collect_issues(client, own, connection, context.config.trusts, context.work.clock.now())
+            report = await collect_issues(
+                client, read_own_issues, connection, context.config.trusts, context.work.clock.now()
+            )
         vpds = {trust.vpd for trust in context.config.trusts} | {issue.vpd for issue in report.issues}
         return {vpd: describe(report, vpd) for vpd in sorted(vpds)}
 

@@ -82,7 +82,7 @@ async def list_nights(
     connection: AsyncConnection, vpds: Sequence[str], feed_days: FeedDays | None, now: datetime
 ) -> dict[str, list[Night]]:
     """Return each trust's recent nights, newest first."""
-    days = [night_of(now) - timedelta(days=back) for back in range(NIGHTS_SHOWN)]
+    days = [night_of(now) - timedelta(days=days_ago) for days_ago in range(NIGHTS_SHOWN)]
     grid = {(vpd, day): Night(day, None if feed_days is None else False) for vpd in vpds for day in days}
     query = select(NIGHT_ISSUES).where(
         one_of(NIGHT_ISSUES.c.vpd, vpds),

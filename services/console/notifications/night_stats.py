@@ -19,10 +19,10 @@ async def read_night_stats(
     client: ServiceClient, vpds: Iterable[str], unavailable: Collection[str], now: datetime
 ) -> dict[str, NightStats]:
     """Fetch each trust's statistics, omitting those from services that do not respond."""
-    limit = asyncio.Semaphore(MAX_PARALLEL_TRUSTS)
+    semaphore = asyncio.Semaphore(MAX_PARALLEL_TRUSTS)
 
     async def read_trust(vpd: str) -> tuple[str, NightStats]:
-        async with limit:
+        async with semaphore:
             files = None if "ingest" in unavailable else await _read_files(client, vpd, now)
             sent = None if "confirmations" in unavailable else await _read_sent(client, vpd, now)
         return vpd, NightStats(files, sent)

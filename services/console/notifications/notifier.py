@@ -30,12 +30,14 @@ POLL_SECONDS: Final = 60.0
 class Notifier:
     """Notifies the channels of all trusts and of the hosting team."""
 
-    def __init__(self, work: UnitOfWorkFactory, config: BridgeConfig, client: ServiceClient, own: IssueReader) -> None:
+    def __init__(
+        self, work: UnitOfWorkFactory, config: BridgeConfig, client: ServiceClient, read_own_issues: IssueReader
+    ) -> None:
         """Create a notifier. ``read_own_issues`` returns the console's own issues."""
         self._work = work
         self._config = config
         self._client = client
-        self._own = own
+        self._read_own_issues = read_own_issues
         self._channels = list_channels(config)
         self._dispatcher = Dispatcher(work, config)
         self._next_poll = 0.0
@@ -73,14 +75,14 @@ class Notifier:
         """Store the current issues, and queue the notifications that are due."""
         vpds, now = [trust.vpd for trust in self._config.trusts], self._work.clock.now()
         reported = await fetch_service_issues(self._client)
-        unread = [service for service, service_issues in reported.items() if service_issues is None]
+        unavailable = [service for service, service_issues in reported.items() if service_issues is None]
         async with self._work.engine.begin() as connection:
             if not await store.try_lock(connection):
                 return  # another replica is polling
             await health.prune_failures(connection, self._channels)
-            reported["console"] = list(await self._own(connection, self._config.trusts, now))
+            reported["console"] = list(await self._read_own_issues(connection, self._config.trusts, now))
             current = [item for service_issues in reported.values() for item in service_issues or () if item.number]
-            covered = await acknowledgements.follow_issues(connection, current, complete=not unread)
+            covered = await acknowledgements.reconcile_acknowledgements(connection, current, complete=not unavailable)
             for service, service_issues in reported.items():
                 if service_issues is not None:
                     await store.replace_issues(
@@ -90,7 +92,7 @@ class Notifier:
             issues = await store.list_tracked(connection)
             served = [issue.issue for issue in issues if issue.issue.vpd in vpds]
             await history.record_night_issues(connection, served, now)
-            await self._queue_due(connection, issues, covered, unread, now, one_shot=one_shot)
+            await self._queue_due(connection, issues, covered, unavailable, now, one_shot=one_shot)
 
     async def test_channels(self, vpd: str) -> list[dict[str, Any]]:
         """Send a test message to each channel of a trust, or of ``HOSTING``, and return the results."""
@@ -101,7 +103,7 @@ class Notifier:
         connection: AsyncConnection,
         issues: Sequence[rules.TrackedIssue],
         acknowledged: Collection[IssueCause],
-        unread: Sequence[str],
+        unavailable: Sequence[str],
         now: datetime,
         *,
         one_shot: bool,
@@ -114,11 +116,11 @@ class Notifier:
             alerted = await store.list_alerted(connection, channel)
             last_summary = await store.find_last_summary(connection, channel, today)
             due = rules.plan_notifications(
-                channel.settings, relevant, alerted, unread, last_summary, now, one_shot=one_shot
+                channel.settings, relevant, alerted, unavailable, last_summary, now, one_shot=one_shot
             )
             if any(notice.kind == "summary" for notice in due.notifications):
                 vpds = {trust.vpd for trust in self._config.trusts if channel.vpd in (HOSTING, trust.vpd)}
-                stats |= await read_night_stats(self._client, vpds - stats.keys(), unread, now)
+                stats |= await read_night_stats(self._client, vpds - stats.keys(), unavailable, now)
             writer = MessageWriter(self._config, channel.vpd, acknowledged)
             await store.queue_notifications(
                 connection, channel, due, [writer.write(n, today, stats) for n in due.notifications], now

@@ -37,8 +37,8 @@ def _add_plans(router: APIRouter, reader: TrustReader, planner: BulkPlanner) -> 
 
         ``state`` is ``proposed`` if a second person has to approve the plan, otherwise ``planned``.
         """
-        pace = RunOptions(body.canary, body.per_second, body.allowed_percent, body.insist)
-        return await planner.plan(vpd, body.kind, to_selection(body), body.who, body.why, pace)
+        options = RunOptions(body.canary, body.per_second, body.allowed_percent, body.insist)
+        return await planner.plan(vpd, body.kind, to_selection(body), body.who, body.why, options)
 
     @handle(router, contract.GET_RUN)
     async def get_run(vpd: Vpd, number: RunNumber) -> Json:

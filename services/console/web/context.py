@@ -237,12 +237,16 @@ def _redirect_to_sign_in(request: Request) -> Response:
 async def _read_form(request: Request) -> tuple[dict[str, str], dict[str, uploads.Upload]]:
     """Return a form's fields and its files. Raises PageError."""
     content_type = request.headers.get("content-type", "")
-    with_file = content_type.partition(";")[0] == "multipart/form-data"
-    if not with_file and content_type.partition(";")[0] != "application/x-www-form-urlencoded":
+    is_multipart = content_type.partition(";")[0] == "multipart/form-data"
+    if not is_multipart and content_type.partition(";")[0] != "application/x-www-form-urlencoded":
         raise PageError(415, "The form was sent in a format that is not supported.")
-    whole_file = request.url.path.endswith(("/hand-in", "/mappings/spreadsheet"))
+    is_file_upload = request.url.path.endswith(("/hand-in", "/mappings/spreadsheet"))
     max_bytes = (
-        uploads.MAX_FILE_FORM_BYTES if whole_file else uploads.MAX_TEXT_FORM_BYTES if with_file else MAX_FORM_BYTES
+        uploads.MAX_FILE_FORM_BYTES
+        if is_file_upload
+        else uploads.MAX_TEXT_FORM_BYTES
+        if is_multipart
+        else MAX_FORM_BYTES
     )
     body = bytearray()
     async for chunk in request.stream():
@@ -251,8 +255,8 @@ async def _read_form(request: Request) -> tuple[dict[str, str], dict[str, upload
             raise PageError(413, "The form is too large.")
     files: dict[str, uploads.Upload] = {}
     try:
-        if with_file:
-            fields, files = await uploads.parse_form(content_type, bytes(body), decode_files=not whole_file)
+        if is_multipart:
+            fields, files = await uploads.parse_form(content_type, bytes(body), decode_files=not is_file_upload)
         else:
             fields = dict(parse_qsl(body.decode("utf-8"), keep_blank_values=True, max_num_fields=MAX_FORM_FIELDS))
     except NotTextError:

@@ -118,8 +118,8 @@ async def load_pending_accounts(
 
 async def load_last_accepted(connection: AsyncConnection, vpd: str, idnumber: str) -> Account | None:
     """Return the last version of the account that the LMS accepted, or None."""
-    seen = await connection.scalar(_SEEN, {"vpd": vpd, "person_id": idnumber.removeprefix(f"{vpd}-")})
-    return msgspec.convert(seen, Account) if seen else None
+    accepted = await connection.scalar(_SEEN, {"vpd": vpd, "person_id": idnumber.removeprefix(f"{vpd}-")})
+    return msgspec.convert(accepted, Account) if accepted else None
 
 
 async def save_results(connection: AsyncConnection, vpd: str, results: Sequence[AccountResult]) -> None:

@@ -30,8 +30,10 @@ def is_another_person(known: Entry, new: Entry, *, same_file: bool) -> bool:
     if same_file or (first_differs and last_differs):
         return True
     # Treat these as two people who share a surname, unless the initial matches (Katherine and Kate).
-    more_differs = same_email is False or _agree(known, new, "start") is False
-    return first_differs and more_differs and _split(known, "first_name")[0][0] != _split(new, "first_name")[0][0]
+    other_field_differs = same_email is False or _agree(known, new, "start") is False
+    return (
+        first_differs and other_field_differs and _split(known, "first_name")[0][0] != _split(new, "first_name")[0][0]
+    )
 
 
 def _agree(known: Entry, new: Entry, field: str) -> bool | None:

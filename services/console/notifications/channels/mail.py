@@ -42,13 +42,13 @@ class Mailer:
         self._connections = asyncio.Semaphore(MAX_CONNECTIONS)
 
     async def send(
-        self, everyone: Sequence[str], recipients: Sequence[str], message_id: str, text: NotificationText
+        self, all_recipients: Sequence[str], recipients: Sequence[str], message_id: str, text: NotificationText
     ) -> Results:
         """Send a message to ``recipients``, listing ``all_recipients`` in the To header.
 
         ``recipients`` contains only the addresses that have not received the message yet.
         """
-        content = _compose(self._server.sender, everyone, message_id, text)
+        content = _compose(self._server.sender, all_recipients, message_id, text)
         refused: Results = {}
         failure = None
         try:
@@ -73,11 +73,11 @@ class Mailer:
         return None
 
 
-def _compose(sender: str, everyone: Sequence[str], message_id: str, text: NotificationText) -> bytes:
+def _compose(sender: str, all_recipients: Sequence[str], message_id: str, text: NotificationText) -> bytes:
     message = EmailMessage(SMTP.clone(cte_type="7bit"))
     message["Subject"], message["From"] = " ".join(text.title.split()), sender
     # Omit unusual addresses so that they cannot invalidate the header. They still receive the message.
-    message["To"] = ", ".join(filter(_PLAIN_ADDRESS.fullmatch, everyone)) or "undisclosed-recipients:;"
+    message["To"] = ", ".join(filter(_PLAIN_ADDRESS.fullmatch, all_recipients)) or "undisclosed-recipients:;"
     message["Date"] = datetime.now(UTC)
     message["Message-ID"] = f"<{message_id}@{sender.partition('@')[2]}>"
     message["Auto-Submitted"] = "auto-generated"  # suppresses out-of-office replies

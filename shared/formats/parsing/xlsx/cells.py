@@ -107,7 +107,7 @@ class SheetHandler(RichTextHandler):
     def _add_cell(self) -> None:
         cell, cells = self._cell, self._cells
         reference = cell.get("r")
-        column = self._column = _number_column(reference.rstrip("0123456789")) if reference else self._column + 1
+        column = self._column = _parse_column_letters(reference.rstrip("0123456789")) if reference else self._column + 1
         if self.runs:
             text = self.take_string()
         elif self._value:
@@ -149,7 +149,7 @@ class SheetHandler(RichTextHandler):
         match = _RANGE.fullmatch(cells)
         if match is None:  # a single cell
             return
-        left, right = _number_column(match[1]), min(_number_column(match[3]), self.width)
+        left, right = _parse_column_letters(match[1]), min(_parse_column_letters(match[3]), self.width)
         top, bottom = int(match[2]), int(match[4])
         if left <= right and top <= min(bottom, self._last_filled_row):
             self._merged_cells += right - left + 1
@@ -159,7 +159,7 @@ class SheetHandler(RichTextHandler):
 
 
 @cache
-def _number_column(letters: str) -> int:
+def _parse_column_letters(letters: str) -> int:
     """Convert column letters to a 1-based number. Raises ValueError if they are invalid."""
     if not _COLUMN.fullmatch(letters):
         raise ValueError("invalid cell reference")

@@ -8,7 +8,7 @@ from typing import Any, Final
 import httpx2
 
 from shared.errors import BridgeError, LmsMisconfiguredError, LmsUnavailableError
-from shared.lms.products.totara.responses import ERROR_HIDDEN, LOST, TOKEN, Reply, read_reply
+from shared.lms.products.totara.responses import ERROR_HIDDEN, LOST, TOKEN_REJECTED, Reply, read_reply
 from shared.lms.products.totara.settings import TotaraSiteSettings
 from shared.lms.responses import TOO_LARGE, create_connection_error, describe_redirect, raise_for_refusal
 from shared.network.http_client import create_external_client
@@ -109,7 +109,7 @@ class TotaraClient:
                 if not is_repeat:
                     continue
             replies = self._read_replies(response, documents)
-            if not any(reply.code == TOKEN for reply in replies):
+            if not any(reply.code == TOKEN_REJECTED for reply in replies):
                 return replies
             self._token = ""  # nothing was done: the token is checked before the documents
             if is_new_token:
@@ -144,8 +144,8 @@ class TotaraClient:
             raise LmsMisconfiguredError(
                 "the API client's service account is suspended or deleted in Totara", "service-account-locked"
             )
-        if reply.code in (TOKEN, ERROR_HIDDEN):  # error level "none" can mask an expired token
-            return Reply(None, TOKEN)
+        if reply.code in (TOKEN_REJECTED, ERROR_HIDDEN):  # error level "none" can mask an expired token
+            return Reply(None, TOKEN_REJECTED)
         raise LmsMisconfiguredError(
             "Totara rejected the API request. Check that the site runs Totara 17 or later", "api-differs"
         )

@@ -8,7 +8,7 @@ from typing import Any, Final
 from shared.errors import LmsUnavailableError
 
 UNKNOWN: Final = "outcome-unknown"
-TOKEN: Final = "token"  # noqa: S105 - a code
+TOKEN_REJECTED: Final = "token"  # noqa: S105 - a code
 ERROR_HIDDEN: Final = "untold"
 """The site's error level hides the cause."""
 
@@ -41,8 +41,8 @@ _ERROR_PATTERNS: Final = tuple(
         (r"^the user cannot be assigned as their own manager", "own-manager"),
         (r"multiple job assignments", "one-job-only"),
         (r"^query complexity exceeded maximum allowed complexity", TOO_COMPLEX),
-        (r"^missing, expired or invalid access token", TOKEN),
-        (r"^the request did not contain the required authorization header", TOKEN),
+        (r"^missing, expired or invalid access token", TOKEN_REJECTED),
+        (r"^the request did not contain the required authorization header", TOKEN_REJECTED),
         (r"^api user is invalid", "service-account"),
         (r"^sorry, but you do not currently have permissions", "right-missing"),
         (r"^another call is doing the same at this moment", "busy"),
@@ -64,7 +64,7 @@ class Reply:
     @property
     def is_outcome_unknown(self) -> bool:
         """Whether a failed document may still have been executed."""
-        return self.code in (UNKNOWN, ERROR_HIDDEN, TOO_COMPLEX, TOKEN)
+        return self.code in (UNKNOWN, ERROR_HIDDEN, TOO_COMPLEX, TOKEN_REJECTED)
 
 
 LOST: Final = Reply(None, UNKNOWN)

@@ -16,9 +16,9 @@ CONFLICT_MESSAGE: Final = "This issue has got worse since you opened the page. C
 async def show(context: PageRequest, status: int = 200, problem: tuple[str, str] | None = None) -> Response:
     """Show an issue with a form to acknowledge it or withdraw its acknowledgement."""
     cause = (context.vpd, context.request.path_params["what"], context.query_param("code"))
-    needs = await context.site.fetch_issues([context.trust])
-    issue = next((item for item in needs.issues if item.cause == cause), None)
-    acknowledgement = next((item for item in needs.acknowledged if (item.vpd, item.what, item.code) == cause), None)
+    report = await context.site.fetch_issues([context.trust])
+    issue = next((item for item in report.issues if item.cause == cause), None)
+    acknowledgement = next((item for item in report.acknowledged if (item.vpd, item.what, item.code) == cause), None)
     if not (issue or acknowledgement):
         raise PageError(404, "This issue no longer needs attention.")
     return context.page(
@@ -36,9 +36,9 @@ async def decide(context: PageRequest) -> Response:
     why, code, who = form_reason(context), context.query_param("code"), context.caller.who
     if not why or context.request.path_params["what"] not in list(IssueKind):
         return await show(context, 422, ("why", REASON_REQUIRED_MESSAGE))
-    what, shown = IssueKind(context.request.path_params["what"]), parse_number(context.form.get("number", ""))
+    what, displayed_count = IssueKind(context.request.path_params["what"]), parse_number(context.form.get("number", ""))
     issues = (await context.site.fetch_issues([context.trust])).of(context.vpd)
-    if any(issue.cause == (context.vpd, what, code) and issue.number > shown for issue in issues):
+    if any(issue.cause == (context.vpd, what, code) and issue.number > displayed_count for issue in issues):
         return await show(context, 409, ("why", CONFLICT_MESSAGE))
     try:
         async with context.site.work.engine.begin() as connection:
