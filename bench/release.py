@@ -24,8 +24,8 @@ from bench.national.sizes import RESULTS
 from bench.sizing import Cost
 
 REPO_ROOT: Final = Path(__file__).parents[1]
-FIRST_RELEASE: Final = "efb387d"
-"""The first commit that was released."""
+BASELINE_RELEASE: Final = "d172e9f"
+"""The latest commit with a compatibility promise. The first is efb387d."""
 
 BEGIN: Final = "<!-- compared: written by `make bench-release`, not by hand -->"
 END: Final = "<!-- end of compared -->"
@@ -85,7 +85,7 @@ def _largest_process_mib(run: Results) -> float:
 
 def main(arguments: Sequence[str] | None = None) -> None:
     parser = argparse.ArgumentParser(prog="python -m bench.release", description="Compare with a former release.")
-    parser.add_argument("--release", default=FIRST_RELEASE, help="commit or tag to compare with (%(default)s)")
+    parser.add_argument("--release", default=BASELINE_RELEASE, help="commit or tag to compare with (%(default)s)")
     parser.add_argument("--rounds", type=int, default=3, help="runs of each side (%(default)s)")
     parser.add_argument("--records", type=int, default=30_000, help="records in the end-to-end run (%(default)s)")
     parser.add_argument("--only", default="alone", help="stages to run, from alone,latency,dead (%(default)s)")
@@ -93,8 +93,9 @@ def main(arguments: Sequence[str] | None = None) -> None:
     options = parser.parse_args(arguments)
     sides = {options.release: prepare_release(options.release), "now": REPO_ROOT}
     runs: dict[str, list[Results]] = {name: [] for name in sides}
-    for _ in range(options.rounds):
-        for name, tree in sides.items():
+    for number in range(options.rounds):
+        # Each side goes first in turn, so that a drift in the machine's speed favours neither.
+        for name, tree in reversed(sides.items()) if number % 2 else sides.items():
             runs[name].append(measure(tree, options.only, options.records))
             print(".", end="", file=sys.stderr, flush=True)
     current_only = measure(REPO_ROOT, "again,idle", options.records) if not options.brief else {}
