@@ -332,7 +332,7 @@ def test_serve_without_settings_is_refused_with_the_name_of_each() -> None:
 
     (message,) = result.stderr.strip().splitlines()
     assert message.startswith("CONFIGURATION: settings (ESRBRIDGE_*): ")
-    assert [name for name in ("database_url", "broker_url", "config") if f"{name}: Field required" not in message] == []
+    assert [name for name in ("database_url", "broker_url", "config") if f"{name}: is missing" not in message] == []
 
 
 @dataclass(frozen=True)
