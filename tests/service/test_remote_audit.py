@@ -22,7 +22,6 @@ async def engine(module_database):
 
 
 async def test_people_show_is_audited_only_when_it_reveals(serve, engine, monkeypatch):
-    monkeypatch.setenv("LOGNAME", "sam")
     async with engine.begin() as connection:
         row = {"vpd": "991", "person_id": "1", "state": "employee", "revision": 1, "file_no": 1, "person": PERSON}
         await connection.execute(insert(PEOPLE), row)
@@ -32,7 +31,9 @@ async def test_people_show_is_audited_only_when_it_reveals(serve, engine, monkey
             return [(entry.vpd, entry.who, entry.deed) for entry in await connection.execute(select(AUDIT_EVENTS))]
 
     async with serve("console"), serve("people") as people, listening(people) as address:
+        monkeypatch.setenv("LOGNAME", "kim")
         (masked,) = json.loads(await address.run("people show", "1", "--trust", "991"))
+        monkeypatch.setenv("LOGNAME", "sam")
         (revealed,) = json.loads(await address.run("people show", "1", "--trust", "991", "--reveal"))
         assert (masked["ni_number"], revealed["ni_number"]) == ("***", "QQ123456C")
         assert await eventually(read_audit, bool) == [("991", "sam", "revealed a person")]
