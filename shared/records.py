@@ -1,5 +1,6 @@
 """The messages that ingest publishes: one per record, with its columns as a flat JSON object of strings."""
 
+import re
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Final, TypeVar
@@ -95,5 +96,9 @@ def sort_out(
 
 
 def _format_decode_error(message: str) -> str:
-    """Return msgspec's message, which names the column. It quotes values only for enumerations, and we use none."""
+    """Reword msgspec's message, which names the column. It quotes values only for enumerations, and we use none."""
+    if match := re.fullmatch(r"Object missing required field `(\w+)`", message):
+        return f"{match[1]} is missing"
+    if match := re.fullmatch(r"Invalid RFC3339 encoded date(time)? - at `\$\.(\w+)`", message):
+        return f"{match[2]} is not a valid date{' and time' if match[1] else ''}"
     return message.replace("`", "'")

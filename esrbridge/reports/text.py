@@ -110,7 +110,10 @@ def _print_warnings(trust: dict[str, Any], screen: Console) -> None:
         screen.print(f"  accounts with warning {code}: {number:,} ({AccountCode[code].meaning})", style="yellow")
     for step in trust["late_steps"]:
         code = f", {step['code']}" if step["code"] else ""
-        screen.print(f"  step {step['step']} for {step['day']}: {step['state']}, overdue{code}", style="yellow")
+        screen.print(
+            f"  {step['service']}: step {step['step']} for {step['day']} is late ({step['state']}{code})",
+            style="yellow",
+        )
     if trust["absent"]:
         screen.print(f"  people missing from a full file: {len(trust['absent'])}", style="yellow")
 

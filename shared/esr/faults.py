@@ -179,7 +179,7 @@ class RecordCode(Code):
     R108 = (
         "R108",
         "A field is not declared for this record type",
-        "Remove the field from the record and replay it.",
+        "Check the spelling of the field. If the record should not have it, remove it and replay the record.",
     )
     R109 = (
         "R109",

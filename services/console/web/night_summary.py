@@ -288,7 +288,7 @@ def summarise_accounts(data: NightData, today: date) -> SummarySection:
         return _unavailable_section("accounts", title, "outbound")
     held = sum(guard.waiting for guard in data.guards if guard.day == today)
     site = data.site
-    findings = [finding.sentence for finding in site.findings] if site else []
+    findings = [formatting.capitalise_first(finding.sentence) for finding in site.findings] if site else []
     facts = [("People to match", len(data.matches)), ("Suspensions on hold", held)]
     if issues := data.of("accounts"):
         page = "guards" if held else "matches" if data.matches else ""

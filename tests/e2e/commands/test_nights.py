@@ -80,7 +80,7 @@ def test_overdue_steps_show_as_late_and_change_the_exit_code(folder: Path) -> No
     report = json.loads(run("status", folder, "--json", "--now", "2026-03-04T18:31").stdout)
     assert len(report["trusts"][VPD]["late_steps"]) == 6
     status_text = run("status", folder, "--now", "2026-03-04T18:31").stdout
-    assert "step completion-file for 2026-03-04: due, overdue" in status_text
+    assert "outbound: step completion-file for 2026-03-04 is late (due)" in status_text
 
 
 def test_manual_rerun_of_a_step_is_shown_with_its_reason(folder: Path) -> None:

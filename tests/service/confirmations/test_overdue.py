@@ -161,5 +161,5 @@ async def test_gauges_show_overdue_count_oldest_age_and_unmatched_count(
         )
         await overdue_count_at(rig, "2026-03-04T20:00")
         assert gauge("esrbridge_completions_overdue") == 1  # the resend is waited for, not the original
-        late, _ = await rig.read(lambda event: store.page_items(event, VPD, {}, overdue=True))
+        late, _ = await rig.read(lambda connection: store.page_items(connection, VPD, {}, overdue=True))
         assert [item["sent"]["reference"] for item in late] == ["R2"]

@@ -79,10 +79,13 @@ def test_unknown_columns_are_ignored() -> None:
 
 @pytest.mark.parametrize(
     ("fields", "column"),
-    [({"starts": "2026-03-03"}, "person_id"), ({"person_id": "1", "starts": "03/03/2026"}, "starts")],
+    [
+        ({"starts": "2026-03-03"}, "person_id is missing"),
+        ({"person_id": "1", "starts": "03/03/2026"}, "starts is not a valid date"),
+    ],
 )
 def test_a_missing_or_malformed_column_is_refused_with_r902_and_its_name(fields: dict[str, str], column: str) -> None:
-    with pytest.raises(RecordError, match=rf"^R902: person: .*{column}"):
+    with pytest.raises(RecordError, match=rf"^R902: person: {column}$"):
         records.read(record(**fields), Columns)
 
 
