@@ -159,7 +159,7 @@ def test_one_missing_setting_is_named_alone(start: Start, tmp_path: Path, missin
     del settings[missing]
     message = start(settings)
     assert_refused(message, missing.removeprefix("ESRBRIDGE_").lower())
-    assert message.count("Field required") == 1
+    assert message.count("is missing") == 1
 
 
 @pytest.mark.parametrize(
