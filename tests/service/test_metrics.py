@@ -91,7 +91,7 @@ async def test_database_metrics_are_updated_during_a_broker_outage(
         await engine.dispose()
         samples = await wait_for_metric(running, "esrbridge_attention", late, 1)
         [(_, seconds)] = [sample for sample in samples["esrbridge_attention_seconds"] if sample[0] == late]
-        assert 3600 <= seconds < 3700
+        assert 3590 <= seconds < 3700  # the collector may read its clock just before the row is inserted
         network.restore()
         await wait_for_metric(running, "esrbridge_figures_unread", {"service": "ingest", "kind": "queues"}, 0)
 
