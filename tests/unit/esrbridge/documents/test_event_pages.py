@@ -27,7 +27,7 @@ def test_page_lists_the_consumers_of_the_event() -> None:
 
 
 def test_field_docstrings_appear_on_the_page() -> None:
-    assert "Only where the trust links accounts by it." in render_pages()["people.ApplicantOffered.md"]
+    assert "Set only if the trust needs NI numbers" in render_pages()["people.ApplicantOffered.md"]
 
 
 def test_pages_of_deleted_events_are_removed(tmp_path: Path) -> None:
