@@ -134,7 +134,7 @@ class CompetencyHandlers:
     async def _find_affected_people(
         self, uow: UnitOfWork, mappings: Mappings, batch: Batch, changed_facts: Sequence[tuple[Record, Fact]]
     ) -> dict[PersonKey, Cause]:
-        """Return the people this batch affects, each with a fallback cause for when no fact supplies one.
+        """Return the people this batch affects, each with a ``Cause`` to use if no fact names the source file.
 
         A new or changed definition affects everyone who holds the competence. An unchanged definition is ignored.
         """

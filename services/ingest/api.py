@@ -26,7 +26,7 @@ def make_router(
     requests: FullFileRequester,
     archive_path: Callable[[str, str], FilePath],
 ) -> APIRouter:
-    """Return the routes."""
+    """Build the ingest API router."""
     router = APIRouter(tags=["ingest"])
     _add_files(router, reader, work)
     _add_file_actions(router, work, archive_path)

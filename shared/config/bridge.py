@@ -77,9 +77,9 @@ class CompletionPolicy(_Section):
     leavers: Literal["send", "withhold"] = "send"
     """Whether completions of people who have since left are sent to ESR."""
     answer_days: int = Field(default=1, ge=1, le=31)
-    """ESR confirms a file by ``calendar.latest`` on the file day this many days after delivery."""
+    """Days after delivery until ESR's confirmation is due, by ``calendar.latest`` on a scheduled day."""
     resend_after_days: int = Field(default=3, ge=0, le=31)
-    """Days that a confirmation is overdue before the item is resent, marked as a resend; 0 disables this."""
+    """Days a confirmation may be overdue before the item is resent, marked as a resend; 0 disables this."""
     resends: int = Field(default=2, ge=0, le=9)
     """How many times an unconfirmed item is resent automatically before an operator has to decide."""
 
@@ -96,9 +96,9 @@ class FileCalendar(_Section):
     silent_after_days: int = Field(default=3, ge=1)
     """The number of days without a file before the feed is reported as silent."""
     full_files_a_week: int = Field(default=3, ge=0)
-    """Further full files within seven days wait for an operator; 0 means no limit."""
+    """The most full files in seven days. Extra ones are held for an operator; 0 means no limit."""
     absent_percent: float = Field(default=5.0, ge=0, le=100)
-    """A full file that omits a larger share of the known people waits for an operator."""
+    """A full file that omits more than this percentage of known people is held for an operator."""
 
 
 class TrustConfig(_Section):
@@ -120,7 +120,7 @@ class TrustConfig(_Section):
     notify: tuple[NotificationChannel, ...] = ()
     """Who is notified of issues that need attention."""
     senders: tuple[Sender, ...] = ()
-    """Tokens for posting this trust's completions and non-staff over HTTP."""
+    """Tokens for posting this trust's completions and non-staff records over HTTP."""
     archive_days: int = Field(default=400, ge=1)
     """Days to retain raw files. Their names and checksums are kept indefinitely."""
 

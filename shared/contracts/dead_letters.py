@@ -85,13 +85,13 @@ class LetterSelection(Reason):
 
 
 class AssignRequest(LetterSelection):
-    """The assignee, or empty to unassign."""
+    """A request to assign dead letters. An empty assignee unassigns them."""
 
     assignee: str = Field(default="", max_length=100)
 
 
 class HoldRequest(LetterSelection):
-    """The time until which replay is blocked. Null ends the hold."""
+    """A request to block replay until a given time. Null ends the hold."""
 
     until: AwareDatetime | None = None
 

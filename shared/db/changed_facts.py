@@ -1,4 +1,7 @@
-"""Selects the facts of a batch that need deriving. A full file repeats everything, and nearly all is unchanged."""
+"""Selects the facts in a batch that require state to be derived again.
+
+A full file repeats everything, and nearly all is unchanged.
+"""
 
 from collections.abc import Sequence
 from typing import Final

@@ -13,7 +13,7 @@ BURST_FRACTION: Final = 0.1
 
 
 class RateLimitedTransport(httpx2.AsyncBaseTransport):
-    """Limits calls per minute, evenly spaced apart from a small burst. Excess calls wait.
+    """Limits calls per minute, evenly spaced after a small initial burst. Excess calls wait.
 
     ``clock`` (in seconds) and ``sleep`` can be injected so that tests need not wait.
     """

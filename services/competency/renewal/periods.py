@@ -86,7 +86,7 @@ def add_period(timestamp: datetime, period: Period, zone: ZoneInfo = LONDON) -> 
     """Add a period as PHP's ``strtotime`` does in ``zone``, and return the result in UTC.
 
     Wall-clock time is preserved across daylight saving changes. A skipped time moves forward an hour and a repeated
-    time is the first. Raises ConfigurationError if the date is out of range.
+    time resolves to its first occurrence. Raises ConfigurationError if the date is out of range.
     """
     return _shift_timestamp(timestamp, period, 1, zone)
 

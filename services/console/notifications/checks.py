@@ -1,6 +1,6 @@
 """Channel checks for ``esrbridge check``. Nothing is sent.
 
-Services do not reject a trust's settings for these errors: a broken channel must not stop its records.
+Services do not reject a trust's settings for these errors: a broken channel must not block its records.
 """
 
 from collections.abc import Callable, Iterator, Sequence

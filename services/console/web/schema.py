@@ -1,4 +1,4 @@
-"""Tables of the web console. Rows that belong to no trust have an empty VPD, so no trust's reader sees them."""
+"""Tables of the web console. Rows that belong to no trust have an empty VPD, so trust-scoped queries exclude them."""
 
 from sqlalchemy import BigInteger, Column, DateTime, Identity, Index, Integer, MetaData, Table, Text
 from sqlalchemy.dialects.postgresql import JSONB

@@ -13,7 +13,7 @@ CommitCheck = Callable[[MoodleUser | None], bool]
 class KeyLocks:
     """A lock per key, which exists while it is held or awaited.
 
-    Moodle's checks before a creation do not see concurrent creations, and only usernames are unique.
+    Moodle's duplicate checks miss concurrently created accounts, and only usernames are unique.
     """
 
     def __init__(self) -> None:
