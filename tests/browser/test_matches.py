@@ -11,7 +11,7 @@ from tests.service.console.web.test_matches import PAGE, RESPONSES
 
 
 @pytest.fixture
-def asking(console: RunningConsole) -> RunningConsole:
+def matches_console(console: RunningConsole) -> RunningConsole:
     """A console whose services have an account match that needs a decision."""
     console.site.responses |= RESPONSES
     return console
@@ -25,9 +25,9 @@ def test_matches_page_when_empty_and_with_decisions_unavailable(
     check_page(browser, axe, console, f"{PAGE}?done=new", "matches-done", "viewer")
 
 
-def test_matches_and_their_forms(browser: Browser, axe: str, asking: RunningConsole) -> None:
-    with open_console_page(browser, axe, asking) as checker:
-        sign_in(asking, checker.page.context, "learning manager")
+def test_matches_and_their_forms(browser: Browser, axe: str, matches_console: RunningConsole) -> None:
+    with open_console_page(browser, axe, matches_console) as checker:
+        sign_in(matches_console, checker.page.context, "learning manager")
         page = checker.page
         page.goto(PAGE)
         checker.check("matches")
@@ -57,9 +57,9 @@ def test_matches_and_their_forms(browser: Browser, axe: str, asking: RunningCons
         checker.check("match-undo-problem")
 
 
-def test_reveal_a_field_and_decide_by_keyboard(browser: Browser, axe: str, asking: RunningConsole) -> None:
-    with open_console_page(browser, axe, asking) as checker:
-        sign_in(asking, checker.page.context, "operator")
+def test_reveal_a_field_and_decide_by_keyboard(browser: Browser, axe: str, matches_console: RunningConsole) -> None:
+    with open_console_page(browser, axe, matches_console) as checker:
+        sign_in(matches_console, checker.page.context, "operator")
         page = checker.page
         page.goto(PAGE)
         press(page, f"main a[href^='{PAGE}/']")
@@ -74,12 +74,12 @@ def test_reveal_a_field_and_decide_by_keyboard(browser: Browser, axe: str, askin
         type_in(page, "#decide-why", "asked them")
         page.keyboard.press("Enter")
         expect(page.get_by_text("The account has been linked.")).to_be_visible()
-        assert asking.site.posted[0][1]["lms_id"] == "18"
+        assert matches_console.site.posted[0][1]["lms_id"] == "18"
 
 
-def test_account_is_unlinked_without_javascript(browser: Browser, axe: str, asking: RunningConsole) -> None:
-    with open_console_page(browser, axe, asking, java_script_enabled=False) as checker:
-        sign_in(asking, checker.page.context, "operator")
+def test_account_is_unlinked_without_javascript(browser: Browser, axe: str, matches_console: RunningConsole) -> None:
+    with open_console_page(browser, axe, matches_console, java_script_enabled=False) as checker:
+        sign_in(matches_console, checker.page.context, "operator")
         page = checker.page
         page.goto(PAGE)
         page.get_by_role("link", name="Unlink the account").click()

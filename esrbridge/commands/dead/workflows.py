@@ -177,6 +177,8 @@ async def _find_letter(target: Target, session: Session, prefix: str) -> LetterK
         for vpd in session.list_trusts():
             async with session.source.readers["console"].trust(vpd) as connection:
                 keys += [LetterKey(vpd, row.id) for row in await store.find_by_prefix(connection, vpd, prefix)]
-    if len(keys) != 1:
-        raise ConfigurationError(f"{len(keys)} dead letter IDs start with {prefix}. It must match exactly 1")
+    if not keys:
+        raise ConfigurationError(f"no dead letter ID starts with '{prefix}'. Run 'esrbridge dead list' to see the IDs")
+    if len(keys) > 1:
+        raise ConfigurationError(f"{len(keys)} dead letter IDs start with '{prefix}'. Enter more of the ID")
     return keys[0]

@@ -83,7 +83,7 @@ class StoryRuns:
 
 
 @pytest.fixture(scope="module")
-def told(tmp_path_factory: pytest.TempPathFactory) -> StoryRuns:
+def story_runs(tmp_path_factory: pytest.TempPathFactory) -> StoryRuns:
     folder = tmp_path_factory.mktemp("story")
     (folder / "bridge.yaml").write_text(yaml.safe_dump({"trusts": [story.trust(VPD, {"driver": "files"})]}))
     bad_row = f"C0000000009,{VPD}-9000002,FIRE,{BAD_DATE[:4]}-02-31T10:00:00+00:00,,FIRE-EL-01,e-Learning\r\n"
@@ -100,74 +100,74 @@ def told(tmp_path_factory: pytest.TempPathFactory) -> StoryRuns:
     return StoryRuns(folder, inputs, outputs, first, second, status, text)
 
 
-def test_once_prints_one_json_object_and_nothing_else(told: StoryRuns) -> None:
-    report = json.loads(told.first.stdout)
+def test_once_prints_one_json_object_and_nothing_else(story_runs: StoryRuns) -> None:
+    report = json.loads(story_runs.first.stdout)
 
     assert (report["exit"], report["waiting_for"], list(report["trusts"])) == (1, "", [VPD])
-    assert told.first.stderr == ""
+    assert story_runs.first.stderr == ""
 
 
-def test_once_accounts_for_every_line(told: StoryRuns) -> None:
-    assert [file["status"] for file in told.trust["files"]] == ["complete"] * 4
-    assert all(sum(file["accounted"].values()) == file["records"] > 0 for file in told.trust["files"])
-    assert told.trust["dead_letters"] == {"R103": 1, "L103": 1}
-    assert told.trust["people"] == {"employee": 3, "leaver": 1}
+def test_once_accounts_for_every_line(story_runs: StoryRuns) -> None:
+    assert [file["status"] for file in story_runs.trust["files"]] == ["complete"] * 4
+    assert all(sum(file["accounted"].values()) == file["records"] > 0 for file in story_runs.trust["files"])
+    assert story_runs.trust["dead_letters"] == {"R103": 1, "L103": 1}
+    assert story_runs.trust["people"] == {"employee": 3, "leaver": 1}
 
 
-def test_once_never_moves_or_edits_its_input_files(told: StoryRuns) -> None:
-    assert _inputs(told.folder) == told.inputs
+def test_once_never_moves_or_edits_its_input_files(story_runs: StoryRuns) -> None:
+    assert _inputs(story_runs.folder) == story_runs.inputs
 
 
-def test_once_writes_files_for_esr_and_for_a_file_based_lms(told: StoryRuns) -> None:
-    sent = told.outputs[f"{VPD}/to-esr/{story.SENT.format(vpd=VPD)}"].decode("iso-8859-1").splitlines()
+def test_once_writes_files_for_esr_and_for_a_file_based_lms(story_runs: StoryRuns) -> None:
+    sent = story_runs.outputs[f"{VPD}/to-esr/{story.SENT.format(vpd=VPD)}"].decode("iso-8859-1").splitlines()
     assert [line[:3] for line in sent] == ["HDR", "TCA", "TRL"]
     accounts = [
         row
-        for name, content in told.outputs.items()
+        for name, content in story_runs.outputs.items()
         if Path(name).name.startswith("ensure_account")
         for row in content.decode().splitlines()[1:]
     ]
     assert sorted(row.split(",")[0] for row in accounts) == [
         f"{VPD}-{id_}" for id_ in ("9000001", "9000002", "9000099")
     ]
-    operations = {Path(name).name.partition(f"_{VPD}_")[0] for name in told.outputs if "/to-lms/" in name}
+    operations = {Path(name).name.partition(f"_{VPD}_")[0] for name in story_runs.outputs if "/to-lms/" in name}
     operations.discard("update_account")  # only where an account was made before its person's changes were known
     assert operations == {"ensure_account", "record_completion", "add_evidence"}
 
 
-def test_a_second_run_changes_nothing(told: StoryRuns) -> None:
-    first, second = json.loads(told.first.stdout), json.loads(told.second.stdout)
+def test_a_second_run_changes_nothing(story_runs: StoryRuns) -> None:
+    first, second = json.loads(story_runs.first.stdout), json.loads(story_runs.second.stdout)
 
     assert second["trusts"][VPD]["events"] == {}
     second["trusts"][VPD]["events"] = first["trusts"][VPD]["events"]
     assert second == first
-    assert _outputs(told.folder).items() >= told.outputs.items()
+    assert _outputs(story_runs.folder).items() >= story_runs.outputs.items()
 
 
-def test_status_shows_the_same_as_the_last_run(told: StoryRuns) -> None:
-    assert json.loads(told.status.stdout) == json.loads(told.second.stdout)
+def test_status_shows_the_same_as_the_last_run(story_runs: StoryRuns) -> None:
+    assert json.loads(story_runs.status.stdout) == json.loads(story_runs.second.stdout)
 
 
-def test_the_text_of_a_report_names_files_counts_and_dead_letters(told: StoryRuns) -> None:
-    assert "Every line accounted for" in told.text.stdout
-    assert all(file["name"] in told.text.stdout for file in told.trust["files"])
-    assert told.text.stdout.count("  failed record ") == 2
-    assert "R103: date_from is not a valid date" in told.text.stdout
+def test_the_text_of_a_report_names_files_counts_and_dead_letters(story_runs: StoryRuns) -> None:
+    assert "Every line accounted for" in story_runs.text.stdout
+    assert all(file["name"] in story_runs.text.stdout for file in story_runs.trust["files"])
+    assert story_runs.text.stdout.count("  failed record ") == 2
+    assert "R103: date_from is not a valid date" in story_runs.text.stdout
 
 
-def test_log_has_no_personal_data(told: StoryRuns) -> None:
-    log = (told.folder / "state" / "bridge.log").read_text("utf-8")
+def test_log_has_no_personal_data(story_runs: StoryRuns) -> None:
+    log = (story_runs.folder / "state" / "bridge.log").read_text("utf-8")
 
     assert [json.loads(line)["event"] for line in log.splitlines()].count("file complete") == 4
     assert [secret for secret in (*PERSONAL, BAD_DATE) if secret in log] == []
 
 
-def test_folder_locked_by_another_command_is_refused(told: StoryRuns) -> None:
-    with (told.folder / "state" / "lock").open("a") as lock:
+def test_folder_locked_by_another_command_is_refused(story_runs: StoryRuns) -> None:
+    with (story_runs.folder / "state" / "lock").open("a") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
-        message = _refused("status", told.folder)
+        message = _refused("status", story_runs.folder)
 
-    assert message == f"CONFIGURATION: another command is using {told.folder}. Try again when it has finished"
+    assert message == f"CONFIGURATION: another command is using {story_runs.folder}. Try again when it has finished"
 
 
 @dataclass(frozen=True)
@@ -196,8 +196,8 @@ class DeadLetterRuns:
 
 
 @pytest.fixture(scope="module")
-def mended(told: StoryRuns, tmp_path_factory: pytest.TempPathFactory) -> DeadLetterRuns:
-    with copied_bridge(told.folder, tmp_path_factory.mktemp("fixed")) as folder:
+def dead_letter_runs(story_runs: StoryRuns, tmp_path_factory: pytest.TempPathFactory) -> DeadLetterRuns:
+    with copied_bridge(story_runs.folder, tmp_path_factory.mktemp("fixed")) as folder:
         return _fix_dead_letters(folder)
 
 
@@ -223,47 +223,54 @@ def _fix_dead_letters(folder: Path) -> DeadLetterRuns:
     )
 
 
-def test_dead_letters_survive_restarts_and_are_listed_with_details(mended: DeadLetterRuns, told: StoryRuns) -> None:
-    assert json.loads(mended.listed.stdout) == told.trust["dead_letter_list"]
-    assert (mended.letter["file"], mended.letter["line"]) == (story.LAST_CHANGES.format(vpd=VPD), 5)
-    assert mended.letter["reason"] == "date_from is not a valid date"
+def test_dead_letters_survive_restarts_and_are_listed_with_details(
+    dead_letter_runs: DeadLetterRuns, story_runs: StoryRuns
+) -> None:
+    assert json.loads(dead_letter_runs.listed.stdout) == story_runs.trust["dead_letter_list"]
+    assert (dead_letter_runs.letter["file"], dead_letter_runs.letter["line"]) == (story.LAST_CHANGES.format(vpd=VPD), 5)
+    assert dead_letter_runs.letter["reason"] == "date_from is not a valid date"
 
 
-def test_values_of_a_dead_letter_are_masked_unless_revealed(mended: DeadLetterRuns) -> None:
-    masked, revealed = json.loads(mended.masked.stdout), json.loads(mended.revealed.stdout)
+def test_values_of_a_dead_letter_are_masked_unless_revealed(dead_letter_runs: DeadLetterRuns) -> None:
+    masked, revealed = json.loads(dead_letter_runs.masked.stdout), json.loads(dead_letter_runs.revealed.stdout)
 
     assert set(masked["columns"].values()) == {"***"}
     assert revealed["columns"]["date_from"] == BAD_DATE
     assert masked["columns"].keys() == revealed["columns"].keys()
-    assert masked["id"] == mended.letter["id"]
+    assert masked["id"] == dead_letter_runs.letter["id"]
 
 
-def test_unknown_or_ambiguous_dead_letter_is_refused_with_a_message(mended: DeadLetterRuns) -> None:
-    assert mended.ambiguous == "CONFIGURATION: 2 dead letter IDs start with . It must match exactly 1"
-    assert mended.unknown == "CONFIGURATION: 0 dead letter IDs start with nosuchletter. It must match exactly 1"
-    assert mended.not_column == "CONFIGURATION: --set must be in the format column=value"
+def test_unknown_or_ambiguous_dead_letter_is_refused_with_a_message(dead_letter_runs: DeadLetterRuns) -> None:
+    assert dead_letter_runs.ambiguous == "CONFIGURATION: 2 dead letter IDs start with ''. Enter more of the ID"
+    assert (
+        dead_letter_runs.unknown
+        == "CONFIGURATION: no dead letter ID starts with 'nosuchletter'. Run 'esrbridge dead list' to see the IDs"
+    )
+    assert dead_letter_runs.not_column == "CONFIGURATION: --set must be in the format column=value"
 
 
-def test_a_discarded_letter_is_closed_and_cannot_be_discarded_again(mended: DeadLetterRuns) -> None:
-    assert json.loads(mended.discarded.stdout)["state"] == "discarded"
-    assert mended.discarded_twice.endswith("is discarded. Only open dead letters can be discarded")
+def test_a_discarded_letter_is_closed_and_cannot_be_discarded_again(dead_letter_runs: DeadLetterRuns) -> None:
+    assert json.loads(dead_letter_runs.discarded.stdout)["state"] == "discarded"
+    assert dead_letter_runs.discarded_twice.endswith("is discarded. Only open dead letters can be discarded")
 
 
-def test_a_record_that_was_edited_and_replayed_is_applied(mended: DeadLetterRuns) -> None:
-    assert json.loads(mended.edited.stdout) == {"id": mended.letter["id"], "changed": ["date_from"]}
-    (letter,) = json.loads(mended.replayed.stdout)
-    assert (letter["id"], letter["state"], letter["edited"]) == (mended.letter["id"], "resolved", True)
+def test_a_record_that_was_edited_and_replayed_is_applied(dead_letter_runs: DeadLetterRuns) -> None:
+    assert json.loads(dead_letter_runs.edited.stdout) == {"id": dead_letter_runs.letter["id"], "changed": ["date_from"]}
+    (letter,) = json.loads(dead_letter_runs.replayed.stdout)
+    assert (letter["id"], letter["state"], letter["edited"]) == (dead_letter_runs.letter["id"], "resolved", True)
 
 
-def test_once_exits_0_when_every_dead_letter_is_closed(mended: DeadLetterRuns, told: StoryRuns) -> None:
-    report = json.loads(mended.once.stdout)
+def test_once_exits_0_when_every_dead_letter_is_closed(dead_letter_runs: DeadLetterRuns, story_runs: StoryRuns) -> None:
+    report = json.loads(dead_letter_runs.once.stdout)
     trust = report["trusts"][VPD]
 
     assert (report["exit"], trust["dead_letters"], trust["dead_letter_list"]) == (0, {}, [])
     accounted = {file["name"]: file["accounted"] for file in trust["files"]}
     assert accounted[story.LAST_CHANGES.format(vpd=VPD)]["applied"] == 5
     assert accounted[story.COMPLETED.format(vpd=VPD)]["dead_lettered"] == 1  # the line was closed, not applied
-    evidence = [name for name in _outputs(mended.folder).keys() - told.outputs.keys() if "add_evidence" in name]
+    evidence = [
+        name for name in _outputs(dead_letter_runs.folder).keys() - story_runs.outputs.keys() if "add_evidence" in name
+    ]
     assert len(evidence) == 1
 
 
@@ -507,23 +514,29 @@ DATA_KEYED_OBJECTS = {
 
 
 def test_every_key_of_the_json_that_commands_print_is_in_the_documentation(
-    told: StoryRuns, mended: DeadLetterRuns, validated: ValidateRuns
+    story_runs: StoryRuns, dead_letter_runs: DeadLetterRuns, validated: ValidateRuns
 ) -> None:
     documented = set(re.findall(r"`([a-z0-9_]+)`", DOCS.read_text("utf-8")))
     printed = [
-        told.first, mended.listed, mended.masked, mended.discarded, mended.edited, mended.replayed, validated.faulty,
-    ]  # fmt: skip
+        story_runs.first,
+        dead_letter_runs.listed,
+        dead_letter_runs.masked,
+        dead_letter_runs.discarded,
+        dead_letter_runs.edited,
+        dead_letter_runs.replayed,
+        validated.faulty,
+    ]
 
     keys = {key for result in printed for key in _keys(json.loads(result.stdout))}
     assert {"exit", "trusts", "files", "accounted", "adds_up", "parked", "waits_for", "advice", "columns"} <= keys
     assert sorted(keys - documented) == []
 
 
-def test_every_state_type_and_verdict_that_is_counted_is_in_the_documentation(told: StoryRuns) -> None:
+def test_every_state_type_and_verdict_that_is_counted_is_in_the_documentation(story_runs: StoryRuns) -> None:
     documented = set(re.findall(r"`([A-Za-z0-9_.]+)`", DOCS.read_text("utf-8")))
     groups = ("people", "accounts", "certifications", "evidence", "completions", "decisions", "events")
 
-    assert sorted({name for group in groups for name in told.trust[group]} - documented) == []
+    assert sorted({name for group in groups for name in story_runs.trust[group]} - documented) == []
 
 
 def test_every_key_of_bridge_yaml_is_in_the_documentation() -> None:

@@ -52,7 +52,7 @@ class DrillResults:
 
 
 @pytest.fixture(scope="module")
-def told(tmp_path_factory: pytest.TempPathFactory) -> Iterator[DrillResults]:
+def drill_results(tmp_path_factory: pytest.TempPathFactory) -> Iterator[DrillResults]:
     """The results of a drill with every kind of incident: solved in one folder, and cheated on in a copy."""
     folder = tmp_path_factory.mktemp("drill") / "drill"
     begin(folder, IncidentSelection(7, ALL_KINDS))
@@ -121,14 +121,14 @@ async def _discard_everything(bridge: Bridge) -> dict[str, Any]:
     return {}
 
 
-def test_new_drill_has_no_resolved_incidents(told: DrillResults) -> None:
-    assert {kind: verdict.cleared for kind, verdict in told.before.items()} == dict.fromkeys(ALL_KINDS, False)
+def test_new_drill_has_no_resolved_incidents(drill_results: DrillResults) -> None:
+    assert {kind: verdict.cleared for kind, verdict in drill_results.before.items()} == dict.fromkeys(ALL_KINDS, False)
 
 
-def test_the_model_solution_clears_every_kind_of_incident(told: DrillResults) -> None:
+def test_the_model_solution_clears_every_kind_of_incident(drill_results: DrillResults) -> None:
     missing = {
         kind: [description for passed, description in verdict.points if not passed]
-        for kind, verdict in told.after.items()
+        for kind, verdict in drill_results.after.items()
     }
     assert missing == {kind: [] for kind in ALL_KINDS}
 
@@ -147,24 +147,26 @@ def test_the_model_solution_clears_every_kind_of_incident(told: DrillResults) ->
         ("barred", "the LMS was not changed"),
     ],
 )
-def test_silencing_an_incident_without_resolving_it_is_detected(told: DrillResults, kind: str, sentence: str) -> None:
-    verdict = told.cheated[kind]
+def test_silencing_an_incident_without_resolving_it_is_detected(
+    drill_results: DrillResults, kind: str, sentence: str
+) -> None:
+    verdict = drill_results.cheated[kind]
     assert not verdict.cleared
     assert (False, sentence) in verdict.points
 
 
-def test_edit_with_replay_prints_the_outcome(told: DrillResults) -> None:
-    assert (told.edited["state"], told.edited["outcome"]) == ("resolved", "applied")
+def test_edit_with_replay_prints_the_outcome(drill_results: DrillResults) -> None:
+    assert (drill_results.edited["state"], drill_results.edited["outcome"]) == ("resolved", "applied")
 
 
-def test_every_command_of_the_model_solution_is_in_the_runbook(told: DrillResults) -> None:
+def test_every_command_of_the_model_solution_is_in_the_runbook(drill_results: DrillResults) -> None:
     """Words in capitals are placeholders. The options for trust, time and output format are ignored."""
     (runbook,) = re.findall(r"^## Runbook$.*?(?=^## )", RUNBOOK.read_text("utf-8"), re.DOTALL | re.MULTILINE)
     patterns = [
         re.compile(re.sub(r"\b(?!FOLDER\b)[A-Z]{2,}\b", ".+?", re.escape(line.partition("  #")[0].strip())))
         for line in re.findall(r"^ {4,6}((?:esrbridge|cp) .*)$", runbook, re.MULTILINE)
     ]
-    typed = [re.sub(r" --(trust \S+|now \S+|json)", "", line) for line in told.typed]
+    typed = [re.sub(r" --(trust \S+|now \S+|json)", "", line) for line in drill_results.typed]
     assert [line for line in typed if not any(pattern.fullmatch(line) for pattern in patterns)] == []
 
 

@@ -25,7 +25,7 @@ NAME = '=HYPERLINK("http://x.example")'
 
 
 @pytest.fixture
-async def told(module_database: str) -> None:
+async def seeded_compliance(module_database: str) -> None:
     """Two employees of trust 991, one in a ward whose name looks like a formula, and one of trust 992."""
     engine = make_engine(module_database, name="test")
     async with engine.begin() as connection:
@@ -48,7 +48,7 @@ def cells(content: bytes) -> list[list[Any]]:
     return [[cell.value for cell in row] for row in rows]
 
 
-@pytest.mark.usefixtures("told")
+@pytest.mark.usefixtures("seeded_compliance")
 async def test_statistics_are_returned_as_json_csv_or_xlsx_as_requested(serve: Serve) -> None:
     async with serve("competency") as service:
 
@@ -85,7 +85,7 @@ async def test_statistics_are_returned_as_json_csv_or_xlsx_as_requested(serve: S
         await get("/people?status=odd", status=422)
 
 
-@pytest.mark.usefixtures("told")
+@pytest.mark.usefixtures("seeded_compliance")
 async def test_people_are_listed_with_names_only_on_request(serve: Serve) -> None:
     async with serve("competency") as service:
         response = await service.client.get(f"{BASE}/people?status=never&limit=3&organisation=1")
@@ -178,7 +178,7 @@ def test_xlsx_format_requires_an_output_file(folder: Path) -> None:
     assert "--output" in run(str(folder), "--format", "xlsx", code=2)
 
 
-@pytest.mark.usefixtures("told")
+@pytest.mark.usefixtures("seeded_compliance")
 async def test_command_against_a_running_service_matches_the_api(serve: Serve) -> None:
     async with serve("competency") as service, listening(service) as address:
 

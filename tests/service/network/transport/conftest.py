@@ -134,14 +134,14 @@ DelivererFactory = Callable[..., FileDeliverer]
 
 
 @pytest.fixture
-def door(engine_of: EngineFactory, files: Path, vpd: str) -> InboxScanner:
+def inbox_scanner(engine_of: EngineFactory, files: Path, vpd: str) -> InboxScanner:
     sources = {(vpd, folder): NonStaffFileSource() for folder in ("esr", "lms")}
     return InboxScanner(work("ingest", engine_of("ingest")), sources, files, Archive(files / "archive"), 0)
 
 
 @pytest.fixture
 def collector(
-    engine_of: EngineFactory, files: Path, vpd: str, now: ManualClock, door: InboxScanner
+    engine_of: EngineFactory, files: Path, vpd: str, now: ManualClock, inbox_scanner: InboxScanner
 ) -> CollectorFactory:
     def make(connection: Connection, *, settle: float = 0, folder: str = "esr", **others: Connection) -> FileCollector:
         bridge_config = config({vpd: connection} | others, folder)
@@ -150,7 +150,7 @@ def collector(
             bridge_config,
             files,
             settle,
-            door.would_overwrite,
+            inbox_scanner.would_overwrite,
             PollSettings(clock=now),
         )
 

@@ -68,7 +68,7 @@ async def test_file_is_collected_once_across_polls_and_restarts(
 
 
 async def test_a_name_that_comes_again_with_other_content_is_fetched_again(
-    server: Server, vpd: str, files: Path, collector: CollectorFactory, door: InboxScanner
+    server: Server, vpd: str, files: Path, collector: CollectorFactory, inbox_scanner: InboxScanner
 ) -> None:
     connection = server.connection(vpd)
     for content, mtime in ((b"first", 1_000_000_000), (b"second", 1_000_000_000), (b"SECOND", 1_000_000_060)):
@@ -76,11 +76,11 @@ async def test_a_name_that_comes_again_with_other_content_is_fetched_again(
         os.utime(server.root / vpd / "Out" / "A.DAT", (mtime, mtime))
         await run_until_idle(collector(connection))
         assert (files / vpd / "from-esr" / "A.DAT").read_bytes() == content
-        assert await door.run() == 1
+        assert await inbox_scanner.run() == 1
 
 
 async def test_unarchived_file_is_not_overwritten_by_a_newer_version(
-    ssh: Server, vpd: str, files: Path, collector: CollectorFactory, door: InboxScanner, now: ManualClock
+    ssh: Server, vpd: str, files: Path, collector: CollectorFactory, inbox_scanner: InboxScanner, now: ManualClock
 ) -> None:
     job = collector(ssh.connection(vpd, remove=True))
     remote_folder, local = ssh.root / vpd / "Out", files / vpd / "from-esr" / "A.DAT"
@@ -92,24 +92,34 @@ async def test_unarchived_file_is_not_overwritten_by_a_newer_version(
         now.seconds += 600
         await run_until_idle(job)
         with pytest.raises(StorageUnavailableError):
-            await door.run()
+            await inbox_scanner.run()
     assert (local.read_bytes(), names(remote_folder)) == (b"first", ["A.DAT"])
 
     (files / "archive").unlink()
-    assert await door.run() == 1
+    assert await inbox_scanner.run() == 1
     now.seconds += 600
     await run_until_idle(job)
     assert (local.read_bytes(), names(remote_folder)) == (b"second", [])
-    assert await door.run() == 1
+    assert await inbox_scanner.run() == 1
 
 
 async def test_thousands_of_old_names_cost_no_more_queries_than_one(
-    servers: dict[str, Server], vpd: str, engine_of: EngineFactory, files: Path, now: ManualClock, door: InboxScanner
+    servers: dict[str, Server],
+    vpd: str,
+    engine_of: EngineFactory,
+    files: Path,
+    now: ManualClock,
+    inbox_scanner: InboxScanner,
 ) -> None:
     connection = servers["folder"].connection(vpd)
     engine = engine_of("ingest")
     job = FileCollector(
-        work("ingest", engine), config({vpd: connection}), files, 0, door.would_overwrite, PollSettings(clock=now)
+        work("ingest", engine),
+        config({vpd: connection}),
+        files,
+        0,
+        inbox_scanner.would_overwrite,
+        PollSettings(clock=now),
     )
     remote_folder = servers["folder"].root / vpd / "Out"
     statements: list[str] = []

@@ -114,7 +114,7 @@ async def test_file_delivered_by_a_replica_while_connecting_is_not_resent(
 
 
 async def test_many_connections_do_not_exhaust_the_database_pool(
-    ssh: Server, vpd: str, files: Path, engine_of: EngineFactory, now: ManualClock, door
+    ssh: Server, vpd: str, files: Path, engine_of: EngineFactory, now: ManualClock, inbox_scanner
 ) -> None:
     connections = {f"{vpd}-{number}": ssh.connection(f"{vpd}-{number}") for number in range(12)}
     for trust_vpd in connections:
@@ -122,7 +122,9 @@ async def test_many_connections_do_not_exhaust_the_database_pool(
         write_files(files / trust_vpd / "to-esr", B=b"1")
     for service, job_class in (("ingest", FileCollector), ("outbound", FileDeliverer)):
         extra_args = (
-            {"settle_seconds": 0, "would_overwrite": door.would_overwrite} if job_class is FileCollector else {}
+            {"settle_seconds": 0, "would_overwrite": inbox_scanner.would_overwrite}
+            if job_class is FileCollector
+            else {}
         )
         job = job_class(
             work(service, engine_of(service, pool=6)),

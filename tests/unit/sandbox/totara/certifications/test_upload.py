@@ -73,7 +73,7 @@ class UploadRig:
 
 
 @pytest.fixture
-def desk(tmp_path: Path) -> UploadRig:
+def upload_rig(tmp_path: Path) -> UploadRig:
     return UploadRig(tmp_path)
 
 
@@ -87,11 +87,11 @@ def desk(tmp_path: Path) -> UploadRig:
         (f"{HEADER}\namy,,FIRE,2026-06-01", "Invalid CSV file format - number of columns is not constant!"),
     ],
 )
-def test_malformed_file_is_rejected_entirely(desk: UploadRig, content: str, message: str) -> None:
+def test_malformed_file_is_rejected_entirely(upload_rig: UploadRig, content: str, message: str) -> None:
     with pytest.raises(RefusedFileError) as refused:
-        desk.site.upload_completions(content.encode())
+        upload_rig.site.upload_completions(content.encode())
     assert str(refused.value) == message
-    assert desk.site.imports() == []
+    assert upload_rig.site.imports() == []
 
 
 @pytest.mark.parametrize(
@@ -103,15 +103,15 @@ def test_malformed_file_is_rejected_entirely(desk: UploadRig, content: str, mess
         f" {HEADER}\n\namy,,FIRE,2026-06-01,\n",
     ],
 )
-def test_bom_line_ends_quotes_order_and_blank_lines_do_not_matter(desk: UploadRig, content: str) -> None:
-    assert desk.site.upload_completions(content.encode(), settings=CERTIFY) == 1
-    desk.site.run_adhoc()
-    assert desk.current() == ("certified", "2026-06-01", "2027-06-01")
+def test_bom_line_ends_quotes_order_and_blank_lines_do_not_matter(upload_rig: UploadRig, content: str) -> None:
+    assert upload_rig.site.upload_completions(content.encode(), settings=CERTIFY) == 1
+    upload_rig.site.run_adhoc()
+    assert upload_rig.current() == ("certified", "2026-06-01", "2027-06-01")
 
 
-def test_a_header_alone_is_a_success_of_no_rows(desk: UploadRig) -> None:
-    assert desk.upload() == []
-    assert desk.site.events("alert")[-1]["text"].endswith("successfully completed")
+def test_a_header_alone_is_a_success_of_no_rows(upload_rig: UploadRig) -> None:
+    assert upload_rig.upload() == []
+    assert upload_rig.site.events("alert")[-1]["text"].endswith("successfully completed")
 
 
 @pytest.mark.parametrize(
@@ -143,9 +143,9 @@ def test_a_header_alone_is_a_success_of_no_rows(desk: UploadRig) -> None:
         (f"amy,,{'F' * 101},2026-06-01,", "fieldtoolarge_certificationidnumber;"),
     ],
 )
-def test_each_row_gets_its_own_result(desk: UploadRig, row: str, error: str) -> None:
-    assert desk.upload(row) == [error]
-    stored = desk.site.imports()[0]
+def test_each_row_gets_its_own_result(upload_rig: UploadRig, row: str, error: str) -> None:
+    assert upload_rig.upload(row) == [error]
+    stored = upload_rig.site.imports()[0]
     assert (stored["processed"], bool(stored["importerror"]), stored["timeupdated"] > 0) == (1, bool(error), not error)
 
 
@@ -161,51 +161,51 @@ def test_each_row_gets_its_own_result(desk: UploadRig, row: str, error: str) -> 
         ("m.d.Y", "03.13.2026", "2026-03-13"),
     ],
 )
-def test_dates_are_read_in_the_format_of_the_form(desk: UploadRig, date_format: str, text: str, day: str) -> None:
-    error = desk.upload(f"amy,,FIRE,{text},", settings=UploadSettings(action=1, date_format=date_format))
+def test_dates_are_read_in_the_format_of_the_form(upload_rig: UploadRig, date_format: str, text: str, day: str) -> None:
+    error = upload_rig.upload(f"amy,,FIRE,{text},", settings=UploadSettings(action=1, date_format=date_format))
     assert error == ["" if day else "invalidcompletiondate;"]
     if day:
-        assert desk.current()[1] == day
+        assert upload_rig.current()[1] == day
 
 
-def test_an_impossible_due_date_rolls_over(desk: UploadRig) -> None:
-    desk.upload_one("2026-02-20", due="2026-02-31", certification="LIFE")
-    assert desk.current() == ("certified", "2026-02-20", "2027-03-03")
+def test_an_impossible_due_date_rolls_over(upload_rig: UploadRig) -> None:
+    upload_rig.upload_one("2026-02-20", due="2026-02-31", certification="LIFE")
+    assert upload_rig.current() == ("certified", "2026-02-20", "2027-03-03")
 
 
-def test_a_deleted_user_is_not_found_and_a_suspended_one_is_assigned_and_certified(desk: UploadRig) -> None:
-    desk.site.edit_user("bob", deleted=1)
-    assert desk.upload("bob,,FIRE,2026-06-01,") == ["usernamenotfound;"]
-    desk.site.edit_user("amy", suspended=1)
-    desk.upload_one("2026-06-01")
-    assert desk.current()[0] == "certified"
-    assert [entry["name"] for entry in desk.site.events()][:2] == ["alert", "program_assigned"]
+def test_a_deleted_user_is_not_found_and_a_suspended_one_is_assigned_and_certified(upload_rig: UploadRig) -> None:
+    upload_rig.site.edit_user("bob", deleted=1)
+    assert upload_rig.upload("bob,,FIRE,2026-06-01,") == ["usernamenotfound;"]
+    upload_rig.site.edit_user("amy", suspended=1)
+    upload_rig.upload_one("2026-06-01")
+    assert upload_rig.current()[0] == "certified"
+    assert [entry["name"] for entry in upload_rig.site.events()][:2] == ["alert", "program_assigned"]
 
 
-def test_one_idnumber_beside_two_short_names_fails_in_all_rows(desk: UploadRig) -> None:
+def test_one_idnumber_beside_two_short_names_fails_in_all_rows(upload_rig: UploadRig) -> None:
     rows = ("amy,Fire Safety,FIRE,2026-06-01,", "bob,Other,FIRE,2026-06-01,", "amy,,LIFE,2026-06-01,")
-    assert desk.upload(*rows) == ["duplicateidnumber;", "duplicateidnumber;", ""]
+    assert upload_rig.upload(*rows) == ["duplicateidnumber;", "duplicateidnumber;", ""]
 
 
-def test_the_same_person_certification_and_date_twice_counts_once(desk: UploadRig) -> None:
-    assert desk.upload("amy,,FIRE,2026-06-01,", "amy,Fire Safety,,2026-06-01,") == ["", "errorskippedduplicate;"]
+def test_the_same_person_certification_and_date_twice_counts_once(upload_rig: UploadRig) -> None:
+    assert upload_rig.upload("amy,,FIRE,2026-06-01,", "amy,Fire Safety,,2026-06-01,") == ["", "errorskippedduplicate;"]
 
 
-def test_saving_to_history_assigns_and_certifies_nobody(desk: UploadRig) -> None:
-    desk.upload_one("2026-06-01", action=0)
-    assert desk.current() == ("assigned", "", "")
-    assert desk.history() == [("2026-06-01", "2027-06-01")]
+def test_saving_to_history_assigns_and_certifies_nobody(upload_rig: UploadRig) -> None:
+    upload_rig.upload_one("2026-06-01", action=0)
+    assert upload_rig.current() == ("assigned", "", "")
+    assert upload_rig.history() == [("2026-06-01", "2027-06-01")]
 
 
-def test_form_settings_persist_and_default_to_saving_to_history(desk: UploadRig) -> None:
-    desk.site.upload_completions(f"{HEADER}\namy,,FIRE,2026-06-01,".encode())
-    desk.site.run_adhoc()
-    assert desk.current()[0] == "assigned"
-    desk.upload_one("2026-07-01", action=1)
-    desk.clock.seconds += 2
-    desk.site.upload_completions(f"{HEADER}\namy,,FIRE,2026-08-01,".encode())
-    desk.site.run_adhoc()
-    assert desk.current()[1] == "2026-08-01"
+def test_form_settings_persist_and_default_to_saving_to_history(upload_rig: UploadRig) -> None:
+    upload_rig.site.upload_completions(f"{HEADER}\namy,,FIRE,2026-06-01,".encode())
+    upload_rig.site.run_adhoc()
+    assert upload_rig.current()[0] == "assigned"
+    upload_rig.upload_one("2026-07-01", action=1)
+    upload_rig.clock.seconds += 2
+    upload_rig.site.upload_completions(f"{HEADER}\namy,,FIRE,2026-08-01,".encode())
+    upload_rig.site.run_adhoc()
+    assert upload_rig.current()[1] == "2026-08-01"
 
 
 STATES = {"assigned": "", "certified": "2025-07-01", "window open": "2026-05-15", "expired": "2026-07-01"}
@@ -222,180 +222,182 @@ STATES = {"assigned": "", "certified": "2025-07-01", "window open": "2026-05-15"
 )  # fmt: skip
 @pytest.mark.parametrize("cell", [0, 1, 2])
 def test_the_action_matrix_holds_in_every_cell(
-    desk: UploadRig, state: str, action: int, effects: str, cell: int
+    upload_rig: UploadRig, state: str, action: int, effects: str, cell: int
 ) -> None:
-    desk.set_time("2025-06-01 12:00")
+    upload_rig.set_time("2025-06-01 12:00")
     if state == "assigned":
-        desk.site.assign("amy", "FIRE")
+        upload_rig.site.assign("amy", "FIRE")
     else:
-        desk.upload_one("2025-06-01")
-        desk.set_time(STATES[state])
-        desk.site.cron()
-    before, old, ids = desk.current(), desk.history(), {row["id"] for row in desk.site.history()}
+        upload_rig.upload_one("2025-06-01")
+        upload_rig.set_time(STATES[state])
+        upload_rig.site.cron()
+    before, old, ids = upload_rig.current(), upload_rig.history(), {row["id"] for row in upload_rig.site.history()}
     assert before[0] == state
     day = ("2025-05-01", "2025-06-01", "2025-08-01")[cell]
-    desk.upload_one(day, action)
+    upload_rig.upload_one(day, action)
     effect = effects[cell]
     if effect in "CA":
-        assert desk.current()[:2] == ("certified", day)
-        assert desk.history() == (sorted([*old, before[1:]]) if effect == "A" else old)
+        assert upload_rig.current()[:2] == ("certified", day)
+        assert upload_rig.history() == (sorted([*old, before[1:]]) if effect == "A" else old)
     else:
-        assert desk.current() == before
-        assert len(desk.history()) == len(old) + (effect == "H")
-        assert effect == "H" or not ids & {row["id"] for row in desk.site.history()}
+        assert upload_rig.current() == before
+        assert len(upload_rig.history()) == len(old) + (effect == "H")
+        assert effect == "H" or not ids & {row["id"] for row in upload_rig.site.history()}
 
 
-def test_certifying_creates_a_new_record_with_the_upload_time(desk: UploadRig) -> None:
-    desk.upload_one("2026-06-01")
-    first = desk.record()
-    desk.clock.seconds += 100
-    desk.site.upload_completions(f"{HEADER}\namy,,FIRE,2026-08-01,".encode(), settings=CERTIFY)
-    uploaded = desk.clock.seconds
-    desk.clock.seconds += 500
-    desk.site.run_adhoc()
-    second = desk.record()
+def test_certifying_creates_a_new_record_with_the_upload_time(upload_rig: UploadRig) -> None:
+    upload_rig.upload_one("2026-06-01")
+    first = upload_rig.record()
+    upload_rig.clock.seconds += 100
+    upload_rig.site.upload_completions(f"{HEADER}\namy,,FIRE,2026-08-01,".encode(), settings=CERTIFY)
+    uploaded = upload_rig.clock.seconds
+    upload_rig.clock.seconds += 500
+    upload_rig.site.run_adhoc()
+    second = upload_rig.record()
     assert second["id"] > first["id"]
     assert second["timemodified"] == uploaded
 
 
-def test_the_same_file_again_leaves_the_record_and_one_history_copy_with_a_new_id(desk: UploadRig) -> None:
-    desk.upload_one("2026-06-01")
-    record, ids = desk.record(), []
+def test_the_same_file_again_leaves_the_record_and_one_history_copy_with_a_new_id(upload_rig: UploadRig) -> None:
+    upload_rig.upload_one("2026-06-01")
+    record, ids = upload_rig.record(), []
     for _ in range(2):
-        desk.upload_one("2026-06-01")
-        ids += [row["id"] for row in desk.site.history()]
-    assert desk.record() == record
-    assert desk.history() == [("2026-06-01", "2027-06-01")]
+        upload_rig.upload_one("2026-06-01")
+        ids += [row["id"] for row in upload_rig.site.history()]
+    assert upload_rig.record() == record
+    assert upload_rig.history() == [("2026-06-01", "2027-06-01")]
     assert len(set(ids)) == 2
 
 
-def test_history_copy_expiry_differs_under_the_expiry_method(desk: UploadRig) -> None:
-    desk.upload_one("2025-06-10", certification="LIFE")
-    desk.upload_one("2026-06-01", certification="LIFE")
-    desk.upload_one("2026-06-01", certification="LIFE")
-    assert desk.current() == ("certified", "2026-06-01", "2027-06-10")
-    assert ("2026-06-01", "2027-06-01") in desk.history()
-    desk.upload_one("2026-06-01", due="2026-06-20", certification="LIFE")
-    assert ("2026-06-01", "2027-06-20") in desk.history()
+def test_history_copy_expiry_differs_under_the_expiry_method(upload_rig: UploadRig) -> None:
+    upload_rig.upload_one("2025-06-10", certification="LIFE")
+    upload_rig.upload_one("2026-06-01", certification="LIFE")
+    upload_rig.upload_one("2026-06-01", certification="LIFE")
+    assert upload_rig.current() == ("certified", "2026-06-01", "2027-06-10")
+    assert ("2026-06-01", "2027-06-01") in upload_rig.history()
+    upload_rig.upload_one("2026-06-01", due="2026-06-20", certification="LIFE")
+    assert ("2026-06-01", "2027-06-20") in upload_rig.history()
 
 
-def test_newest_of_two_dates_in_a_file_certifies_ignoring_the_older(desk: UploadRig) -> None:
-    assert desk.upload("amy,,LIFE,2025-06-10,", "amy,,LIFE,2026-06-01,") == ["", ""]
-    assert desk.current() == ("certified", "2026-06-01", "2027-06-01")
-    assert desk.history() == [("2025-06-10", "2026-06-10")]
+def test_newest_of_two_dates_in_a_file_certifies_ignoring_the_older(upload_rig: UploadRig) -> None:
+    assert upload_rig.upload("amy,,LIFE,2025-06-10,", "amy,,LIFE,2026-06-01,") == ["", ""]
+    assert upload_rig.current() == ("certified", "2026-06-01", "2027-06-01")
+    assert upload_rig.history() == [("2025-06-10", "2026-06-10")]
 
 
-def test_a_bare_date_is_older_than_the_learner_s_own_completion_of_that_day(desk: UploadRig) -> None:
-    desk.set_time("2026-11-22 03:46")
-    assert desk.site.learner_completes("amy", "FIRE")
-    desk.upload_one("2026-11-22")
-    assert desk.current()[1] == "2026-11-22 03:46"
-    assert desk.history() == [("2026-11-22", "2027-11-22")]
-    desk.upload_one("2026-11-23")
-    assert desk.current()[1] == "2026-11-23"
-    assert ("2026-11-22 03:46", "2027-11-22 03:46") in desk.history()
+def test_a_bare_date_is_older_than_the_learner_s_own_completion_of_that_day(upload_rig: UploadRig) -> None:
+    upload_rig.set_time("2026-11-22 03:46")
+    assert upload_rig.site.learner_completes("amy", "FIRE")
+    upload_rig.upload_one("2026-11-22")
+    assert upload_rig.current()[1] == "2026-11-22 03:46"
+    assert upload_rig.history() == [("2026-11-22", "2027-11-22")]
+    upload_rig.upload_one("2026-11-23")
+    assert upload_rig.current()[1] == "2026-11-23"
+    assert ("2026-11-22 03:46", "2027-11-22 03:46") in upload_rig.history()
 
 
 @pytest.mark.parametrize("active", ["", "0 year"])
-def test_a_certification_without_active_period_fails_every_row_of_the_file(desk: UploadRig, active: str) -> None:
-    desk.site.add_certification("BAD", active=active)
+def test_a_certification_without_active_period_fails_every_row_of_the_file(upload_rig: UploadRig, active: str) -> None:
+    upload_rig.site.add_certification("BAD", active=active)
     rows = ("amy,,FIRE,2026-06-01,", "bob,,BAD,2026-06-01,", "zoe,,FIRE,2026-06-01,")
-    assert desk.upload(*rows) == ["errorunknown;"] * 3
-    assert desk.current() == ("assigned", "", "")
-    assert desk.current("bob") == ("assigned", "", "")
-    assert desk.site.events("alert")[-1]["text"].endswith("failed to complete successfully")
-    assert desk.site.run_adhoc() == 0
+    assert upload_rig.upload(*rows) == ["errorunknown;"] * 3
+    assert upload_rig.current() == ("assigned", "", "")
+    assert upload_rig.current("bob") == ("assigned", "", "")
+    assert upload_rig.site.events("alert")[-1]["text"].endswith("failed to complete successfully")
+    assert upload_rig.site.run_adhoc() == 0
 
 
-def test_a_newer_and_the_current_date_of_one_person_lose_the_completions_of_others(desk: UploadRig) -> None:
-    desk.upload_one("2026-01-10")
-    desk.upload_one("2026-01-20", user="bob")
+def test_a_newer_and_the_current_date_of_one_person_lose_the_completions_of_others(upload_rig: UploadRig) -> None:
+    upload_rig.upload_one("2026-01-10")
+    upload_rig.upload_one("2026-01-20", user="bob")
     rows = ("amy,,FIRE,2026-06-01,", "amy,,FIRE,2026-01-10,", "bob,,FIRE,2026-06-02,")
-    assert desk.upload(*rows) == ["", "", ""]
-    assert {row["processed"] for row in desk.site.imports()[-3:]} == {0}
-    assert desk.current("bob")[:2] == ("certified", "2026-06-02")
-    assert format_time(desk.record("bob")["due"]) == "2027-01-20"  # the programme's record is not written
-    assert desk.history("bob") == []
-    assert desk.site.run_adhoc() == 0  # only after a minute
-    desk.clock.seconds += 60
-    assert desk.site.run_adhoc() == 1
-    assert [row["importerrormsg"] for row in desk.site.imports()] == [""] * 5
-    assert desk.history("bob") == [("2026-06-02", "2027-06-02")]  # and 20 January is gone for good
-    assert desk.history() == [("2026-01-10", "2027-01-10"), ("2026-06-01", "2027-06-01")]
-    assert format_time(desk.record("bob")["due"]) == "2027-06-02"
-    assert desk.site.run_adhoc() == 0
+    assert upload_rig.upload(*rows) == ["", "", ""]
+    assert {row["processed"] for row in upload_rig.site.imports()[-3:]} == {0}
+    assert upload_rig.current("bob")[:2] == ("certified", "2026-06-02")
+    assert format_time(upload_rig.record("bob")["due"]) == "2027-01-20"  # the programme's record is not written
+    assert upload_rig.history("bob") == []
+    assert upload_rig.site.run_adhoc() == 0  # only after a minute
+    upload_rig.clock.seconds += 60
+    assert upload_rig.site.run_adhoc() == 1
+    assert [row["importerrormsg"] for row in upload_rig.site.imports()] == [""] * 5
+    assert upload_rig.history("bob") == [("2026-06-02", "2027-06-02")]  # and 20 January is gone for good
+    assert upload_rig.history() == [("2026-01-10", "2027-01-10"), ("2026-06-01", "2027-06-01")]
+    assert format_time(upload_rig.record("bob")["due"]) == "2027-06-02"
+    assert upload_rig.site.run_adhoc() == 0
 
 
 @pytest.mark.parametrize("when", ["2026-12-20", "2027-02-01"])
-def test_the_same_two_rows_do_no_harm_when_the_window_is_open_or_the_person_expired(desk: UploadRig, when: str) -> None:
-    desk.upload_one("2026-01-10")
-    desk.set_time(when)
-    desk.site.cron()
-    assert desk.upload("amy,,FIRE,2026-06-01,", "amy,,FIRE,2026-01-10,") == ["", ""]
-    assert desk.current()[1] == "2026-06-01"
-    assert desk.history() == [("2026-01-10", "2027-01-10")]
+def test_the_same_two_rows_do_no_harm_when_the_window_is_open_or_the_person_expired(
+    upload_rig: UploadRig, when: str
+) -> None:
+    upload_rig.upload_one("2026-01-10")
+    upload_rig.set_time(when)
+    upload_rig.site.cron()
+    assert upload_rig.upload("amy,,FIRE,2026-06-01,", "amy,,FIRE,2026-01-10,") == ["", ""]
+    assert upload_rig.current()[1] == "2026-06-01"
+    assert upload_rig.history() == [("2026-01-10", "2027-01-10")]
 
 
-def test_two_uploads_in_one_second_are_one_batch(desk: UploadRig) -> None:
+def test_two_uploads_in_one_second_are_one_batch(upload_rig: UploadRig) -> None:
     for row in ("amy,,FIRE,2026-06-01,", "bob,,FIRE,2026-06-02,"):
-        desk.site.upload_completions(f"{HEADER}\n{row}".encode(), settings=CERTIFY)
-    assert desk.site.run_adhoc() == 2
-    assert [desk.current(user)[1] for user in ("amy", "bob")] == ["2026-06-01", "2026-06-02"]
-    assert len(desk.site.events("alert")) == 2
+        upload_rig.site.upload_completions(f"{HEADER}\n{row}".encode(), settings=CERTIFY)
+    assert upload_rig.site.run_adhoc() == 2
+    assert [upload_rig.current(user)[1] for user in ("amy", "bob")] == ["2026-06-01", "2026-06-02"]
+    assert len(upload_rig.site.events("alert")) == 2
 
 
-def test_the_zones_of_uploader_and_task_decide_what_midnight_is(desk: UploadRig) -> None:
+def test_the_zones_of_uploader_and_task_decide_what_midnight_is(upload_rig: UploadRig) -> None:
     new_york = UploadSettings(action=1, uploader_zone="America/New_York")
-    assert desk.upload("amy,,LIFE,2026-06-01,2026-06-15", settings=new_york) == [""]
-    assert desk.current() == ("certified", "2026-06-01 05:00", "2027-06-15")
+    assert upload_rig.upload("amy,,LIFE,2026-06-01,2026-06-15", settings=new_york) == [""]
+    assert upload_rig.current() == ("certified", "2026-06-01 05:00", "2027-06-15")
 
 
-def test_unassigned_record_is_restored_before_comparing_an_upload(desk: UploadRig) -> None:
-    desk.upload_one("2026-06-01")
-    desk.site.unassign("amy", "FIRE")
-    assert desk.site.completions() == []
-    assert [row["unassigned"] for row in desk.site.history()] == [1]
-    desk.upload_one("2026-05-01")
-    assert desk.current() == ("certified", "2026-06-01", "2027-06-01")
-    assert desk.history() == [("2026-05-01", "2027-05-01")]
+def test_unassigned_record_is_restored_before_comparing_an_upload(upload_rig: UploadRig) -> None:
+    upload_rig.upload_one("2026-06-01")
+    upload_rig.site.unassign("amy", "FIRE")
+    assert upload_rig.site.completions() == []
+    assert [row["unassigned"] for row in upload_rig.site.history()] == [1]
+    upload_rig.upload_one("2026-05-01")
+    assert upload_rig.current() == ("certified", "2026-06-01", "2027-06-01")
+    assert upload_rig.history() == [("2026-05-01", "2027-05-01")]
 
 
-def test_an_inconsistent_record_is_archived_and_replaced_by_an_older_date(desk: UploadRig) -> None:
-    desk.upload_one("2026-06-10", certification="LIFE")
-    desk.site.damage("amy", "LIFE", due=seconds("2026-01-01"))
-    desk.upload_one("2026-06-01", certification="LIFE")
-    assert desk.current() == ("certified", "2026-06-01", "2027-06-01")
-    assert desk.history() == [("2026-06-10", "2027-06-10")]
+def test_an_inconsistent_record_is_archived_and_replaced_by_an_older_date(upload_rig: UploadRig) -> None:
+    upload_rig.upload_one("2026-06-10", certification="LIFE")
+    upload_rig.site.damage("amy", "LIFE", due=seconds("2026-01-01"))
+    upload_rig.upload_one("2026-06-01", certification="LIFE")
+    assert upload_rig.current() == ("certified", "2026-06-01", "2027-06-01")
+    assert upload_rig.history() == [("2026-06-10", "2027-06-10")]
 
 
 EVIDENCE = UploadSettings(action=1, create_evidence=True)
 
 
-def test_unmatched_rows_become_evidence_last_row_first_and_again_when_sent_again(desk: UploadRig) -> None:
+def test_unmatched_rows_become_evidence_last_row_first_and_again_when_sent_again(upload_rig: UploadRig) -> None:
     rows = ("amy,,NOSUCH,2026-06-01,2026-07-01", "amy,My Short,,2026-06-02,", "amy,,fire,2026-06-03,")
-    assert desk.upload(*rows, settings=EVIDENCE) == ["", "", ""]
-    assert [entry["name"] for entry in desk.site.evidence()] == [
+    assert upload_rig.upload(*rows, settings=EVIDENCE) == ["", "", ""]
+    assert [entry["name"] for entry in upload_rig.site.evidence()] == [
         "Completed certification ID : fire",
         "Completed certification : My Short",
         "Completed certification ID : NOSUCH",
     ]
-    item = desk.site.evidence()[2]
-    stored = desk.site.imports()[0]
+    item = upload_rig.site.evidence()[2]
+    stored = upload_rig.site.imports()[0]
     assert (stored["evidenceid"], item["importid"], item["imported"]) == (item["id"], stored["id"], 1)
     assert (format_time(item["completiondate"]), format_time(item["duedate"])) == ("2026-06-01", "2026-07-01")
-    desk.upload(rows[0], settings=EVIDENCE)
-    assert len(desk.site.evidence()) == 4
-    assert desk.site.completions() == []
+    upload_rig.upload(rows[0], settings=EVIDENCE)
+    assert len(upload_rig.site.evidence()) == 4
+    assert upload_rig.site.completions() == []
 
 
-def test_blank_references_and_unknown_users_make_no_evidence(desk: UploadRig) -> None:
+def test_blank_references_and_unknown_users_make_no_evidence(upload_rig: UploadRig) -> None:
     rows = ("amy,,,2026-06-01,", "zoe,,NOSUCH,2026-06-01,", "amy,,FIRE,2026-06-01,")
-    assert desk.upload(*rows, settings=EVIDENCE) == ["certificationblankrefs;", "usernamenotfound;", ""]
-    assert desk.site.evidence() == []
-    assert desk.current()[0] == "certified"
+    assert upload_rig.upload(*rows, settings=EVIDENCE) == ["certificationblankrefs;", "usernamenotfound;", ""]
+    assert upload_rig.site.evidence() == []
+    assert upload_rig.current()[0] == "certified"
 
 
-def test_import_notifies_only_the_uploader(desk: UploadRig) -> None:
-    desk.upload_one("2026-06-01")
-    assert {entry["name"] for entry in desk.site.events()} == {"program_assigned", "log", "alert"}
-    assert desk.site.events("log")[0]["text"] == "User certified during import"
+def test_import_notifies_only_the_uploader(upload_rig: UploadRig) -> None:
+    upload_rig.upload_one("2026-06-01")
+    assert {entry["name"] for entry in upload_rig.site.events()} == {"program_assigned", "log", "alert"}
+    assert upload_rig.site.events("log")[0]["text"] == "User certified during import"

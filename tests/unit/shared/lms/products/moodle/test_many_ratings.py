@@ -41,58 +41,62 @@ __all__ = [
 
 
 @pytest.fixture
-async def desk(site: SandboxMoodle) -> AsyncIterator[RatingHarness]:
+async def rating_harness(site: SandboxMoodle) -> AsyncIterator[RatingHarness]:
     site.offer(*FUNCTIONS, PLUGIN)
-    async for harness in test_ratings.desk.__wrapped__(site):
+    async for harness in test_ratings.rating_harness.__wrapped__(site):
         yield harness
 
 
-async def test_hundreds_of_ratings_take_two_calls(desk: RatingHarness) -> None:
+async def test_hundreds_of_ratings_take_two_calls(rating_harness: RatingHarness) -> None:
     people = [
-        desk.site.add_account(
+        rating_harness.site.add_account(
             username=f"p{number}", firstname="A", lastname="B", email=f"p{number}@x.example", idnumber=f"999-{number}"
         )
         for number in range(100, 300)
     ]
     certifications = [Certification(f"999-{number}", "FIRE", "2026-03-02", "") for number in range(100, 300)]
-    desk.site.calls.clear()
-    assert await desk.record(*certifications) == [APPLIED] * 200
-    assert {desk.site.competencies.rating(user, desk.fire) for user in people} == {2}
-    names = [name for name, _ in desk.site.calls]
+    rating_harness.site.calls.clear()
+    assert await rating_harness.record(*certifications) == [APPLIED] * 200
+    assert {rating_harness.site.competencies.rating(user, rating_harness.fire) for user in people} == {2}
+    names = [name for name, _ in rating_harness.site.calls]
     assert (names.count(PLUGIN), names.count(GRADE), len(names)) == (2, 0, 3)
 
 
-async def test_two_dates_of_one_certification_in_a_batch_count_one_after_the_other(desk: RatingHarness) -> None:
+async def test_two_dates_of_one_certification_in_a_batch_count_one_after_the_other(
+    rating_harness: RatingHarness,
+) -> None:
     newer = replace(FIRE, completed_on="2027-02-01", expires_on="2028-02-01")
-    assert await desk.record(FIRE, newer, FIRE) == [APPLIED] * 3
-    assert [note["completed"] for note in desk.notes] == ["2026-03-02", "2027-02-01"]
+    assert await rating_harness.record(FIRE, newer, FIRE) == [APPLIED] * 3
+    assert [note["completed"] for note in rating_harness.notes] == ["2026-03-02", "2027-02-01"]
 
 
-async def test_ratings_whose_reply_was_lost_wait_and_are_not_made_twice(desk: RatingHarness) -> None:
-    await desk.record(replace(FIRE, completed_on="2025-03-02"))
-    desk.site.faults.lose_replies = 1
-    assert await desk.record(FIRE) == [LOST]
-    assert await desk.record(FIRE) == [OperationResult("unknown", "not-tried")]
-    desk.clock.now += desk.driver.commit_delay_seconds + 1
-    assert await desk.record(FIRE) == [APPLIED]
-    assert [note["completed"] for note in desk.notes] == ["2025-03-02", "2026-03-02"]
+async def test_ratings_whose_reply_was_lost_wait_and_are_not_made_twice(rating_harness: RatingHarness) -> None:
+    await rating_harness.record(replace(FIRE, completed_on="2025-03-02"))
+    rating_harness.site.faults.lose_replies = 1
+    assert await rating_harness.record(FIRE) == [LOST]
+    assert await rating_harness.record(FIRE) == [OperationResult("unknown", "not-tried")]
+    rating_harness.clock.now += rating_harness.driver.commit_delay_seconds + 1
+    assert await rating_harness.record(FIRE) == [APPLIED]
+    assert [note["completed"] for note in rating_harness.notes] == ["2025-03-02", "2026-03-02"]
 
 
-async def test_several_batches_at_once_rate_nobody_twice(desk: RatingHarness) -> None:
-    assert await asyncio.gather(*(desk.record(FIRE) for _ in range(4))) == [[APPLIED]] * 4
-    assert len(desk.notes) == 1
+async def test_several_batches_at_once_rate_nobody_twice(rating_harness: RatingHarness) -> None:
+    assert await asyncio.gather(*(rating_harness.record(FIRE) for _ in range(4))) == [[APPLIED]] * 4
+    assert len(rating_harness.notes) == 1
 
 
-async def test_a_plugin_of_another_release_is_a_finding(desk: RatingHarness, monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_a_plugin_of_another_release_is_a_finding(
+    rating_harness: RatingHarness, monkeypatch: pytest.MonkeyPatch
+) -> None:
     monkeypatch.setitem(plugin._OPERATIONS, "ratings", lambda *_: [])
     with pytest.raises(LmsMisconfiguredError) as caught:
-        await desk.record(FIRE)
+        await rating_harness.record(FIRE)
     assert caught.value.finding == "plugin-old"
 
 
-async def test_missing_accounts_are_found_in_one_call(desk: RatingHarness) -> None:
+async def test_missing_accounts_are_found_in_one_call(rating_harness: RatingHarness) -> None:
     missing = [f"999-{number}" for number in range(5000, 5300)]
-    desk.site.calls.clear()
-    assert await desk.driver.find_missing_accounts(["999-1", *missing]) == missing
-    assert [name for name, _ in desk.site.calls][-1:] == [PLUGIN]
-    assert len(desk.site.calls) <= 2
+    rating_harness.site.calls.clear()
+    assert await rating_harness.driver.find_missing_accounts(["999-1", *missing]) == missing
+    assert [name for name, _ in rating_harness.site.calls][-1:] == [PLUGIN]
+    assert len(rating_harness.site.calls) <= 2

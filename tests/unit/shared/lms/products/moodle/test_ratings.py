@@ -70,7 +70,7 @@ def site(tmp_path: Path) -> SandboxMoodle:
 
 
 @pytest.fixture
-async def desk(site: SandboxMoodle) -> AsyncIterator[RatingHarness]:
+async def rating_harness(site: SandboxMoodle) -> AsyncIterator[RatingHarness]:
     framework = site.competencies.add_framework("CSTF")
     fire = site.competencies.add(framework, "FIRE")
     site.competencies.add(framework, "fire")
@@ -84,40 +84,40 @@ async def desk(site: SandboxMoodle) -> AsyncIterator[RatingHarness]:
     await driver.close()
 
 
-async def test_a_certification_becomes_a_rating_whose_note_tells_the_dates(desk: RatingHarness) -> None:
-    assert await desk.driver.check() == []
-    assert await desk.record(FIRE) == [APPLIED]
-    assert desk.rating == 2
-    assert desk.notes == [
+async def test_a_certification_becomes_a_rating_whose_note_tells_the_dates(rating_harness: RatingHarness) -> None:
+    assert await rating_harness.driver.check() == []
+    assert await rating_harness.record(FIRE) == [APPLIED]
+    assert rating_harness.rating == 2
+    assert rating_harness.notes == [
         {"key": "999-1|FIRE|2026-03-02", "completed": "2026-03-02", "expires": "2027-03-02", "source": "ESR"}
     ]
 
 
-async def test_the_same_certification_is_rated_once(desk: RatingHarness) -> None:
-    assert await desk.record(FIRE, FIRE) == [APPLIED, APPLIED]
-    assert await desk.record(FIRE) == [APPLIED]
-    assert desk.count_grade_calls() == 1
+async def test_the_same_certification_is_rated_once(rating_harness: RatingHarness) -> None:
+    assert await rating_harness.record(FIRE, FIRE) == [APPLIED, APPLIED]
+    assert await rating_harness.record(FIRE) == [APPLIED]
+    assert rating_harness.count_grade_calls() == 1
 
 
-async def test_a_newer_completion_is_told_and_an_older_one_is_not(desk: RatingHarness) -> None:
+async def test_a_newer_completion_is_told_and_an_older_one_is_not(rating_harness: RatingHarness) -> None:
     newer = replace(FIRE, completed_on="2027-02-01", expires_on="2028-02-01")
-    assert await desk.record(newer) == [APPLIED]
-    assert await desk.record(FIRE) == [APPLIED]
-    assert [note["completed"] for note in desk.notes] == ["2027-02-01"]
-    assert await desk.record(replace(newer, completed_on="2028-01-01")) == [APPLIED]
-    assert [note["completed"] for note in desk.notes] == ["2027-02-01", "2028-01-01"]
+    assert await rating_harness.record(newer) == [APPLIED]
+    assert await rating_harness.record(FIRE) == [APPLIED]
+    assert [note["completed"] for note in rating_harness.notes] == ["2027-02-01"]
+    assert await rating_harness.record(replace(newer, completed_on="2028-01-01")) == [APPLIED]
+    assert [note["completed"] for note in rating_harness.notes] == ["2027-02-01", "2028-01-01"]
 
 
-async def test_a_corrected_expiry_is_told_once(desk: RatingHarness) -> None:
+async def test_a_corrected_expiry_is_told_once(rating_harness: RatingHarness) -> None:
     corrected = replace(FIRE, expires_on="2029-03-02")
-    await desk.record(FIRE)
-    assert await desk.record(corrected) == [APPLIED]
-    assert await desk.record(corrected) == [APPLIED]
-    assert [note["expires"] for note in desk.notes] == ["2027-03-02", "2029-03-02"]
+    await rating_harness.record(FIRE)
+    assert await rating_harness.record(corrected) == [APPLIED]
+    assert await rating_harness.record(corrected) == [APPLIED]
+    assert [note["expires"] for note in rating_harness.notes] == ["2027-03-02", "2029-03-02"]
 
 
-async def test_what_people_note_themselves_is_passed_over(desk: RatingHarness) -> None:
-    app = httpx2.ASGITransport(create_app(desk.site))
+async def test_what_people_note_themselves_is_passed_over(rating_harness: RatingHarness) -> None:
+    app = httpx2.ASGITransport(create_app(rating_harness.site))
     async with httpx2.AsyncClient(transport=app, base_url="https://moodle.example") as client:
         ours = '"key": "999-1|FIRE|2026-03-02", "completed": "2026-03-02", "expires": "2027-03-02"'
         for note in (
@@ -127,69 +127,78 @@ async def test_what_people_note_themselves_is_passed_over(desk: RatingHarness) -
             '{"source": "ESR", "key": 1, "completed": 2}',
         ):
             form = {"wstoken": TOKEN, "wsfunction": GRADE, "moodlewsrestformat": "json"}
-            form |= {"userid": str(desk.user), "competencyid": str(desk.fire), "grade": "1", "note": note}
+            form |= {
+                "userid": str(rating_harness.user),
+                "competencyid": str(rating_harness.fire),
+                "grade": "1",
+                "note": note,
+            }
             assert (await client.post("/webservice/rest/server.php", data=form)).json()["note"] == note
-    assert await desk.record(FIRE) == [APPLIED]
-    assert desk.rating == 2
+    assert await rating_harness.record(FIRE) == [APPLIED]
+    assert rating_harness.rating == 2
 
 
 @pytest.mark.parametrize("certification", ["MOVING", "Fire", "", "FIRE "])
-async def test_a_competency_is_found_in_its_framework_letter_by_letter(desk: RatingHarness, certification: str) -> None:
+async def test_a_competency_is_found_in_its_framework_letter_by_letter(
+    rating_harness: RatingHarness, certification: str
+) -> None:
     unknown = replace(FIRE, certification=certification)
-    assert await desk.record(unknown, FIRE) == [OperationResult("rejected", "unknown-certification"), APPLIED]
+    assert await rating_harness.record(unknown, FIRE) == [OperationResult("rejected", "unknown-certification"), APPLIED]
 
 
-async def test_accounts_that_moodle_would_rate_all_the_same_are_guarded(desk: RatingHarness) -> None:
+async def test_accounts_that_moodle_would_rate_all_the_same_are_guarded(rating_harness: RatingHarness) -> None:
     nobody = replace(FIRE, idnumber="999-2")
-    desk.site.change(desk.user, suspended=1)
+    rating_harness.site.change(rating_harness.user, suspended=1)
     twins = [
-        desk.site.add_account(username=username, email=f"{username}@x.example", idnumber="999-3")
+        rating_harness.site.add_account(username=username, email=f"{username}@x.example", idnumber="999-3")
         for username in ("t1", "t2")
     ]
-    assert await desk.record(nobody, FIRE, replace(FIRE, idnumber="999-3")) == [
+    assert await rating_harness.record(nobody, FIRE, replace(FIRE, idnumber="999-3")) == [
         OperationResult("rejected", "unknown-account"),
         OperationResult("rejected", "account-suspended"),
         OperationResult("rejected", "idnumber-ambiguous"),
     ]
-    desk.site.delete(twins[0])
-    desk.site.change(desk.user, suspended=0)
-    desk.site.delete(desk.user)
-    assert await desk.record(FIRE) == [OperationResult("rejected", "unknown-account")]
-    assert desk.count_grade_calls() == 0
+    rating_harness.site.delete(twins[0])
+    rating_harness.site.change(rating_harness.user, suspended=0)
+    rating_harness.site.delete(rating_harness.user)
+    assert await rating_harness.record(FIRE) == [OperationResult("rejected", "unknown-account")]
+    assert rating_harness.count_grade_calls() == 0
 
 
-async def test_the_highest_proficient_value_is_given_unless_another_is_set(desk: RatingHarness) -> None:
+async def test_the_highest_proficient_value_is_given_unless_another_is_set(rating_harness: RatingHarness) -> None:
     scale = ("none", "some", "competent", "not applicable")
-    competency = desk.site.competencies.add(desk.framework, "MOVING", scale, (2, 3))
+    competency = rating_harness.site.competencies.add(rating_harness.framework, "MOVING", scale, (2, 3))
     other = replace(FIRE, certification="MOVING")
-    assert await desk.record(other) == [APPLIED]
-    assert desk.site.competencies.rating(desk.user, competency) == 3
-    lower = create_driver(desk.site, desk.clock, framework=desk.framework, grade=2)
+    assert await rating_harness.record(other) == [APPLIED]
+    assert rating_harness.site.competencies.rating(rating_harness.user, competency) == 3
+    lower = create_driver(rating_harness.site, rating_harness.clock, framework=rating_harness.framework, grade=2)
     assert await lower.record_completion([replace(other, completed_on="2027-03-02")]) == [APPLIED]
-    assert desk.site.competencies.rating(desk.user, competency) == 2
+    assert rating_harness.site.competencies.rating(rating_harness.user, competency) == 2
     await lower.close()
 
 
-async def test_unsuitable_scale_is_rejected_instead_of_using_another_grade(desk: RatingHarness) -> None:
-    desk.site.competencies.add(desk.framework, "MOVING", ("a", "b"), ())
-    assert await desk.record(replace(FIRE, certification="MOVING")) == [OperationResult("rejected", "scale-unfit")]
-    high = create_driver(desk.site, desk.clock, framework=desk.framework, grade=3)
+async def test_unsuitable_scale_is_rejected_instead_of_using_another_grade(rating_harness: RatingHarness) -> None:
+    rating_harness.site.competencies.add(rating_harness.framework, "MOVING", ("a", "b"), ())
+    assert await rating_harness.record(replace(FIRE, certification="MOVING")) == [
+        OperationResult("rejected", "scale-unfit")
+    ]
+    high = create_driver(rating_harness.site, rating_harness.clock, framework=rating_harness.framework, grade=3)
     assert await high.record_completion([FIRE]) == [OperationResult("rejected", "scale-unfit")]
     assert [finding.code for finding in await high.check()] == ["scale-unfit"]
     await high.close()
 
 
-async def test_a_lost_reply_is_unknown_and_the_note_decides_next_time(desk: RatingHarness) -> None:
-    desk.site.faults.lose_replies = 1
+async def test_a_lost_reply_is_unknown_and_the_note_decides_next_time(rating_harness: RatingHarness) -> None:
+    rating_harness.site.faults.lose_replies = 1
     moving = replace(FIRE, certification="MOVING")
-    assert await desk.record(FIRE, moving) == [LOST, OperationResult("unknown", "not-tried")]
-    assert await desk.record(FIRE) == [APPLIED]
-    assert desk.count_grade_calls() == 1
+    assert await rating_harness.record(FIRE, moving) == [LOST, OperationResult("unknown", "not-tried")]
+    assert await rating_harness.record(FIRE) == [APPLIED]
+    assert rating_harness.count_grade_calls() == 1
 
 
-async def test_lost_rating_is_not_repeated_before_the_commit_delay(desk: RatingHarness) -> None:
+async def test_lost_rating_is_not_repeated_before_the_commit_delay(rating_harness: RatingHarness) -> None:
     silent = [True]
-    inner = httpx2.ASGITransport(create_app(desk.site))
+    inner = httpx2.ASGITransport(create_app(rating_harness.site))
 
     async def respond(request: httpx2.Request) -> httpx2.Response:
         if silent[0] and GRADE.encode() in request.content:
@@ -199,46 +208,50 @@ async def test_lost_rating_is_not_repeated_before_the_commit_delay(desk: RatingH
     class LossyTransport(httpx2.AsyncBaseTransport):
         handle_async_request = staticmethod(respond)
 
-    lms_settings = settings(framework=desk.framework)
-    driver = MoodleRest(lms_settings, FIELDS, lambda: TOKEN, transport=LossyTransport(), clock=desk.clock)
+    lms_settings = settings(framework=rating_harness.framework)
+    driver = MoodleRest(lms_settings, FIELDS, lambda: TOKEN, transport=LossyTransport(), clock=rating_harness.clock)
     assert await driver.record_completion([FIRE]) == [LOST]
     silent[0] = False
-    desk.clock.now += driver.commit_delay_seconds - 1
+    rating_harness.clock.now += driver.commit_delay_seconds - 1
     assert await driver.record_completion([FIRE]) == [LOST]
-    desk.clock.now += 2
+    rating_harness.clock.now += 2
     assert await driver.record_completion([FIRE]) == [APPLIED]
-    assert desk.count_grade_calls() == 1
+    assert rating_harness.count_grade_calls() == 1
     await driver.close()
 
 
-async def test_a_lost_race_in_the_database_is_looked_up_and_tried_once_more(desk: RatingHarness) -> None:
-    desk.site.faults.conflicts = 1
-    assert await desk.record(FIRE) == [APPLIED]
-    desk.site.faults.conflicts = 2
-    assert await desk.record(replace(FIRE, completed_on="2027-03-02")) == [OperationResult("rejected", "write-failed")]
+async def test_a_lost_race_in_the_database_is_looked_up_and_tried_once_more(rating_harness: RatingHarness) -> None:
+    rating_harness.site.faults.conflicts = 1
+    assert await rating_harness.record(FIRE) == [APPLIED]
+    rating_harness.site.faults.conflicts = 2
+    assert await rating_harness.record(replace(FIRE, completed_on="2027-03-02")) == [
+        OperationResult("rejected", "write-failed")
+    ]
 
 
-async def test_rating_is_found_after_an_invalid_response(desk: RatingHarness) -> None:
-    desk.site.faults.invalid_responses = 1
-    assert await desk.record(FIRE) == [APPLIED]
-    assert desk.count_grade_calls() == 1
+async def test_rating_is_found_after_an_invalid_response(rating_harness: RatingHarness) -> None:
+    rating_harness.site.faults.invalid_responses = 1
+    assert await rating_harness.record(FIRE) == [APPLIED]
+    assert rating_harness.count_grade_calls() == 1
 
 
-async def test_concurrent_batches_rate_only_once(desk: RatingHarness) -> None:
-    results = await asyncio.gather(*(desk.record(FIRE) for _ in range(4)))
+async def test_concurrent_batches_rate_only_once(rating_harness: RatingHarness) -> None:
+    results = await asyncio.gather(*(rating_harness.record(FIRE) for _ in range(4)))
     assert results == [[APPLIED]] * 4
-    assert desk.count_grade_calls() == 1
+    assert rating_harness.count_grade_calls() == 1
 
 
-async def test_evidence_has_no_place_unless_one_is_set(desk: RatingHarness) -> None:
-    assert await desk.driver.add_evidence([ITEM, ITEM]) == [OperationResult("rejected", "no-evidence")] * 2
-    assert await desk.driver.add_evidence([]) == []
-    competency = desk.site.competencies.add(desk.framework, "PRIOR")
-    driver = create_driver(desk.site, desk.clock, framework=desk.framework, evidence_competency="PRIOR")
+async def test_evidence_has_no_place_unless_one_is_set(rating_harness: RatingHarness) -> None:
+    assert await rating_harness.driver.add_evidence([ITEM, ITEM]) == [OperationResult("rejected", "no-evidence")] * 2
+    assert await rating_harness.driver.add_evidence([]) == []
+    competency = rating_harness.site.competencies.add(rating_harness.framework, "PRIOR")
+    driver = create_driver(
+        rating_harness.site, rating_harness.clock, framework=rating_harness.framework, evidence_competency="PRIOR"
+    )
     assert await driver.check() == []
     other = replace(ITEM, reference="E78", completed_on="2020-01-01")
     assert await driver.add_evidence([ITEM, other, ITEM]) == [APPLIED] * 3
-    notes = [json.loads(note) for note in desk.site.competencies.notes(desk.user, competency)]
+    notes = [json.loads(note) for note in rating_harness.site.competencies.notes(rating_harness.user, competency)]
     assert [(entry["reference"], entry["name"], entry["completed"]) for entry in notes] == [
         ("E77", ITEM.name, "2026-03-02"),
         ("E78", ITEM.name, "2020-01-01"),
@@ -246,56 +259,59 @@ async def test_evidence_has_no_place_unless_one_is_set(desk: RatingHarness) -> N
     await driver.close()
 
 
-async def test_missing_evidence_competency_is_found(desk: RatingHarness) -> None:
-    driver = create_driver(desk.site, desk.clock, framework=desk.framework, evidence_competency="PRIOR")
+async def test_missing_evidence_competency_is_found(rating_harness: RatingHarness) -> None:
+    driver = create_driver(
+        rating_harness.site, rating_harness.clock, framework=rating_harness.framework, evidence_competency="PRIOR"
+    )
     assert [finding.code for finding in await driver.check()] == ["evidence-competency-unknown"]
     assert await driver.add_evidence([ITEM]) == [OperationResult("rejected", "evidence-competency-unknown")]
     await driver.close()
 
 
-async def test_a_framework_that_is_not_there_or_empty_is_found(desk: RatingHarness) -> None:
-    empty = desk.site.competencies.add_framework("EMPTY")
+async def test_a_framework_that_is_not_there_or_empty_is_found(rating_harness: RatingHarness) -> None:
+    empty = rating_harness.site.competencies.add_framework("EMPTY")
     for framework, code in ((empty, "framework-empty"), (777, "framework-unknown")):
-        driver = create_driver(desk.site, desk.clock, framework=framework)
+        driver = create_driver(rating_harness.site, rating_harness.clock, framework=framework)
         assert [finding.code for finding in await driver.check()] == [code]
         await driver.close()
 
 
 @pytest.mark.parametrize("right", ["competencyview", "usercompetencyview", "competencygrade"])
-async def test_each_missing_right_is_found_before_anybody_is_rated(desk: RatingHarness, right: str) -> None:
-    desk.site.allow(*(set(CAPABILITIES) - {f"moodle/competency:{right}"}))
-    assert [finding.code for finding in await desk.driver.check()] == ["rating-right-missing"]
+async def test_each_missing_right_is_found_before_anybody_is_rated(rating_harness: RatingHarness, right: str) -> None:
+    rating_harness.site.allow(*(set(CAPABILITIES) - {f"moodle/competency:{right}"}))
+    assert [finding.code for finding in await rating_harness.driver.check()] == ["rating-right-missing"]
     if right != "competencyview":
         with pytest.raises(LmsMisconfiguredError):
-            await desk.record(FIRE)
+            await rating_harness.record(FIRE)
 
 
 @pytest.mark.parametrize("function", moodle_learning_checks.FUNCTIONS)
 async def test_each_missing_function_is_found_where_people_are_rated(
-    desk: RatingHarness, site: SandboxMoodle, function: str
+    rating_harness: RatingHarness, site: SandboxMoodle, function: str
 ) -> None:
     site.offer(*(set(FUNCTIONS) - {function}))
-    (finding,) = await desk.driver.check()
+    (finding,) = await rating_harness.driver.check()
     assert (finding.code, function in finding.sentence) == ("functions-missing", True)
-    accounts_only = create_driver(site, desk.clock)
+    accounts_only = create_driver(site, rating_harness.clock)
     assert await accounts_only.check() == []
     await accounts_only.close()
 
 
-async def test_outage_raises_instead_of_rejecting(desk: RatingHarness) -> None:
-    desk.site.faults.state = "maintenance-page"
+async def test_outage_raises_instead_of_rejecting(rating_harness: RatingHarness) -> None:
+    rating_harness.site.faults.state = "maintenance-page"
     with pytest.raises(LmsUnavailableError):
-        await desk.record(FIRE)
+        await rating_harness.record(FIRE)
     with pytest.raises(LmsUnavailableError):
-        await desk.driver.check()
+        await rating_harness.driver.check()
 
 
-async def test_nobody_is_rated_while_the_known_account_is_not_seen(desk: RatingHarness) -> None:
-    desk.site.change(
-        next(account["id"] for account in desk.site.accounts() if account["idnumber"] == KNOWN), idnumber="gone"
+async def test_nobody_is_rated_while_the_known_account_is_not_seen(rating_harness: RatingHarness) -> None:
+    rating_harness.site.change(
+        next(account["id"] for account in rating_harness.site.accounts() if account["idnumber"] == KNOWN),
+        idnumber="gone",
     )
     with pytest.raises(LmsMisconfiguredError):
-        await desk.record(FIRE)
+        await rating_harness.record(FIRE)
 
 
 texts = st.text(max_size=30)

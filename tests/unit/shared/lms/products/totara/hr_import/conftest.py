@@ -40,13 +40,13 @@ def settings(**values: object) -> LmsSettings:
 
 
 @pytest.fixture
-def place(tmp_path: Path) -> ImportSite:
+def import_site(tmp_path: Path) -> ImportSite:
     return ImportSite(tmp_path)
 
 
 @pytest.fixture
-async def driver(place: ImportSite) -> HrImport:
-    return await place.start()
+async def driver(import_site: ImportSite) -> HrImport:
+    return await import_site.start()
 
 
 async def results_by_key(driver: HrImport) -> dict[str, OperationResult]:
@@ -60,13 +60,13 @@ async def take_results(driver: HrImport) -> list[DeferredResult]:
     return results
 
 
-def rows(place: ImportSite, element: str) -> list[dict[str, str]]:
-    with (place.ready / f"{element}.csv").open(encoding="utf-8", newline="") as file:
+def rows(import_site: ImportSite, element: str) -> list[dict[str, str]]:
+    with (import_site.ready / f"{element}.csv").open(encoding="utf-8", newline="") as file:
         return list(csv.DictReader(file))
 
 
-def stored(place: ImportSite, idnumber: str) -> dict[str, object]:
-    user = place.site.user(idnumber)
+def stored(import_site: ImportSite, idnumber: str) -> dict[str, object]:
+    user = import_site.site.user(idnumber)
     assert user is not None
     return user
 

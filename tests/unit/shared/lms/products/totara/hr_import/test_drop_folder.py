@@ -31,33 +31,33 @@ from tests.unit.shared.lms.products.totara.hr_import.conftest import (
 )
 
 
-async def test_pending_file_is_never_overwritten(place: ImportSite, driver: HrImport) -> None:
+async def test_pending_file_is_never_overwritten(import_site: ImportSite, driver: HrImport) -> None:
     await driver.ensure_account([ZOE])
-    before = (place.ready / "user.csv").read_bytes()
+    before = (import_site.ready / "user.csv").read_bytes()
     with pytest.raises(LmsBusyError, match=r"user\.csv"):
         await driver.suspend(["999-1"])
-    assert (place.ready / "user.csv").read_bytes() == before
-    place.run()
+    assert (import_site.ready / "user.csv").read_bytes() == before
+    import_site.run()
     assert await driver.suspend(["999-1"]) == [ACCEPTED]
 
 
-async def test_file_that_appears_between_check_and_write_is_not_overwritten(place: ImportSite) -> None:
-    place.ready.joinpath("user.csv").write_text("somebody's")
+async def test_file_that_appears_between_check_and_write_is_not_overwritten(import_site: ImportSite) -> None:
+    import_site.ready.joinpath("user.csv").write_text("somebody's")
     with pytest.raises(LmsBusyError):
-        await place.drop_folder.deliver("user.csv", b"ours")
-    assert place.ready.joinpath("user.csv").read_text() == "somebody's"
-    assert [path.name for path in place.ready.iterdir()] == ["user.csv"]
+        await import_site.drop_folder.deliver("user.csv", b"ours")
+    assert import_site.ready.joinpath("user.csv").read_text() == "somebody's"
+    assert [path.name for path in import_site.ready.iterdir()] == ["user.csv"]
 
 
-async def test_refused_batch_is_not_recorded_as_sent(place: ImportSite, driver: HrImport) -> None:
+async def test_refused_batch_is_not_recorded_as_sent(import_site: ImportSite, driver: HrImport) -> None:
     await driver.ensure_account([ZOE])
     with pytest.raises(LmsBusyError):
         await driver.ensure_account([TOM])
-    place.run()
+    import_site.run()
     assert await results_by_key(driver) == {"999-1": APPLIED}
 
 
-async def test_file_that_could_not_be_written_is_not_recorded_as_sent(place: ImportSite, tmp_path: Path) -> None:
+async def test_file_that_could_not_be_written_is_not_recorded_as_sent(import_site: ImportSite, tmp_path: Path) -> None:
     class FullDiskFolder(LocalDropFolder):
         full = True
 
@@ -66,40 +66,42 @@ async def test_file_that_could_not_be_written_is_not_recorded_as_sent(place: Imp
                 raise LmsUnavailableError("the disk is full")
             await super().deliver(name, content)
 
-    drop_folder = FullDiskFolder(place.ready, place.reports)
-    driver = HrImport(IMPORT, drop_folder, place.clock, state=await ImportState.load(place.storage, Path("none")))
+    drop_folder = FullDiskFolder(import_site.ready, import_site.reports)
+    driver = HrImport(
+        IMPORT, drop_folder, import_site.clock, state=await ImportState.load(import_site.storage, Path("none"))
+    )
     with pytest.raises(LmsUnavailableError):
         await driver.suspend(["999-1"])
-    assert json.loads(place.storage.entries["sent/user"]) == []
+    assert json.loads(import_site.storage.entries["sent/user"]) == []
     drop_folder.full = False
     await driver.ensure_account([replace(TOM, auth="nosuch")])
-    place.run()
+    import_site.run()
     assert await results_by_key(driver) == {"999-2": rejected("auth-unknown")}
 
 
-async def test_log_identifies_which_of_two_sent_files_was_imported(place: ImportSite, driver: HrImport) -> None:
+async def test_log_identifies_which_of_two_sent_files_was_imported(import_site: ImportSite, driver: HrImport) -> None:
     await driver.ensure_account([ZOE])
-    (place.ready / "user.csv").unlink()  # somebody removed it
+    (import_site.ready / "user.csv").unlink()  # somebody removed it
     await driver.ensure_account([TOM])
-    place.run()
+    import_site.run()
     assert await results_by_key(driver) == {"999-2": APPLIED}
 
 
-async def test_no_file_is_written_without_valid_rows(place: ImportSite, driver: HrImport) -> None:
+async def test_no_file_is_written_without_valid_rows(import_site: ImportSite, driver: HrImport) -> None:
     assert await driver.ensure_account([]) == []
     assert await driver.suspend([]) == []
     assert await driver.put_job_assignment([]) == []
     assert await driver.put_hierarchy([]) == []
     assert await driver.ensure_account([replace(ZOE, email="")]) == [rejected("email-invalid")]
-    assert list(place.ready.iterdir()) == []
+    assert list(import_site.ready.iterdir()) == []
 
 
-async def test_unavailable_folder_is_a_transient_error(place: ImportSite, driver: HrImport) -> None:
-    place.drop_folder.unavailable = True
+async def test_unavailable_folder_is_a_transient_error(import_site: ImportSite, driver: HrImport) -> None:
+    import_site.drop_folder.unavailable = True
     for call in (driver.check, driver.fetch_deferred_results, lambda: driver.ensure_account([ZOE])):
         with pytest.raises(LmsUnavailableError):
             await call()
-    place.drop_folder.unavailable = False
+    import_site.drop_folder.unavailable = False
     assert await driver.ensure_account([ZOE]) == [ACCEPTED]
 
 

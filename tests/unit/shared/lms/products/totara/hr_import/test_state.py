@@ -32,95 +32,97 @@ RELEASED: Final = (
 """The state file of release 0.1.0 after sending ZOE and a ward."""
 
 
-async def test_deferred_results_survive_a_restart(place: ImportSite, driver: HrImport) -> None:
+async def test_deferred_results_survive_a_restart(import_site: ImportSite, driver: HrImport) -> None:
     await driver.ensure_account([ZOE])
-    place.run()
-    assert await results_by_key(await place.start()) == {"999-1": APPLIED}
-    assert await (await place.start()).fetch_deferred_results() == []
+    import_site.run()
+    assert await results_by_key(await import_site.start()) == {"999-1": APPLIED}
+    assert await (await import_site.start()).fetch_deferred_results() == []
 
 
-async def test_unacknowledged_results_are_returned_again_after_a_restart(place: ImportSite, driver: HrImport) -> None:
+async def test_unacknowledged_results_are_returned_again_after_a_restart(
+    import_site: ImportSite, driver: HrImport
+) -> None:
     await driver.ensure_account([ZOE])
-    place.run()
+    import_site.run()
     first = await driver.fetch_deferred_results()
     assert first == await driver.fetch_deferred_results() != []
-    assert await take_results(await place.start()) == first
-    assert await (await place.start()).fetch_deferred_results() == []
+    assert await take_results(await import_site.start()) == first
+    assert await (await import_site.start()).fetch_deferred_results() == []
 
 
 async def test_results_arriving_before_the_acknowledgement_are_returned_next_time(
-    place: ImportSite, driver: HrImport
+    import_site: ImportSite, driver: HrImport
 ) -> None:
     await driver.ensure_account([ZOE])
-    place.run()
+    import_site.run()
     assert [deferred.key for deferred in await driver.fetch_deferred_results()] == ["999-1"]
     await driver.ensure_account([replace(ZOE, idnumber="999-2", username="tom", email="tom@trust.example")])
-    place.run()
+    import_site.run()
     await driver.check()
     await driver.acknowledge_results()
     assert [deferred.key for deferred in await driver.fetch_deferred_results()] == ["999-2"]
 
 
-async def test_sent_row_keeps_its_modified_time_after_a_restart(place: ImportSite, driver: HrImport) -> None:
+async def test_sent_row_keeps_its_modified_time_after_a_restart(import_site: ImportSite, driver: HrImport) -> None:
     await driver.ensure_account([ZOE])
-    (first,) = rows(place, "user")
-    place.run()
-    await (await place.start()).ensure_account([ZOE])
-    assert rows(place, "user") == [first]
+    (first,) = rows(import_site, "user")
+    import_site.run()
+    await (await import_site.start()).ensure_account([ZOE])
+    assert rows(import_site, "user") == [first]
 
 
 @pytest.mark.parametrize("released", [RELEASED, RELEASED.replace(', "heard": []', "")])
 async def test_state_file_of_an_earlier_release_is_migrated_once(
-    place: ImportSite, tmp_path: Path, released: str
+    import_site: ImportSite, tmp_path: Path, released: str
 ) -> None:
     legacy_file = tmp_path / "memory.json"
     legacy_file.write_text(released)
-    driver = await place.start(legacy_file)
+    driver = await import_site.start(legacy_file)
     legacy_file.write_text("no more")
     await driver.ensure_account([ZOE])
-    assert [row["timemodified"] for row in rows(place, "user")] == ["1795328100"]
-    place.run()
-    assert await results_by_key(await place.start(legacy_file)) == {"999-1": APPLIED}
+    assert [row["timemodified"] for row in rows(import_site, "user")] == ["1795328100"]
+    import_site.run()
+    assert await results_by_key(await import_site.start(legacy_file)) == {"999-1": APPLIED}
     assert await driver.put_hierarchy([ward("W2", "W1")]) == [ACCEPTED]
 
 
-async def test_saved_state_has_no_names_or_emails(place: ImportSite, driver: HrImport) -> None:
+async def test_saved_state_has_no_names_or_emails(import_site: ImportSite, driver: HrImport) -> None:
     await driver.ensure_account([replace(ZOE, fields=(ProfileField("dob", "1990-02-01", "date"),))])
-    saved = str(place.storage.entries)
+    saved = str(import_site.storage.entries)
     assert "999-1" in saved
     assert not any(word in saved for word in ("Zo", "Placeholder", "@", "1990"))
 
 
-async def test_invalid_state_file_is_refused(place: ImportSite, tmp_path: Path) -> None:
+async def test_invalid_state_file_is_refused(import_site: ImportSite, tmp_path: Path) -> None:
     (tmp_path / "other.json").write_text("[]")
     with pytest.raises(ConfigurationError, match=r"not a valid state file for the HR Import driver\. Remove it"):
-        await place.start(tmp_path / "other.json")
-    assert place.storage.entries == {}
+        await import_site.start(tmp_path / "other.json")
+    assert import_site.storage.entries == {}
 
 
 async def test_site_that_deletes_users_has_a_finding_until_it_is_fixed(
-    place: ImportSite, driver: HrImport, monkeypatch: pytest.MonkeyPatch
+    import_site: ImportSite, driver: HrImport, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    place.site.settings.delete_mode = "delete"
+    import_site.site.settings.delete_mode = "delete"
     await driver.ensure_account([ZOE])
-    place.run()
+    import_site.run()
     await driver.suspend(["999-1"])
-    place.run()
+    import_site.run()
     await driver.fetch_deferred_results()
-    assert [finding.code for finding in await (await place.start()).check()] == [
+    assert [finding.code for finding in await (await import_site.start()).check()] == [
         "delete-mode"
     ]  # other replicas see it too
-    state = await memory.ImportState.load(place.storage, Path("none"))
-    keep_mode_driver = HrImport(settings(delete_mode="keep"), place.drop_folder, place.clock, state=state)
+    state = await memory.ImportState.load(import_site.storage, Path("none"))
+    keep_mode_driver = HrImport(settings(delete_mode="keep"), import_site.drop_folder, import_site.clock, state=state)
     assert await keep_mode_driver.check() == []  # this mode suspends without requesting a deletion
     monkeypatch.setattr(memory, "STARTED", memory.time.time())
-    assert await (await place.start()).check() == []
+    assert await (await import_site.start()).check() == []
 
 
-async def test_without_a_log_there_are_no_deferred_results(place: ImportSite) -> None:
-    driver = HrImport(settings(log=""), place.drop_folder, place.clock)
+async def test_without_a_log_there_are_no_deferred_results(import_site: ImportSite) -> None:
+    driver = HrImport(settings(log=""), import_site.drop_folder, import_site.clock)
     await driver.put_hierarchy([ward("W1")])
-    place.run()
+    import_site.run()
     assert await take_results(driver) == []
     assert await driver.put_hierarchy([ward("W2", "W1")]) == [ACCEPTED]
 
@@ -132,16 +134,16 @@ async def test_lookups_are_not_supported(driver: HrImport) -> None:
     await driver.close()
 
 
-async def test_rejected_row_reports_whether_the_account_exists(place: ImportSite, driver: HrImport) -> None:
+async def test_rejected_row_reports_whether_the_account_exists(import_site: ImportSite, driver: HrImport) -> None:
     await driver.ensure_account([ZOE, TOM])
-    place.run()
+    import_site.run()
     await take_results(driver)
     new = replace(TOM, idnumber="999-3", username="zoe", email="new@trust.example")
-    await (await place.start()).update_account([replace(TOM, username="zoe")])
-    place.run()
-    (changed,) = await take_results(await place.start())
-    await (await place.start()).ensure_account([new])
-    place.run()
-    (created,) = await take_results(await place.start())
+    await (await import_site.start()).update_account([replace(TOM, username="zoe")])
+    import_site.run()
+    (changed,) = await take_results(await import_site.start())
+    await (await import_site.start()).ensure_account([new])
+    import_site.run()
+    (created,) = await take_results(await import_site.start())
     assert (changed.result, created.result) == (rejected("username-taken"), rejected("username-taken"))
     assert (changed.result.account_exists, created.result.account_exists) == (True, False)
