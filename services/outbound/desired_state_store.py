@@ -8,7 +8,7 @@ from sqlalchemy import TextClause, text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.outbound.desired_state import suspension_date
-from services.outbound.schema import HIERARCHY
+from services.outbound.schema import HIERARCHY, TRAINING_HISTORY
 from shared import events
 from shared.config.accounts import AccountPolicy
 from shared.db.bulk import build_bulk_insert
@@ -103,6 +103,22 @@ def _delivery_columns(event: events.AchievementEvent | events.CompetenceWithdraw
     return {"kind": kind, "content": msgspec.json.encode(event).decode(), "state": "wanted"}
 
 
+async def upsert_training_history(
+    connection: AsyncConnection, received: Sequence[events.TrainingHistoryChanged]
+) -> None:
+    """Store each person's latest training history."""
+    rows: dict[tuple[str, ...], Mapping[str, Any]] = {
+        (event.vpd, event.person_id): {
+            "revision": event.revision,
+            "completions": msgspec.json.encode(event.completions).decode(),
+            "removed": msgspec.json.encode(event.removed).decode(),
+            "conflicts": msgspec.json.encode(event.conflicts).decode(),
+        }
+        for event in sorted(received, key=lambda item: item.revision)
+    }
+    await upsert(connection, _TRAINING_HISTORY, rows, ("vpd", "person_id"))
+
+
 async def upsert_mirrors(connection: AsyncConnection, received: Sequence[events.CompetenceMirrored]) -> None:
     """Store ESR's own copies of completions, whether they arrive before or after the completion.
 
@@ -171,6 +187,13 @@ _HIERARCHY: Final = build_bulk_insert(
     HIERARCHY,
     ("vpd", "kind", "key", "revision", "file_no", "said"),
     expressions={"dirty": "true", "refused": "''"},
+    on_conflict="update",
+    update_if="held.revision < excluded.revision",
+)
+
+_TRAINING_HISTORY: Final = build_bulk_insert(
+    TRAINING_HISTORY,
+    ("vpd", "person_id", "revision", "completions", "removed", "conflicts"),
     on_conflict="update",
     update_if="held.revision < excluded.revision",
 )

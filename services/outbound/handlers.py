@@ -21,6 +21,7 @@ _SEPARATE_WRITERS: Final[tuple[tuple[Callable[..., Awaitable[None]], tuple[type[
     (event_store.mark_overdue, (events.ConfirmationOverdue,)),
     (event_store.save_file_confirmations, (events.CompletionFileAnswered,)),
     (desired_state_store.upsert_mirrors, (events.CompetenceMirrored,)),
+    (desired_state_store.upsert_training_history, (events.TrainingHistoryChanged,)),
     (desired_state_store.redeliver_on_relink, (events.PersonEvent,)),
 )
 """Writers that run first, each in its own transaction.

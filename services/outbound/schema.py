@@ -99,10 +99,24 @@ DELIVERIES: Final = Table(
     Column(
         "there", Boolean, nullable=False, server_default=false(), comment="the LMS held it when it was last changed"
     ),
+    Column("retired", JSONB, nullable=False, server_default="[]", comment="copies that must not be in the LMS"),
     Index("deliveries_due", "vpd", "file_no", postgresql_where=text("state IN ('wanted', 'withdrawing')")),
     Index("deliveries_of_people", "vpd", "person_id", postgresql_where=text("state IN ('wanted', 'withdrawing')")),
     Index("deliveries_refused", "vpd", "code", postgresql_where=text(REFUSED_LEARNING)),
 )
+
+TRAINING_HISTORY: Final = Table(
+    "training_history",
+    METADATA,
+    Column("vpd", Text, primary_key=True),
+    Column("person_id", Text, primary_key=True),
+    Column("revision", BigInteger, nullable=False),
+    Column("completions", JSONB, nullable=False, comment="the LMS's own completions"),
+    Column("removed", JSONB, nullable=False, comment="own completions that the LMS removed or re-dated"),
+    Column("conflicts", JSONB, nullable=False),
+    Index("training_history_conflicts", "vpd", "person_id", postgresql_where=text("conflicts <> '[]'")),
+)
+"""Each person's latest ``TrainingHistoryChanged``."""
 
 COMPLETION_CASES: Final = (
     "(waits_for = 'operator' OR state = 'unsendable' "

@@ -2,7 +2,17 @@
 
 from typing import Final
 
-from services.outbound.schema import ACCOUNTS, COMPLETIONS, DECISIONS, DELIVERIES, ITEMS, MATCHES, MIRRORS, SITE_MEMORY
+from services.outbound.schema import (
+    ACCOUNTS,
+    COMPLETIONS,
+    DECISIONS,
+    DELIVERIES,
+    ITEMS,
+    MATCHES,
+    MIRRORS,
+    SITE_MEMORY,
+    TRAINING_HISTORY,
+)
 from shared.platform.subject_access import KEPT_INDEFINITELY, KEPT_WHILE_CURRENT, PersonalDataTable, by_person
 
 PERSONAL_DATA: Final = (
@@ -13,6 +23,9 @@ PERSONAL_DATA: Final = (
         by_person(ACCOUNTS),
     ),
     PersonalDataTable(DELIVERIES, "training sent to the LMS", KEPT_WHILE_CURRENT, by_person(DELIVERIES)),
+    PersonalDataTable(
+        TRAINING_HISTORY, "training completed in the LMS", KEPT_WHILE_CURRENT, by_person(TRAINING_HISTORY)
+    ),
     PersonalDataTable(COMPLETIONS, "training to be reported to ESR", KEPT_WHILE_CURRENT, by_person(COMPLETIONS)),
     PersonalDataTable(ITEMS, "each record sent to ESR, exactly as sent", KEPT_INDEFINITELY, by_person(ITEMS)),
     PersonalDataTable(

@@ -84,6 +84,21 @@ class CompletionPolicy(_Section):
     """How many times an unconfirmed item is resent automatically before an operator has to decide."""
 
 
+class ReconciliationPolicy(_Section):
+    """When the LMS is checked against what it should hold, and how much may change without approval."""
+
+    at: TimeOfDay = "04:00"
+    """Local time of the nightly check."""
+    max_changes_percent: float = Field(default=2.0, ge=0, le=100)
+    """Repairs or withdrawals above this share of the records in one day wait for approval."""
+    max_changes_always: int = Field(default=50, ge=0)
+    """This many repairs or withdrawals a day never need approval."""
+
+    def get_daily_limit(self, records: int) -> int:
+        """Return how many of ``records`` may be repaired or withdrawn in a day without approval."""
+        return max(self.max_changes_always, int(records * self.max_changes_percent / 100))
+
+
 class FileCalendar(_Section):
     """The expected schedule and number of files from ESR."""
 
@@ -115,6 +130,7 @@ class TrustConfig(_Section):
     people: PeopleSettings = PeopleSettings()
     accounts: AccountPolicy = AccountPolicy()
     completions: CompletionPolicy = CompletionPolicy()
+    reconciliation: ReconciliationPolicy = ReconciliationPolicy()
     calendar: FileCalendar = FileCalendar()
     compliance: ComplianceSettings = ComplianceSettings()
     notify: tuple[NotificationChannel, ...] = ()

@@ -10,9 +10,11 @@ from shared.events.competency import (
     CertificationWithdrawn,
     CompetenceAchieved,
     CompetenceMirrored,
+    CompetenceSuperseded,
     CompetenceWithdrawn,
     EvidenceRecorded,
     MappingMissing,
+    TrainingHistoryChanged,
 )
 from shared.events.confirmations import (
     CompletionConfirmed,
@@ -99,7 +101,9 @@ _EVENTS_BY_SERVICE: Final = {
         CompetenceAchieved,
         EvidenceRecorded,
         CompetenceWithdrawn,
+        CompetenceSuperseded,
         CompetenceMirrored,
+        TrainingHistoryChanged,
         CertificationCompleted,
         CertificationWithdrawn,
         AchievementMissing,

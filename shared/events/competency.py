@@ -2,7 +2,36 @@
 
 from typing import Literal
 
+import msgspec
+
 from shared.events.terms import Event
+
+
+class TrainingCopy(msgspec.Struct, frozen=True, order=True, gc=False):
+    """A copy of an ESR achievement in the LMS. ``certification`` is empty for evidence."""
+
+    certification: str
+    completed_on: str
+
+
+class LmsCompletion(msgspec.Struct, frozen=True, order=True, gc=False):
+    """A completion that originated in the LMS. ``mapped`` is whether a mapping covers it."""
+
+    certification: str
+    completed_on: str
+    expires_on: str = ""
+    mapped: bool = False
+
+
+class TrainingConflict(msgspec.Struct, frozen=True, order=True, gc=False):
+    """A disagreement about one training record that a person must resolve. ``message`` has only dates and IDs."""
+
+    code: str
+    key: str
+    certification: str
+    competence_id: str
+    achieved_on: str
+    message: str
 
 
 class AchievementEvent(Event, frozen=True, kw_only=True):
@@ -20,6 +49,8 @@ class AchievementEvent(Event, frozen=True, kw_only=True):
     expires_on: str = ""
     reason: str = ""
     """Explains the expiry date, or why the achievement is recorded only as evidence."""
+    replaces: tuple[TrainingCopy, ...] = ()
+    """Copies from earlier revisions that must no longer be in the LMS."""
 
 
 class CompetenceAchieved(AchievementEvent, frozen=True, kw_only=True):
@@ -31,17 +62,44 @@ class CompetenceAchieved(AchievementEvent, frozen=True, kw_only=True):
 
 
 class EvidenceRecorded(AchievementEvent, frozen=True, kw_only=True):
-    """An achievement that maps to no certification and goes into the person's evidence bank."""
+    """An achievement that is not written as a certification, and goes into the person's evidence bank."""
+
+    certification: str = ""
+    """The certification that it maps to, if it is evidence only because it has expired or is due for renewal."""
 
 
 class CompetenceWithdrawn(Event, frozen=True, kw_only=True):
-    """ESR has removed an achievement that it reported earlier."""
+    """ESR has removed an achievement that it reported earlier, or has ended it early."""
 
     person_id: str
     key: str
     revision: int
     withdraw: bool = False
     """Whether the trust's rule is to withdraw it from the LMS. Otherwise it stays and is reported."""
+    copies: tuple[TrainingCopy, ...] = ()
+    """Every copy of the achievement that was published, in any revision."""
+
+
+class CompetenceSuperseded(Event, frozen=True, kw_only=True):
+    """An achievement needs no copy in the LMS any more: the LMS has its own record, or newer training counts."""
+
+    person_id: str
+    key: str
+    revision: int
+    replaces: tuple[TrainingCopy, ...] = ()
+    """Copies from earlier revisions that must no longer be in the LMS."""
+
+
+class TrainingHistoryChanged(Event, frozen=True, kw_only=True):
+    """A person's own training in the LMS, or the conflicts about their training, changed."""
+
+    person_id: str
+    revision: int
+    completions: tuple[LmsCompletion, ...] = ()
+    """The LMS's own completions, without the copies that the bridge wrote."""
+    removed: tuple[LmsCompletion, ...] = ()
+    """Its own completions that the LMS has removed, or has since given another date."""
+    conflicts: tuple[TrainingConflict, ...] = ()
 
 
 class CompetenceMirrored(Event, frozen=True, kw_only=True):
@@ -58,7 +116,7 @@ class CompetenceMirrored(Event, frozen=True, kw_only=True):
 
 
 class CertificationCompleted(Event, frozen=True, kw_only=True):
-    """An LMS completion that must be sent to ESR. ``key`` is the LMS's own reference."""
+    """An LMS completion that must be sent to ESR. ``key`` stays the same when its date is corrected."""
 
     person_id: str
     key: str

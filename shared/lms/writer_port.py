@@ -8,7 +8,7 @@ A site may use several channels (accounts by GraphQL, hierarchies by HR Import),
 routed to its own driver.
 """
 
-from collections.abc import Mapping, Sequence
+from collections.abc import AsyncIterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Literal, Protocol, runtime_checkable
 
@@ -138,6 +138,32 @@ class Evidence:
     name: str
     completed_on: str
     expires_on: str
+
+
+@dataclass(frozen=True, slots=True)
+class ObservedTraining:
+    """A training record that the LMS holds, or a marker for one that a person removed there. Dates are ISO days.
+
+    Certifications are listed once per day of completion, whether current or history. Evidence is listed only if the
+    bridge wrote it.
+    """
+
+    idnumber: str
+    kind: Literal["certification", "evidence"]
+    reference: str
+    """The certification's idnumber, or the evidence's reference."""
+    completed_on: str
+    expires_on: str = ""
+    origin: Literal["bridge", "lms", ""] = ""
+    """Who wrote it; empty if the LMS cannot tell."""
+    is_removed: bool = False
+    """Whether a person removed or re-dated it. A record that is missing without this marker was lost."""
+    replaces: str = ""
+    """The day that it had before a person edited it."""
+
+
+class ListingUnsupportedError(Exception):
+    """The site cannot be listed as it is set up. The message says what would make it possible."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -276,6 +302,33 @@ class SupportsMissingAccountCheck(Protocol):
 
     async def find_missing_accounts(self, idnumbers: Sequence[str]) -> list[str]:
         """Return the idnumbers that no account has; empty if the site cannot report that."""
+        ...
+
+
+@runtime_checkable
+class SupportsAccountListing(Protocol):
+    """An accounts driver that can read all of a trust's accounts in bulk."""
+
+    def list_accounts(self, prefix: str) -> AsyncIterator[Sequence[Candidate]]:
+        """Yield pages of the accounts whose idnumber starts with ``prefix``, as the site holds them now.
+
+        A listing is complete only if it ends without an error. Raises ListingUnsupportedError.
+        """
+        ...
+
+
+@runtime_checkable
+class SupportsTrainingListing(Protocol):
+    """A learning driver that can read training records in bulk."""
+
+    lists_lms_completions: bool
+    """Whether the listing includes the LMS's own completions, so that a lost one can be noticed and written again."""
+
+    def list_training(self, prefix: str, idnumbers: Sequence[str] = ()) -> AsyncIterator[Sequence[ObservedTraining]]:
+        """Yield pages of the training of accounts whose idnumber starts with ``prefix``, or of ``idnumbers`` if given.
+
+        A listing is complete only if it ends without an error. Raises ListingUnsupportedError.
+        """
         ...
 
 

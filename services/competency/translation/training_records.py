@@ -7,8 +7,11 @@ import msgspec
 
 from shared.common.clock import LONDON
 
-ReportStatus = Literal["assigned", "certified", "window-open", "expired", "history", "gone"]
-"""A certification's status in the LMS report. ``gone`` means the report no longer has the row."""
+ReportStatus = Literal["assigned", "certified", "window-open", "expired", "history", "gone", "removed"]
+"""A certification's status in the LMS report.
+
+``gone``: the report no longer has the row. ``removed``: someone deleted or re-dated the completion of that day.
+"""
 
 
 class Element(msgspec.Struct, frozen=True, kw_only=True, gc=False):
@@ -79,6 +82,12 @@ class ReportRow(msgspec.Struct, frozen=True, kw_only=True, gc=False):
     window_opens_on: date | None = None
     course_idnumber: str = ""
     method: str = ""
+    replaces: date | None = None
+    """The day that the completion had before someone edited it."""
+    origin: Literal["bridge", "lms", ""] = ""
+    """Who wrote the completion; empty if the LMS cannot tell."""
+    relisted: Literal["yes", ""] = ""
+    """Whether the row is from a full listing after the LMS was restored."""
 
     @property
     def completion(self) -> Completion | None:
