@@ -2,8 +2,10 @@
 
 import csv
 import io
+import sqlite3
 import time
 from collections.abc import Callable
+from contextlib import closing
 from datetime import datetime
 from pathlib import Path
 from typing import Any, Final
@@ -105,6 +107,16 @@ class TotaraSite:
             writer.writerow([line["id"], logged_at.strftime("%d %b %Y %H:%M:%S"), *list(shown.values())[2:]])
         write_atomically(path, text.getvalue().encode())
 
+    def back_up(self, backup: Path) -> None:
+        """Copy the site's database, which includes the plugin's tables, to a file."""
+        _copy_database(self._path, backup)
+
+    def restore(self, backup: Path) -> None:
+        """Replace the site's database with a backup. The site may be running."""
+        if not backup.is_file():
+            raise FileNotFoundError(backup)
+        _copy_database(backup, self._path)
+
     def _rows(self, query: str) -> list[Json]:
         with database.transaction(self._path) as db:
             return [dict(row) for row in db.execute(query)]
@@ -115,3 +127,11 @@ class TotaraSite:
 
     def _now(self) -> int:
         return int(self._clock())
+
+
+def _copy_database(source: Path, target: Path) -> None:
+    with (
+        closing(sqlite3.connect(source, timeout=database.BUSY_SECONDS)) as reader,
+        closing(sqlite3.connect(target, timeout=database.BUSY_SECONDS)) as writer,
+    ):
+        reader.backup(writer)

@@ -13,10 +13,10 @@ from typing import Final
 
 from sandbox import database
 from sandbox.totara import jobs, users
-from sandbox.totara.certifications.lifecycle import TotaraCertifications
+from sandbox.totara.certifications.editor import TotaraCompletionEditor
 from sandbox.totara.engine import ComplexityMeter, GraphQlEngine, RefusedError
 from sandbox.totara.hr_import import task as totara_import
-from sandbox.totara.plugin import SandboxPlugin
+from sandbox.totara.plugin.api import SandboxPlugin
 from sandbox.totara.state import TotaraSettings
 from shared.common.json_types import Json
 
@@ -24,7 +24,7 @@ BAD_TOKEN: Final = "Missing, expired or invalid access token."  # noqa: S105 - a
 NO_HEADER: Final = "The request did not contain the required Authorization header."
 
 
-class SandboxTotara(TotaraCertifications):
+class SandboxTotara(TotaraCompletionEditor):
     """One simulated site with all its interfaces. ``settings`` may be changed while it runs."""
 
     def __init__(
@@ -35,11 +35,11 @@ class SandboxTotara(TotaraCertifications):
         self._tokens: set[str] = set()
         self._points_spent: deque[tuple[float, int]] = deque()
         self._lock = threading.Lock()
-        plugin = SandboxPlugin(path, self.settings, self._now)
+        self.plugin = SandboxPlugin(path, self.settings, self._now)
         self._engine = GraphQlEngine(
             self.settings,
             {
-                **plugin.resolvers,
+                **self.plugin.resolvers,
                 "totara_webapi_status": lambda: {"status": "ok", "timestamp": int(clock())},
                 "core_user_users": self._list_users,
                 "core_user_create_user": self._create_user,

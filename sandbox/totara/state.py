@@ -16,6 +16,8 @@ create table if not exists user (
     middlename text not null default '', department text not null default '', auth text not null default 'manual',
     suspended integer not null default 0, deleted integer not null default 0, totarasync integer not null default 0,
     timemodified integer not null default 0, timezone text not null default '');
+create index if not exists user_idnumber on user (idnumber);
+create index if not exists user_username on user (username);
 create table if not exists user_field (
     userid integer not null, shortname text not null, data text not null, primary key (userid, shortname));
 create table if not exists field (
@@ -75,6 +77,8 @@ class TotaraSettings:
     plugin: bool = True
     """Whether the ESR Bridge plugin is installed. ``plugin_refused`` denies the service account access to it."""
     plugin_refused: bool = False
+    plugin_protocol: Literal[1, 2] = 2
+    """Protocol 1 has no edits, removals or listings."""
     out: bool = False
     gateway_responses: tuple[tuple[int, dict[str, str]], ...] = ()
     """Queued (status, headers) responses that a simulated gateway returns for the next API requests."""

@@ -31,10 +31,14 @@ class ReadStatus:
     user: str
     certification: str
     status: str
-    """One of ``shared.lms.files.STATUSES``, ``GONE`` or ``HISTORY``."""
+    """One of ``shared.lms.files.STATUSES``, ``GONE``, ``HISTORY`` or ``REMOVED``."""
     completed_at: str = ""
     expires_on: str = ""
     window_opens_on: str = ""
+    replaces: str = ""
+    """The day that the completion had before a person edited it."""
+    origin: str = ""
+    """Who wrote the completion: ``bridge``, ``lms``, or empty if the LMS cannot tell."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -47,6 +51,8 @@ class Changes:
     statuses: Sequence[ReadStatus] = ()
     is_full: bool = False
     """Whether ``statuses`` lists everyone, so that anyone missing is no longer assigned."""
+    is_relisted: bool = False
+    """Whether the LMS did not recognise the cursor. If it was restored, ``statuses`` may be out of date."""
     certifications: Sequence[ListedCertification] | None = None
     """All of the site's certifications. None if they were not read."""
 

@@ -1,15 +1,12 @@
 """End-to-end tests of each LMS product, from ESR's file to the account, using the product's own interface."""
 
-import socket
-import threading
-from collections.abc import AsyncIterator, Callable, Iterator
-from contextlib import asynccontextmanager, contextmanager
+from collections.abc import AsyncIterator, Callable
+from contextlib import asynccontextmanager
 from datetime import date
 from pathlib import Path
 from typing import Any
 
 import pytest
-import uvicorn
 
 from esrbridge.once import log_file
 from sandbox.moodle import http as moodle_http
@@ -18,7 +15,7 @@ from sandbox.products import KNOWN_USER_IDNUMBER, create_moodle_site, create_tot
 from sandbox.totara import http as totara_http
 from tests.e2e import feed
 from tests.e2e.trusts import Trust, advance_clock, open_trust
-from tests.support.waiting import TIMEOUT_SECONDS, eventually_sync
+from tests.support.serving import serve_app
 
 VPD = "999"
 FERN, ROWAN = 9_000_001, 9_000_002
@@ -36,23 +33,6 @@ async def open_logged_trust(folder: Path, lms: dict[str, Any]) -> AsyncIterator[
     with log_file(folder):
         async with open_trust(folder, VPD, lms=lms, accounts={"fields": FIELDS}) as trust:
             yield trust
-
-
-@contextmanager
-def serve_app(app: Any) -> Iterator[str]:
-    """Serve an application on a port of this machine, in a thread of its own."""
-    listener = socket.socket()
-    listener.bind(("127.0.0.1", 0))
-    server = uvicorn.Server(uvicorn.Config(app, log_level="critical", lifespan="off"))
-    thread = threading.Thread(target=server.run, kwargs={"sockets": [listener]}, daemon=True)
-    thread.start()
-    try:
-        eventually_sync(lambda: server.started)
-        yield f"http://127.0.0.1:{listener.getsockname()[1]}"
-    finally:
-        server.should_exit = True
-        thread.join(TIMEOUT_SECONDS)
-        listener.close()
 
 
 def applicant(person_id: int) -> list[tuple[str, dict[str, str]]]:

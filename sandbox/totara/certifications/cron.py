@@ -19,7 +19,7 @@ def run(db: sqlite3.Connection, now: int) -> None:
     """Run the hourly task at ``now``. A record past both its window and its expiry goes through both at once."""
     _repair(db, now)
     for row in db.execute(_ACTIVE.format("opens"), (certs.CERTIFIED, now)).fetchall():
-        _open_window(db, row["userid"], row["certifid"], now)
+        open_window(db, row["userid"], row["certifid"], now)
     for row in db.execute(_ACTIVE.format("expires"), (certs.WINDOW_OPEN, now)).fetchall():
         _expire(db, row["userid"], row["certifid"], now)
 
@@ -35,7 +35,7 @@ def _repair(db: sqlite3.Connection, now: int) -> None:
         certs.put_record(db, row["userid"], row["certifid"], CertificationRecord(due=due), now)
 
 
-def _open_window(db: sqlite3.Connection, userid: int, certifid: int, now: int) -> None:
+def open_window(db: sqlite3.Connection, userid: int, certifid: int, now: int) -> None:
     """Open the renewal window: copy the record to the history and mark the programme incomplete.
 
     The record's ``timemodified`` is not changed.

@@ -34,6 +34,7 @@ create table if not exists cert_import (
     duedate text not null, importerrormsg text not null default '', importerror integer not null default 0,
     processed integer not null default 0, timeupdated integer not null default 0,
     evidenceid integer not null default 0);
+create index if not exists cert_import_time on cert_import (timecreated);
 create table if not exists cert_task (
     id integer primary key autoincrement, timecreated integer not null, runs_at integer not null,
     settings text not null, done integer not null default 0);
@@ -43,13 +44,18 @@ create table if not exists cert_evidence (
     duedate integer not null, importid integer not null);
 create table if not exists cert_event (
     id integer primary key autoincrement, time integer not null, name text not null, userid integer not null,
-    certifid integer not null, text text not null default '')
+    certifid integer not null, text text not null default '');
+create index if not exists cert_event_user on cert_event (userid, certifid);
+create index if not exists cert_evidence_user on cert_evidence (userid)
 """
 
 ASSIGNED: Final = "assigned"
 CERTIFIED: Final = "certified"
 WINDOW_OPEN: Final = "window open"
 EXPIRED: Final = "expired"
+
+EDIT_EVENT: Final = "completion_edited"
+"""The completion editor's log entry. Its text is the new time of completion."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -128,6 +134,13 @@ def history_row(userid: int, certifid: int, old: CertificationRecord, now: int) 
     }  # fmt: skip
 
 
+def read_history_row(row: sqlite3.Row, record_state: str) -> CertificationRecord:
+    """Return the record that a history row becomes when it is made current."""
+    return CertificationRecord(
+        record_state, row["completed"], row["opens"], row["expires"], row["baseline"], row["expires"]
+    )
+
+
 def delete_history(db: sqlite3.Connection, row: dict[str, Any]) -> None:
     """Delete the history row with the same dates, if any."""
     db.execute(
@@ -153,19 +166,22 @@ def assign(db: sqlite3.Connection, userid: int, certifid: int, now: int, due: in
     new = CertificationRecord(due=due)
     if old:
         row = old[-1]
-        new = CertificationRecord(
-            row["state"], row["completed"], row["opens"], row["expires"], row["baseline"], row["expires"]
-        )
-        db.execute("delete from certif_history where id = ?", (row["id"],))
+        new = read_history_row(row, row["state"])
+        if new.state == EXPIRED:
+            rows = state.find(db, "certif_history", userid=userid, certifid=certifid)
+            new = CertificationRecord(EXPIRED, due=max(item["expires"] for item in rows))
+        db.execute("update certif_history set unassigned = 0 where userid = ? and certifid = ?", (userid, certifid))
+        if new.state != WINDOW_OPEN:  # an open window has its copy in the history
+            db.execute("delete from certif_history where id = ?", (row["id"],))
     put_record(db, userid, certifid, new, now)
     record_event(db, now, "program_assigned", userid, certifid)
     return True
 
 
 def unassign(db: sqlite3.Connection, userid: int, certifid: int, now: int) -> None:
-    """Unassign a user. A record with dates moves to the history, marked ``unassigned``."""
+    """Unassign a user. Their record moves to the history, marked ``unassigned``, unless they were only assigned."""
     old = get_record(db, userid, certifid)
-    if old.has_dates:
+    if old.state != ASSIGNED:
         row = history_row(userid, certifid, old, now)
         delete_history(db, row)
         state.insert(db, "certif_history", row | {"unassigned": 1})

@@ -13,6 +13,7 @@ from services.ingest.source import FileCheckResult, FileOffset, PersonMention, R
 from shared.accounting import Fate
 from shared.lms.files import (
     HISTORY,
+    REMOVED,
     SUBJECTS,
     LmsProfile,
     check_lms_file,
@@ -79,7 +80,7 @@ class LmsFileSource:
                 after=FileOffset(row.offset, row.last_line, row.position),
                 faults=row.faults,
                 ignored=Fate.IGNORED_NOT_USED if row.ignored else None,
-                key=_row_key(row.fields) if _is_report(profile) else None,
+                key=_row_key(profile, row.fields) if _is_report(profile) else None,
             )
 
     def _profile_for(self, name: str) -> LmsProfile:
@@ -99,13 +100,16 @@ def _is_report(profile: LmsProfile) -> bool:
     return profile.subject in (SUBJECTS["certifications"], SUBJECTS["standings"])
 
 
-def _row_key(fields: Mapping[str, str]) -> ReportRowKey | None:
+def _row_key(profile: LmsProfile, fields: Mapping[str, str]) -> ReportRowKey | None:
     """Return a row's key, or None if it is incomplete or cannot be stored.
 
-    The history may hold one completion with more than one expiry.
+    A report's history may hold one completion with more than one expiry. In a status file, a completion and its removal
+    share a key, so that a completion that is removed and then entered again does not count as unchanged.
     """
     parts = [fields.get("user_idnumber", ""), fields.get("certification_idnumber", "")]
-    if fields.get("status") == HISTORY:
+    if profile.subject == SUBJECTS["standings"] and fields.get("status") in (HISTORY, REMOVED):
+        parts.append(fields.get("completed_at", "")[: len("YYYY-MM-DD")])
+    elif fields.get("status") == HISTORY:
         parts.append(f"{fields.get('completed_at', '')}/{fields.get('expires_on', '')}")
     if not (parts[0] and parts[1]) or "\0" in "".join(parts) or len("".join(parts).encode()) > MAX_KEY_BYTES:
         return None

@@ -15,12 +15,13 @@ from services.ingest.lms.certification_list import publish_if_changed
 from services.ingest.schema import TOTARA_READS
 from services.ingest.store import Arrival
 from shared.db.unit_of_work import UnitOfWork, UnitOfWorkFactory
-from shared.lms.files import FIELDS, HISTORY
+from shared.lms.files import FIELDS, HISTORY, REMOVED
 from shared.lms.product import Feed
 from shared.lms.reader_port import Changes, ReadCompletion, ReadStatus, ReportProgress, ReportRow
 
 STATUS_COLUMNS: Final = (
     "user_idnumber", "certification_idnumber", "status", "completed_at", "expires_on", "window_opens_on", "read",
+    "replaces", "origin", "relisted",
 )  # fmt: skip
 """The ``read`` column holds the cursor, so that a recurring status is not mistaken for a duplicate file."""
 
@@ -50,10 +51,13 @@ class DatabaseReaderStore:
 
     async def save_changes(self, changes: Changes) -> None:
         """Store the changes and the cursor in one transaction."""
-        current = [status for status in changes.statuses if status.status != HISTORY]
+        current = [status for status in changes.statuses if status.status not in (HISTORY, REMOVED)]
         history = [status for status in changes.statuses if status.status == HISTORY]
+        # Removals go last, newest first, so that each edit is known before the removal of the day that it replaces.
+        history += [status for status in reversed(changes.statuses) if status.status == REMOVED]
+        cursor = changes.cursor or self._work.clock.now().isoformat()
         files = [
-            (kind, _format_statuses(statuses, changes.cursor or self._work.clock.now().isoformat()))
+            (kind, _format_statuses(statuses, cursor, is_relisted=changes.is_relisted))
             for kind, statuses in ((file_names.FULL if changes.is_full else "", current), (file_names.HISTORY, history))
             if statuses
         ]
@@ -128,7 +132,7 @@ def _format_completions(completions: Sequence[ReadCompletion]) -> bytes:
     return to_csv_bytes(FIELDS, rows)
 
 
-def _format_statuses(statuses: Sequence[ReadStatus], cursor: str) -> bytes:
+def _format_statuses(statuses: Sequence[ReadStatus], cursor: str, *, is_relisted: bool) -> bytes:
     rows = [
         {
             "user_idnumber": status.user,
@@ -138,6 +142,9 @@ def _format_statuses(statuses: Sequence[ReadStatus], cursor: str) -> bytes:
             "expires_on": status.expires_on,
             "window_opens_on": status.window_opens_on,
             "read": cursor,
+            "replaces": status.replaces,
+            "origin": status.origin,
+            "relisted": "yes" if is_relisted else "",
         }
         for status in statuses
     ]

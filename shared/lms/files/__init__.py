@@ -18,7 +18,7 @@ from shared.lms.files.profile import (
     status_profile,
 )
 from shared.lms.files.reading import Completion, RowParser, read_completions
-from shared.lms.files.subjects import FIELDS, GONE, HISTORY, MANDATORY, STATUSES, SUBJECTS, WITHDRAWN
+from shared.lms.files.subjects import FIELDS, GONE, HISTORY, MANDATORY, REMOVED, STATUSES, SUBJECTS, WITHDRAWN
 from shared.lms.files.validate import LmsStructure, LmsValidation, check_lms_file, validate_lms_file
 
 __all__ = [
@@ -28,6 +28,7 @@ __all__ = [
     "MANDATORY",
     "NATIVE_PROFILE_NAME",
     "NON_STAFF",
+    "REMOVED",
     "STATUSES",
     "SUBJECTS",
     "WITHDRAWN",

@@ -4,7 +4,7 @@ from collections.abc import Mapping
 
 from shared.codes import LmsCode
 from shared.lms.files.field_error import FieldError
-from shared.lms.files.subjects import GONE, HISTORY, STATUSES
+from shared.lms.files.subjects import GONE, HISTORY, REMOVED, STATUSES
 from shared.lms.files.values import RowParser
 
 
@@ -14,9 +14,10 @@ class StatusRowParser(RowParser):
     def parse(self, values: Mapping[str, str]) -> tuple[dict[str, str], list[FieldError]]:
         """Return a row's fields and validation errors."""
         fields, errors = self._normalise(values)
-        if fields.get("status") not in (*STATUSES, HISTORY, GONE):
+        if fields.get("status") not in (*STATUSES, HISTORY, GONE, REMOVED):
             errors.append(self._field_error(LmsCode.L107, "status"))
-        mandatory = self._profile.subject.mandatory
+        needs_date = fields.get("status") == REMOVED
+        mandatory = (*self._profile.subject.mandatory, *(("completed_at",) if needs_date else ()))
         return fields, errors + [self._field_error(LmsCode.L101, name) for name in mandatory if name not in fields]
 
 

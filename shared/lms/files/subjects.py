@@ -59,6 +59,9 @@ SUBJECTS: Final = {
             "expires_on",
             "window_opens_on",
             "method",
+            "replaces",
+            "origin",
+            "relisted",
         ),
         ("user_idnumber", "certification_idnumber", "status"),
         ("completed_at", "expires_on", "window_opens_on"),
@@ -89,6 +92,9 @@ STATUSES: Final = ("assigned", "certified", "window-open", "expired")
 
 HISTORY: Final = "history"
 """The status of a past completion, as opposed to the current one."""
+
+REMOVED: Final = "removed"
+"""The status of a day whose completion was deleted or re-dated. Only the bridge's status files have it."""
 
 GONE: Final = "gone"
 """The status of someone who has left a snapshot report. Only the bridge's status files state it explicitly."""

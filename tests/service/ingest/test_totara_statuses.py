@@ -1,6 +1,6 @@
 """Certification statuses from the Totara plugin are imported as files: everything once, then only changes."""
 
-from datetime import timedelta
+from datetime import date, datetime, timedelta
 from pathlib import Path
 from typing import Any
 
@@ -10,18 +10,21 @@ import pytest
 from sqlalchemy import delete, select
 
 from sandbox.totara.http import create_app
-from sandbox.totara.plugin import SandboxPlugin
 from sandbox.totara.site import SandboxTotara
 from services.ingest.lms.readers import FeedPoller
 from services.ingest.schema import FILES
-from shared.common.clock import FixedClock
+from shared.common.clock import LONDON, FixedClock
 from shared.config import TrustConfig
 from shared.events import CertificationsListed, decode
+from shared.lms.files import read_completions, status_profile
 from shared.lms.products.totara.product import Totara
 from shared.network.transport.poller import PollSettings
 from tests.service.ingest.test_reports import ReportRig, ingest
 
 __all__ = ["ingest"]
+
+TODAY = date(2026, 3, 2)
+EARLIER = int(datetime(2026, 1, 5, 12, tzinfo=LONDON).timestamp())
 
 
 class TotaraRig:
@@ -67,9 +70,9 @@ class TotaraRig:
             (self.rig._folder / row.name).write_bytes((self.archive / row.sha256).read_bytes())
             await self.rig.admit(row.name)
             await self.rig.split()
-        records = [msgspec.json.decode(message.body, type=dict[str, str]) for message in self.rig.broker.take()]
+        self.records = [msgspec.json.decode(message.body, type=dict[str, str]) for message in self.rig.broker.take()]
         return sorted(
-            (record["user_idnumber"], record["status"], record.get("completed_at", "")[:10]) for record in records
+            (record["user_idnumber"], record["status"], record.get("completed_at", "")[:10]) for record in self.records
         )
 
 
@@ -97,9 +100,52 @@ async def test_unknown_cursor_causes_a_full_read_that_finds_removals(site: Totar
         site.totara.assign(user, "FIRE")
     assert len(await site.poll()) == 2
     site.totara.unassign("u2", "FIRE")
-    plugin = SandboxPlugin(site.totara._path, site.totara.settings, site.totara._now)
-    site.totara._engine._resolvers |= plugin.resolvers  # as after the site's database was restored
-    assert await site.poll() == [("999-2", "gone", "")]
+    site.totara.plugin.reinstall()
+    assert await site.poll() == [("999-1", "assigned", ""), ("999-2", "gone", "")]
+    assert [record.get("relisted") for record in site.records] == ["yes", None]
+
+
+async def test_edit_is_published_before_the_removal_of_its_old_day(site: TotaraRig) -> None:
+    site.totara.learner_completes("u1", "FIRE")
+    await site.poll()
+    assert [(record["origin"], record.get("relisted")) for record in site.records] == [("lms", None)]
+    site.totara.redate_completion("u1", "FIRE", TODAY, EARLIER)
+    assert await site.poll() == [("999-1", "certified", "2026-01-05"), ("999-1", "removed", "2026-03-02")]
+    assert [record.get("replaces") for record in site.records] == ["2026-03-02", None]
+
+
+async def test_history_can_be_removed_and_entered_again_repeatedly(site: TotaraRig) -> None:
+    for _ in range(2):
+        site.totara.add_completion("u1", "FIRE", EARLIER, history=True)
+        assert await site.poll() == [("999-1", "history", "2026-01-05")]
+        site.totara.remove_completion("u1", "FIRE", date(2026, 1, 5))
+        assert await site.poll() == [("999-1", "removed", "2026-01-05")]
+
+
+async def test_old_plugin_reports_no_removals_and_leaves_origins_unknown(site: TotaraRig) -> None:
+    site.totara.settings.plugin_protocol = 1
+    for user in ("u1", "u2"):
+        site.totara.learner_completes(user, "FIRE")
+    await site.poll()
+    site.totara.remove_completion("u1", "FIRE", TODAY)
+    assert await site.poll() == [("999-1", "assigned", "")]
+    site.totara.plugin.upgrade()
+    assert await site.poll() == []
+    site.totara.remove_completion("u2", "FIRE", TODAY)
+    assert await site.poll() == [("999-2", "assigned", ""), ("999-2", "removed", "2026-03-02")]
+    assert not any("origin" in record for record in site.records)
+
+
+def test_file_archived_by_an_earlier_release_still_parses(tmp_path: Path) -> None:
+    path = tmp_path / "statuses.csv"
+    path.write_text(
+        "user_idnumber,certification_idnumber,status,completed_at,expires_on,window_opens_on,read\n"
+        "999-1,FIRE,history,2026-01-05T00:00:00+00:00,2027-01-05,,token.7\n"
+        "999-1,FIRE,removed,,,,token.7\n",
+        encoding="utf-8",
+    )
+    rows = read_completions(path, status_profile(), "999")
+    assert [[fault.code for fault in row.faults] for row in rows] == [[], ["L101"]]
 
 
 async def test_certification_list_is_published_when_it_changes(site: TotaraRig) -> None:

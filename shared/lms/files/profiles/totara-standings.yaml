@@ -1,5 +1,5 @@
-# The files that the bridge writes of what ESR Bridge's plugin in Totara tells: where people stand with certifications,
-# and earlier completions. No LMS exports this form.
+# The files in which the bridge archives what the Totara plugin reports: people's certification statuses, earlier
+# completions and removals. No LMS exports this format. Files archived by earlier releases lack the optional columns.
 lms_profile: totara-standings
 profile_version: "1"
 subject: standings
@@ -25,4 +25,7 @@ columns:
   completed_at: {header: completed_at, needed: column}
   expires_on: {header: expires_on, needed: column}
   window_opens_on: {header: window_opens_on, needed: column}
+  replaces: {header: replaces, needed: nothing}
+  origin: {header: origin, needed: nothing}
+  relisted: {header: relisted, needed: nothing}
   method: {fixed: e-Learning}

@@ -19,6 +19,9 @@ from shared.lms.web_services.client import MoodleClient
 MIN_PROTOCOL_VERSION: Final = 1
 """The oldest plugin protocol version that this bridge supports."""
 
+CORRECTIONS_PROTOCOL_VERSION: Final = 2
+"""The first protocol version that reports edits and removals, and lists accounts and training."""
+
 MAX_ROWS_PER_CALL: Final = 500
 """The maximum number of rows sent in one call."""
 
@@ -43,6 +46,13 @@ def _fields(*names: str) -> Mapping[str, Any]:
 
 
 _OUTCOMES: Final = {"outcomes": _fields("outcome", "code", "expires_on")}
+_ACCOUNT: Final = {
+    **_fields("id", "idnumber", "username", "email", "firstname", "lastname", "middlename"),
+    **_fields("auth", "suspended", "hr_import"),
+    "fields": _fields("shortname", "data", "data_type"),
+}
+_STATUS: Final = _fields("user", "certification", "status", "completed_at", "expires_on", "window_opens_on")
+_PAGING: Final = _fields("cursor", "more")
 
 OPERATIONS: Final[Mapping[str, Operation]] = {
     "site": Operation("query", "", _fields("protocol", "plugin", "totara", "time_zone", "lacks")),
@@ -53,24 +63,12 @@ OPERATIONS: Final[Mapping[str, Operation]] = {
             "idnumber", "name", "renewal", "active_period", "minimum_active_period", "window_period"
         )},
     ),
-    "accounts": Operation(
-        "query",
-        "accounts_input",
-        {"items": {
-            **_fields("id", "idnumber", "username", "email", "firstname", "lastname", "middlename"),
-            **_fields("auth", "suspended", "hr_import"),
-            "fields": _fields("shortname", "data", "data_type"),
-        }},
-    ),
-    "standings": Operation(
-        "query",
-        "standings_input",
-        {
-            "items": _fields(
-                "sequence", "user", "certification", "status", "completed_at", "expires_on", "window_opens_on"
-            ),
-            **_fields("cursor", "more", "restarted"),
-        },
+    "accounts": Operation("query", "accounts_input", {"items": _ACCOUNT}),
+    "account_list": Operation("query", "list_input", {"items": _ACCOUNT, **_PAGING}),
+    "training_list": Operation("query", "list_input", {"records": {}, **_PAGING}),
+    "standings": Operation("query", "standings_input", {"items": _STATUS, "restarted": {}, **_PAGING}),
+    "changes": Operation(
+        "query", "standings_input", {"items": {**_STATUS, **_fields("origin", "replaces")}, "restarted": {}, **_PAGING}
     ),
     "record_completions": Operation("mutation", "completions_input", _OUTCOMES),
     "withdraw_completions": Operation("mutation", "completions_input", _OUTCOMES),
@@ -93,6 +91,11 @@ class PluginClient(Protocol):
     async def close(self) -> None:
         """Close connections."""
         ...
+
+
+async def fetch_protocol_version(plugin: PluginClient) -> int:
+    """Return the plugin's protocol version. It is never cached, because an upgrade or a restore changes it."""
+    return int((await plugin.request("site"))["protocol"])
 
 
 def create_plugin_client(

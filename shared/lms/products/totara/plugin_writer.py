@@ -4,13 +4,15 @@ The plugin uses Totara's own import and returns a result per row, so no manual u
 affects no others. Existing records are not duplicated.
 """
 
-from collections.abc import Mapping, Sequence
+from collections.abc import AsyncIterator, Mapping, Sequence
 from typing import Final
+from zoneinfo import ZoneInfo
 
 from shared.errors import LmsMisconfiguredError
+from shared.lms.products.totara import plugin_listing
 from shared.lms.products.totara.plugin_client import MAX_ROWS_PER_CALL, MIN_PROTOCOL_VERSION, PluginClient
 from shared.lms.responses import TOO_LARGE
-from shared.lms.writer_port import Certification, Evidence, Finding, OperationResult
+from shared.lms.writer_port import Candidate, Certification, Evidence, Finding, ObservedTraining, OperationResult
 
 _SUCCESS_OUTCOMES: Final = frozenset({"certified", "history", "held", "added", "withdrawn", "absent"})
 
@@ -25,7 +27,9 @@ PREREQUISITE_ADVICE: Final[Mapping[str, str]] = {
 
 
 class TotaraPlugin:
-    """Implements ``Learning`` and ``SupportsWithdrawal``. ``zone`` is the site's time zone from ``bridge.yaml``."""
+    """Implements ``Learning``, withdrawal and both listings. ``zone`` is the site's time zone from ``bridge.yaml``."""
+
+    lists_lms_completions = True
 
     def __init__(self, plugin: PluginClient, zone: str) -> None:
         self._plugin = plugin
@@ -87,6 +91,14 @@ class TotaraPlugin:
         """Withdraw evidence by its reference."""
         rows = [{"user": item.idnumber, "reference": item.reference} for item in evidence]
         return await self._send_rows("withdraw_evidence", rows)
+
+    def list_accounts(self, prefix: str) -> AsyncIterator[Sequence[Candidate]]:
+        """Yield pages of a trust's accounts, including those that HR Import manages."""
+        return plugin_listing.list_accounts(self._plugin, prefix, ZoneInfo(self._zone))
+
+    def list_training(self, prefix: str, idnumbers: Sequence[str] = ()) -> AsyncIterator[Sequence[ObservedTraining]]:
+        """Yield pages of completions, the bridge's evidence, and markers for those that a person removed."""
+        return plugin_listing.list_training(self._plugin, prefix, idnumbers)
 
     async def _send_rows(self, operation: str, rows: Sequence[Mapping[str, str]]) -> list[OperationResult]:
         """Send rows in batches. If a response is lost, the retry finds the rows that were already written."""

@@ -6,7 +6,7 @@ ids increase, new users are on the last page and known users stay on their page.
 
 import time
 from bisect import bisect_right
-from collections.abc import Callable, Collection, Mapping, Sequence
+from collections.abc import AsyncIterator, Callable, Collection, Mapping, Sequence
 from datetime import UTC, datetime
 from typing import Any, Final
 from zoneinfo import ZoneInfo
@@ -87,12 +87,21 @@ class AccountCache:
         await self._read_new()
         return match_accounts(sought, self._users.values())
 
+    async def list_accounts(self, prefix: str) -> AsyncIterator[Sequence[Candidate]]:
+        """Read the whole site again, so that later writes also see what a restore changed. Yield a trust's accounts."""
+        self._clear()
+        await self._read_new()
+        yield [account for account in self._users.values() if account.idnumber.startswith(prefix)]
+
     async def _load(self) -> None:
         """Load new users, first discarding the cache if it is more than an hour old."""
         if self._loaded_at is not None and self._clock() - self._loaded_at >= STALE_SECONDS:
-            self._users, self._ids, self._cursors, self._last_ids = {}, {}, [""], []
-            self._loaded_at = None
+            self._clear()
         await self._read_new()
+
+    def _clear(self) -> None:
+        self._users, self._ids, self._cursors, self._last_ids = {}, {}, [""], []
+        self._loaded_at = None
 
     async def _read_new(self) -> None:
         """Read the users added since the last scan, or all users the first time."""
@@ -123,7 +132,8 @@ class AccountCache:
             del self._ids[previous.idnumber]
 
     async def _scan(self) -> None:
-        """Fetch all pages, starting from the last known one."""
+        """Fetch all pages, starting from the last known one. If the site has lost users, start again from the first."""
+        is_resumed = bool(self._users)
         while True:
             page = await self._fetch_page(self._cursors[-1])
             for user in page["items"]:
@@ -132,7 +142,10 @@ class AccountCache:
                 break
             self._last_ids.append(max(int(user["id"]) for user in page["items"]))
             self._cursors.append(page["next_cursor"])
-        if len(self._users) < page["total"]:
+        if is_resumed and len(self._users) > page["total"]:
+            self._clear()  # after a restore, ids are used again, so new users may be on any page
+            await self._scan()
+        elif len(self._users) < page["total"]:
             self._loaded_at, self._cursors, self._last_ids = None, [""], []
             raise LmsUnavailableError("Totara's user list was incomplete and will be read again")
 

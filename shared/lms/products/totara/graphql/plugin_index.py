@@ -1,11 +1,12 @@
 """Looks up specific accounts, including their e-mail addresses, through ESR Bridge's plugin."""
 
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import AsyncIterator, Collection, Mapping, Sequence
 from datetime import UTC, date, datetime, time
 from typing import Any, Final
 from zoneinfo import ZoneInfo
 
 from shared.lms.account_settings import LinkSettings
+from shared.lms.products.totara import plugin_listing
 from shared.lms.products.totara.graphql.index import read_user
 from shared.lms.products.totara.graphql.match import match_accounts
 from shared.lms.products.totara.plugin_client import PluginClient
@@ -67,6 +68,10 @@ class PluginAccountCache:
             batch = sought[start : start + MAX_PEOPLE_PER_CALL]
             results += match_accounts(batch, await self._fetch_accounts(self._build_query(batch)))
         return results
+
+    def list_accounts(self, prefix: str) -> AsyncIterator[Sequence[Candidate]]:
+        """Yield pages of the accounts whose idnumber starts with ``prefix``."""
+        return plugin_listing.list_accounts(self._plugin, prefix, self._zone)
 
     def _build_query(self, sought: Sequence[AccountSearchCriteria]) -> dict[str, Any]:
         numbers = {person.employee_number for person in sought}

@@ -4,7 +4,7 @@ Each document has one mutation, because with several, the first failure hides th
 in batches and get individual results. The API cannot write organisations or positions.
 """
 
-from collections.abc import Callable, Sequence
+from collections.abc import AsyncIterator, Callable, Sequence
 from typing import Final
 
 import httpx2
@@ -101,6 +101,10 @@ class TotaraGraphql:
         return [
             [candidate for candidate in accounts if candidate.lms_id not in PROTECTED_USER_IDS] for accounts in matches
         ]
+
+    def list_accounts(self, prefix: str) -> AsyncIterator[Sequence[Candidate]]:
+        """Yield pages of a trust's accounts. Without the plugin, ``auth`` is empty, and usually ``email`` too."""
+        return self._index.list_accounts(prefix)
 
     async def adopt(self, lms_id: str, idnumber: str, *, instead_of: str = "") -> OperationResult:
         """Set an account's idnumber, replacing any existing value."""

@@ -88,8 +88,9 @@ class AccountWriter:
     async def _attempt(self, desired: AccountsByIndex, results: ResultsByIndex, *, create: bool) -> AccountsByIndex:
         """Send each account once. Return those to retry because our cached state was wrong."""
         documents: dict[int, Document] = {}
+        cached = {index: self._index.get(account.idnumber) for index, account in desired.items()}
         for index, account in desired.items():
-            current = self._index.get(account.idnumber)
+            current = cached[index]
             if current is None and not create:
                 results[index] = NO_ACCOUNT
             elif self._index.is_email_taken(account.email, account.idnumber):
@@ -107,9 +108,9 @@ class AccountWriter:
             if results[index] == DATE_NOT_KEPT:
                 retries[index] = desired[index]
             if reply.code in _EXISTS or reply.code == NOT_FOUND:
-                before = self._index.get(desired[index].idnumber)
+                before = cached[index]
                 after = await self._index.refresh_account(desired[index].idnumber)
-                if (before is None) != (after is None):
+                if (before and before.lms_id) != (after and after.lms_id):
                     retries[index] = desired[index]
         shifted = [desired[index] for index in retries if results[index] == DATE_NOT_KEPT]
         for day in {

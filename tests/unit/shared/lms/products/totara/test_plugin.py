@@ -13,7 +13,13 @@ from shared.common.clock import LONDON, FixedClock
 from shared.lms.account_settings import LinkSettings
 from shared.lms.products.totara.plugin_client import OPERATIONS, _build_document
 from shared.lms.products.totara.plugin_writer import TotaraPlugin
-from shared.lms.writer_port import AccountSearchCriteria, Certification, Evidence, OperationResult
+from shared.lms.writer_port import (
+    AccountSearchCriteria,
+    Certification,
+    Evidence,
+    ListingUnsupportedError,
+    OperationResult,
+)
 from tests.unit.shared.lms.conformance.rig_totara import new_graphql, new_plugin, new_site
 from tests.unit.shared.lms.products.totara.graphql.conftest import APPLIED, TOM, ZOE, rejected
 
@@ -92,6 +98,29 @@ async def test_evidence_is_there_once_and_follows_a_correction(site: SandboxTota
     ]
     assert await driver.withdraw_evidence([item]) == [APPLIED]
     assert site.evidence() == []
+
+
+async def test_old_plugin_still_records_but_cannot_list(site: SandboxTotara, driver: TotaraPlugin) -> None:
+    site.settings.plugin_protocol = 1
+    assert await driver.check() == []
+    assert await driver.record_completion([completion("2026-10-01")]) == [APPLIED]
+    for listing in (driver.list_training("999-"), new_graphql(site, plugin=new_plugin(site)).list_accounts("999-")):
+        with pytest.raises(ListingUnsupportedError, match="Install the plugin"):
+            await anext(listing)
+
+
+async def test_listings_are_paged_and_have_profile_fields(
+    site: SandboxTotara, driver: TotaraPlugin, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr("sandbox.totara.plugin.listing.MAX_ACCOUNTS_PER_PAGE", 1)
+    monkeypatch.setattr("sandbox.totara.plugin.listing.MIN_RECORDS_PER_PAGE", 1)
+    site.put_field("zoe", "dob", "633873600")
+    await driver.record_completion([completion("2026-10-01", idnumber=person.idnumber) for person in (ZOE, TOM)])
+    accounts = [page async for page in driver.list_accounts("999-")]
+    training = [page async for page in driver.list_training("999-")]
+    for pages in (accounts, training):
+        assert [[item.idnumber for item in page] for page in pages] == [[ZOE.idnumber], [TOM.idnumber], []]
+    assert accounts[0][0].fields["dob"] == "1990-02-01"
 
 
 async def test_each_plugin_problem_has_its_finding(site: SandboxTotara, driver: TotaraPlugin) -> None:

@@ -1,0 +1,1 @@
+"""Simulates ESR Bridge's Totara plugin, as observed on a 17.3 site."""

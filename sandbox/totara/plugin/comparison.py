@@ -1,0 +1,170 @@
+"""Compares a user's completions with those that the plugin last saw, and updates the change feed."""
+
+import sqlite3
+import time
+import uuid
+from collections import defaultdict
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass
+from typing import Final
+
+from sandbox.totara import state
+from sandbox.totara.certifications import state as certs
+from sandbox.totara.plugin.tables import PRESENT, REMOVED, SELECT_COMPLETIONS, WITHDRAWN, SiteCalendar
+from shared.common.json_types import Json
+
+_STATUS: Final = {
+    certs.ASSIGNED: "assigned",
+    certs.CERTIFIED: "certified",
+    certs.WINDOW_OPEN: "window-open",
+    certs.EXPIRED: "expired",
+}
+_NO_DATES: Final = {"completed": 0, "expires": 0, "opens": 0, "origin": "", "replaces": ""}
+
+Days = dict[str, Json]
+
+
+@dataclass(frozen=True, slots=True)
+class BridgeChange:
+    """A day that the bridge has just recorded or withdrawn, and the user's record before that."""
+
+    certifid: int
+    day: str
+    before: certs.CertificationRecord
+
+
+@dataclass(frozen=True, slots=True)
+class Comparison:
+    """Compares users within one transaction. ``now`` is the site's time."""
+
+    db: sqlite3.Connection
+    calendar: SiteCalendar
+    now: int
+
+    def compare_user(self, user: sqlite3.Row, change: BridgeChange | None = None) -> None:
+        """Bring a user's days and feed rows up to date, in every certification or only the one that changed."""
+        scope = {"userid": user["id"]} | ({"certifid": change.certifid} if change else {})
+        condition = " and ".join(f"{name} = :{name}" for name in scope)
+        records: defaultdict[int, list[sqlite3.Row]] = defaultdict(list)
+        stored: defaultdict[int, Days] = defaultdict(dict)
+        for row in self.db.execute(SELECT_COMPLETIONS.format(condition), scope).fetchall():
+            records[row["certifid"]].append(row)
+        for row in state.find(self.db, "plugin_day", **scope):
+            stored[row["certifid"]][row["day"]] = dict(row)
+        idnumbers = dict(self.db.execute("select id, idnumber from certif").fetchall())
+        statuses: list[Json] = []
+        for certifid in sorted(records.keys() | stored.keys()):
+            key = {"userid": user["id"], "certifid": certifid}
+            exists = not user["deleted"] and certifid in idnumbers
+            days = self._update_days(key, records[certifid], stored[certifid], change) if exists else {}
+            self._save_days(key, stored[certifid], days)
+            if exists and user["idnumber"] and idnumbers[certifid]:
+                names = key | {"user": user["idnumber"], "certification": idnumbers[certifid]}
+                statuses += [names | status for status in self._list_statuses(records[certifid], days)]
+        self._update_feed(state.find(self.db, "plugin_status", **scope), statuses)
+
+    def _update_days(self, key: Json, records: list[sqlite3.Row], stored: Days, change: BridgeChange | None) -> Days:
+        days = {day: dict(row) for day, row in stored.items()}
+        observed = self._observe_days(records)
+        added = [day for day in sorted(observed) if day not in stored or stored[day]["state"] != PRESENT]
+        for day, values in observed.items():
+            days[day] = days.get(day, {}) | values | {"state": PRESENT}
+        for day in added:
+            days[day] |= _describe_new_day(stored.get(day), change if change and change.day == day else None)
+        for day, old in stored.items():
+            if old["state"] != PRESENT or day in observed:
+                continue
+            # The site's clock may be a test's fixed one, which could not order removals and cursors.
+            days[day] |= {"state": WITHDRAWN if change and change.day == day else REMOVED, "noticed": time.time_ns()}
+            if successor := next((new for new in added if self._is_edit(key, old, days[new])), None):
+                added.remove(successor)
+                days[successor] |= {"origin": old["origin"], "replaces": day}
+            elif days[day]["state"] == REMOVED and self._has_lapsed(old, records):
+                del days[day]
+        for row in days.values():
+            if row["replaces"] in observed:
+                row["replaces"] = ""
+        return days
+
+    def _observe_days(self, records: list[sqlite3.Row]) -> Days:
+        """Merge the rows of each day. The current record's dates count, or else those with the latest expiry."""
+        days: Days = {}
+        for row in sorted(records, key=lambda row: (row["is_current"], row["expires"])):
+            if row["completed"]:
+                day = days.setdefault(self.calendar.to_day(row["completed"]), {"historyid": 0})
+                day |= {name: row[name] for name in ("completed", "expires", "is_current")}
+                day["window_open"] = int(row["is_current"] and row["state"] == certs.WINDOW_OPEN)
+                if not row["is_current"]:
+                    day["historyid"] = row["id"]
+        return days
+
+    def _is_edit(self, key: Json, old: Json, new: Json) -> bool:
+        if old["historyid"] and old["historyid"] == new["historyid"]:
+            return True
+        logged = state.find(self.db, "cert_event", name=certs.EDIT_EVENT, text=str(new["completed"]), **key)
+        return bool(old["is_current"] and logged)
+
+    def _has_lapsed(self, old: Json, records: list[sqlite3.Row]) -> bool:
+        """Whether expiry or a renewal overwrote the only row of a day, whose copy in the history had been deleted."""
+        current = next((row for row in records if row["is_current"]), None)
+        if current is None or old["historyid"] or not old["window_open"]:
+            return False
+        has_expired = current["state"] == certs.EXPIRED and old["expires"] <= self.now
+        return bool(has_expired or current["completed"] > old["completed"])
+
+    def _save_days(self, key: Json, stored: Days, days: Days) -> None:
+        for day in stored.keys() - days.keys():
+            self.db.execute("delete from plugin_day where id = ?", (stored[day]["id"],))
+        for day, row in days.items():
+            if day not in stored:
+                state.insert(self.db, "plugin_day", key | row | {"day": day})
+            elif row != stored[day]:
+                state.update(self.db, "plugin_day", row["id"], row)
+
+    def _list_statuses(self, records: list[sqlite3.Row], days: Days) -> Iterator[Json]:
+        for row in sorted(records, key=lambda row: (not row["is_current"], row["completed"], row["expires"])):
+            day = days.get(self.calendar.to_day(row["completed"]), _NO_DATES)
+            values = {"completed": row["completed"], "expires": row["expires"], "noticed": 0}
+            values |= {"origin": day["origin"], "replaces": day["replaces"]}
+            if row["is_current"]:
+                yield values | {"status": _STATUS[row["state"]], "opens": row["opens"]}
+            elif row["completed"]:
+                yield values | {"status": "history", "opens": 0}
+        for day in days.values():
+            if day["state"] != PRESENT:
+                values = {name: day[name] for name in ("completed", "origin", "replaces", "noticed")}
+                yield _NO_DATES | values | {"status": "removed"}
+
+    def _update_feed(self, reported_rows: list[sqlite3.Row], statuses: list[Json]) -> None:
+        """Give each changed row a new, higher id, and start a new token if anything changed."""
+        reported = {_identify_status(dict(row)): dict(row) for row in reported_rows}
+        desired = {_identify_status(status): status for status in statuses}
+        changes_before = self.db.total_changes
+        for identity, old in reported.items():
+            if identity not in desired and old["status"] not in ("history", "removed"):
+                desired[identity] = {name: old[name] for name in old if name != "id"} | _NO_DATES | {"status": "gone"}
+            if identity in desired and desired[identity].items() <= old.items():
+                del desired[identity]
+            else:
+                self.db.execute("delete from plugin_status where id = ?", (old["id"],))
+        for status in desired.values():
+            state.insert(self.db, "plugin_status", status)
+        if self.db.total_changes != changes_before:
+            create_token(self.db)
+
+
+def _describe_new_day(old: Json | None, change: BridgeChange | None) -> Json:
+    if change:
+        return {"origin": "bridge", "replaces": "", "prior_state": change.before.state, "prior_due": change.before.due}
+    origin = old["origin"] if old and old["state"] == REMOVED else "lms"  # a person may be undoing a removal
+    return {"origin": origin, "replaces": "", "prior_state": "", "prior_due": 0}
+
+
+def create_token(db: sqlite3.Connection) -> None:
+    """Start a new token. A cursor names the newest one, so a backup from before a change does not recognise it."""
+    state.insert(db, "plugin_token", {"token": uuid.uuid4().hex})
+
+
+def _identify_status(row: Mapping[str, object]) -> tuple[object, ...]:
+    dated = (row["status"], row["completed"]) if row["status"] in ("history", "removed") else ()
+    return (row["certifid"], row["user"], row["certification"], *dated)

@@ -1,0 +1,64 @@
+"""The plugin's change feed."""
+
+import time
+from typing import Final, NamedTuple
+
+from sandbox.totara import state
+from sandbox.totara.plugin.comparison import Comparison
+from shared.common.json_types import Json
+
+MAX_ROWS_PER_PAGE: Final = 2000
+
+
+class Cursor(NamedTuple):
+    """A position in the feed. Removals have their own, because protocol 1 skips them."""
+
+    after: int = 0
+    removals_after: int = 0
+    issued: int = 0
+    """When removals were last read to the end."""
+    skip_removals_before: int = 0
+    is_paging: int = 0
+    """Whether this read's comparison is done."""
+
+
+def read_page(comparison: Comparison, params: Json, *, with_removals: bool) -> Json:
+    """Return the next changes after a cursor. An unknown cursor restarts the feed."""
+    db, calendar = comparison.db, comparison.calendar
+    token, *numbers = (params.get("cursor") or "").split(".")
+    is_valid = len(numbers) <= len(Cursor._fields) and all(map(str.isdigit, numbers))
+    cursor = Cursor(*map(int, numbers)) if is_valid else Cursor()
+    is_known = is_valid and bool(state.find(db, "plugin_token", token=token))
+    if not is_known:
+        cursor = Cursor(issued=cursor.issued, skip_removals_before=cursor.issued)
+    if not cursor.is_paging:
+        for user in state.find(db, "user"):
+            comparison.compare_user(user)
+    limit = min(params.get("limit") or MAX_ROWS_PER_PAGE, MAX_ROWS_PER_PAGE)
+    rows = db.execute(
+        "select * from plugin_status where id > min(:after, :removals_after) and instr(user, :prefix) = 1 and "
+        "iif(status = 'removed', :with_removals and id > :removals_after and noticed >= :skip_removals_before, "
+        "id > :after) order by id limit :limit",
+        cursor._asdict() | {"prefix": params.get("prefix") or "", "with_removals": with_removals, "limit": limit},
+    ).fetchall()
+    has_more, last = len(rows) == limit, rows[-1]["id"] if rows else 0
+    cursor = cursor._replace(after=max(cursor.after, last), is_paging=int(has_more))
+    if with_removals:
+        issued = cursor.issued if has_more else time.time_ns()
+        cursor = cursor._replace(removals_after=max(cursor.removals_after, last), issued=issued)
+    (newest,) = db.execute("select token from plugin_token order by id desc limit 1").fetchone()
+    return {
+        "items": [
+            {name: row[name] for name in ("user", "certification", "status", "origin", "replaces")}
+            | {
+                "sequence": str(row["id"]),
+                "completed_at": calendar.to_timestamp_text(row["completed"]),
+                "expires_on": calendar.to_day(row["expires"]),
+                "window_opens_on": calendar.to_day(row["opens"]),
+            }
+            for row in rows
+        ],
+        "cursor": ".".join(map(str, (newest, *cursor))),
+        "more": has_more,
+        "restarted": bool(token) and not is_known,
+    }

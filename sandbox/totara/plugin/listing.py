@@ -1,0 +1,120 @@
+"""The plugin's account search, and its bulk listings of accounts and training."""
+
+import json
+import re
+import sqlite3
+from collections.abc import Iterator
+from typing import Final
+
+from sandbox.totara import state
+from sandbox.totara.plugin.comparison import Comparison
+from sandbox.totara.plugin.tables import REMOVED, WITHDRAWN
+from shared.common.json_types import Json
+
+MAX_ACCOUNTS_PER_PAGE: Final = 1000
+MIN_RECORDS_PER_PAGE: Final = 4000
+"""A page of training ends with the user who takes it past this size."""
+
+EVIDENCE_PREFIX: Final = "ESR-"
+
+_EXPIRY_IN_NAME: Final = re.compile(r" \(until (\d{4}-\d\d-\d\d)\)$")
+
+Record = tuple[str, str, str, str, str, bool, str]
+
+
+def find_accounts(db: sqlite3.Connection, params: Json) -> Json:
+    """Return the accounts that have any of the given identifiers."""
+    idnumbers, ids = set(params.get("idnumbers") or []), set(params.get("ids") or [])
+    emails = {email.lower() for email in params.get("emails") or []}
+    usernames = {username.lower() for username in params.get("usernames") or []}
+    for field in params.get("fields") or []:
+        values = set(map(_normalise, field["values"]))
+        rows = db.execute("select userid, data from user_field where shortname = ?", (field["shortname"],))
+        ids |= {str(row["userid"]) for row in rows if _normalise(row["data"]) in values}
+    users = [
+        user
+        for user in state.find(db, "user", deleted=0)
+        if user["idnumber"] in idnumbers
+        or str(user["id"]) in ids
+        or user["email"].lower() in emails
+        or user["username"].lower() in usernames
+    ]
+    return {"items": _describe_accounts(db, users)}
+
+
+def list_accounts(db: sqlite3.Connection, params: Json) -> Json:
+    """Return a page of accounts."""
+    users = _select_users(db, params)[:MAX_ACCOUNTS_PER_PAGE]
+    cursor = str(users[-1]["id"]) if users else ""
+    return {"items": _describe_accounts(db, users), "cursor": cursor, "more": len(users) == MAX_ACCOUNTS_PER_PAGE}
+
+
+def list_training(comparison: Comparison, params: Json) -> Json:
+    """Compare a page of users and return their training."""
+    records: list[tuple[object, ...]] = []
+    for user in _select_users(comparison.db, params):
+        comparison.compare_user(user)
+        for record in (*_list_completions(comparison, user["id"]), *_list_evidence(comparison, user["id"])):
+            records.append((user["idnumber"], *record))  # noqa: PERF401
+        if len(records) >= MIN_RECORDS_PER_PAGE:
+            return {"records": json.dumps(records), "cursor": str(user["id"]), "more": True}
+    return {"records": json.dumps(records), "cursor": "", "more": False}
+
+
+def _list_completions(comparison: Comparison, userid: int) -> Iterator[Record]:
+    for row in comparison.db.execute(
+        "select d.*, c.idnumber from plugin_day d join certif c on c.id = d.certifid and c.idnumber <> '' "
+        "where d.userid = ? and d.state <> ? order by d.certifid, d.day",
+        (userid, WITHDRAWN),
+    ):
+        is_removed = row["state"] == REMOVED
+        expires_on = "" if is_removed else comparison.calendar.to_day(row["expires"])
+        yield "certification", row["idnumber"], row["day"], expires_on, row["origin"], is_removed, row["replaces"]
+
+
+def _list_evidence(comparison: Comparison, userid: int) -> Iterator[Record]:
+    db = comparison.db
+    written = {row["reference"]: row["day"] for row in state.find(db, "plugin_evidence", userid=userid)}
+    listed = set()
+    for item in state.find(db, "cert_evidence", userid=userid):
+        if not item["idnumber"].startswith(EVIDENCE_PREFIX):
+            continue
+        reference = item["idnumber"].removeprefix(EVIDENCE_PREFIX)
+        day, expiry = comparison.calendar.to_day(item["completiondate"]), _EXPIRY_IN_NAME.search(item["name"])
+        if reference not in written:
+            written[reference] = day
+            state.insert(db, "plugin_evidence", {"userid": userid, "reference": reference, "day": day})
+        listed.add(reference)
+        yield "evidence", reference, day, expiry[1] if expiry else "", "bridge", False, ""
+    for reference in sorted(written.keys() - listed):
+        yield "evidence", reference, written[reference], "", "bridge", True, ""
+
+
+def _select_users(db: sqlite3.Connection, params: Json) -> list[sqlite3.Row]:
+    users = db.execute(
+        "select * from user where deleted = 0 and idnumber <> '' and id > ? and instr(idnumber, ?) = 1 order by id",
+        (int(params.get("cursor") or 0), params.get("prefix") or ""),
+    )
+    idnumbers = set(params.get("idnumbers") or [])
+    return [user for user in users if not idnumbers or user["idnumber"] in idnumbers]
+
+
+def _describe_accounts(db: sqlite3.Connection, users: list[sqlite3.Row]) -> list[Json]:
+    kinds = {name: field["datatype"] for name, field in state.get_field_definitions(db).items()}
+    return [
+        {name: user[name] for name in ("idnumber", "username", "email", "firstname", "lastname", "middlename", "auth")}
+        | {
+            "id": str(user["id"]),
+            "suspended": bool(user["suspended"]),
+            "hr_import": bool(user["totarasync"]),
+            "fields": [
+                {"shortname": name, "data": data, "data_type": kinds[name]}
+                for name, data in state.get_profile_fields(db, user["id"]).items()
+            ],
+        }
+        for user in users
+    ]
+
+
+def _normalise(value: str) -> str:
+    return value.replace(" ", "").lower()

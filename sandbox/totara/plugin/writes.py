@@ -1,0 +1,150 @@
+"""The plugin's writes. It records completions and evidence through the site's own import, one row at a time."""
+
+import sqlite3
+
+from sandbox.totara import state
+from sandbox.totara.certifications import state as certs
+from sandbox.totara.certifications import upload
+from sandbox.totara.certifications.rules import UnusableSettingsError, calculate_renewal
+from sandbox.totara.certifications.state import CertificationRecord
+from sandbox.totara.certifications.upload_file import UploadSettings
+from sandbox.totara.plugin.comparison import BridgeChange, Comparison
+from sandbox.totara.plugin.listing import EVIDENCE_PREFIX
+from shared.common.json_types import Json
+
+UserCertification = tuple[int, int]
+
+
+class UserWriter:
+    """Writes one user's training. Each public method takes an input row and returns its outcome."""
+
+    def __init__(self, comparison: Comparison, user: sqlite3.Row) -> None:
+        self._comparison = comparison
+        self._db = comparison.db
+        self._calendar = comparison.calendar
+        self._now = comparison.now
+        self._user = user
+
+    def record_completion(self, row: Json) -> Json:
+        """Record a completion, unless it is there already or would do harm."""
+        if code := self._validate(row):
+            return build_outcome("refused", code)
+        key, day = self._find_key(row), row["completed_on"]
+        current, completed_at = certs.get_record(self._db, *key), self._calendar.to_midnight(day)
+        in_history = any(not item["unassigned"] for item in self._find_history(key, day))
+        if in_history or self._calendar.to_day(current.completed) == day:
+            return build_outcome("held", expires=self._calendar.to_day(current.expires))
+        due = current.due if current.state == certs.EXPIRED else 0
+        if current.completed < completed_at and (code := self._check_certifiable(key[1], current, completed_at, due)):
+            return build_outcome("refused", code)
+        self._comparison.compare_user(self._user)
+        self._import(row["certification"], day, self._calendar.to_day(due))
+        self._comparison.compare_user(self._user, BridgeChange(key[1], day, current))
+        stored = certs.get_record(self._db, *key)
+        if self._calendar.to_day(stored.completed) == day:
+            return build_outcome("certified", expires=self._calendar.to_day(stored.expires))
+        return build_outcome("history")
+
+    def withdraw_completion(self, row: Json) -> Json:
+        """Delete a day's completion, and put back the record that the user would have without it."""
+        if code := self._validate(row):
+            return build_outcome("refused", code)
+        key, day = self._find_key(row), row["completed_on"]
+        current, copies = certs.get_record(self._db, *key), self._find_history(key, day)
+        is_current = self._calendar.to_day(current.completed) == day
+        if not (is_current or copies):
+            return build_outcome("absent")
+        self._comparison.compare_user(self._user)
+        (written,) = state.find(self._db, "plugin_day", userid=key[0], certifid=key[1], day=day)
+        self._db.executemany("delete from certif_history where id = ?", [(copy["id"],) for copy in copies])
+        rows = [
+            item for item in state.find(self._db, "certif_history", userid=key[0], certifid=key[1]) if item["completed"]
+        ]
+        previous = max(rows, key=lambda item: (item["completed"], item["expires"]), default=None)
+        was_newest = previous is None or previous["completed"] < written["completed"]
+        if is_current or (current.state == certs.EXPIRED and was_newest):
+            self._reinstate(key, previous, written)
+        elif previous and any(copy["unassigned"] for copy in copies):
+            state.update(self._db, "certif_history", previous["id"], {"unassigned": 1})
+        self._comparison.compare_user(self._user, BridgeChange(key[1], day, current))
+        return build_outcome("withdrawn")
+
+    def add_evidence(self, row: Json) -> Json:
+        """Add an item of evidence, replacing one with the same reference and other details."""
+        until = f" (until {row['expires_on']})" if row.get("expires_on") else ""
+        name, idnumber = f"{row['name']}{until}", EVIDENCE_PREFIX + row["reference"]
+        completed_at = self._calendar.to_midnight(row.get("completed_on") or "")
+        if not completed_at:
+            return build_outcome("refused", "date-invalid")
+        if self._find_evidence(idnumber, shortname=name, completiondate=completed_at):
+            return build_outcome("held")
+        self.withdraw_evidence(row)
+        self._import(idnumber, row["completed_on"], "", name)
+        written = {"userid": self._user["id"], "reference": row["reference"], "day": row["completed_on"]}
+        state.insert(self._db, "plugin_evidence", written)
+        return build_outcome("added")
+
+    def withdraw_evidence(self, row: Json) -> Json:
+        """Delete the evidence with a reference."""
+        items = self._find_evidence(EVIDENCE_PREFIX + row["reference"])
+        self._db.executemany("delete from cert_evidence where id = ?", [(item["id"],) for item in items])
+        self._db.execute(
+            "delete from plugin_evidence where userid = ? and reference = ?", (self._user["id"], row["reference"])
+        )
+        return build_outcome("withdrawn" if items else "absent")
+
+    def _reinstate(self, key: UserCertification, previous: sqlite3.Row | None, written: sqlite3.Row) -> None:
+        prior_state, prior_due = written["prior_state"], written["prior_due"]
+        if previous and previous["expires"] > self._now:
+            is_open = prior_state == certs.WINDOW_OPEN and previous["opens"] <= self._now
+            record = certs.read_history_row(previous, certs.WINDOW_OPEN if is_open else certs.CERTIFIED)
+            if not is_open:
+                self._db.execute("delete from certif_history where id = ?", (previous["id"],))
+        elif previous and prior_state != certs.ASSIGNED:
+            record = CertificationRecord(certs.EXPIRED, due=previous["expires"])
+        elif prior_state == certs.EXPIRED:
+            record = CertificationRecord(certs.EXPIRED, due=prior_due)
+        else:
+            record = CertificationRecord(due=prior_due if prior_state == certs.ASSIGNED else 0)
+        certs.put_record(self._db, *key, record, self._now)
+
+    def _validate(self, row: Json) -> str:
+        if not state.find(self._db, "certif", idnumber=row["certification"]):
+            return "certification-unknown"
+        completed_at = self._calendar.to_midnight(row["completed_on"])
+        if not completed_at:
+            return "date-invalid"
+        return "date-in-future" if completed_at > self._now else ""
+
+    def _check_certifiable(self, certifid: int, current: CertificationRecord, completed_at: int, due: int) -> str:
+        """Return the reason code if certifying on this date would do harm; otherwise an empty string."""
+        terms = certs.get_terms(self._db, certifid, self._calendar.zone)
+        try:
+            expires, opens = calculate_renewal(terms, completed_at, current.baseline if current.has_dates else 0, due)
+        except UnusableSettingsError:
+            return "certification-unusable"
+        if expires <= self._now:
+            return "run-out"
+        return "window-passed" if current.has_dates and opens <= self._now else ""
+
+    def _import(self, idnumber: str, day: str, due: str, name: str = "") -> None:
+        (last_batch,) = self._db.execute("select coalesce(max(timecreated), 0) from cert_import").fetchone()
+        batch = max(self._now, last_batch + 1)  # the import identifies a batch by its second
+        values = {"username": self._user["username"], "certificationshortname": name, "certificationidnumber": idnumber}
+        state.insert(self._db, "cert_import", values | {"completiondate": day, "duedate": due, "timecreated": batch})
+        upload.run(self._db, batch, UploadSettings(action=1, create_evidence=bool(name)), self._calendar.zone, batch)
+
+    def _find_key(self, row: Json) -> UserCertification:
+        return self._user["id"], state.find(self._db, "certif", idnumber=row["certification"])[0]["id"]
+
+    def _find_history(self, key: UserCertification, day: str) -> list[sqlite3.Row]:
+        rows = state.find(self._db, "certif_history", userid=key[0], certifid=key[1])
+        return [row for row in rows if self._calendar.to_day(row["completed"]) == day]
+
+    def _find_evidence(self, idnumber: str, **details: str | int) -> list[sqlite3.Row]:
+        return state.find(self._db, "cert_evidence", userid=self._user["id"], idnumber=idnumber, **details)
+
+
+def build_outcome(outcome: str, code: str = "", expires: str = "") -> Json:
+    """Return the outcome of one input row."""
+    return {"outcome": outcome, "code": code, "expires_on": expires}

@@ -1,0 +1,66 @@
+"""Reads a trust's accounts and training in bulk through the Totara plugin."""
+
+from collections.abc import AsyncIterator, Mapping, Sequence
+from typing import Any, Final, Literal
+from zoneinfo import ZoneInfo
+
+import msgspec
+
+from shared.errors import LmsUnavailableError
+from shared.lms.products.totara.graphql.index import read_user
+from shared.lms.products.totara.plugin_client import (
+    CORRECTIONS_PROTOCOL_VERSION,
+    MAX_ROWS_PER_CALL,
+    PluginClient,
+    PluginResponse,
+    fetch_protocol_version,
+)
+from shared.lms.writer_port import Candidate, ListingUnsupportedError, ObservedTraining
+
+_RECORDS_DECODER: Final = msgspec.json.Decoder(
+    list[tuple[str, Literal["certification", "evidence"], str, str, str, Literal["bridge", "lms", ""], bool, str]]
+)
+"""The plugin lists each record's values in the order of ``ObservedTraining``'s fields."""
+
+
+async def list_accounts(plugin: PluginClient, prefix: str, zone: ZoneInfo) -> AsyncIterator[Sequence[Candidate]]:
+    """Yield pages of the accounts whose idnumber starts with ``prefix``. Raises ListingUnsupportedError."""
+    await _require_listing(plugin)
+    async for page in _fetch_pages(plugin, "account_list", {"prefix": prefix}):
+        yield [read_user(account, account["fields"], zone) for account in page["items"]]
+
+
+async def list_training(
+    plugin: PluginClient, prefix: str, idnumbers: Sequence[str]
+) -> AsyncIterator[Sequence[ObservedTraining]]:
+    """Yield pages of training records and removal markers. Raises ListingUnsupportedError."""
+    await _require_listing(plugin)
+    unique = sorted(set(idnumbers))
+    selections: list[Mapping[str, Any]] = [
+        {"idnumbers": unique[start : start + MAX_ROWS_PER_CALL]} for start in range(0, len(unique), MAX_ROWS_PER_CALL)
+    ]
+    for selection in selections or [{"prefix": prefix}]:
+        async for page in _fetch_pages(plugin, "training_list", selection):
+            try:
+                records = _RECORDS_DECODER.decode(page["records"])
+            except msgspec.DecodeError:
+                raise LmsUnavailableError("the plugin's list of training cannot be read") from None
+            yield [ObservedTraining(*record) for record in records]
+
+
+async def _require_listing(plugin: PluginClient) -> None:
+    if await fetch_protocol_version(plugin) < CORRECTIONS_PROTOCOL_VERSION:
+        raise ListingUnsupportedError(
+            "The ESR Bridge plugin in Totara is too old to list accounts and training. "
+            "Install the plugin from this release."
+        )
+
+
+async def _fetch_pages(
+    plugin: PluginClient, operation: str, selection: Mapping[str, Any]
+) -> AsyncIterator[PluginResponse]:
+    cursor, has_more = "", True
+    while has_more:
+        page = await plugin.request(operation, {**selection, "cursor": cursor})
+        cursor, has_more = page["cursor"], page["more"]
+        yield page

@@ -1,0 +1,192 @@
+"""A real Totara site on this machine, with PostgreSQL, set up as ``docs/lms-totara.md`` describes.
+
+Use a site that exists only for tests, and one test process: its database is dropped and restored after each test.
+Actions go through Totara's own PHP functions (``totara_admin.php``).
+"""
+
+import json
+import os
+import subprocess
+import uuid
+from collections.abc import Iterator, Mapping
+from contextlib import contextmanager
+from pathlib import Path
+from typing import Any
+from urllib.parse import urlsplit
+
+from tests.acceptance.site_interface import (
+    Site,
+    SiteEvidence,
+    SiteRecord,
+    build_lms_settings,
+    to_account,
+    to_day,
+    to_timestamp,
+)
+
+PREFIX = "ESRBRIDGE_TEST_TOTARA_"
+
+VARIABLES = {
+    "URL": "the site's URL",
+    "CLIENT_ID": "the API client's id",
+    "SECRET_FILE": "the file with the API client's secret",
+    "DATABASE_URL": "the site's PostgreSQL database, with a superuser's login",
+    "SERVER": "the site's folder 'server'",
+}
+
+ADMIN_SCRIPT = Path(__file__).with_name("totara_admin.php")
+
+_OF_PERSON = "JOIN {user} u ON u.id = c.userid AND u.idnumber = :'idnumber' AND u.deleted = 0"
+_IN_CERTIFICATION = "JOIN {prog} p ON p.certifid = c.certifid AND p.idnumber = :'certification'"
+
+
+class RealSite(Site):
+    is_real = True
+
+    def __init__(self, variables: Mapping[str, str]) -> None:
+        self.lms_settings = build_lms_settings(variables["URL"], variables["CLIENT_ID"], variables["SECRET_FILE"])
+        self._server = variables["SERVER"]
+        self._database_url = variables["DATABASE_URL"]
+        self._database = urlsplit(self._database_url).path.lstrip("/")
+        self._backups: list[str] = []
+        self._table_prefix = self.act("table_prefix")
+        super().__init__()
+
+    def close(self) -> None:
+        """Put the site back as it was, and drop the backups."""
+        self.restore(self._empty_backup)
+        self._administer(*(f'DROP DATABASE "{backup}"' for backup in self._backups))
+
+    def act(self, action: str, *, days_ahead: int = 0, **values: Any) -> str:
+        """Run an action of the PHP script and return its output."""
+        clock = ["faketime", "-f", f"{days_ahead:+d}d"] if days_ahead else []
+        return _run([*clock, "php", str(ADMIN_SCRIPT), self._server, action], json.dumps(values))
+
+    def select(self, query: str, **values: str) -> list[dict[str, Any]]:
+        """Run a query with Totara's ``{table}`` names and psql's ``:'name'`` variables."""
+        sql = query.replace("{", self._table_prefix).replace("}", "")
+        return json.loads(_run_psql(self._database_url, f"SELECT coalesce(json_agg(t), '[]') FROM ({sql}) t;", values))
+
+    def account(self, idnumber):
+        users = self.select("SELECT * FROM {user} WHERE idnumber = :'idnumber' AND deleted = 0", idnumber=idnumber)
+        return to_account(users[0]) if users else None
+
+    def delete_account(self, idnumber):
+        self.act("delete_account", user=idnumber)
+
+    def redate(self, idnumber, certification, old_day, new_day, rows="all"):
+        new_time = to_timestamp(new_day)
+        self.act("redate", user=idnumber, certification=certification, day=str(old_day), time=new_time, rows=rows)
+
+    def remove(self, idnumber, certification, day, rows="all"):
+        self.act("remove", user=idnumber, certification=certification, day=str(day), rows=rows)
+
+    def remove_evidence(self, idnumber, reference):
+        for item in self._select_evidence(idnumber):
+            if item["idnumber"] == f"ESR-{reference}":
+                self.act("remove_evidence", id=item["id"])
+
+    def assign(self, idnumber, certification):
+        self.act("assign", user=idnumber, certification=certification)
+
+    def unassign(self, idnumber, certification):
+        self.act("unassign", user=idnumber, certification=certification)
+
+    def run_cron(self, days_ahead=0):
+        self.act("run_cron", days_ahead=days_ahead)
+
+    def record(self, idnumber, certification):
+        rows = self.select(
+            f"SELECT c.*, pc.timedue FROM {{certif_completion}} c {_OF_PERSON} {_IN_CERTIFICATION} "
+            "JOIN {prog_completion} pc ON pc.programid = p.id AND pc.userid = u.id AND pc.coursesetid = 0",
+            idnumber=idnumber,
+            certification=certification,
+        )
+        for row in rows:
+            not_due = "certified" if row["timecompleted"] else "assigned"
+            state = (not_due, "window open", "expired")[row["renewalstatus"]]
+            return SiteRecord(state, *(to_day(row[name]) for name in ("timecompleted", "timeexpires", "timedue")))
+        return None
+
+    def completions(self, idnumber, certification):
+        query = " UNION ".join(
+            f"SELECT c.timecompleted FROM {{{table}}} c {_OF_PERSON} {_IN_CERTIFICATION} WHERE c.timecompleted > 0"
+            for table in ("certif_completion", "certif_completion_history")
+        )
+        return {
+            to_day(row["timecompleted"]) for row in self.select(query, idnumber=idnumber, certification=certification)
+        }
+
+    def evidence(self, idnumber):
+        items = self._select_evidence(idnumber)
+        return sorted(SiteEvidence(item["name"], to_day(int(item["completed"] or 0))) for item in items)
+
+    def back_up(self):
+        backup = f"{self._database}_{uuid.uuid4().hex[:12]}"
+        self._administer(f'CREATE DATABASE "{backup}" TEMPLATE "{self._database}"')
+        self._backups.append(backup)
+        return backup
+
+    def restore(self, backup):
+        if backup not in self._backups:
+            raise ValueError(f"{backup} is not a backup of this site")
+        self._administer(
+            f'DROP DATABASE "{self._database}" WITH (FORCE)', f'CREATE DATABASE "{self._database}" TEMPLATE "{backup}"'
+        )
+        self.act("purge_caches")
+
+    def _add_certification(self, idnumber, years, renewal):
+        self.act("add_certification", idnumber=idnumber, years=years, renewal=renewal)
+
+    def _add_account(self, values):
+        self.act("add_account", values=values)
+
+    def _edit_account(self, idnumber, values):
+        self.act("edit_account", user=idnumber, values=values)
+
+    def _complete(self, idnumber, certification, at):
+        self.act("complete", user=idnumber, certification=certification, time=at)
+
+    def _select_evidence(self, idnumber: str) -> list[dict[str, Any]]:
+        value = (
+            "(SELECT d.data FROM {totara_evidence_type_info_data} d JOIN {totara_evidence_type_info_field} f "
+            "ON f.id = d.fieldid WHERE d.evidenceid = i.id AND f.shortname = '%s')"
+        )
+        return self.select(
+            f"SELECT i.id, i.name, {value % 'completiondate'} AS completed, "
+            f"{value % 'certificationidnumber'} AS idnumber "
+            "FROM {totara_evidence_item} i JOIN {user} u ON u.id = i.user_id AND u.idnumber = :'idnumber'",
+            idnumber=idnumber,
+        )
+
+    def _administer(self, *statements: str) -> None:
+        url = urlsplit(self._database_url)._replace(path="/postgres").geturl()
+        _run_psql(url, "".join(f"{statement};\n" for statement in statements), {})
+
+
+def wants_real_site() -> bool:
+    return any(os.environ.get(PREFIX + name) for name in VARIABLES)
+
+
+@contextmanager
+def open_real_site() -> Iterator[RealSite]:
+    variables = {name: os.environ.get(PREFIX + name, "") for name in VARIABLES}
+    if missing := [f"{PREFIX}{name} ({VARIABLES[name]})" for name, value in variables.items() if not value]:
+        raise RuntimeError(f"To test on a real Totara site, also set {', '.join(missing)}.")
+    site = RealSite(variables)
+    try:
+        yield site
+    finally:
+        site.close()
+
+
+def _run_psql(url: str, script: str, values: Mapping[str, str]) -> str:
+    options = [f"--set={name}={value}" for name, value in {**values, "ON_ERROR_STOP": "1"}.items()]
+    return _run(["psql", "--no-psqlrc", "--quiet", "--tuples-only", "--no-align", *options, url], script)
+
+
+def _run(command: list[str], stdin: str) -> str:
+    result = subprocess.run(command, input=stdin, capture_output=True, text=True, check=False)
+    if result.returncode:
+        raise RuntimeError(f"{command[0]} failed: {result.stdout}{result.stderr}")
+    return result.stdout.strip()

@@ -1,0 +1,74 @@
+"""A site with one learner, and the bridge's own Totara drivers connected to it."""
+
+from collections.abc import AsyncIterator
+from datetime import date, datetime, timedelta
+from pathlib import Path
+
+import pytest
+
+from shared.common.clock import LONDON
+from shared.config.lms import LmsSettings
+from shared.lms.products.totara.plugin_client import create_plugin_client
+from shared.lms.products.totara.plugin_writer import TotaraPlugin
+from shared.lms.writer_port import Certification
+from tests.acceptance.sites import Site, open_site
+
+LEARNER = "999-1"
+
+
+def days_ago(days: int) -> date:
+    return datetime.now(LONDON).date() - timedelta(days=days)
+
+
+class PluginRig:
+    def __init__(self, site: Site) -> None:
+        self.site = site
+        self.settings = LmsSettings.model_validate(site.lms_settings)
+        self.secret = self.settings.plugin_secret.read_text("utf-8").strip()
+        self.client = create_plugin_client(self.settings, lambda: self.secret, None)
+        self.driver = TotaraPlugin(self.client, "Europe/London")
+        self.cursor = ""
+        self.restarted = False
+
+    async def record(self, day: date, certification: str = "FIRE", idnumber: str = LEARNER) -> str:
+        (result,) = await self.driver.record_completion([Certification(idnumber, certification, str(day), "")])
+        return result.code or result.status
+
+    async def withdraw(self, day: date, certification: str = "FIRE", idnumber: str = LEARNER) -> str:
+        (result,) = await self.driver.withdraw_completion([Certification(idnumber, certification, str(day), "")])
+        return result.code or result.status
+
+    async def read_feed(self, operation: str = "changes") -> set[tuple]:
+        """Return each change's status, day, origin and replaced day. Pages are small, so that paging is used."""
+        items, has_more, self.restarted = [], True, False
+        while has_more:
+            page = await self.client.request(operation, {"cursor": self.cursor, "prefix": "999-", "limit": 2})
+            self.cursor, has_more = page["cursor"], page["more"]
+            self.restarted |= page["restarted"]
+            items += page["items"]
+        return {
+            (item["status"], _parse(item["completed_at"]), item.get("origin", ""), _parse(item.get("replaces", "")))
+            for item in items
+        }
+
+    async def list_training(self, *idnumbers: str) -> list:
+        return [record async for page in self.driver.list_training("999-", idnumbers) for record in page]
+
+    async def list_days(self) -> dict[date, str]:
+        """Return each listed day's origin, or ``removed``."""
+        records = await self.list_training()
+        return {_parse(item.completed_on): "removed" if item.is_removed else item.origin for item in records}
+
+
+def _parse(text: str) -> date | None:
+    return date.fromisoformat(text[:10]) if text else None
+
+
+@pytest.fixture
+async def rig(tmp_path: Path) -> AsyncIterator[PluginRig]:
+    with open_site(tmp_path) as site:
+        site.add_certification("FIRE")
+        site.add_account(LEARNER)
+        rig = PluginRig(site)
+        yield rig
+        await rig.client.close()

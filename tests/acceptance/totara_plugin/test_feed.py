@@ -1,0 +1,163 @@
+"""The plugin reports edits and removals, and tells them from everything else that changes a completion."""
+
+import pytest
+
+from tests.acceptance.totara_plugin.conftest import LEARNER, PluginRig, days_ago
+
+EXPIRED, WINDOW_OPEN, OLD, RECENT, NEWEST = map(days_ago, (400, 350, 100, 50, 10))
+
+
+async def test_removal_is_reported_and_the_day_can_return(rig: PluginRig) -> None:
+    rig.site.complete(LEARNER, "FIRE", OLD)
+    assert await rig.read_feed() == {("certified", OLD, "lms", None)}
+    rig.site.remove(LEARNER, "FIRE", OLD)
+    assert await rig.list_days() == {OLD: "removed"}
+    assert await rig.read_feed() == {("assigned", None, "", None), ("removed", OLD, "lms", None)}
+    rig.site.complete(LEARNER, "FIRE", OLD)
+    assert await rig.read_feed() == {("certified", OLD, "lms", None)}
+    assert await rig.read_feed() == set()
+
+
+async def test_edits_form_a_chain_and_keep_the_origin(rig: PluginRig) -> None:
+    await rig.record(RECENT)
+    rig.site.redate(LEARNER, "FIRE", RECENT, OLD)
+    assert await rig.list_days() == {RECENT: "removed", OLD: "bridge"}
+    rig.site.redate(LEARNER, "FIRE", OLD, NEWEST)
+    assert await rig.read_feed() == {
+        ("certified", NEWEST, "bridge", OLD),
+        ("removed", OLD, "bridge", RECENT),
+        ("removed", RECENT, "bridge", None),
+    }
+    rig.site.redate(LEARNER, "FIRE", NEWEST, RECENT)
+    assert await rig.read_feed() == {
+        ("certified", RECENT, "bridge", NEWEST),
+        ("removed", NEWEST, "bridge", OLD),
+        ("removed", OLD, "bridge", None),
+    }
+
+
+async def test_edit_is_recognised_after_cron_has_expired_the_new_date(rig: PluginRig) -> None:
+    rig.site.complete(LEARNER, "FIRE", RECENT)
+    await rig.read_feed()
+    rig.site.redate(LEARNER, "FIRE", RECENT, EXPIRED)
+    rig.site.run_cron()
+    assert await rig.read_feed() == {
+        ("expired", None, "", None),
+        ("history", EXPIRED, "lms", RECENT),
+        ("removed", RECENT, "lms", None),
+    }
+
+
+async def test_history_can_be_edited_and_removed(rig: PluginRig) -> None:
+    rig.site.complete(LEARNER, "FIRE", OLD)
+    rig.site.complete(LEARNER, "FIRE", NEWEST)
+    await rig.read_feed()
+    rig.site.redate(LEARNER, "FIRE", OLD, RECENT)
+    assert await rig.read_feed() == {("history", RECENT, "lms", OLD), ("removed", OLD, "lms", None)}
+    rig.site.remove(LEARNER, "FIRE", RECENT)
+    assert await rig.read_feed() == {("removed", RECENT, "lms", OLD)}
+
+
+async def test_removing_a_renewal_is_not_an_edit_to_the_previous_day(rig: PluginRig) -> None:
+    rig.site.complete(LEARNER, "FIRE", OLD)
+    rig.site.complete(LEARNER, "FIRE", NEWEST)
+    await rig.read_feed()
+    rig.site.remove(LEARNER, "FIRE", NEWEST)
+    assert await rig.read_feed() == {("certified", OLD, "lms", None), ("removed", NEWEST, "lms", None)}
+
+
+async def test_learning_after_a_removal_is_not_an_edit(rig: PluginRig) -> None:
+    await rig.record(OLD)
+    rig.site.remove(LEARNER, "FIRE", OLD)
+    rig.site.complete(LEARNER, "FIRE", NEWEST)
+    assert await rig.read_feed() == {("certified", NEWEST, "lms", None), ("removed", OLD, "bridge", None)}
+
+
+async def test_window_expiry_unassignment_and_renewal_remove_nothing(rig: PluginRig) -> None:
+    site = rig.site
+    site.complete(LEARNER, "FIRE", WINDOW_OPEN)
+    await rig.read_feed()
+    site.run_cron()
+    assert await rig.read_feed() == {("window-open", WINDOW_OPEN, "lms", None), ("history", WINDOW_OPEN, "lms", None)}
+    site.unassign(LEARNER, "FIRE")
+    assert await rig.read_feed() == {("gone", None, "", None)}
+    site.assign(LEARNER, "FIRE")
+    assert await rig.read_feed() == {("window-open", WINDOW_OPEN, "lms", None)}
+    site.run_cron(days_ahead=30)
+    assert await rig.read_feed() == {("expired", None, "", None)}
+    site.unassign(LEARNER, "FIRE")
+    site.assign(LEARNER, "FIRE")
+    assert await rig.read_feed() == set()
+    site.complete(LEARNER, "FIRE", NEWEST)
+    assert await rig.read_feed() == {("certified", NEWEST, "lms", None)}
+    site.unassign(LEARNER, "FIRE")
+    assert await rig.read_feed() == {("gone", None, "", None), ("history", NEWEST, "lms", None)}
+    assert await rig.list_days() == {WINDOW_OPEN: "lms", NEWEST: "lms"}
+
+
+@pytest.mark.parametrize("ending", ["expiry", "renewal"])
+async def test_deleting_one_of_two_rows_of_a_day_removes_nothing(rig: PluginRig, ending: str) -> None:
+    day = EXPIRED if ending == "expiry" else WINDOW_OPEN
+    rig.site.complete(LEARNER, "FIRE", day)
+    rig.site.run_cron(days_ahead=-50 if ending == "expiry" else 0)
+    await rig.read_feed()
+    rig.site.remove(LEARNER, "FIRE", day, rows="history")
+    assert await rig.read_feed() == set()
+    if ending == "expiry":
+        rig.site.run_cron()
+        assert await rig.read_feed() == {("expired", None, "", None)}
+    else:
+        rig.site.complete(LEARNER, "FIRE", NEWEST)
+        assert await rig.read_feed() == {("certified", NEWEST, "lms", None)}
+
+
+async def test_changed_idnumber_and_deleted_account_remove_nothing(rig: PluginRig) -> None:
+    await rig.record(OLD)
+    await rig.read_feed()
+    rig.site.edit_account(LEARNER, idnumber="999-2")
+    assert await rig.read_feed() == {("gone", None, "", None), ("certified", OLD, "bridge", None)}
+    rig.site.delete_account("999-2")
+    assert await rig.read_feed() == {("gone", None, "", None)}
+    assert await rig.list_days() == {}
+
+
+async def test_correction_by_the_bridge_is_no_edit_and_leaves_no_marker(rig: PluginRig) -> None:
+    await rig.record(RECENT)
+    await rig.read_feed()
+    await rig.withdraw(RECENT)
+    await rig.record(OLD)
+    assert await rig.read_feed() == {("certified", OLD, "bridge", None), ("removed", RECENT, "bridge", None)}
+    assert await rig.list_days() == {OLD: "bridge"}
+
+
+async def test_recording_a_day_that_the_learner_completed_keeps_its_origin(rig: PluginRig) -> None:
+    rig.site.complete(LEARNER, "FIRE", OLD)
+    assert await rig.record(OLD) == "applied"
+    assert await rig.list_days() == {OLD: "lms"}
+
+
+async def test_restore_restarts_the_feed_with_only_the_removals_made_since(rig: PluginRig) -> None:
+    for day in (WINDOW_OPEN, OLD, RECENT):
+        rig.site.complete(LEARNER, "FIRE", day)
+    await rig.read_feed()
+    rig.site.remove(LEARNER, "FIRE", WINDOW_OPEN)
+    await rig.read_feed()
+    backup = rig.site.back_up()
+    rig.site.complete(LEARNER, "FIRE", NEWEST)
+    await rig.read_feed()
+    rig.site.restore(backup)
+    rig.site.remove(LEARNER, "FIRE", OLD)
+    assert await rig.read_feed() == {("certified", RECENT, "lms", None), ("removed", OLD, "lms", None)}
+    assert rig.restarted
+    assert await rig.read_feed() == set()
+    assert await rig.list_days() == {WINDOW_OPEN: "removed", OLD: "removed", RECENT: "lms"}
+
+
+async def test_old_bridge_sees_no_removals_and_gets_them_after_its_upgrade(rig: PluginRig) -> None:
+    rig.site.complete(LEARNER, "FIRE", OLD)
+    assert await rig.read_feed("standings") == {("certified", OLD, "", None)}
+    rig.site.remove(LEARNER, "FIRE", OLD)
+    assert await rig.read_feed("standings") == {("assigned", None, "", None)}
+    rig.site.complete(LEARNER, "FIRE", NEWEST)
+    assert await rig.read_feed("standings") == {("certified", NEWEST, "", None)}
+    assert await rig.read_feed() == {("removed", OLD, "lms", None)}
