@@ -74,35 +74,6 @@ async def upsert_hierarchies(connection: AsyncConnection, received: Sequence[eve
     await upsert(connection, _HIERARCHY, rows, ("vpd", "kind", "key"))
 
 
-async def upsert_achievements(
-    connection: AsyncConnection, received: Sequence[events.AchievementEvent | events.CompetenceWithdrawn]
-) -> None:
-    """Store whether each achievement is currently desired in the LMS.
-
-    Withdrawal cancels an undelivered achievement. A delivered one stays unless the trust chooses to withdraw it.
-    """
-    newest: dict[tuple[str, ...], events.AchievementEvent | events.CompetenceWithdrawn] = {}
-    for event in sorted(received, key=lambda item: item.revision):
-        newest[event.vpd, event.person_id, event.key] = event
-    await upsert(
-        connection,
-        _DELIVERIES,
-        {
-            key: {"revision": event.revision, "file_no": event.cause.file_no} | _delivery_columns(event)
-            for key, event in newest.items()
-        },
-        ("vpd", "person_id", "key"),
-    )
-
-
-def _delivery_columns(event: events.AchievementEvent | events.CompetenceWithdrawn) -> dict[str, str]:
-    if isinstance(event, events.CompetenceWithdrawn):
-        state = "withdrawing" if event.withdraw else "withdrawn"
-        return {"kind": "certification", "content": "{}", "state": state}
-    kind = "certification" if isinstance(event, events.CompetenceAchieved) else "evidence"
-    return {"kind": kind, "content": msgspec.json.encode(event).decode(), "state": "wanted"}
-
-
 async def upsert_training_history(
     connection: AsyncConnection, received: Sequence[events.TrainingHistoryChanged]
 ) -> None:
@@ -178,8 +149,8 @@ WHERE COALESCE(a.same_as, '') <> t.same_as ORDER BY 1, 2
 """)
 
 REDELIVER: Final = text(
-    "UPDATE outbound.deliveries SET state = 'wanted', code = '', there = false "
-    "WHERE vpd = :vpd AND person_id = :person_id AND state IN ('delivered', 'refused')"
+    "UPDATE outbound.deliveries SET state = 'wanted', code = '', there = false, written = '[]' "
+    "WHERE vpd = :vpd AND person_id = :person_id AND state IN ('delivered', 'refused') AND ended = ''"
 )
 """Requeues deliveries that went to an account that is not the person's."""
 
@@ -197,25 +168,6 @@ _TRAINING_HISTORY: Final = build_bulk_insert(
     on_conflict="update",
     update_if="held.revision < excluded.revision",
 )
-
-_IN_THE_LMS: Final = "(held.there OR held.state IN ('delivered', 'withdrawing'))"
-"""Whether the LMS holds an achievement, even an outdated version or one that ESR has deleted."""
-
-_DELIVERIES: Final = text(f"""
-INSERT INTO outbound.deliveries AS held (vpd, person_id, key, revision, file_no, kind, content, state)
-SELECT vpd, person_id, key, revision, file_no, kind, CAST(content AS jsonb),
-    CASE WHEN state <> 'withdrawing' OR EXISTS (SELECT FROM outbound.deliveries d
-        WHERE (d.vpd, d.person_id, d.key) = (t.vpd, t.person_id, t.key)) THEN state ELSE 'withdrawn' END
-FROM unnest(CAST(:vpd AS text[]), CAST(:person_id AS text[]), CAST(:key AS text[]), CAST(:revision AS bigint[]),
-    CAST(:file_no AS bigint[]), CAST(:kind AS text[]), CAST(:content AS text[]), CAST(:state AS text[]))
-    AS t(vpd, person_id, key, revision, file_no, kind, content, state)
-ON CONFLICT (vpd, person_id, key) DO UPDATE SET revision = excluded.revision, file_no = excluded.file_no, code = '',
-    kind = CASE WHEN excluded.state = 'wanted' THEN excluded.kind ELSE held.kind END,
-    content = CASE WHEN excluded.state = 'wanted' THEN excluded.content ELSE held.content END,
-    state = CASE WHEN excluded.state = 'wanted' OR {_IN_THE_LMS} THEN excluded.state ELSE 'withdrawn' END,
-    there = {_IN_THE_LMS}
-WHERE held.revision < excluded.revision
-""")
 
 _MIRROR_ROWS: Final = """unnest(CAST(:vpd AS text[]), CAST(:person_id AS text[]), CAST(:competence_id AS text[]),
     CAST(:completed_on AS text[]), CAST(:revision AS bigint[]), CAST(:ended AS boolean[]))

@@ -5,6 +5,8 @@ from typing import Final, TypeVar
 
 from services.outbound import desired_state_store
 from services.outbound.barriers import BarrierOpener
+from services.outbound.learning import store as delivery_store
+from services.outbound.learning.copies import DeliveryEvent
 from services.outbound.to_esr import event_store
 from shared import events
 from shared.config.accounts import AccountPolicy
@@ -50,8 +52,8 @@ class OutboundHandlers:
         async with self._work.engine.begin() as connection:
             await desired_state_store.upsert_people(connection, _of_type(received, events.PersonEvent), self._policies)
             await desired_state_store.upsert_hierarchies(connection, _of_type(received, events.HierarchyChanged))
-            await desired_state_store.upsert_achievements(
-                connection, _of_type(received, events.AchievementEvent, events.CompetenceWithdrawn)
+            await delivery_store.upsert_achievements(
+                connection, [event for event in received if isinstance(event, DeliveryEvent)]
             )
             await event_store.requeue_for_people(connection, _of_type(received, events.PersonEvent))
             await self.barrier_opener.barrier.record_received(connection, messages, completed)

@@ -70,6 +70,7 @@ ACCOUNTS: Final = Table(
     Index("accounts_refers_to", "refers_to", postgresql_using="gin", postgresql_where=text("refers_to <> '{}'")),
     Index("accounts_closed_on", "vpd", "closed_on"),
     Index("accounts_jobs", "jobs", postgresql_using="gin"),
+    Index("accounts_same_as", "vpd", text("(person->>'same_as')"), postgresql_where=text("person->>'same_as' <> ''")),
     Index("accounts_refused", "vpd", "refused", postgresql_where=text("refused <> ''")),
     Index("accounts_jobs_refused", "vpd", "jobs_refused", postgresql_where=text("jobs_refused <> ''")),
 )
@@ -93,13 +94,18 @@ DELIVERIES: Final = Table(
     Column("file_no", BigInteger, nullable=False),
     Column("kind", Text, nullable=False, comment="certification or evidence"),
     Column("content", JSONB, nullable=False),
-    # The state can also be "withdrawing": the item was delivered, but the trust's policy requires its removal.
+    # The state can also be "withdrawing" (it has ended, and copies are still to be withdrawn) or "superseded".
     Column("state", Text, nullable=False, comment="wanted, delivered, refused or withdrawn"),
     Column("code", Text, nullable=False, server_default=""),
     Column(
         "there", Boolean, nullable=False, server_default=false(), comment="the LMS held it when it was last changed"
     ),
     Column("retired", JSONB, nullable=False, server_default="[]", comment="copies that must not be in the LMS"),
+    Column("written", JSONB, nullable=False, server_default="[]", comment="copies that the LMS accepted"),
+    Column("withdrawals", JSONB, nullable=False, server_default="[]", comment="retired copies still to withdraw"),
+    Column(
+        "ended", Text, nullable=False, server_default="", comment="superseded, withdrawn or reported; empty if live"
+    ),
     Index("deliveries_due", "vpd", "file_no", postgresql_where=text("state IN ('wanted', 'withdrawing')")),
     Index("deliveries_of_people", "vpd", "person_id", postgresql_where=text("state IN ('wanted', 'withdrawing')")),
     Index("deliveries_refused", "vpd", "code", postgresql_where=text(REFUSED_LEARNING)),

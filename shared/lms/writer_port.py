@@ -127,6 +127,8 @@ class Certification:
     completed_on: str
     expires_on: str
     due_on: str = ""
+    replaces: tuple[str, ...] = ()
+    """Wrong days that this completion corrects. They may still be in an LMS that cannot withdraw them."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -138,6 +140,8 @@ class Evidence:
     name: str
     completed_on: str
     expires_on: str
+    replaces: tuple[str, ...] = ()
+    """Wrong days that this item corrects. It is then written even though its reference was written before."""
 
 
 @dataclass(frozen=True, slots=True)

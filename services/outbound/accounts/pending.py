@@ -14,6 +14,7 @@ from sqlalchemy import text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.outbound.barriers import ACCOUNT_BARRIER, FILE_BARRIER
+from services.outbound.learning.pending import IS_DUE
 from shared.events import Person
 from shared.lms.writer_port import Account
 
@@ -195,8 +196,7 @@ OR (SELECT true FROM outbound.matches m WHERE m.vpd = t.vpd AND m.state = 'retur
 OR COALESCE((SELECT min(d.file_no) FROM outbound.deliveries d
         WHERE d.vpd = t.vpd AND d.state IN ('wanted', 'withdrawing')) <= {_NEWEST_BARRIER}, false)
     AND (SELECT true FROM outbound.deliveries d JOIN outbound.accounts a USING (vpd, person_id)
-        WHERE d.vpd = t.vpd AND d.state IN ('wanted', 'withdrawing') AND d.content <> '{{}}'
-        AND COALESCE(d.content->>'achieved_on', '') <= to_char(CAST(:day AS date), 'YYYY-MM-DD')
+        WHERE d.vpd = t.vpd AND {IS_DUE.format(day="to_char(CAST(:day AS date), 'YYYY-MM-DD')")}
         AND (a.seen IS NOT NULL OR a.person->>'same_as' <> '') AND {FILE_BARRIER.format(row="d")} ORDER BY d.file_no
             LIMIT 1)
 """)

@@ -1,15 +1,27 @@
 """Queries for achievements waiting to be delivered to, or withdrawn from, the LMS."""
 
-from collections.abc import Sequence
+from collections import defaultdict
+from collections.abc import Collection, Sequence
 from dataclasses import dataclass
 from datetime import date
-from typing import Any, Final, Literal
+from typing import Any, Final
 
 from sqlalchemy import text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.outbound.barriers import FILE_BARRIER
-from shared.lms.writer_port import OperationResult
+from services.outbound.learning.copies import Delivery, Kind, make_copy
+from services.outbound.learning.store import STATE_COLUMNS, parse_copies, parse_delivery
+from shared.events import TrainingCopy
+
+IS_DUE: Final = (
+    "d.state IN ('wanted', 'withdrawing') AND d.content <> '{{}}' "
+    "AND (COALESCE(d.content->>'achieved_on', '') <= {day} OR d.withdrawals <> '[]')"
+)
+"""SQL condition: delivery ``d`` has a copy to write or withdraw on ``day``, an ISO date.
+
+Training dated later waits, because an LMS would refuse it or certify too early. The copies it replaces do not.
+"""
 
 
 @dataclass(frozen=True, slots=True)
@@ -22,51 +34,51 @@ class DeliveryRow:
     person_id: str
     owner: str
     key: str
-    revision: int
-    kind: Literal["certification", "evidence"]
     content: dict[str, Any]
-    withdraw: bool = False
-    refused: str = ""
-    """The error code of the most recent rejection."""
+    delivery: Delivery
 
-    @property
-    def step(self) -> tuple[bool, str]:
-        """The grouping key for rows that can share one call."""
-        return (self.withdraw, self.kind)
+    def get_copy(self, kind: Kind) -> TrainingCopy:
+        """Return the copy that the content becomes when it is written as ``kind``."""
+        return make_copy(kind, self.content.get("certification", ""), self.content["achieved_on"])
 
 
 async def load_pending_deliveries(connection: AsyncConnection, vpd: str, day: date, rows: int) -> list[DeliveryRow]:
-    """Return pending achievements of people with an account, grouped by step, each person's oldest first.
+    """Return pending achievements of people with an account: each person's withdrawals, then their oldest training.
 
-    They are read person by person, so that a trust's first night does not scan all pending rows for each batch. Those
-    dated after the business ``day`` wait, because an LMS would refuse them or certify too early.
+    They are read person by person, so that a trust's first night does not scan all pending rows for each batch.
     """
-    pending = [
-        DeliveryRow(
-            row.person_id, row.owner, row.key, row.revision, row.kind, row.content, row.state == "withdrawing", row.code
-        )
+    return [
+        DeliveryRow(row.person_id, row.owner, row.key, row.content, parse_delivery(row))
         for row in await connection.execute(_PENDING, {"vpd": vpd, "day": day.isoformat(), "rows": rows})
     ]
-    return sorted(pending, key=lambda row: (not row.withdraw, row.kind))
 
 
-async def save_results(
-    connection: AsyncConnection, vpd: str, results: Sequence[tuple[DeliveryRow, OperationResult]]
-) -> None:
-    """Store what the LMS accepted, as which kind, and what it refused. Unknown outcomes stay pending."""
-    known = [(row, result) for row, result in results if result.status != "unknown"]
-    await connection.execute(
-        _SAVE_RESULTS,
-        {
-            "vpd": vpd,
-            "person_id": [row.person_id for row, _ in known],
-            "key": [row.key for row, _ in known],
-            "revision": [row.revision for row, _ in known],
-            "kind": [row.kind for row, _ in known],
-            "state": [_resulting_state(row, result) for row, result in known],
-            "code": [result.code for _, result in known],
-        },
-    )
+async def load_lms_completions(
+    connection: AsyncConnection, vpd: str, owners: Collection[str]
+) -> defaultdict[str, set[TrainingCopy]]:
+    """Return the LMS's own completions in each of these accounts, as far as ``competency`` knows them."""
+    completions: defaultdict[str, set[TrainingCopy]] = defaultdict(set)
+    if owners:
+        for row in await connection.execute(_LMS_COMPLETIONS, {"vpd": vpd, "owners": sorted(owners)}):
+            completions[row.owner] |= parse_copies(row.completions)
+    return completions
+
+
+async def load_needed_certifications(
+    connection: AsyncConnection, vpd: str, owners: Collection[str]
+) -> defaultdict[str, set[TrainingCopy]]:
+    """Return the certifications that each account should have: the LMS's own, and those of any live delivery."""
+    needed = await load_lms_completions(connection, vpd, owners)
+    if not owners:
+        return needed
+    for row in await connection.execute(_ACCOUNT_DELIVERIES, {"vpd": vpd, "owners": sorted(owners)}):
+        delivery = parse_delivery(row)
+        if delivery.ended in ("", "superseded") and delivery.state != "withdrawn":
+            valid = set(delivery.written - delivery.retired)
+            if not delivery.ended:
+                valid.add(make_copy(delivery.kind, row.certification or "", row.achieved_on))
+            needed[row.owner] |= {copy for copy in valid if copy.certification}
+    return needed
 
 
 async def requeue_for_accounts(connection: AsyncConnection, vpd: str, owners: Sequence[str]) -> None:
@@ -74,36 +86,35 @@ async def requeue_for_accounts(connection: AsyncConnection, vpd: str, owners: Se
     await connection.execute(_REQUEUE, {"vpd": vpd, "owners": sorted(owners)})
 
 
-def _resulting_state(row: DeliveryRow, result: OperationResult) -> str:
-    if row.withdraw:  # a refused withdrawal stays delivered, with the refusal code
-        return "withdrawn" if result.is_successful else "delivered"
-    return "delivered" if result.is_successful else "refused"
-
-
 _PENDING: Final = text(
-    "SELECT d.person_id, o.person_id AS owner, d.key, d.revision, d.kind, d.content, d.state, d.code "
+    f"SELECT d.person_id, o.person_id AS owner, d.key, d.content, {STATE_COLUMNS.format(row='d')} "
     "FROM outbound.deliveries d CROSS JOIN LATERAL ("
     "SELECT COALESCE(NULLIF(a.person->>'same_as', ''), a.person_id) AS person_id FROM outbound.accounts a "
     "WHERE (a.vpd, a.person_id) = (d.vpd, d.person_id) LIMIT 1) a CROSS JOIN LATERAL ("
     "SELECT person_id, seen FROM outbound.accounts WHERE (vpd, person_id) = (d.vpd, a.person_id) LIMIT 1) o "
-    "WHERE d.vpd = :vpd AND d.state IN ('wanted', 'withdrawing') AND d.content <> '{}' "
-    "AND d.content->>'achieved_on' <= :day "
-    f"AND o.seen IS NOT NULL AND {FILE_BARRIER.format(row='d')} "
-    "ORDER BY d.person_id, d.state DESC, d.kind, d.content->>'achieved_on', d.key LIMIT :rows"
+    f"WHERE d.vpd = :vpd AND {IS_DUE.format(day=':day')} AND o.seen IS NOT NULL AND {FILE_BARRIER.format(row='d')} "
+    "ORDER BY d.person_id, d.state DESC, d.withdrawals = '[]', d.kind, d.content->>'achieved_on', d.key LIMIT :rows"
 )
+
+ACCOUNT_PEOPLE: Final = """unnest(CAST(:owners AS text[])) AS o(owner) CROSS JOIN LATERAL (
+    SELECT o.owner AS person_id UNION ALL SELECT a.person_id FROM outbound.accounts a
+    WHERE a.vpd = :vpd AND a.person->>'same_as' <> '' AND a.person->>'same_as' = o.owner) p"""
+"""SQL: for each ``o.owner`` in ``owners``, the people ``p.person_id`` whose training goes to that account."""
+
+_LMS_COMPLETIONS: Final = text(f"""
+SELECT o.owner, h.completions FROM {ACCOUNT_PEOPLE} CROSS JOIN LATERAL (
+    SELECT completions FROM outbound.training_history WHERE (vpd, person_id) = (:vpd, p.person_id) LIMIT 1) h
+""")
+
+_ACCOUNT_DELIVERIES: Final = text(f"""
+SELECT o.owner, d.* FROM {ACCOUNT_PEOPLE} CROSS JOIN LATERAL (
+    SELECT {STATE_COLUMNS.format(row="d")} FROM outbound.deliveries d
+    WHERE (d.vpd, d.person_id) = (:vpd, p.person_id) OFFSET 0) d
+""")
 
 _REQUEUE: Final = text(
     "UPDATE outbound.deliveries d SET state = 'wanted', code = '' FROM outbound.accounts a "
     "WHERE d.vpd = :vpd AND (a.vpd, a.person_id) = (d.vpd, d.person_id) "
     "AND d.state = 'refused' AND d.code IN ('account-suspended', 'unknown-account') "
     "AND COALESCE(NULLIF(a.person->>'same_as', ''), d.person_id) = ANY(CAST(:owners AS text[]))"
-)
-
-_SAVE_RESULTS: Final = text(
-    "UPDATE outbound.deliveries d SET kind = t.kind, state = t.state, code = t.code, "
-    "there = d.there AND t.state <> 'withdrawn' "
-    "FROM unnest(CAST(:person_id AS text[]), CAST(:key AS text[]), CAST(:revision AS bigint[]), "
-    "CAST(:kind AS text[]), CAST(:state AS text[]), CAST(:code AS text[])) "
-    "AS t(person_id, key, revision, kind, state, code) "
-    "WHERE d.vpd = :vpd AND (d.person_id, d.key, d.revision) = (t.person_id, t.key, t.revision)"
 )

@@ -1,23 +1,25 @@
-"""One sync pass over a trust's training: delivers ESR's achievements as certifications and evidence."""
+"""One sync pass over a trust's training: withdraws retired copies, then writes certifications and evidence."""
 
 import time
+from collections import defaultdict
 from collections.abc import Sequence
 from dataclasses import replace
 from datetime import timedelta
-from itertools import groupby
-from typing import Final
-
-import msgspec
+from functools import partial
+from typing import Final, NamedTuple
 
 from services.outbound.accounts import pending as due_accounts
 from services.outbound.desired_state import make_idnumber
+from services.outbound.learning import copies, store
 from services.outbound.learning import pending as due_learning
+from services.outbound.learning.copies import Delivery, Kind
 from services.outbound.learning.pending import DeliveryRow
 from services.outbound.lms import refusals
 from shared import events
 from shared.config import TrustConfig
-from shared.db.unit_of_work import UnitOfWorkFactory
+from shared.db.unit_of_work import UnitOfWork, UnitOfWorkFactory
 from shared.errors import LmsBusyError
+from shared.events import TrainingCopy
 from shared.lms.writer_port import Certification, Evidence, Learning, OperationResult, SupportsWithdrawal
 from shared.messaging.tracing.tracer import TRACER
 
@@ -25,6 +27,16 @@ NO_CAUSE: Final = events.Cause("", "", 0)
 
 EXPIRED_CODES: Final = ("run-out", "window-passed")
 """Rejection codes for a certification that would expire or reset the learner's progress within an hour."""
+
+CopiesByOwner = defaultdict[str, set[TrainingCopy]]
+
+
+class Write(NamedTuple):
+    """The result of writing a delivery as ``kind``."""
+
+    row: DeliveryRow
+    kind: Kind
+    result: OperationResult
 
 
 class TrainingSync:
@@ -38,95 +50,203 @@ class TrainingSync:
 
     async def run(self) -> int:
         """Process one batch and return the number of achievements handled."""
+        day = self._work.clock.today()
         async with self._work.reading() as connection:
-            day = self._work.clock.today()
             rows = await due_learning.load_pending_deliveries(
                 connection, self._trust.vpd, day, self._trust.lms.learning_rows
             )
-        unknown = 0
-        for (withdraw, kind), group in groupby(rows, key=lambda row: row.step):
-            members = list(group)
-            started = time.time_ns()
-            results = await (self._withdraw(kind, members) if withdraw else self._deliver(kind, members))
-            TRACER.record_operation(
-                f"{'withdraw' if withdraw else 'deliver'} {kind}", map(self._trace, members), started
-            )
-            if not withdraw and kind == "certification":
-                members, results = await self._fall_back_to_evidence(members, results)
-            await self._save_results(members, results)
-            unknown += sum(result.status == "unknown" for result in results)
-        if unknown:
+            corrected_owners = {row.owner for row in rows if row.delivery.retired}
+            needed = await due_learning.load_needed_certifications(connection, self._trust.vpd, corrected_owners)
+        unsettled_owners = await self._withdraw([row for row in rows if row.delivery.withdrawals], needed)
+        wanted = [
+            row
+            for row in rows
+            if row.delivery.state == "wanted"
+            and row.owner not in unsettled_owners
+            and row.content["achieved_on"] <= day.isoformat()
+        ]
+        certifications = [row for row in wanted if row.delivery.kind == "certification"]
+        writes = await self._write_certifications(certifications, needed)
+        await self._save_writes(writes)
+        unmatched = await self._skip_duplicate_evidence([row for row in wanted if row.delivery.kind == "evidence"])
+        evidence = await self._write_evidence(unmatched)
+        await self._save_writes(evidence)
+        if unsettled_owners or any(write.result.status == "unknown" for write in writes + evidence):
             raise LmsBusyError("the outcome of an LMS request is unknown and will be checked later")
         return len(rows)
 
-    async def _deliver(self, kind: str, rows: Sequence[DeliveryRow]) -> list[OperationResult]:
-        if kind == "certification":
-            return await self._learning.record_completion([self._to_certification(row) for row in rows])
-        return await self._learning.add_evidence([self._to_evidence(row) for row in rows])
-
-    async def _fall_back_to_evidence(
-        self, rows: Sequence[DeliveryRow], results: Sequence[OperationResult]
-    ) -> tuple[list[DeliveryRow], list[OperationResult]]:
-        """Deliver as evidence any certification that the LMS would expire at once, so that it is still recorded."""
-        by_index = dict(enumerate(zip(rows, results, strict=True)))
-        expired = [index for index, (_, result) in by_index.items() if result.code in EXPIRED_CODES]
-        if expired:
-            as_evidence = [replace(rows[index], kind="evidence") for index in expired]
-            evidence_results = await self._deliver("evidence", as_evidence)
-            by_index |= {
-                index: pair
-                for index, pair in zip(expired, zip(as_evidence, evidence_results, strict=True), strict=True)
-                if pair[1].is_successful
-            }
-        return [row for row, _ in by_index.values()], [result for _, result in by_index.values()]
-
-    async def _withdraw(self, kind: str, rows: Sequence[DeliveryRow]) -> list[OperationResult]:
-        if not isinstance(self._learning, SupportsWithdrawal):
-            return [OperationResult("rejected", "cannot-withdraw")] * len(rows)
-        if kind == "certification":
-            return await self._learning.withdraw_completion([self._to_certification(row) for row in rows])
-        return await self._learning.withdraw_evidence([self._to_evidence(row) for row in rows])
-
-    async def _save_results(self, members: Sequence[DeliveryRow], results: Sequence[OperationResult]) -> None:
-        vpd = self._trust.vpd
+    async def _withdraw(self, rows: Sequence[DeliveryRow], needed: CopiesByOwner) -> set[str]:
+        """Withdraw the rows' retired copies. Return the accounts with a withdrawal whose outcome is unknown."""
+        if not rows:
+            return set()
+        unneeded = [
+            (row, copy)
+            for row in rows
+            for copy in sorted(row.delivery.withdrawals)
+            if not copies.is_needed(copy, row.delivery, needed[row.owner])
+        ]
+        results = await self._send_withdrawals("certification", [pair for pair in unneeded if pair[1].certification])
+        results |= await self._send_withdrawals("evidence", [pair for pair in unneeded if not pair[1].certification])
+        changes: dict[store.DeliveryKey, store.Change] = {}
+        unsettled_owners = set()
         async with self._work.unit() as uow:
-            for row, result in zip(members, results, strict=True):
-                event: events.Event
-                if result.is_successful and not row.withdraw:
-                    event = events.CertificationDelivered(
-                        vpd=vpd,
-                        cause=NO_CAUSE,
-                        person_id=row.person_id,
-                        key=row.key,
-                        revision=row.revision,
-                        as_=row.kind,
-                    )
-                    uow.emit(event, row.person_id, row.key, row.revision)
-                elif result.status == "rejected":
-                    refusals.publish_refusal(uow, vpd, row.key, row.revision, result.code, row.refused)
-            await due_learning.save_results(uow.connection, vpd, list(zip(members, results, strict=True)))
-            previous_codes = [row.refused for row, result in zip(members, results, strict=True) if result.is_successful]
-            await self._followers.retry_resolved(uow.connection, previous_codes, self._work.clock.today())
-            missing_owners = [
-                row.owner for row, result in zip(members, results, strict=True) if result.code == "unknown-account"
-            ]
+            for row in rows:
+                key, delivery = self._get_key(row), row.delivery
+                failed = {
+                    copy: result
+                    for copy in sorted(delivery.withdrawals)
+                    if (result := results.get((key, copy))) and not result.is_successful
+                }
+                if any(result.status == "unknown" for result in failed.values()):
+                    unsettled_owners.add(row.owner)
+                    continue
+                day = row.content["achieved_on"]
+                refused = frozenset(
+                    copy for copy in failed if not copies.is_harmless(copy, delivery, day, needed[row.owner])
+                )
+                code = next((failed[copy].code for copy in sorted(refused & delivery.written)), "")
+                if code:
+                    refusals.publish_refusal(uow, self._trust.vpd, row.key, delivery.revision, code, delivery.code)
+                changes[key] = partial(
+                    copies.record_withdrawals, cleared=delivery.withdrawals - refused, refused=refused, code=code
+                )
+            await store.change_deliveries(uow.connection, changes)
+        return unsettled_owners
+
+    async def _send_withdrawals(
+        self, kind: Kind, items: Sequence[tuple[DeliveryRow, TrainingCopy]]
+    ) -> dict[tuple[store.DeliveryKey, TrainingCopy], OperationResult]:
+        started = time.time_ns()
+        if not items or not isinstance(self._learning, SupportsWithdrawal):
+            results = [OperationResult("rejected", copies.CANNOT_WITHDRAW)] * len(items)
+        elif kind == "certification":
+            results = await self._learning.withdraw_completion(
+                [
+                    Certification(self._get_account(row), copy.certification, copy.completed_on, "")
+                    for row, copy in items
+                ]
+            )
+        else:
+            results = await self._learning.withdraw_evidence(
+                [replace(self._to_evidence(row), completed_on=copy.completed_on) for row, copy in items]
+            )
+        if items:
+            TRACER.record_operation(f"withdraw {kind}", (self._trace(row) for row, _ in items), started)
+        return {(self._get_key(row), copy): result for (row, copy), result in zip(items, results, strict=True)}
+
+    async def _write_certifications(self, rows: Sequence[DeliveryRow], needed: CopiesByOwner) -> list[Write]:
+        """Write certifications. One that the LMS would expire at once is recorded as evidence instead."""
+        if not rows:
+            return []
+        started = time.time_ns()
+        results = await self._learning.record_completion(
+            [self._to_certification(row, needed[row.owner]) for row in rows]
+        )
+        TRACER.record_operation("deliver certification", map(self._trace, rows), started)
+        writes = [Write(row, "certification", result) for row, result in zip(rows, results, strict=True)]
+        expired = {self._get_key(write.row): write for write in writes if write.result.code in EXPIRED_CODES}
+        unmatched = await self._skip_duplicate_evidence([write.row for write in expired.values()])
+        fallbacks = [
+            write if write.result.status != "rejected" else expired[self._get_key(write.row)]
+            for write in await self._write_evidence(unmatched)
+        ]
+        return [write for write in writes if write.result.code not in EXPIRED_CODES] + fallbacks
+
+    async def _write_evidence(self, rows: Sequence[DeliveryRow]) -> list[Write]:
+        if not rows:
+            return []
+        started = time.time_ns()
+        results = await self._learning.add_evidence([self._to_evidence(row) for row in rows])
+        TRACER.record_operation("deliver evidence", map(self._trace, rows), started)
+        return [Write(row, "evidence", result) for row, result in zip(rows, results, strict=True)]
+
+    async def _skip_duplicate_evidence(self, rows: Sequence[DeliveryRow]) -> list[DeliveryRow]:
+        """Mark as superseded the rows whose certification the LMS has for the same day, and return the others."""
+        mapped = [row for row in rows if row.content.get("certification")]
+        if not mapped:
+            return list(rows)
+        async with self._work.engine.begin() as connection:
+            own = await due_learning.load_lms_completions(connection, self._trust.vpd, {row.owner for row in mapped})
+            changes: dict[store.DeliveryKey, store.Change] = {
+                self._get_key(row): partial(copies.record_duplicate, revision=row.delivery.revision)
+                for row in mapped
+                if row.get_copy("certification") in own[row.owner] | (row.delivery.written - row.delivery.retired)
+            }
+            await store.change_deliveries(connection, changes)
+        return [row for row in rows if self._get_key(row) not in changes]
+
+    async def _save_writes(self, writes: Sequence[Write]) -> None:
+        """Store what the LMS accepted and what it refused. Unknown outcomes stay pending."""
+        known = [write for write in writes if write.result.status != "unknown"]
+        if not known:
+            return
+        today = self._work.clock.today()
+        async with self._work.unit() as uow:
+            for write in known:
+                self._publish(uow, write)
+            await store.change_deliveries(
+                uow.connection, {self._get_key(write.row): partial(_record_result, write) for write in known}
+            )
+            previous_codes = [row.delivery.code for row, _, result in known if result.is_successful]
+            await self._followers.retry_resolved(uow.connection, previous_codes, today)
             if self._trust.lms.imports_accounts:
                 return  # the account is not imported yet; the import's result will requeue it
+            missing_owners = [row.owner for row, _, result in known if result.code == "unknown-account"]
             # Tomorrow rather than now, or the two sync passes could trigger each other endlessly.
-            tomorrow = self._work.clock.today() + timedelta(days=1)
-            await due_accounts.schedule_search(uow.connection, vpd, tomorrow, missing_owners)
+            await due_accounts.schedule_search(
+                uow.connection, self._trust.vpd, today + timedelta(days=1), missing_owners
+            )
+
+    def _publish(self, uow: UnitOfWork, write: Write) -> None:
+        row, vpd, revision = write.row, self._trust.vpd, write.row.delivery.revision
+        if write.result.is_successful:
+            event = events.CertificationDelivered(
+                vpd=vpd, cause=NO_CAUSE, person_id=row.person_id, key=row.key, revision=revision, as_=write.kind
+            )
+            uow.emit(event, row.person_id, row.key, revision)
+        else:
+            refusals.publish_refusal(uow, vpd, row.key, revision, write.result.code, row.delivery.code)
 
     def _trace(self, row: DeliveryRow) -> str:
         """Return the trace of the record that an achievement came from."""
         cause = row.content.get("cause", {})
         return TRACER.for_person(self._trust.vpd, cause.get("stream", ""), cause.get("file_no", 0), row.person_id)
 
-    def _to_certification(self, row: DeliveryRow) -> Certification:
-        event = msgspec.convert(row.content, events.CompetenceAchieved)
-        account = make_idnumber(self._trust.vpd, row.owner)
-        return Certification(account, event.certification, event.achieved_on, event.expires_on, event.due_on)
+    def _get_key(self, row: DeliveryRow) -> store.DeliveryKey:
+        return (self._trust.vpd, row.person_id, row.key)
+
+    def _get_account(self, row: DeliveryRow) -> str:
+        return make_idnumber(self._trust.vpd, row.owner)
+
+    def _to_certification(self, row: DeliveryRow, needed: set[TrainingCopy]) -> Certification:
+        content = row.content
+        return Certification(
+            self._get_account(row),
+            content["certification"],
+            content["achieved_on"],
+            content.get("expires_on", ""),
+            content.get("due_on", ""),
+            _list_days(row.delivery.retired - needed, content["certification"]),
+        )
 
     def _to_evidence(self, row: DeliveryRow) -> Evidence:
-        event = msgspec.convert(row.content, events.EvidenceRecorded)
-        account = make_idnumber(self._trust.vpd, row.owner)
-        return Evidence(account, event.key, event.competence_name, event.achieved_on, event.expires_on)
+        content = row.content
+        return Evidence(
+            self._get_account(row),
+            row.key,
+            content["competence_name"],
+            content["achieved_on"],
+            content.get("expires_on", ""),
+            _list_days(row.delivery.retired, ""),
+        )
+
+
+def _list_days(retired: copies.Copies, certification: str) -> tuple[str, ...]:
+    return tuple(sorted(copy.completed_on for copy in retired if copy.certification == certification))
+
+
+def _record_result(write: Write, delivery: Delivery) -> Delivery:
+    revision = write.row.delivery.revision
+    if write.result.is_successful:
+        return copies.record_write(delivery, revision, write.row.get_copy(write.kind))
+    return replace(delivery, state="refused", code=write.result.code) if revision == delivery.revision else delivery

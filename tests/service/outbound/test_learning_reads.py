@@ -50,4 +50,4 @@ async def test_batch_does_not_read_all_pending_rows(outbound: AsyncConnection, k
 
 async def test_batch_takes_people_in_turn_with_withdrawals_first(outbound: AsyncConnection) -> None:
     rows = await pending.load_pending_deliveries(outbound, "999", date(2026, 3, 3), 5)
-    assert [(row.person_id, row.key) for row in rows] == [("1", "2"), ("10", "2"), ("1", "3"), ("10", "3"), ("1", "1")]
+    assert [(row.person_id, row.key) for row in rows] == [("1", "2"), ("1", "3"), ("1", "1"), ("10", "2"), ("10", "3")]

@@ -80,7 +80,7 @@ async def test_rejected_training_is_resent_after_reactivation(
 
         await outbound.sync_people(make_person(revision=4))
         assert not outbound.account()["suspended"]
-        assert await state(outbound) == ("delivered", "certified")
+        assert await state(outbound) == ("delivered", "")
         assert [certification["completed_on"] for certification in outbound.lms.certifications()["current"]] == [
             "2026-02-01"
         ]

@@ -23,6 +23,8 @@ class Note:
     expires: str
     reference: str = ""
     name: str = ""
+    replaces: str = ""
+    """Wrong days in earlier notes that this one corrects, separated by spaces."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -36,14 +38,14 @@ class Rating:
 
 def from_certification(item: Certification) -> Note:
     """Return a certification's note, keyed by person, certification and date."""
-    return Note(f"{item.idnumber}|{item.certification}|{item.completed_on}", item.completed_on, item.expires_on)
+    key = f"{item.idnumber}|{item.certification}|{item.completed_on}"
+    return Note(key, item.completed_on, item.expires_on, replaces=" ".join(item.replaces))
 
 
 def from_evidence(item: Evidence) -> Note:
     """Return an evidence item's note, keyed by person and reference."""
-    return Note(
-        f"{item.idnumber}|evidence|{item.reference}", item.completed_on, item.expires_on, item.reference, item.name
-    )
+    key = f"{item.idnumber}|evidence|{item.reference}"
+    return Note(key, item.completed_on, item.expires_on, item.reference, item.name, " ".join(item.replaces))
 
 
 def format_note(note: Note) -> str:
@@ -65,23 +67,35 @@ def _parse_note(text: str) -> Note | None:
         values = (
             payload["key"],
             payload["completed"],
-            *(payload.get(name, "") for name in ("expires", "reference", "name")),
+            *(payload.get(name, "") for name in ("expires", "reference", "name", "replaces")),
         )
     except (ValueError, KeyError, TypeError, AttributeError):
         return None
     return Note(*values) if all(isinstance(value, str) for value in values) else None
 
 
+def drop_corrected(existing: Sequence[Note]) -> list[Note]:
+    """Return the notes of one competency, newest first, without those that a newer note corrects."""
+    valid: list[Note] = []
+    corrected: set[tuple[str, str]] = set()
+    for note in existing:
+        if (note.reference, note.completed) not in corrected:
+            valid.append(note)
+        corrected |= {(note.reference, day) for day in note.replaces.split()}
+    return valid
+
+
 def is_recorded(note: Note, existing: Sequence[Note]) -> bool:
     """Whether the existing notes, newest first, make this one unnecessary.
 
     A certification is written again if its expiry was corrected, but never once a later completion is recorded, which
-    it would hide. Evidence is written once.
+    it would hide, unless it corrects that one. Evidence is written once, and again only to correct its day.
     """
+    others = [other for other in drop_corrected(existing) if other.reference == note.reference]
+    valid = [other for other in others if other.completed not in note.replaces.split()]
     if note.reference:
-        return any(other.key == note.key for other in existing)
-    certifications = [other for other in existing if not other.reference]
-    if any(other.completed > note.completed for other in certifications):
+        return bool(valid)
+    if any(other.completed > note.completed for other in valid):
         return True
-    same = [other for other in certifications if other.key == note.key]
-    return bool(same) and same[0].expires == note.expires
+    same = [other for other in valid if other.key == note.key]
+    return len(valid) == len(others) and bool(same) and same[0].expires == note.expires

@@ -86,7 +86,8 @@ def evidence_row(evidence: Evidence, username: str, today: date, settings: Compl
         or _text_error(name, _MAX_SHORTNAME_LENGTH, "name-blank")
         or _date_error(evidence.completed_on, today)
     )
-    digest = compute_digest(evidence.idnumber, evidence.reference)
+    corrected_day = [evidence.completed_on] if evidence.replaces else []
+    digest = compute_digest(evidence.idnumber, evidence.reference, *corrected_day)
     return error or _build_row((username, name, idnumber), evidence.completed_on, "", idnumber, settings, digest)
 
 

@@ -1,6 +1,7 @@
 """The contract of every registered learning driver. Each writer is created as ``outbound`` creates it."""
 
 from collections.abc import AsyncIterator
+from dataclasses import replace
 from functools import partial
 from pathlib import Path
 
@@ -55,6 +56,17 @@ async def test_completion_sent_twice_is_stored_once_with_its_date(site: Learning
     for _ in range(2):
         assert [result.is_successful for result in await writer.record_completion([FIRE])] == [True]
     assert site.list_completion_days() == [FIRE.completed_on]
+
+
+@every_driver
+@pytest.mark.parametrize("day", ["2026-09-01", "2026-10-02"])
+async def test_a_corrected_day_is_written_once(site: LearningSite, writer: Learning, day: str) -> None:
+    await writer.record_completion([FIRE])
+    site.list_completion_days()  # collects the files of drivers that write them
+    for _ in range(2):
+        (result,) = await writer.record_completion([replace(FIRE, completed_on=day, replaces=(FIRE.completed_on,))])
+        assert result.is_successful
+    assert site.list_completion_days().count(day) == 1
 
 
 @every_driver

@@ -1,0 +1,152 @@
+"""Tracks the copies of one ESR achievement in the LMS: which were written, and which must be withdrawn. No I/O."""
+
+from collections.abc import Collection, Set
+from dataclasses import dataclass, replace
+from typing import Final, Literal
+
+from shared import events
+from shared.events import TrainingCopy
+
+DeliveryEvent = events.AchievementEvent | events.CompetenceWithdrawn | events.CompetenceSuperseded
+
+Kind = Literal["certification", "evidence"]
+
+Ending = Literal["", "superseded", "withdrawn", "reported"]
+"""Why an achievement needs no copy. The last two mean that ESR removed it, and follow the trust's ``on_removal``."""
+
+Copies = frozenset[TrainingCopy]
+
+CANNOT_WITHDRAW: Final = "cannot-withdraw"
+
+
+@dataclass(frozen=True, slots=True)
+class Delivery:
+    """The state of one achievement's copies."""
+
+    revision: int
+    kind: Kind
+    state: str
+    code: str = ""
+    ended: Ending = ""
+    written: Copies = frozenset()
+    """Copies that the LMS accepted, in any revision, and that have not been withdrawn."""
+    retired: Copies = frozenset()
+    """Copies that must not be in the LMS."""
+    withdrawals: Copies = frozenset()
+    """Retired copies that are still to be withdrawn."""
+
+    @property
+    def wrong_copies(self) -> Copies:
+        """Retired copies that are known to be in the LMS."""
+        return self.written & self.retired
+
+
+def make_copy(kind: str, certification: str, day: str) -> TrainingCopy:
+    """Return the copy that a delivery of this kind writes."""
+    return TrainingCopy(certification if kind == "certification" else "", day)
+
+
+def upgrade_delivery(delivery: Delivery, copy: TrainingCopy, *, is_in_lms: bool) -> Delivery:
+    """Fill in the copies of a row that an earlier release stored. ``copy`` is that of the row's content."""
+    if delivery.state == "withdrawing" and not delivery.withdrawals:
+        written = delivery.written | {copy}
+        return replace(
+            delivery, ended="withdrawn", written=written, retired=delivery.retired | written, withdrawals=written
+        )
+    if delivery.ended and (
+        delivery.state in ("wanted", "refused") or (delivery.state == "delivered" and not delivery.code)
+    ):
+        delivery = replace(delivery, ended="")
+    if not delivery.written and (is_in_lms or delivery.state == "delivered"):
+        return replace(delivery, written=frozenset({copy}))
+    return delivery
+
+
+def apply_event(stored: Delivery | None, event: DeliveryEvent, *, may_be_written: bool) -> Delivery:
+    """Return the delivery after a newer event. Each event lists all retired copies, so older ones can be skipped.
+
+    With ``may_be_written``, a retired copy is withdrawn even if no write is recorded, because the response may have
+    been lost, or an earlier release may have written it.
+    """
+    old = stored or Delivery(0, "certification", "withdrawn")
+    new = replace(old, revision=event.revision, code="")
+    if isinstance(event, events.AchievementEvent):
+        kind: Kind = "certification" if isinstance(event, events.CompetenceAchieved) else "evidence"
+        copy = make_copy(kind, getattr(event, "certification", ""), event.achieved_on)
+        retired = _add_fallback_evidence({*event.replaces, copy}, old) - {copy}
+        new = replace(new, kind=kind, state="wanted", ended="", retired=retired)
+    elif isinstance(event, events.CompetenceSuperseded):
+        new = replace(new, ended="superseded", retired=_add_fallback_evidence(set(event.replaces), old))
+    elif event.withdraw:
+        new = replace(new, ended="withdrawn", retired=old.retired | old.written | set(event.copies))
+    else:
+        new = replace(new, ended="reported", retired=old.retired - old.written - old.withdrawals)
+    unconfirmed = new.retired - old.retired if may_be_written else frozenset()
+    return _update_state(replace(new, withdrawals=new.retired & (old.written | old.withdrawals | unconfirmed)))
+
+
+def record_write(delivery: Delivery, revision: int, copy: TrainingCopy) -> Delivery:
+    """Return the delivery after the LMS accepted ``copy`` for ``revision``, which an event may have outdated since."""
+    delivery = replace(delivery, written=delivery.written | {copy})
+    if revision == delivery.revision:
+        # Evidence written as a fallback may have been retired and withdrawn a moment ago.
+        kind: Kind = "certification" if copy.certification else "evidence"
+        delivery = replace(delivery, kind=kind, state="delivered", retired=delivery.retired - {copy})
+        return replace(delivery, code=CANNOT_WITHDRAW if delivery.wrong_copies else "")
+    if delivery.ended == "withdrawn" or copy in _add_fallback_evidence(delivery.retired, delivery):
+        delivery = replace(delivery, retired=delivery.retired | {copy}, withdrawals=delivery.withdrawals | {copy})
+    return _update_state(delivery)
+
+
+def record_withdrawals(delivery: Delivery, cleared: Copies, refused: Copies, code: str) -> Delivery:
+    """Return the delivery after withdrawals. ``cleared`` copies are gone, or are no longer this delivery's concern.
+
+    The refusal's ``code`` is stored only if a refused copy had really been written.
+    """
+    delivery = replace(
+        delivery, written=delivery.written - cleared, withdrawals=delivery.withdrawals - cleared - refused
+    )
+    return _update_state(replace(delivery, code=code) if delivery.wrong_copies & refused else delivery)
+
+
+def record_duplicate(delivery: Delivery, revision: int) -> Delivery:
+    """Return the delivery after its evidence was skipped, because the LMS has the certification of that day."""
+    if revision != delivery.revision:
+        return delivery
+    return _update_state(replace(delivery, ended="superseded", code=CANNOT_WITHDRAW if delivery.wrong_copies else ""))
+
+
+def is_needed(copy: TrainingCopy, delivery: Delivery, needed: Collection[TrainingCopy]) -> bool:
+    """Whether a retired copy must stay. ``needed`` holds the certifications that the account should have."""
+    if copy.certification:
+        return copy in needed
+    # Evidence is withdrawn by its reference, which would also remove a valid version that is not written again.
+    return bool(delivery.ended) and any(not other.certification for other in delivery.written - delivery.retired)
+
+
+def is_harmless(copy: TrainingCopy, delivery: Delivery, day: str, needed: Collection[TrainingCopy]) -> bool:
+    """Whether a retired copy is evidence that only duplicates its certification. ``day`` is that of the content."""
+    if copy.certification:
+        return False
+    if delivery.ended == "superseded":
+        return any(other.completed_on == copy.completed_on for other in needed)
+    return not delivery.ended and delivery.kind == "certification" and copy.completed_on == day
+
+
+def _add_fallback_evidence(copies: Set[TrainingCopy], delivery: Delivery) -> Copies:
+    """Add the evidence that was written in place of any of these certifications. Events do not know about it."""
+    evidence = {TrainingCopy("", copy.completed_on) for copy in copies}
+    return frozenset(copies) | (evidence & (delivery.written | delivery.retired))
+
+
+def _update_state(delivery: Delivery) -> Delivery:
+    """Derive the state of an achievement that needs no copy any more."""
+    if not delivery.ended:
+        return delivery
+    if delivery.withdrawals:
+        return replace(delivery, state="withdrawing")
+    if delivery.ended == "superseded":
+        return replace(delivery, state="superseded")
+    if delivery.ended == "withdrawn" and delivery.wrong_copies:
+        return replace(delivery, state="delivered", code=delivery.code or CANNOT_WITHDRAW)
+    return replace(delivery, state="withdrawn")

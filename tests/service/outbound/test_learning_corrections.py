@@ -1,0 +1,237 @@
+"""A correction in ESR replaces the wrong copy in the LMS, whatever the order of events."""
+
+from collections.abc import Sequence
+from itertools import permutations
+from typing import Any
+
+import pytest
+from sqlalchemy import text
+
+from shared import events
+from shared.events import TrainingCopy
+from shared.lms.writer_port import Certification, OperationResult
+from tests.service.outbound.bench import FEED, VPD, OutboundBench, make_person
+from tests.service.outbound.conftest import BenchFactory
+from tests.service.outbound.test_learning_withdrawn import NoWithdrawalDriver, states
+
+PERSON = "9000001"
+EARLY, WRONG, LATE = "2025-06-01", "2026-02-01", "2026-02-10"
+WRONG_COPY = TrainingCopy("FIRE", WRONG)
+
+
+def make_event(kind: type[events.Event], revision: int, **fields: Any) -> events.Event:
+    return kind(**({"vpd": VPD, "cause": FEED, "person_id": PERSON, "key": "1", "revision": revision} | fields))
+
+
+def achieved(revision: int, day: str, *replaces: TrainingCopy, **fields: Any) -> events.Event:
+    fields = {"certification": "FIRE", "competence_name": "Fire", "achieved_on": day, "replaces": replaces} | fields
+    return make_event(events.CompetenceAchieved, revision, **fields)
+
+
+def evidence(revision: int, day: str, *replaces: TrainingCopy, **fields: Any) -> events.Event:
+    fields = {"competence_name": "Fire", "achieved_on": day, "replaces": replaces} | fields
+    return make_event(events.EvidenceRecorded, revision, **fields)
+
+
+def superseded(revision: int, *replaces: TrainingCopy) -> events.Event:
+    return make_event(events.CompetenceSuperseded, revision, replaces=replaces)
+
+
+def deleted(revision: int, *copies: TrainingCopy, **fields: Any) -> events.Event:
+    return make_event(events.CompetenceWithdrawn, revision, **({"withdraw": True, "copies": copies} | fields))
+
+
+def history(*days: str, person_id: str = PERSON, revision: int = 1) -> events.Event:
+    completions = tuple(events.LmsCompletion("FIRE", day) for day in days)
+    return events.TrainingHistoryChanged(
+        vpd=VPD, cause=FEED, person_id=person_id, revision=revision, completions=completions
+    )
+
+
+async def set_up(outbound: OutboundBench) -> None:
+    outbound.lms.add_certification("FIRE", "Fire", 12)
+    outbound.lms.add_certification("IPC", "Infection", 12)
+    await outbound.sync_people(make_person())
+
+
+async def sync(outbound: OutboundBench, *received: events.Event) -> None:
+    """Handle each event and bring the LMS up to date before the next."""
+    for event in received:
+        await outbound.handle_events(event)
+        await outbound.reconcile()
+
+
+def list_copies(outbound: OutboundBench) -> list[tuple[str, str]]:
+    """Return the certification (empty for evidence) and day of everything in the LMS."""
+    rows = [*(row for rows in outbound.lms.certifications().values() for row in rows), *outbound.lms.evidence()]
+    return sorted((row.get("certification", ""), row["completed_on"]) for row in rows)
+
+
+def reject_expired(outbound: OutboundBench, monkeypatch: pytest.MonkeyPatch) -> None:
+    """Make the LMS reject certifications from before 2026, as Totara rejects expired ones."""
+    assert outbound.site.learning is not None
+    record = outbound.site.learning.record_completion
+
+    async def record_unless_expired(items: Sequence[Certification]) -> list[OperationResult]:
+        expired = OperationResult("rejected", "run-out")
+        return [expired if item.completed_on < "2026" else (await record([item]))[0] for item in items]
+
+    monkeypatch.setattr(outbound.site.learning, "record_completion", record_unless_expired)
+
+
+async def test_corrections_end_the_same_in_any_order(bench: BenchFactory) -> None:
+    async with bench() as outbound:
+        await set_up(outbound)
+        for number, order in enumerate(permutations(range(3))):
+            key = f"key-{number}"
+            versions = [
+                achieved(1, WRONG, key=key),
+                achieved(2, LATE, WRONG_COPY, key=key),
+                achieved(3, EARLY, WRONG_COPY, TrainingCopy("FIRE", LATE), key=key),
+            ]
+            await sync(outbound, *(versions[index] for index in order))
+            assert list_copies(outbound) == [("FIRE", EARLY)], order
+            await sync(outbound, deleted(4, TrainingCopy("FIRE", EARLY), key=key))
+            assert list_copies(outbound) == []
+
+
+@pytest.mark.parametrize(
+    ("received", "expected"),
+    [
+        ([achieved(1, WRONG), achieved(2, WRONG, WRONG_COPY, certification="IPC")], [("IPC", WRONG)]),
+        ([achieved(1, WRONG), evidence(2, EARLY, WRONG_COPY)], [("", EARLY)]),
+        ([evidence(1, WRONG), evidence(2, EARLY, TrainingCopy("", WRONG))], [("", EARLY)]),
+        ([evidence(1, WRONG), achieved(2, WRONG, TrainingCopy("", WRONG))], [("FIRE", WRONG)]),
+        ([achieved(1, EARLY), achieved(2, LATE)], [("FIRE", EARLY), ("FIRE", LATE)]),
+        ([achieved(1, EARLY), achieved(2, LATE), deleted(3)], []),
+        ([achieved(1, WRONG), achieved(2, "2026-12-01", WRONG_COPY)], []),
+        ([achieved(1, WRONG), superseded(2, WRONG_COPY)], []),
+        ([achieved(1, WRONG), superseded(2)], [("FIRE", WRONG)]),
+        ([superseded(2), achieved(1, WRONG)], []),
+        ([achieved(1, WRONG), superseded(2), deleted(3, WRONG_COPY)], []),
+        ([achieved(1, WRONG), deleted(2, WRONG_COPY), achieved(3, WRONG)], [("FIRE", WRONG)]),
+        (
+            [evidence(1, WRONG), evidence(2, EARLY, TrainingCopy("", WRONG)), superseded(3, TrainingCopy("", LATE))],
+            [("", EARLY)],
+        ),
+        ([history(EARLY), evidence(1, EARLY, certification="FIRE")], []),
+        ([history(LATE), evidence(1, EARLY, certification="FIRE")], [("", EARLY)]),
+    ],
+)
+async def test_lms_holds_only_valid_copies(
+    bench: BenchFactory, received: list[events.Event], expected: list[tuple[str, str]]
+) -> None:
+    async with bench() as outbound:
+        await set_up(outbound)
+        await sync(outbound, *received)
+        assert list_copies(outbound) == expected
+        assert (await states(outbound))["1"][1] == ""
+
+
+async def test_superseded_cancels_a_pending_delivery(bench: BenchFactory) -> None:
+    async with bench() as outbound:
+        await set_up(outbound)
+        await outbound.handle_events(achieved(1, WRONG))
+        await sync(outbound, superseded(2))
+        assert list_copies(outbound) == []
+        assert await states(outbound) == {"1": ("superseded", "")}
+
+
+async def test_fallback_evidence_is_withdrawn_with_its_certification(
+    bench: BenchFactory, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    async with bench() as outbound:
+        await set_up(outbound)
+        reject_expired(outbound, monkeypatch)
+        await sync(outbound, achieved(1, EARLY), achieved(2, EARLY, expires_on="2026-01-01"))
+        assert list_copies(outbound) == [("", EARLY)]
+        await sync(outbound, achieved(3, LATE, TrainingCopy("FIRE", EARLY)))
+        assert list_copies(outbound) == [("FIRE", LATE)]
+
+
+async def test_no_fallback_evidence_for_a_completion_that_the_lms_has(
+    bench: BenchFactory, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    async with bench() as outbound:
+        await set_up(outbound)
+        reject_expired(outbound, monkeypatch)
+        await sync(outbound, history(EARLY), achieved(1, EARLY))
+        assert list_copies(outbound) == []
+        assert await states(outbound) == {"1": ("superseded", "")}
+
+
+@pytest.mark.parametrize(
+    "other",
+    [history(WRONG), achieved(1, WRONG, key="2"), achieved(1, WRONG, key="2", person_id="9000002")],
+    ids=["own completion", "other achievement", "duplicate record"],
+)
+async def test_record_that_is_still_needed_stays(bench: BenchFactory, other: events.Event) -> None:
+    async with bench() as outbound:
+        await set_up(outbound)
+        await outbound.sync_people(make_person("9000002", same_as=PERSON))
+        await sync(outbound, achieved(1, WRONG), other, achieved(2, EARLY, WRONG_COPY))
+        assert list_copies(outbound) == [("FIRE", EARLY), ("FIRE", WRONG)]
+        assert (await states(outbound))["1"] == ("delivered", "")
+
+
+async def test_shared_record_goes_with_the_last_achievement(bench: BenchFactory) -> None:
+    async with bench() as outbound:
+        await set_up(outbound)
+        await sync(outbound, achieved(1, WRONG), achieved(1, WRONG, key="2"), deleted(2, WRONG_COPY))
+        assert list_copies(outbound) == [("FIRE", WRONG)]
+        await sync(outbound, deleted(2, WRONG_COPY, key="2"))
+        assert list_copies(outbound) == []
+
+
+@pytest.mark.parametrize("event", [deleted(2), superseded(2, WRONG_COPY)])
+async def test_event_during_a_write_still_removes_the_copy(
+    bench: BenchFactory, monkeypatch: pytest.MonkeyPatch, event: events.Event
+) -> None:
+    async with bench() as outbound:
+        await set_up(outbound)
+        assert outbound.site.learning is not None
+        record = outbound.site.learning.record_completion
+
+        async def record_during_event(items: Sequence[Certification]) -> list[OperationResult]:
+            await outbound.handle_events(event)
+            return await record(items)
+
+        monkeypatch.setattr(outbound.site.learning, "record_completion", record_during_event)
+        await sync(outbound, achieved(1, WRONG))
+        assert list_copies(outbound) == []
+
+
+async def test_rows_of_the_previous_release_are_corrected_and_withdrawn(bench: BenchFactory) -> None:
+    async with bench() as outbound:
+        await set_up(outbound)
+        await sync(outbound, achieved(1, WRONG), achieved(1, LATE, key="2"))
+        async with outbound.work.engine.begin() as connection:
+            await connection.execute(text("UPDATE outbound.deliveries SET written = '[]', there = false"))
+            await connection.execute(text("UPDATE outbound.deliveries SET state = 'withdrawing' WHERE key = '2'"))
+        await sync(outbound, achieved(2, EARLY, WRONG_COPY))
+        assert list_copies(outbound) == [("FIRE", EARLY)]
+
+
+@pytest.mark.parametrize(
+    ("received", "expected"),
+    [
+        ([achieved(1, WRONG), achieved(2, EARLY, WRONG_COPY)], ("delivered", "cannot-withdraw")),
+        (
+            [achieved(1, WRONG), achieved(2, EARLY, WRONG_COPY), achieved(3, EARLY, WRONG_COPY)],
+            ("delivered", "cannot-withdraw"),
+        ),
+        ([achieved(1, WRONG), superseded(2, WRONG_COPY)], ("superseded", "cannot-withdraw")),
+        ([achieved(1, LATE), achieved(3, EARLY, WRONG_COPY)], ("delivered", "")),
+        ([evidence(1, WRONG), achieved(2, WRONG, TrainingCopy("", WRONG))], ("delivered", "")),
+        ([evidence(1, WRONG), achieved(2, LATE, TrainingCopy("", WRONG))], ("delivered", "cannot-withdraw")),
+    ],
+)
+async def test_driver_without_withdrawal_reports_only_wrong_copies_that_it_wrote(
+    bench: BenchFactory, received: list[events.Event], expected: tuple[str, str]
+) -> None:
+    async with bench(learning=NoWithdrawalDriver) as outbound:
+        await set_up(outbound)
+        await sync(outbound, *received)
+        assert await states(outbound) == {"1": expected}
+        if isinstance(last := received[-1], events.CompetenceAchieved):
+            assert ("FIRE", last.achieved_on) in list_copies(outbound)
