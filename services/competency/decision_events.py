@@ -1,9 +1,11 @@
 """Maps a changed decision to its event and to the outcome of its line."""
 
+from collections.abc import Iterator
 from typing import Any
 
 from services.competency.domain import IGNORED_OUTCOMES, PARKED_OUTCOMES, Decision
 from services.competency.store import PersonKey
+from services.competency.translation.history import TrainingHistory
 from shared import events
 from shared.accounting import Fate
 from shared.db.unit_of_work import UnitOfWork
@@ -30,45 +32,85 @@ def publish_decision(
 
     ``withdraws`` is whether the trust removes from the LMS any achievement that ESR deletes.
     """
-    event = _build_event(key, decision, previous, revision, cause, withdraws)
-    if event is not None:
-        subject = decision or previous
+    subject = decision or previous
+    for event in _build_events(key, decision, previous, revision, cause, withdraws):
         uow.emit(event, key[1], *(subject.identity if subject else ()), revision)
 
 
-def _build_event(
+def publish_ended_mirror(uow: UnitOfWork, key: PersonKey, mirror: Decision, revision: int, cause: Cause) -> None:
+    """Emit that ESR no longer has its own record of a completion, which may then have to be sent."""
+    uow.emit(_build_mirror_event(key, mirror, revision, cause, ended=True), key[1], *mirror.identity, revision, "ended")
+
+
+def publish_history(uow: UnitOfWork, key: PersonKey, history: TrainingHistory, revision: int, cause: Cause) -> None:
+    """Emit a person's training history."""
+    event = events.TrainingHistoryChanged(
+        vpd=key[0], cause=cause, person_id=key[1], revision=revision,
+        completions=history.completions, removed=history.removed, conflicts=history.conflicts,
+    )  # fmt: skip
+    uow.emit(event, key[1], revision)
+
+
+def _build_events(
     key: PersonKey, decision: Decision | None, previous: Decision | None, revision: int, cause: Cause, withdraws: bool
-) -> events.Event | None:
-    vpd = key[0]
+) -> Iterator[events.Event]:
     if decision is None or decision.verdict == "requirement":
-        return _build_withdrawal_event(key, previous, revision, cause, withdraws) if previous is not None else None
-    if decision.verdict == "mirror":
-        return _build_mirror_event(key, decision, revision, cause)
-    if decision.verdict == "to_esr":
-        return _build_completion_event(key, decision, revision)
-    if decision.verdict == "unmapped":
+        if previous is not None and (event := _build_removal_event(key, previous, revision, cause, withdraws)):
+            yield event
+    elif decision.verdict in _LMS_BOUND_VERDICTS:
+        yield _build_achievement_event(key, decision, revision, cause)
+    elif decision.verdict == "to_esr":
+        yield _build_completion_event(key, decision, revision)
+    elif decision.verdict == "unmapped":
         missing = Cause("lms", decision.version.file, decision.version.file_no)
-        return events.MappingMissing(vpd=vpd, cause=missing, kind="certification", name=decision.certification)
-    return _build_achievement_event(key, decision, revision, cause) if decision.verdict in _LMS_BOUND_VERDICTS else None
+        yield events.MappingMissing(vpd=key[0], cause=missing, kind="certification", name=decision.certification)
+    elif decision.why == "ended":
+        yield _build_withdrawal_event(key, decision, revision, cause, withdraws)
+    elif decision.verdict in ("mirror", "older"):
+        if decision.verdict == "mirror":
+            yield _build_mirror_event(key, decision, revision, cause)
+        if decision.provenance.copies:
+            yield _build_superseded_event(key, decision, revision, cause)
+
+
+def _build_removal_event(
+    key: PersonKey, previous: Decision, revision: int, cause: Cause, withdraws: bool
+) -> events.Event | None:
+    """Return the event that withdraws an earlier decision from ESR or the LMS."""
+    if previous.verdict == "to_esr":
+        return events.CertificationWithdrawn(
+            vpd=key[0], cause=cause, person_id=key[1], key=previous.key, revision=revision,
+            reason="the LMS has withdrawn the completion",
+        )  # fmt: skip
+    if previous.verdict == "mirror":  # what the LMS holds for that day is not this achievement's copy
+        return _build_superseded_event(key, previous, revision, cause) if previous.provenance.copies else None
+    if previous.verdict in _LMS_BOUND_VERDICTS or previous.provenance.copies:
+        return _build_withdrawal_event(key, previous, revision, cause, withdraws)
+    return None
 
 
 def _build_withdrawal_event(
-    key: PersonKey, previous: Decision, revision: int, cause: Cause, withdraws: bool
-) -> events.CertificationWithdrawn | events.CompetenceWithdrawn | events.CompetenceMirrored | None:
-    """Return the event that withdraws an earlier decision from ESR or the LMS."""
-    vpd, person_id = key
-    if previous.verdict == "to_esr":
-        return events.CertificationWithdrawn(
-            vpd=vpd, cause=cause, person_id=person_id, key=previous.key, revision=revision,
-            reason="the LMS has withdrawn the completion",
-        )  # fmt: skip
-    if previous.verdict == "mirror":
-        return _build_mirror_event(key, previous, revision, cause, ended=True)
-    if previous.verdict not in _LMS_BOUND_VERDICTS:
-        return None
+    key: PersonKey, decision: Decision, revision: int, cause: Cause, withdraws: bool
+) -> events.CompetenceWithdrawn:
+    copies = tuple(sorted({copy.reference for copy in decision.provenance.copies}))
     return events.CompetenceWithdrawn(
-        vpd=vpd, cause=cause, person_id=person_id, key=previous.key, revision=revision, withdraw=withdraws
+        vpd=key[0],
+        cause=cause,
+        person_id=key[1],
+        key=decision.key,
+        revision=revision,
+        withdraw=withdraws,
+        copies=copies,
     )
+
+
+def _build_superseded_event(
+    key: PersonKey, decision: Decision, revision: int, cause: Cause
+) -> events.CompetenceSuperseded:
+    return events.CompetenceSuperseded(
+        vpd=key[0], cause=cause, person_id=key[1], key=decision.key, revision=revision,
+        replaces=decision.provenance.retired,
+    )  # fmt: skip
 
 
 def _build_mirror_event(
@@ -91,12 +133,13 @@ def _build_achievement_event(
         "revision": revision,
         "competence_name": decision.competence_name,
         "achieved_on": decision.achieved_on,
-        "expires_on": decision.expires_on,
+        "expires_on": decision.valid_until,
         "reason": decision.reason,
+        "replaces": decision.provenance.retired,
     }
     if decision.verdict == "certification":
         return events.CompetenceAchieved(**fields, certification=decision.certification, due_on=decision.due_on)
-    return events.EvidenceRecorded(**fields)
+    return events.EvidenceRecorded(**fields, certification=decision.certification)
 
 
 def _build_completion_event(key: PersonKey, decision: Decision, revision: int) -> events.CertificationCompleted:

@@ -3,19 +3,20 @@
 Rows are always locked in the same order: mapping versions, the queue, people.
 """
 
-from collections import defaultdict
 from collections.abc import Iterable, Sequence
 from collections.abc import Mapping as Dictionary
+from dataclasses import dataclass, field
+from datetime import date
 from typing import Final
 
 from services.competency import queue, store
 from services.competency.compliance import store as compliance
-from services.competency.compliance.holdings import compute_holdings
-from services.competency.decision_events import line_outcome, publish_decision
+from services.competency.compliance.holdings import Holding, compute_holdings
+from services.competency.decision_events import line_outcome, publish_decision, publish_ended_mirror, publish_history
 from services.competency.domain import Catalogue, Decision, decide
 from services.competency.mappings import versions
 from services.competency.store import PersonKey, StoredDecision
-from services.competency.translation.to_esr import WrittenByBridge
+from services.competency.translation.history import TrainingHistory, summarise_history
 from shared.accounting import Fate
 from shared.common.clock import Clock
 from shared.config import BridgeConfig
@@ -78,38 +79,40 @@ class DecisionDeriver:
         before = await store.load_decisions(uow.connection, states)
         trusts, day = sorted({vpd for vpd, _ in states}), self._clock.today()
         catalogues = {vpd: await self.load_catalogue(uow, vpd, mappings[vpd]) for vpd in trusts}
-        withdraws = {vpd: mapping_set.on_removal == "withdraw" for vpd, mapping_set in mappings.items()}
-        changed: list[tuple[PersonKey, StoredDecision]] = []
-        removed: list[tuple[PersonKey, Decision]] = []
-        unmapped: dict[tuple[str, str], Cause] = {}
-        holdings = {}
+        changes = _Changes()
         for key, known in states.items():
             stored, person_facts = before.get(key, {}), facts.get(key, ())
             if not stored and not person_facts:  # no training facts now or in the past
                 continue
-            active = active_decisions(stored)
-            previous = active | withdrawn_from_esr(stored)
-            decided = decide(known, person_facts, catalogues[key[0]], previous, day, written_by_bridge(stored))
-            holdings[key] = compute_holdings(person_facts, catalogues[key[0]], decided)
-            cause = _latest_cause(affected[key], person_facts)
-            for identity, decision in decided.items():
-                changed += _apply_decision(uow, key, decision, stored.get(identity), cause, withdraws[key[0]])
-                if decision.why == "unmapped":
-                    unmapped.setdefault((key[0], decision.competence_name), cause)
-            mirrored = {candidate.mirror_key for candidate in decided.values() if candidate.verdict == "mirror"}
-            for identity, decision in active.items():
-                if identity not in decided:
-                    removed.append((key, decision))
-                    if decision.verdict != "mirror" or decision.mirror_key not in mirrored:
-                        removal_cause = _withdrawal_cause(decision, decided) or cause
-                        publish_decision(
-                            uow, key, None, decision, stored[identity].revision + 1, removal_cause, withdraws[key[0]]
-                        )
-                    _supersede_parked_line(uow, key[0], decision)
-        await store.save_decisions(uow.connection, changed)
-        await store.mark_removed(uow.connection, removed)
-        await compliance.replace_holdings(uow.connection, holdings)
-        await _publish_missing_mappings(uow, unmapped)
+            decided = decide(known, person_facts, catalogues[key[0]], all_decisions(stored), day)
+            changes.holdings[key] = compute_holdings(catalogues[key[0]], decided)
+            withdraws = mappings[key[0]].on_removal == "withdraw"
+            _apply_decisions(uow, key, decided, stored, _latest_cause(affected[key], person_facts), withdraws, changes)
+        await store.save_decisions(uow.connection, changes.changed)
+        await store.mark_removed(uow.connection, changes.removed)
+        await store.schedule_reviews(uow.connection, changes.reviews)
+        for key, revision in (await store.advance_history_revisions(uow.connection, changes.histories)).items():
+            history, cause = changes.histories[key]
+            publish_history(uow, key, history, revision, cause)
+        await compliance.replace_holdings(uow.connection, changes.holdings)
+        await _publish_missing_mappings(uow, changes.unmapped)
+
+
+@dataclass(slots=True)
+class _Changes:
+    """What one batch has to store."""
+
+    changed: list[tuple[PersonKey, StoredDecision]] = field(default_factory=list)
+    removed: list[tuple[PersonKey, Decision]] = field(default_factory=list)
+    holdings: dict[PersonKey, Sequence[Holding]] = field(default_factory=dict)
+    histories: dict[PersonKey, tuple[TrainingHistory, Cause]] = field(default_factory=dict)
+    reviews: dict[PersonKey, date | None] = field(default_factory=dict)
+    unmapped: dict[tuple[str, str], Cause] = field(default_factory=dict)
+
+
+def all_decisions(stored: Dictionary[tuple[str, str], StoredDecision]) -> dict[tuple[str, str], Decision]:
+    """Return the decisions, including removed ones."""
+    return {identity: entry.decision for identity, entry in stored.items()}
 
 
 def active_decisions(stored: Dictionary[tuple[str, str], StoredDecision]) -> dict[tuple[str, str], Decision]:
@@ -117,33 +120,48 @@ def active_decisions(stored: Dictionary[tuple[str, str], StoredDecision]) -> dic
     return {identity: entry.decision for identity, entry in stored.items() if entry.decision.verdict != "removed"}
 
 
-def withdrawn_from_esr(stored: Dictionary[tuple[str, str], StoredDecision]) -> dict[tuple[str, str], Decision]:
-    """Return completions sent to ESR and later withdrawn by the LMS. ESR's copies came from the bridge."""
-    removed = {identity: entry.decision for identity, entry in stored.items() if entry.decision.verdict == "removed"}
-    return {
-        identity: entry
-        for identity, entry in removed.items()
-        if entry.source == "lms" and entry.competence_id and not entry.why
-    }
+def _apply_decisions(
+    uow: UnitOfWork,
+    key: PersonKey,
+    decided: Dictionary[tuple[str, str], Decision],
+    stored: Dictionary[tuple[str, str], StoredDecision],
+    cause: Cause,
+    withdraws: bool,
+    changes: _Changes,
+) -> None:
+    """Publish the differences between one person's stored and new decisions, and add them to ``changes``."""
+    active = active_decisions(stored)
+    for identity, decision in decided.items():
+        changes.changed += _apply_decision(uow, key, decision, stored.get(identity), cause, withdraws)
+        if decision.why == "unmapped":
+            changes.unmapped.setdefault((key[0], decision.competence_name), cause)
+    mirrored = {decision.mirror_key for decision in decided.values() if decision.verdict == "mirror"}
+    for identity, decision in active.items():
+        revision = stored[identity].revision + 1
+        if decision.verdict == "mirror" and decision.mirror_key not in mirrored:
+            publish_ended_mirror(uow, key, decision, revision, cause)
+        if identity not in decided:
+            changes.removed.append((key, decision))
+            publish_decision(
+                uow, key, None, decision, revision, _withdrawal_cause(decision, decided) or cause, withdraws
+            )
+            _supersede_parked_line(uow, key[0], decision)
+    if (review_on := _next_review(decided.values())) != _next_review(active.values()):
+        changes.reviews[key] = review_on
+    if (history := summarise_history(decided.values())) != summarise_history(active.values()):
+        changes.histories[key] = (history, cause)
 
 
-def written_by_bridge(stored: Dictionary[tuple[str, str], StoredDecision]) -> WrittenByBridge:
-    """Return the achievement dates that the bridge has ever written to the LMS, by certification.
-
-    The LMS retains them when ESR deletes the source record. They must never be sent to ESR as new completions.
-    """
-    days_by_certification: dict[str, set[str]] = defaultdict(set)
-    for decision in (entry.decision for entry in stored.values() if entry.decision.source == "esr"):
-        was_written = decision.verdict == "removed" and not decision.why and not decision.completed_at
-        if decision.certification and (decision.verdict == "certification" or was_written):
-            days_by_certification[decision.certification].add(decision.achieved_on)
-    return days_by_certification
+def _next_review(decisions: Iterable[Decision]) -> date | None:
+    days = [decision.provenance.review_on for decision in decisions if decision.provenance.review_on]
+    return date.fromisoformat(min(days)) if days else None
 
 
 def _withdrawal_cause(removed: Decision, decided: Dictionary[tuple[str, str], Decision]) -> Cause | None:
     """Return the LMS file that withdrew a completion, if that is why the decision was removed."""
     for decision in decided.values():
-        if decision.verdict == "withdrawn" and removed.key.startswith(f"{decision.key}|"):
+        is_same = (decision.certification, decision.provenance.day) == (removed.certification, removed.achieved_on)
+        if decision.verdict == "withdrawn" and removed.source == "lms" and is_same:
             return Cause("lms", decision.version.file, decision.version.file_no)
     return None
 

@@ -6,6 +6,7 @@ all.
 
 from collections import defaultdict
 from collections.abc import Sequence
+from datetime import date
 from functools import partial
 from typing import Final
 
@@ -49,6 +50,7 @@ class CompetencyHandlers:
         self.comparer = FullFileComparer(work)
         self.uploads = UploadVerifier(work, self.deriver, config.trusts)
         self._to_configure = {trust.vpd for trust in config.trusts}
+        self._reviewed_on: date | None = None
 
     async def on_records(self, messages: Sequence[Message]) -> None:
         """Store definitions, elements and completions, then derive decisions for the affected people."""
@@ -82,7 +84,7 @@ class CompetencyHandlers:
                     people[key] = event
         if people:
             async with self._work.engine.begin() as connection:
-                await store.upsert_people(connection, {key: event.person for key, event in people.items()})
+                await store.upsert_people(connection, people)
                 await compliance.upsert_staff(connection, {key: event.person for key, event in people.items()})
         async with self._work.unit() as uow:
             mappings = await self.deriver.lock_mappings(uow, {vpd for vpd, _ in people}) if people else {}
@@ -106,11 +108,13 @@ class CompetencyHandlers:
         if self._to_configure:  # handlers are recreated when settings change
             configured = await self.mapping_commands.sync_configured(self._to_configure)
             self._to_configure.clear()
+        if self._reviewed_on != (today := self._work.clock.today()):
+            async with self._work.engine.begin() as connection:
+                await queue.enqueue_reviews(connection, today)
+            self._reviewed_on = today
         async with self._work.reading() as connection:
             trusts = [
-                trust_vpd
-                for trust_vpd in await versions.list_due_trusts(connection, self._work.clock.today())
-                if vpd in ("", trust_vpd)
+                trust_vpd for trust_vpd in await versions.list_due_trusts(connection, today) if vpd in ("", trust_vpd)
             ]
             waiting = await queue.list_queued(connection, REDERIVE_BATCH_SIZE, vpd)
         for trust_vpd in trusts:

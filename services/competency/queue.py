@@ -1,6 +1,7 @@
 """Queries for the people a mapping affects, and the queue of people to re-derive."""
 
 from collections.abc import Iterable, Sequence
+from datetime import date
 from typing import Any, Final
 
 from sqlalchemy import func, select, text
@@ -42,6 +43,13 @@ async def enqueue(
 async def enqueue_people(connection: AsyncConnection, keys: Iterable[PersonKey]) -> None:
     """Queue people for re-derivation."""
     await connection.execute(_ENQUEUE_PEOPLE, _columns(keys))
+
+
+async def enqueue_reviews(connection: AsyncConnection, day: date) -> None:
+    """Queue the people whose decisions may have changed by ``day`` without a new fact."""
+    keys = [(row.vpd, row.person_id) for row in await connection.execute(_DUE_REVIEWS, {"day": day})]
+    if keys:
+        await enqueue_people(connection, keys)
 
 
 async def list_queued(connection: AsyncConnection, limit: int, vpd: str = "") -> list[PersonKey]:
@@ -99,6 +107,9 @@ _ENQUEUE: Final = text(
 )
 
 _ENQUEUE_PEOPLE: Final = build_bulk_insert(REDERIVE_QUEUE, ("vpd", "person_id"), on_conflict="ignore")
+
+# The day is cleared when the person is derived, so that the queue is always locked before the people.
+_DUE_REVIEWS: Final = text("SELECT vpd, person_id FROM competency.people WHERE review_on <= :day")
 
 _CLAIM: Final = text(
     "WITH chosen AS MATERIALIZED (SELECT a.vpd, a.person_id FROM competency.again a "

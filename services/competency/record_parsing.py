@@ -40,12 +40,14 @@ def parse_fact(record: Record, today: date | None = None) -> Fact:
     if record.entity == "certification":
         row = records.read(record, ReportRow)
         person_id = _parse_person_id(vpd, row.user_idnumber)
-        if row.completion is not None:
+        if row.completion is not None and row.status != "removed":
             _check_dates(row.completion, today)
         key = f"{row.user_idnumber}|{row.certification_idnumber}"
         completed = row.completed_at.isoformat() if row.completed_at else ""
         # A history row can repeat the current completion while its renewal window is open, and must not overwrite it.
-        effective = f"history {completed}" if row.status == "history" else completed
+        effective = f"{row.status} {completed}" if row.status in ("history", "removed") else completed
+        if row.relisted and row.status != "removed":  # must not hide when the completion was last reported before
+            effective = f"relisted {effective}"
         return Fact(vpd, record.entity, key, effective, person_id, record.version, data)
     raise RecordError(MessageCode.R903, f"the competency service does not handle {record.entity} records")
 

@@ -6,11 +6,13 @@ from typing import Final
 import msgspec
 from sqlalchemy import select, tuple_
 
-from services.competency.decision_events import publish_decision
-from services.competency.deriver import DecisionDeriver
+from services.competency import store
+from services.competency.decision_events import publish_decision, publish_ended_mirror, publish_history
+from services.competency.deriver import DecisionDeriver, active_decisions
 from services.competency.domain import Decision
-from services.competency.schema import DECISIONS, METADATA
+from services.competency.schema import DECISIONS, METADATA, PEOPLE
 from services.competency.translation.decision import Verdict
+from services.competency.translation.history import summarise_history
 from shared.db.unit_of_work import UnitOfWork
 from shared.events import Cause
 from shared.platform.republish.outcomes import create_outcome_publisher
@@ -36,11 +38,31 @@ def build_publishers(deriver: DecisionDeriver) -> dict[str, StatePublisher]:
         ended = [row.person_id for row, candidate in decisions if _is_ended_mirror(candidate)]
         mirrored = await _load_mirrors(uow, vpd, ended) if ended else frozenset()
         for row, decision in decisions:
-            if not _is_ended_mirror(decision) or (row.person_id, *decision.mirror_key) not in mirrored:
-                _republish(uow, (vpd, row.person_id), decision, row.revision, withdraws)
+            key = (vpd, row.person_id)
+            if _is_ended_mirror(decision) and (row.person_id, *decision.mirror_key) not in mirrored:
+                publish_ended_mirror(uow, key, decision, row.revision, _cause_of(decision))
+            _republish(uow, key, decision, row.revision, withdraws)
         return _CURSOR_SEPARATOR.join((rows[-1].person_id, rows[-1].source, rows[-1].key)) if len(rows) == limit else ""
 
-    return {"decisions": publish_decisions, "fates": create_outcome_publisher("competency", METADATA)}
+    outcomes = create_outcome_publisher("competency", METADATA)
+    return {"decisions": publish_decisions, "histories": _publish_histories, "fates": outcomes}
+
+
+async def _publish_histories(uow: UnitOfWork, vpd: str, after: str, limit: int) -> str:
+    """Publish a page of training histories, ordered by person."""
+    condition = (PEOPLE.c.vpd == vpd) & (PEOPLE.c.person_id > after) & (PEOPLE.c.history_revision > 0)
+    query = select(PEOPLE.c.person_id, PEOPLE.c.history_revision).where(condition).order_by(PEOPLE.c.person_id)
+    rows = (await uow.connection.execute(query.limit(limit).with_for_update(read=True))).all()
+    stored = await store.load_decisions(uow.connection, [(vpd, row.person_id) for row in rows])
+    for row in rows:
+        history = summarise_history(active_decisions(stored.get((vpd, row.person_id), {})).values())
+        publish_history(uow, (vpd, row.person_id), history, row.history_revision, Cause("feed", "", 0))
+    return str(rows[-1].person_id) if len(rows) == limit else ""
+
+
+def _cause_of(decision: Decision) -> Cause:
+    version = decision.version
+    return Cause("feed", version.file, version.file_no) if decision.source == "esr" else Cause("feed", "", 0)
 
 
 def _is_ended_mirror(decision: Decision) -> bool:
@@ -56,8 +78,7 @@ async def _load_mirrors(uow: UnitOfWork, vpd: str, people: Sequence[str]) -> fro
 
 
 def _republish(uow: UnitOfWork, key: tuple[str, str], decision: Decision, revision: int, withdraws: bool) -> None:
-    from_esr = decision.source == "esr"
-    cause = Cause("feed", decision.version.file, decision.version.file_no) if from_esr else Cause("feed", "", 0)
+    from_esr, cause = decision.source == "esr", _cause_of(decision)
     if decision.verdict == "removed":
         previous_verdict: Verdict = ("mirror" if _is_ended_mirror(decision) else "evidence") if from_esr else "to_esr"
         removed = msgspec.structs.replace(decision, verdict=previous_verdict)

@@ -48,6 +48,11 @@ PEOPLE: Final = Table(
     Column("state", Text, nullable=False, comment="empty until people has told of the person"),
     Column("revision", BigInteger, nullable=False),
     Column("hire_date", Text, nullable=False, server_default="", comment="ISO, empty when not hired yet or not known"),
+    Column("projected_hire_date", Text, nullable=False, server_default="", comment="of an applicant"),
+    Column("file_no", BigInteger, nullable=False, server_default="0", comment="newest ESR file behind the state"),
+    Column("history_revision", BigInteger, nullable=False, server_default="0"),
+    Column("review_on", Date, comment="business day on which a decision may change by itself"),
+    Index("people_review_on", "review_on", postgresql_where=text("review_on IS NOT NULL")),
 )
 
 DECISIONS: Final = Table(

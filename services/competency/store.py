@@ -1,7 +1,8 @@
 """Queries for known people and their decisions."""
 
 from collections import defaultdict
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence
+from datetime import date
 from typing import Any, Final
 
 import msgspec
@@ -13,7 +14,7 @@ from services.competency.mappings.lms_certifications import load_certifications
 from services.competency.schema import DECISIONS, FACTS, METADATA, PEOPLE, SCHEMA
 from shared.config.mappings import MappingSet
 from shared.db.bulk import build_bulk_insert
-from shared.events import Person
+from shared.events import PersonEvent
 
 __all__ = ["DECISIONS", "FACTS", "METADATA", "PEOPLE", "SCHEMA", "PersonKey", "StoredDecision"]
 
@@ -36,7 +37,7 @@ async def lock_people(connection: AsyncConnection, keys: Iterable[PersonKey]) ->
     columns = {"vpd": [vpd for vpd, _ in ordered], "person_id": [person_id for _, person_id in ordered]}
     await connection.execute(_CREATE, columns)
     rows = await connection.execute(_LOCK, columns)
-    return {(vpd, person_id): PersonState(state, hired) for vpd, person_id, state, hired in rows.all()}
+    return {(vpd, person_id): PersonState(*state) for vpd, person_id, *state in rows.all()}
 
 
 async def load_people(connection: AsyncConnection, keys: Iterable[PersonKey]) -> dict[PersonKey, PersonState]:
@@ -44,12 +45,12 @@ async def load_people(connection: AsyncConnection, keys: Iterable[PersonKey]) ->
     ordered = sorted(set(keys))
     columns = {"vpd": [vpd for vpd, _ in ordered], "person_id": [person_id for _, person_id in ordered]}
     rows = await connection.execute(_KNOWN, columns)
-    return {(vpd, person_id): PersonState(state, hired) for vpd, person_id, state, hired in rows.all()}
+    return {(vpd, person_id): PersonState(*state) for vpd, person_id, *state in rows.all()}
 
 
-async def upsert_people(connection: AsyncConnection, people: Mapping[PersonKey, Person]) -> None:
+async def upsert_people(connection: AsyncConnection, received: Mapping[PersonKey, PersonEvent]) -> None:
     """Store people's states from ``people``. The highest revision wins."""
-    ordered = sorted(people)
+    ordered, people = sorted(received), {key: event.person for key, event in received.items()}
     await connection.execute(
         _UPSERT_PEOPLE,
         {
@@ -58,8 +59,26 @@ async def upsert_people(connection: AsyncConnection, people: Mapping[PersonKey, 
             "state": [people[key].state for key in ordered],
             "revision": [people[key].revision for key in ordered],
             "hire_date": [people[key].hire_date for key in ordered],
+            "projected_hire_date": [people[key].projected_hire_date for key in ordered],
+            "file_no": [received[key].cause.file_no for key in ordered],
         },
     )
+
+
+async def advance_history_revisions(connection: AsyncConnection, keys: Collection[PersonKey]) -> dict[PersonKey, int]:
+    """Return the next revision of each person's training history. The caller must hold their locks."""
+    if not keys:
+        return {}
+    columns = {"vpd": [vpd for vpd, _ in keys], "person_id": [person_id for _, person_id in keys]}
+    rows = await connection.execute(_ADVANCE_HISTORY, columns)
+    return {(vpd, person_id): revision for vpd, person_id, revision in rows.all()}
+
+
+async def schedule_reviews(connection: AsyncConnection, days: Mapping[PersonKey, date | None]) -> None:
+    """Set the day on which each person is derived again without a new fact. The caller must hold their locks."""
+    if days:
+        columns = {"vpd": [vpd for vpd, _ in days], "person_id": [person_id for _, person_id in days]}
+        await connection.execute(_SCHEDULE_REVIEWS, columns | {"day": list(days.values())})
 
 
 async def load_definitions(connection: AsyncConnection, vpd: str) -> dict[str, Definition]:
@@ -157,7 +176,8 @@ _CREATE: Final = text(
 )
 
 _PEOPLE: Final = (
-    "SELECT p.vpd, p.person_id, p.state, p.hire_date "
+    "SELECT p.vpd, p.person_id, p.state, "
+    "CASE WHEN p.state = 'applicant' THEN GREATEST(p.hire_date, p.projected_hire_date) ELSE p.hire_date END, p.file_no "
     f"FROM (SELECT * FROM {_KEYS} ORDER BY 1, 2) t CROSS JOIN LATERAL ("
     "SELECT * FROM competency.people p WHERE (p.vpd, p.person_id) = (t.vpd, t.person_id) {lock}) p"
 )
@@ -168,9 +188,21 @@ _LOCK: Final = text(_PEOPLE.replace("{lock}", "FOR UPDATE"))
 
 _UPSERT_PEOPLE: Final = build_bulk_insert(
     PEOPLE,
-    ("vpd", "person_id", "state", "revision", "hire_date"),
+    ("vpd", "person_id", "state", "revision", "hire_date", "projected_hire_date", "file_no"),
     on_conflict="update",
     update_if="held.revision < excluded.revision",
+)
+
+_ADVANCE_HISTORY: Final = text(
+    "UPDATE competency.people SET history_revision = history_revision + 1 WHERE ctid = ANY(ARRAY("
+    f"SELECT p.at FROM {_KEYS} CROSS JOIN LATERAL (SELECT ctid AS at FROM competency.people p "
+    "WHERE (p.vpd, p.person_id) = (t.vpd, t.person_id) OFFSET 0) p)) RETURNING vpd, person_id, history_revision"
+)
+
+_SCHEDULE_REVIEWS: Final = text(
+    "UPDATE competency.people p SET review_on = t.day "
+    "FROM unnest(CAST(:vpd AS text[]), CAST(:person_id AS text[]), CAST(:day AS date[])) AS t(vpd, person_id, day) "
+    "WHERE (p.vpd, p.person_id) = (t.vpd, t.person_id)"
 )
 
 _DEFINITIONS: Final = text(

@@ -44,7 +44,7 @@ async def list_decisions(connection: AsyncConnection, vpd: str, person_id: str) 
 async def list_warnings(connection: AsyncConnection, vpd: str, limit: int) -> dict[str, Any]:
     """Return counts and examples of dates that differ between ESR and the LMS, and of unwanted LMS behaviour."""
     warned = DECISIONS.c.decision["warnings"]
-    condition = (DECISIONS.c.vpd == vpd) & DECISIONS.c.verdict.in_(("certification", "mirror"))
+    condition = (DECISIONS.c.vpd == vpd) & (DECISIONS.c.verdict != "removed")
     query = select(func.jsonb_array_elements_text(warned).label("said"), DECISIONS.c.person_id, DECISIONS.c.decision)
     subquery = query.where(condition).subquery()
     code = func.split_part(subquery.c.said, " ", 1)
@@ -62,4 +62,6 @@ def _summarise(decision: dict[str, Any]) -> dict[str, Any]:
              "due_on", "need", "why", "reason", "warnings")  # fmt: skip
     version = decision["version"]
     summary = {name: decision[name] for name in fields if decision.get(name)}
+    provenance = decision.get("provenance", {})
+    summary |= {name: provenance[name] for name in ("valid_until", "is_copy") if name in provenance}
     return summary | {"file": version["file"], "line": version["line"]}

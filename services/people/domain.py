@@ -104,6 +104,7 @@ def _add_job_details(person: events.Person, inputs: _PersonInputs) -> events.Per
     if main is None or person.state not in ("applicant", "employee", "leaver"):
         return person
     group, role = staff_group_and_role(main, places)
+    projected = main.projected_hire_date if person.state == "applicant" else None
     return msgspec.structs.replace(
         person,
         assignment_number=main.assignment_number,
@@ -119,6 +120,7 @@ def _add_job_details(person: events.Person, inputs: _PersonInputs) -> events.Per
         payroll=main.payroll_name,
         manager_person_id=main.supervisor_person_id,
         paused=main.paused,
+        projected_hire_date=projected.isoformat() if projected else "",
         jobs=build_jobs(inputs.live, main, inputs.assignments, places) if person.state == "employee" else (),
     )
 

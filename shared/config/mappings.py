@@ -225,6 +225,16 @@ class MappingCode(Code):
         "the LMS cannot certify anyone because the certification's periods are not usable",
         "Set an active period and a window period for it in the LMS.",
     )
+    MW08 = (
+        "MW08",
+        "one certification stands for several subjects, so any one of them in ESR certifies a person in the LMS",
+        "Compliance counts only the subject that ESR holds. To require all of them, set these mappings to 'to-esr'.",
+    )
+    MW09 = (
+        "MW09",
+        "a competence that is not in the CSTF is sent to ESR",
+        "Confirm that your ESR interface accepts it. Otherwise set the mapping to 'to-lms'.",
+    )
 
 
 def mappings_from_config(mappings: Sequence[Mapping]) -> MappingSet:

@@ -77,6 +77,8 @@ class Person(msgspec.Struct, frozen=True, omit_defaults=True, gc=False):
     """The type of non-staff person: ``volunteer``, ``student``, ``bank``, ``honorary`` or ``other``."""
     jobs: tuple[Job, ...] = ()
     """Active assignments, the person's main one first. Empty for applicants."""
+    projected_hire_date: str = ""
+    """The day on which an applicant is expected to start, if ESR has one."""
 
 
 class Event(msgspec.Struct, frozen=True, kw_only=True, gc=False):

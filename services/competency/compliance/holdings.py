@@ -1,12 +1,12 @@
-"""Works out which competences a person holds, from ESR and LMS facts. No I/O here.
+"""Works out which competences a person holds, from the decisions on their training. No I/O.
 
-* An ESR achievement counts from the date achieved to its *Date To*. Without one, the renewal period of the competence's
-  definition applies; without that, it never expires. Achievements that the trust does not accept (see docs/mapping.md)
-  or that have an unreadable renewal period do not count.
+* An ESR achievement counts for as long as ``translation.validity`` says. Achievements that the trust does not accept
+  (see docs/mapping.md) or that have an unreadable renewal period do not count.
 * An LMS completion counts as the competences it is mapped to in the ESR direction, whether or not they are sent to ESR,
   with the mapping's expiry. So does one known only from a certification report, but an expired or assigned row with no
-  expiry has lost its dates and is ignored. A completion that the LMS has withdrawn does not count, and neither does
-  ESR's copy of it.
+  expiry has lost its dates and is ignored.
+* A copy never counts by itself. The LMS's copy of an achievement is ignored. ESR's copy of a completion stands in for
+  it only while the LMS still has the completion.
 * The same competence achieved on the same day is the same training from two sources: an expiry takes precedence over
   none, and a later expiry over an earlier one.
 * Of several records, the one that lasts longest counts. A record that neither starts earlier nor lasts longer than
@@ -16,12 +16,14 @@
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping
 from datetime import date
+from typing import Final
 
 import msgspec
 
-from services.competency.domain import Completion, Decision, ReportRow
+from services.competency.domain import Decision
 from services.competency.translation.catalogue import Catalogue
-from shared.facts import Fact
+
+_NOT_COUNTED: Final = ("not_accepted", "taken_back", "no_longer_mapped")
 
 
 class Holding(msgspec.Struct, frozen=True, order=True, gc=False):
@@ -32,28 +34,24 @@ class Holding(msgspec.Struct, frozen=True, order=True, gc=False):
     expires_on: date | None
 
 
-def compute_holdings(
-    facts: Iterable[Fact], catalogue: Catalogue, decided: Mapping[tuple[str, str], Decision]
-) -> list[Holding]:
-    """Return a person's holdings in order, one for each competence and date that can count.
-
-    ``facts`` are the person's live facts and ``decided`` is the result of ``decide`` for them.
-    """
+def compute_holdings(catalogue: Catalogue, decided: Mapping[tuple[str, str], Decision]) -> list[Holding]:
+    """Return a person's holdings in order, one for each competence and date that can count."""
     expiries: dict[tuple[str, date], set[date | None]] = defaultdict(set)
-    for holding in (*_esr_holdings(decided.values(), catalogue), *_lms_holdings(facts, catalogue)):
+    for holding in _lms_holdings(decided.values(), catalogue):
         expiries[holding.competence_id, holding.achieved_on].add(holding.expires_on)
+    from_lms = set(expiries)
+    for decision in decided.values():
+        if decision.source != "esr" or not decision.achieved_on or decision.why in _NOT_COUNTED:
+            continue
+        key = (decision.competence_id, date.fromisoformat(decision.achieved_on))
+        if decision.provenance.is_copy and key in from_lms:
+            continue
+        if decision.valid_until:
+            expiries[key].add(date.fromisoformat(decision.valid_until))
+        elif _never_expires(decision, key[1], catalogue):
+            expiries[key].add(None)
     records = (Holding(competence, day, _latest_expiry(dates)) for (competence, day), dates in expiries.items())
     return _drop_redundant(sorted(records, key=lambda holding: (holding.competence_id, holding.achieved_on)))
-
-
-def _esr_holdings(decisions: Iterable[Decision], catalogue: Catalogue) -> Iterator[Holding]:
-    for decision in decisions:
-        if decision.source == "esr" and decision.achieved_on and decision.why not in ("not_accepted", "taken_back"):
-            day = date.fromisoformat(decision.achieved_on)
-            if decision.expires_on:
-                yield Holding(decision.competence_id, day, date.fromisoformat(decision.expires_on))
-            elif _never_expires(decision, day, catalogue):
-                yield Holding(decision.competence_id, day, None)
 
 
 def _never_expires(decision: Decision, day: date, catalogue: Catalogue) -> bool:
@@ -62,29 +60,21 @@ def _never_expires(decision: Decision, day: date, catalogue: Catalogue) -> bool:
     return definition is None or catalogue.esr_expiry(definition, day).known
 
 
-def _lms_holdings(facts: Iterable[Fact], catalogue: Catalogue) -> Iterator[Holding]:
-    completions = [candidate for candidate in map(_parse_completion, facts) if candidate is not None]
-    withdrawn_keys = {candidate.key for candidate in completions if candidate.withdrawn}
-    for completion in completions:
-        if completion.key in withdrawn_keys or not completion.has_day:
-            continue
-        certification, day = completion.certification_idnumber, completion.day
+def _lms_holdings(decisions: Iterable[Decision], catalogue: Catalogue) -> Iterator[Holding]:
+    completions = {
+        (decision.certification, decision.provenance.day, decision.provenance.lms_expiry)
+        for decision in decisions
+        if decision.provenance.completion and not (decision.provenance.is_copy or decision.provenance.is_undated)
+    }
+    for certification, completed_on, lms_expiry in completions:
+        day = date.fromisoformat(completed_on)
         for row in catalogue.mapping_set.mappings:
-            definition = catalogue.definition_for(row)
-            if definition and row.certification == certification and row.to_esr and row.covers(day):
-                expiry = catalogue.expiry(row, definition, day, completion.expires_on)
+            if row.certification != certification or not row.to_esr or not row.covers(day):
+                continue
+            if definition := catalogue.definition_for(row):
+                expiry = catalogue.expiry(row, definition, day, date.fromisoformat(lms_expiry) if lms_expiry else None)
                 if expiry.known:
                     yield Holding(definition.competence_id, day, expiry.day)
-
-
-def _parse_completion(fact: Fact) -> Completion | None:
-    if fact.entity == "completion":
-        return msgspec.convert(fact.data, Completion)
-    if fact.entity != "certification":
-        return None
-    row = msgspec.convert(fact.data, ReportRow)
-    dates_missing = row.status in ("assigned", "expired") and row.expires_on is None
-    return None if dates_missing else row.completion
 
 
 def _latest_expiry(expiries: Iterable[date | None]) -> date | None:

@@ -5,7 +5,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from typing import Any, Final
 
 from services.competency import queue, store
-from services.competency.deriver import active_decisions, written_by_bridge
+from services.competency.deriver import active_decisions, all_decisions
 from services.competency.domain import Decision, PersonState, decide
 from services.competency.store import PersonKey
 from services.competency.translation.catalogue import competence_names
@@ -57,9 +57,9 @@ class MappingPreviewer:
                 stored = await store.load_decisions(connection, keys)
                 for key in keys:
                     person_decisions = stored.get(key, {})
-                    before, brought = active_decisions(person_decisions), written_by_bridge(person_decisions)
-                    decided = decide(known.get(key, PersonState()), facts.get(key, ()), catalogue, before, day, brought)
-                    _compare(key, before.values(), decided.values(), gains, losses)
+                    before = all_decisions(person_decisions)
+                    decided = decide(known.get(key, PersonState()), facts.get(key, ()), catalogue, before, day)
+                    _compare(key, active_decisions(person_decisions).values(), decided.values(), gains, losses)
                 people += len(keys)
                 if len(keys) < PEOPLE_PER_PAGE:
                     break

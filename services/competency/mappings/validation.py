@@ -47,6 +47,7 @@ def validate_mappings(catalogue: Catalogue, day: date) -> list[MappingFinding]:
         *_check_cycles(rows),
         *_check_duplicate_versions(rows, catalogue),
         *_check_round_trips(rows),
+        *_check_shared_certifications(rows),
         *_check_coverage(rows, catalogue, day),
         *_check_scope(rows, catalogue),
         *_check_successors(catalogue),
@@ -120,6 +121,23 @@ def _check_round_trips(rows: list[NumberedRow]) -> Iterator[MappingFinding]:
             yield MappingFinding(MappingCode.ME05, message, tuple(number for number, _, _ in group))
 
 
+def _check_shared_certifications(rows: Iterable[NumberedRow]) -> Iterator[MappingFinding]:
+    by_certification: dict[str, list[NumberedRow]] = defaultdict(list)
+    for entry in rows:
+        if entry[1].to_lms:
+            by_certification[entry[1].certification].append(entry)
+    for certification, group in sorted(by_certification.items()):
+        numbers = {
+            number
+            for (one_number, a, first), (other_number, b, second) in combinations(group, 2)
+            if _subject(a, first) != _subject(b, second) and _spans_overlap(_span(a), _span(b))
+            for number in (one_number, other_number)
+        }
+        if numbers:
+            message = f"'{certification}' is received from ESR as several subjects, and any one of them certifies"
+            yield MappingFinding(MappingCode.MW08, message, tuple(sorted(numbers)))
+
+
 def _check_coverage(rows: Iterable[NumberedRow], catalogue: Catalogue, day: date) -> Iterator[MappingFinding]:
     covering = [
         (row, defined) for _, row, defined in rows if defined is not None and (row.until is None or day <= row.until)
@@ -142,6 +160,9 @@ def _check_scope(rows: Iterable[NumberedRow], catalogue: Catalogue) -> Iterator[
             yield MappingFinding(
                 MappingCode.MW03, f"'{row.competence_reference}' is not one of the competences sent to ESR", (number,)
             )
+        elif row.to_esr and definition is not None and definition.skill is None:
+            message = f"'{row.competence_reference}' is not in the CSTF, but completions are sent to ESR as it"
+            yield MappingFinding(MappingCode.MW09, message, (number,))
 
 
 def _check_successors(catalogue: Catalogue) -> Iterator[MappingFinding]:

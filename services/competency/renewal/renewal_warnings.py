@@ -125,6 +125,11 @@ class RenewalCode(codes.Code):
         "it was included in upload files for the LMS, but does not appear in any report",
         "Check the LMS's import results for the row, and fix the problem in the LMS.",
     )
+    EXCEEDS_PERIOD = (
+        "RW19",
+        "the expiry date is more than three months beyond the renewal period",
+        "Correct the expiry date at its source, or give the mapping the trust's own period.",
+    )
 
 
 # A row with one of these codes is useless or harmful in the LMS. Withhold it, or upload it as history only.

@@ -168,8 +168,8 @@ class Catalogue:
     def competences_for(self, certification: str, day: date) -> list[tuple[MappingRow, Definition | None]]:
         """Return the mapping and definition (if known) of each ESR competence for a completion on ``day``.
 
-        Two mappings to the same definition, by ID and by name, count once. A version not valid on that day is omitted
-        if another version of the same subject and level is valid, because ESR would reject it.
+        Two mappings to the same definition, by ID and by name, count once. Of several versions of one subject and
+        level, only the newest that is valid on that day counts; ESR would reject one that is not valid.
         """
         matches: dict[str, tuple[MappingRow, Definition | None]] = {}
         for row in self.mapping_set.mappings:
@@ -183,15 +183,15 @@ class Catalogue:
                 matches.setdefault(
                     definition.competence_id if definition else row.competence_reference, (row, definition)
                 )
-        running = {
-            version_family(candidate)
-            for _, candidate in matches.values()
-            if candidate is not None and candidate.covers(day)
-        }
+        if len(matches) < 2:
+            return list(matches.values())
+        known = [definition for _, definition in matches.values() if definition is not None]
+        known.sort(key=lambda definition: (definition.covers(day), definition.date_from, definition.competence_id))
+        chosen = {version_family(definition): definition for definition in known}
         return [
-            (row, candidate)
-            for row, candidate in matches.values()
-            if candidate is None or candidate.covers(day) or version_family(candidate) not in running
+            (row, definition)
+            for row, definition in matches.values()
+            if definition is None or chosen[version_family(definition)] is definition
         ]
 
     def is_mapped(self, certification: str, day: date) -> bool:

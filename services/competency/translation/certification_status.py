@@ -5,14 +5,15 @@ clears a certification's dates when it expires, so they are retained here.
 """
 
 from collections import defaultdict
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from datetime import date, datetime
 from typing import Final
 
 from services.competency.renewal.periods import midnight, to_utc, uk_day
 from services.competency.renewal.predict import TotaraCertificationState, TotaraStatus
-from services.competency.translation.training_records import Completion, ReportRow
+from services.competency.translation.lms_records import LmsRecord
+from services.competency.translation.training_records import ReportRow
 from shared.facts import Version
 
 _STATES: Final = {
@@ -37,6 +38,10 @@ class CertificationStatus:
     completions: frozenset[tuple[datetime, date | None]] = field(default=frozenset())
     withdrawn_days: frozenset[date] = field(default=frozenset())
     """UK dates of completions that the LMS has withdrawn."""
+    own_days: frozenset[date] = field(default=frozenset())
+    """The days that are not the bridge's copies."""
+    tells_origin: bool = False
+    """Whether the LMS reports who wrote each completion."""
 
     @property
     def newest(self) -> date | None:
@@ -47,6 +52,11 @@ class CertificationStatus:
     def certified(self) -> bool:
         """Whether the LMS shows a current completion."""
         return self.row is not None and self.row.status in ("certified", "window-open")
+
+    def is_certified_without(self, day: date) -> bool:
+        """Whether the LMS shows a current completion other than the one on ``day``."""
+        completion = self.row.completion if self.row is not None and self.certified else None
+        return self.certified and (completion is None or completion.day != day)
 
     @property
     def due_on(self) -> date | None:
@@ -86,34 +96,42 @@ NO_STATUS: Final = CertificationStatus()
 
 
 def certification_statuses(
-    completions: Iterable[Completion],
+    own: Sequence[LmsRecord],
+    copies: Sequence[LmsRecord],
+    removed: Sequence[LmsRecord],
     rows: Iterable[tuple[Version, ReportRow]],
-    withdrawn_completions: Iterable[Completion] = (),
 ) -> Mapping[str, CertificationStatus]:
-    """Return a person's status for each certification that the LMS has reported."""
-    withdrawn: dict[str, set[date]] = defaultdict(set)
-    for completion in withdrawn_completions:
-        withdrawn[completion.certification_idnumber].add(completion.day)
+    """Return a person's status for each certification, from its own completions, current copies and removed days."""
     newest: dict[str, tuple[Version, ReportRow]] = {}
     for version, row in rows:
         before = newest.get(row.certification_idnumber)
         if row.status != "history" and (before is None or before[0].order < version.order):
             newest[row.certification_idnumber] = (version, row)
-    by_certification: dict[str, list[Completion]] = defaultdict(list)
-    for completion in completions:
-        by_certification[completion.certification_idnumber].append(completion)
-    return {
-        certification: CertificationStatus(
-            newest[certification][1] if certification in newest else None,
-            frozenset(completion.day for completion in by_certification[certification]),
-            max(
-                (completion.expires_on for completion in by_certification[certification] if completion.expires_on),
-                default=None,
-            ),
-            frozenset(
-                (completion.completed_at, completion.expires_on) for completion in by_certification[certification]
-            ),
-            frozenset(withdrawn[certification]),
+    own_by_name, copies_by_name, removed_by_name = _group(own), _group(copies), _group(removed)
+    statuses = {}
+    for name in {*newest, *own_by_name, *copies_by_name, *removed_by_name}:
+        records = [*own_by_name[name], *copies_by_name[name]]
+        days = frozenset(record.day for record in records)
+        statuses[name] = CertificationStatus(
+            _current_row(newest[name][1], days) if name in newest else None,
+            days,
+            max((record.last_expiry for record in records if record.last_expiry), default=None),
+            frozenset((record.completion.completed_at, record.completion.expires_on) for record in records),
+            frozenset(record.day for record in removed_by_name[name]),
+            frozenset(record.day for record in own_by_name[name]),
+            any(record.origin for record in records),
         )
-        for certification in {*newest, *by_certification, *withdrawn}
-    }
+    return statuses
+
+
+def _group(records: Iterable[LmsRecord]) -> defaultdict[str, list[LmsRecord]]:
+    grouped: defaultdict[str, list[LmsRecord]] = defaultdict(list)
+    for record in records:
+        grouped[record.completion.certification_idnumber].append(record)
+    return grouped
+
+
+def _current_row(row: ReportRow, days: frozenset[date]) -> ReportRow | None:
+    """Ignore a row whose completion is wrong and about to be withdrawn; the state after that is not known yet."""
+    completion = row.completion
+    return row if completion is None or (completion.has_day and completion.day in days) else None

@@ -5,6 +5,7 @@ from typing import Final, Literal
 
 import msgspec
 
+from services.competency.translation.provenance import NO_PROVENANCE, Provenance
 from shared.accounting import Fate
 from shared.facts import Version
 
@@ -12,7 +13,7 @@ Verdict = Literal[
     "parked_person", "parked_competence", "requirement", "certification", "evidence", "mirror", "older",
     "to_esr", "held_by_esr", "unmapped", "not_for_esr", "not_staff", "withdrawn", "removed",
 ]  # fmt: skip
-"""``older``: ESR or the LMS holds a newer record that takes precedence, so this one is not published."""
+"""``older``: the achievement needs no copy in the LMS, usually because a newer record takes precedence."""
 
 PARKED_OUTCOMES: Final[dict[str, Fate]] = {
     "parked_person": Fate.PARKED_PERSON_UNKNOWN,
@@ -52,6 +53,18 @@ class Decision(msgspec.Struct, frozen=True, gc=False):
     """A message explaining the dates, or why nothing is published. Contains only dates and IDs."""
     warnings: tuple[str, ...] = ()
     """Code and message for each way ESR and the LMS would differ (docs/renewal.md)."""
+    provenance: Provenance = NO_PROVENANCE
+
+    @property
+    def was_sent(self) -> bool:
+        """Whether this completion was ever published for ESR, even if it has been withdrawn since."""
+        is_withdrawn = self.verdict == "removed" and self.source == "lms" and bool(self.competence_id) and not self.why
+        return self.verdict == "to_esr" or is_withdrawn
+
+    @property
+    def valid_until(self) -> str:
+        """The last valid day, or empty if it never expires or is not known."""
+        return self.provenance.valid_until or self.expires_on
 
     @property
     def identity(self) -> tuple[str, str]:
@@ -64,21 +77,13 @@ class Decision(msgspec.Struct, frozen=True, gc=False):
         return (self.competence_id, self.completed_at)
 
     @property
-    def content(self) -> tuple[str, ...]:
+    def content(self) -> tuple[object, ...]:
         """The fields that define the decision, excluding its source line and reason."""
         return (
             self.verdict, self.certification, self.competence_id, self.competence_name, self.achieved_on,
-            self.expires_on, self.completed_at, self.method, self.course,
+            self.expires_on, self.completed_at, self.method, self.course, self.why == "ended",
         )  # fmt: skip
 
 
 PreviousDecisions = Mapping[tuple[str, str], Decision]
-"""A person's previous decisions, keyed by identity."""
-
-
-class PersonState(msgspec.Struct, frozen=True, gc=False):
-    """A person's state from the ``people`` service. Both fields are empty until it is received."""
-
-    state: str = ""
-    hire_date: str = ""
-    """An ISO date, or empty for an applicant."""
+"""A person's previous decisions, including removed ones, keyed by identity."""

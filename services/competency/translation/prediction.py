@@ -27,7 +27,12 @@ class UploadPrediction:
 
 
 def predict_upload(
-    achieved: date, esr_expiry: Expiry, status: CertificationStatus, renewal: RenewalRules | None, day: date
+    achieved: date,
+    esr_expiry: Expiry,
+    validity: Expiry,
+    status: CertificationStatus,
+    renewal: RenewalRules | None,
+    day: date,
 ) -> UploadPrediction:
     """Predict the result of certifying an achievement in the LMS on the business ``day``.
 
@@ -35,16 +40,17 @@ def predict_upload(
     show the person as competent. An achievement whose renewal window has opened resets a certified learner's progress,
     so it is lost only for them. The expiry date is the last valid day.
     """
+    has_expired = validity.day is not None and validity.day < day
     if renewal is None:
-        if esr_expiry.day is not None and esr_expiry.day < day:
-            return UploadPrediction("run_out", f"it expired on {esr_expiry.day}")
-        return UploadPrediction()
+        return UploadPrediction("run_out", f"it expired on {validity.day}") if has_expired else UploadPrediction()
     state = status.totara_state or TotaraCertificationState()
     due = midnight(status.due_on) if status.due_on else None
     upload, now = UploadRow(UploadAction.CERTIFY_IF_NEWER, midnight(achieved), due), midnight(day)
     outcome = predict_state(state, renewal, upload, now)
     if HourlyTransition.EXPIRED in outcome.steps and outcome.record.due:
         return UploadPrediction("run_out", f"the LMS would show it as expired on {uk_day(outcome.record.due)}")
+    if has_expired:
+        return UploadPrediction("run_out", f"it expired on {validity.day}")
     if HourlyTransition.WINDOW_OPENED in outcome.steps and status.certified:
         return UploadPrediction("window_open", "its window has opened, so the LMS would reset the learner's progress")
     predicted = upload_warnings(state, renewal, upload, now, esr_expiry)

@@ -1,22 +1,27 @@
 """Translates LMS completions into ESR competences: one per mapping, sent once. No I/O.
 
-Records that came from ESR, or that ESR already holds, are not sent. A decision to send is never reversed.
+Records that came from ESR, or that ESR already holds, are not sent. Only the LMS can take back a decision to send. A
+completion whose date it corrects keeps its decision keys, so that ESR receives a correction.
 """
 
 from collections import defaultdict
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from datetime import date, timedelta
 from typing import Final
 
 import msgspec
 from msgspec.structs import replace
 
-from services.competency.translation.catalogue import Catalogue, Definition
-from services.competency.translation.decision import Decision, PersonState, PreviousDecisions, Verdict
-from services.competency.translation.training_records import Completion
+from services.competency.translation.achievements import PersonContext
+from services.competency.translation.catalogue import Catalogue, Definition, version_family
+from services.competency.translation.decision import Decision, PreviousDecisions, Verdict
+from services.competency.translation.lms_records import LmsRecord
+from services.competency.translation.provenance import Provenance
+from services.competency.translation.validity import EARLY_RENEWAL_DAYS, find_expiry_warnings
 from shared.config.mappings import MappingRow
 from shared.events import NON_STAFF_PREFIX
-from shared.facts import Fact
+
+CHANGED_IN_ESR: Final = "changed-in-esr"
 
 
 class EsrAchievement(msgspec.Struct, frozen=True, gc=False):
@@ -30,102 +35,132 @@ class EsrAchievement(msgspec.Struct, frozen=True, gc=False):
         return self.day <= day and (self.until is None or day <= self.until)
 
 
-EsrAchievements = Mapping[str, Sequence[EsrAchievement]]
-"""A person's ESR achievements by competence ID."""
+EsrAchievements = Mapping[tuple[str, ...], Sequence[EsrAchievement]]
+"""A person's ESR achievements by ``version_family``."""
 
-
-WrittenByBridge = Mapping[str, Collection[str]]
-"""ISO dates of the achievements that the bridge wrote to the LMS, by certification."""
-
-NOTHING_WRITTEN: Final[WrittenByBridge] = {}
+_Target = tuple[MappingRow | None, Definition | None]
+"""A mapping and its competence. Without a mapping, the completion was sent under one that has since ended."""
 
 
 def decide_completion(
-    person: PersonState,
-    fact: Fact,
-    completion: Completion,
-    catalogue: Catalogue,
-    in_esr: EsrAchievements,
-    previous: PreviousDecisions,
-    written_by_bridge: WrittenByBridge = NOTHING_WRITTEN,
+    record: LmsRecord, context: PersonContext, in_esr: EsrAchievements, *, is_copy: bool
 ) -> list[Decision]:
     """Derive the decisions for an LMS completion."""
-    key, certification = completion.key, completion.certification_idnumber
-    if not person.state:
-        return [Decision("lms", key, "parked_person", fact.version)]
-    if fact.owner.startswith(NON_STAFF_PREFIX):  # ESR has no record of them, whatever their current state
-        return [Decision("lms", key, "not_staff", fact.version, certification=certification)]
-    already_sent = {
-        previous_key.removeprefix(f"{key}|"): decision
-        for (source, previous_key), decision in previous.items()
-        if source == "lms" and decision.verdict == "to_esr" and previous_key.startswith(f"{key}|")
-    }
-    sent = {decision.competence_id for decision in already_sent.values()}
-    competences: dict[str, tuple[MappingRow | None, Definition | None]] = {
-        row.competence_reference: (row, definition)
-        for row, definition in catalogue.competences_for(certification, completion.day)
-        if row.competence_reference in already_sent or definition is None or definition.competence_id not in sent
-    }
-    for name, decision in already_sent.items():  # a changed mapping or name does not withdraw what was sent
-        row, definition = competences.get(name, (None, None))
-        competences[name] = (row, catalogue.find(decision.competence_id, decision.competence_name) or definition)
-    if not competences:
-        verdict: Verdict = "not_for_esr" if catalogue.is_mapped(certification, completion.day) else "unmapped"
-        return [Decision("lms", key, verdict, fact.version, certification=certification)]
-    decided = [
-        _decide_competence(f"{key}|{name}", fact, completion, mapped, catalogue, in_esr, previous)
-        for name, mapped in competences.items()
-    ]
-    if completion.day.isoformat() not in written_by_bridge.get(certification, ()):
-        return decided
-    reason = "the bridge copied it from ESR to the LMS"
+    completion, catalogue = record.completion, context.catalogue
+    identity, name = context.identities[completion.key], completion.certification_idnumber
+    if not context.person.state:
+        return [Decision("lms", identity, "parked_person", record.fact.version)]
+    provenance = Provenance(
+        is_copy=is_copy,
+        identity=identity,
+        completion=completion.key,
+        day=record.day.isoformat(),
+        lms_expiry=record.last_expiry.isoformat() if record.last_expiry else "",
+        is_undated=record.is_undated,
+        is_mapped=catalogue.is_mapped(name, record.day),
+    )
+    base = Decision("lms", identity, "not_staff", record.fact.version, certification=name, provenance=provenance)
+    if record.fact.owner.startswith(NON_STAFF_PREFIX):  # ESR has no record of them, whatever their current state
+        return [base]
+    previous = context.lineage.by_identity.get(identity, {})
+    targets = _find_targets(record, identity, previous, catalogue)
+    if not targets:
+        verdict: Verdict = "not_for_esr" if provenance.is_mapped else "unmapped"
+        return [replace(base, verdict=verdict)]
     return [
-        replace(decision, verdict="held_by_esr", why="brought", reason=reason)
-        if decision.verdict == "to_esr" and decision.key.removeprefix(f"{key}|") not in already_sent
-        else decision
-        for decision in decided
+        _decide_competence(replace(base, key=key), record, target, previous.get(key), in_esr, context)
+        for key, target in targets.items()
     ]
+
+
+def _find_targets(
+    record: LmsRecord, identity: str, previous: Mapping[str, Decision], catalogue: Catalogue
+) -> dict[str, _Target]:
+    """Return the competences to send a completion as, by decision key. A changed mapping withdraws nothing."""
+    mapped = catalogue.competences_for(record.completion.certification_idnumber, record.day)
+    targets: dict[str, _Target] = {f"{identity}|{row.competence_reference}": (row, found) for row, found in mapped}
+    for key, sent in previous.items():
+        if sent.verdict != "to_esr":
+            continue
+        row, mapped_definition = targets.pop(key, (None, None))
+        definition = catalogue.find(sent.competence_id, sent.competence_name) or mapped_definition
+        was_redated = sent.achieved_on != record.day.isoformat()
+        for other_key, (other_row, other) in list(targets.items()):
+            is_sent = other_key in previous and previous[other_key].verdict == "to_esr"
+            if other and definition and not is_sent and version_family(other) == version_family(definition):
+                del targets[other_key]  # the same training under another name or version
+                if was_redated and not definition.covers(record.day):
+                    row, definition = other_row, other
+        targets[key] = (row, definition)
+    return targets
 
 
 def _decide_competence(
-    key: str,
-    fact: Fact,
-    completion: Completion,
-    mapped: tuple[MappingRow | None, Definition | None],
-    catalogue: Catalogue,
+    base: Decision,
+    record: LmsRecord,
+    target: _Target,
+    previous: Decision | None,
     in_esr: EsrAchievements,
-    before: PreviousDecisions,
+    context: PersonContext,
 ) -> Decision:
-    """Decide on a completion for one competence. With no mapping it was sent earlier, and keeps that expiry."""
-    row, definition = mapped
-    previous = before.get(("lms", key))
+    row, definition = target
+    completion, catalogue = record.completion, context.catalogue
+    sent = previous if previous is not None and previous.was_sent else None
+    if sent is not None:
+        days = {*sent.provenance.earlier_days, sent.achieved_on} - {base.provenance.day}
+        base = replace(base, provenance=replace(base.provenance, is_mapped=True, earlier_days=tuple(sorted(days))))
     if definition is None:
         need = row.competence_reference if row else previous.competence_id if previous else ""
-        return Decision("lms", key, "parked_competence", fact.version, need=need)
-    if row is not None:
-        expiry = catalogue.expiry(row, definition, completion.day, completion.expires_on)
-        expires_on, reason = expiry.day.isoformat() if expiry.day else "", expiry.reason
-    else:
-        expires_on, reason = (previous.expires_on, previous.reason) if previous else ("", "")
-    outgoing = Decision(
-        "lms",
-        key,
-        "to_esr",
-        fact.version,
-        certification=completion.certification_idnumber,
+        return replace(base, verdict="parked_competence", need=need)
+    outgoing = replace(
+        base,
+        verdict="to_esr",
         competence_id=definition.competence_id,
         competence_name=definition.competence_name,
-        achieved_on=completion.day.isoformat(),
-        expires_on=expires_on,
+        achieved_on=base.provenance.day,
         completed_at=completion.local_time.isoformat(),
         method=completion.method,
         course=completion.course_idnumber,
-        reason=reason,
     )
-    if previous is not None and previous.verdict in ("to_esr", "removed"):  # ESR's record may be the one that we sent
-        return outgoing
-    code, reason = _reason_not_to_send(completion.day, in_esr.get(definition.competence_id, ()), catalogue)
+    if row is None and sent is not None and sent.achieved_on == outgoing.achieved_on:
+        outgoing = replace(outgoing, expires_on=sent.expires_on, reason=sent.reason)
+    else:
+        rule = row or MappingRow(competence_id=definition.competence_id, certification=base.certification)
+        expiry = catalogue.expiry(rule, definition, record.day, completion.expires_on)
+        warnings = find_expiry_warnings(record.day, expiry, definition, rule, catalogue, from_lms=True)
+        expires_on = expiry.day.isoformat() if expiry.day else ""
+        is_own = not base.provenance.is_copy
+        outgoing = replace(outgoing, expires_on=expires_on, reason=expiry.reason, warnings=warnings if is_own else ())
+    achievements = in_esr.get(version_family(definition), ())
+    if sent is not None:  # ESR's record may be the one that we sent
+        return _check_esr_copy(outgoing, sent, achievements, context.day)
+    if base.provenance.is_copy:
+        return replace(
+            outgoing, verdict="held_by_esr", why="brought", reason="the bridge copied it from ESR to the LMS"
+        )
+    code, reason = _reason_not_to_send(record.day, achievements, catalogue)
     return replace(outgoing, verdict="held_by_esr", why=code, reason=reason) if code else outgoing
+
+
+def _check_esr_copy(outgoing: Decision, sent: Decision, in_esr: Sequence[EsrAchievement], today: date) -> Decision:
+    """Note that ESR shows the record that was sent, or that someone has since deleted or changed it there."""
+    day = date.fromisoformat(outgoing.achieved_on)
+    expires = date.fromisoformat(outgoing.expires_on) if outgoing.expires_on else None
+    is_shown = any(
+        item.day == day and not (item.until and expires and (expires - item.until).days > EARLY_RENEWAL_DAYS)
+        for item in in_esr
+    )
+    was_shown = sent.provenance.seen_in_esr and sent.content == outgoing.content
+    is_outdated = any(item.day > day for item in in_esr) or (expires is not None and expires < today)
+    conflict = None
+    if was_shown and not is_shown and not is_outdated:
+        message = (
+            f"The completion on {day} was sent to ESR, where it has since been deleted, re-dated or ended. The LMS "
+            "still has it, so it counts for compliance. Correct or remove it in the LMS, or enter it in ESR again."
+        )
+        conflict = (CHANGED_IN_ESR, message)
+    provenance = replace(outgoing.provenance, seen_in_esr=is_shown or was_shown, conflict=conflict)
+    return replace(outgoing, provenance=provenance)
 
 
 def _reason_not_to_send(day: date, in_esr: Sequence[EsrAchievement], catalogue: Catalogue) -> tuple[str, str]:
@@ -146,7 +181,7 @@ def _reason_not_to_send(day: date, in_esr: Sequence[EsrAchievement], catalogue: 
 
 
 def deduplicate_for_esr(
-    decisions: Sequence[Decision], before: PreviousDecisions, tolerance_days: int
+    decisions: Sequence[Decision], before: PreviousDecisions, catalogue: Catalogue
 ) -> list[Decision]:
     """Send a completion to ESR only once when several certifications map to the same competence.
 
@@ -157,20 +192,20 @@ def deduplicate_for_esr(
         previous = before.get(decision.identity)
         return (previous is None or previous.verdict != "to_esr", decision.key)
 
-    sent_days: dict[str, list[date]] = defaultdict(list)
+    tolerance = timedelta(days=catalogue.mapping_set.dates.same_within_days)
+    sent_days: dict[tuple[str, ...], list[date]] = defaultdict(list)
     results: list[Decision] = []
     for decision in sorted(decisions, key=order):
         if decision.verdict != "to_esr":
             results.append(decision)
             continue
         day = date.fromisoformat(decision.achieved_on)
-        same = [
-            other for other in sent_days[decision.competence_id] if abs(other - day) <= timedelta(days=tolerance_days)
-        ]
+        family = version_family(catalogue.definitions[decision.competence_id])
+        same = [other for other in sent_days[family] if abs(other - day) <= tolerance]
         if same and order(decision)[0]:
             reason = f"another completion already sends {same[0]} to ESR"
             results.append(replace(decision, verdict="held_by_esr", why="told", reason=reason))
         else:
-            sent_days[decision.competence_id].append(day)
+            sent_days[family].append(day)
             results.append(decision)
     return results

@@ -8,74 +8,34 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import date, timedelta
 
-import msgspec
 from msgspec.structs import replace
 
 from services.competency.renewal.esr_expiry import Expiry
-from services.competency.translation.acceptance import determine_origin
-from services.competency.translation.catalogue import Catalogue, Definition
+from services.competency.renewal.renewal_warnings import RenewalCode
+from services.competency.translation.achievements import Achievement, PersonContext
 from services.competency.translation.certification_status import NO_STATUS, CertificationStatus
-from services.competency.translation.decision import Decision, PersonState, Verdict
+from services.competency.translation.copies import record_provenance
+from services.competency.translation.decision import Decision, Verdict
 from services.competency.translation.prediction import expiry_mismatch_warnings, predict_upload
-from services.competency.translation.training_records import Element
-from shared.facts import Fact
-from shared.lms.files.plausible import is_in_future
+from services.competency.translation.validity import determine_validity, find_expiry_warnings
+from shared.config.mappings import MappingRow
 
 
 @dataclass(frozen=True, slots=True)
-class PersonContext:
-    """The context for deciding on a person's achievements. ``day`` is the business day."""
+class CertificationContext:
+    """What the LMS and ESR hold for each of a person's certifications."""
 
-    person: PersonState
-    catalogue: Catalogue
     statuses: Mapping[str, CertificationStatus]
-    day: date
-
-    def is_plausible_date(self, day: date) -> bool:
-        """Whether ``day`` is not in the future; future dates outrank nothing. ``date.min`` means no business day."""
-        return self.day == date.min or not is_in_future(day, self.day)
+    newest_in_esr: Mapping[str, date]
+    newest_valid_in_esr: Mapping[str, date]
 
 
-class Achievement(msgspec.Struct, frozen=True, gc=False):
-    """An ESR achievement with its definition and the certifications it is accepted for."""
-
-    fact: Fact
-    element: Element
-    definition: Definition
-    day: date
-    expiry: Expiry
-    mapped: bool
-    accepted: Sequence[str]
-
-
-def parse_achievement(fact: Fact, element: Element, context: PersonContext) -> Achievement | Decision:
-    """Parse an element. Return a decision instead if it is a requirement or has an unknown person or competence."""
-    key, day = element.competency_element_id, element.date_from
-    if not element.achieved or day is None:
-        return Decision("esr", key, "requirement", fact.version)
-    if not context.person.state:
-        return Decision("esr", key, "parked_person", fact.version)
-    definition = context.catalogue.find(element.competence_id, element.competency_name)
-    if definition is None:
-        need = element.competence_id or element.competency_name
-        return Decision("esr", key, "parked_competence", fact.version, need=need)
-    rows = context.catalogue.certifications_for(definition, day)
-    origin = determine_origin(day, element.last_update, context.person.state, context.person.hire_date)
-    accepted = [row.certification for row in rows if origin.meets(context.catalogue.acceptance_for(row, definition))]
-    expiry = Expiry(element.date_to, f"ESR shows {element.date_to}") if element.date_to else (
-        context.catalogue.esr_expiry(definition, day)
-    )  # fmt: skip
-    return Achievement(fact, element, definition, day, expiry, bool(rows), accepted)
-
-
-def decide_achievement(
-    achieved: Achievement, context: PersonContext, newest: Mapping[str, date], previous: Mapping[str, Decision]
-) -> list[Decision]:
-    """Decide on an achievement, given ESR's newest date by certification and the previous decisions by key."""
-    key = achieved.element.competency_element_id
+def decide_achievement(achieved: Achievement, context: PersonContext, others: CertificationContext) -> list[Decision]:
+    """Return one decision for each certification that accepts an achievement, or else one for its evidence."""
+    element_id = achieved.element.competency_element_id
     base = Decision(
         "esr",
-        key,
+        element_id,
         "evidence",
         achieved.fact.version,
         competence_id=achieved.definition.competence_id,
@@ -84,17 +44,33 @@ def decide_achievement(
         expires_on=achieved.expiry.day.isoformat() if achieved.expiry.day else "",
         reason=achieved.expiry.reason,
     )
-    if not achieved.accepted:
-        why = (
-            ("not_accepted", "the trust does not accept it")
-            if achieved.mapped
-            else ("unmapped", "no mapping covers it")
+    decided: list[Decision] = []
+    keys = _certification_keys(element_id, [row.certification for row, _ in achieved.accepted], achieved.previous)
+    for row, validity in achieved.accepted:
+        decision = replace(base, key=keys[row.certification], certification=row.certification, reason=validity.reason)
+        decision = _decide_certification(decision, achieved, validity, context, others)
+        decided.append(_finish(decision, achieved, row, validity, context))
+    if not decided:
+        validity = determine_validity(achieved.day, achieved.expiry, achieved.definition, None, context.catalogue)
+        decision = _decide_unmapped(replace(base, reason=validity.reason), achieved)
+        decided.append(_finish(decision, achieved, None, validity, context))
+    for key, earlier in achieved.previous.items():
+        # A copy that has lost its mapping stays in the LMS, and corrections must still reach it.
+        if earlier.provenance.copies and all(decision.key != key for decision in decided):
+            unmapped = replace(base, key=key, verdict="older", why="no_longer_mapped", reason="its mapping has ended")
+            decided.append(record_provenance(unmapped, achieved, achieved.expiry, context))
+    return decided
+
+
+def _finish(
+    decision: Decision, achieved: Achievement, row: MappingRow | None, validity: Expiry, context: PersonContext
+) -> Decision:
+    if validity is not achieved.expiry and not achieved.is_copy:
+        warnings = find_expiry_warnings(
+            achieved.day, achieved.expiry, achieved.definition, row, context.catalogue, from_lms=False
         )
-        return [replace(base, why=why[0], reason=f"{why[1]}; {base.reason}")]
-    keys = _certification_keys(key, achieved.accepted, previous)
-    return [
-        _decide_certification(base, achieved, name, keys[name], context, newest, previous) for name in achieved.accepted
-    ]
+        decision = replace(decision, warnings=(*decision.warnings, *warnings))
+    return record_provenance(decision, achieved, validity, context)
 
 
 def _certification_keys(
@@ -109,59 +85,128 @@ def _certification_keys(
     }
     for certification in certifications:
         if certification not in keys:
-            keys[certification] = f"{element}|{certification}" if element in keys.values() else element
+            own_key = f"{element}|{certification}"
+            keys[certification] = own_key if element in keys.values() or own_key in previous else element
     return keys
 
 
+def _decide_unmapped(decision: Decision, achieved: Achievement) -> Decision:
+    if achieved.is_outdated_copy:
+        return _as_taken_back(decision, achieved.day)
+    if achieved.is_copy:
+        reason = "the bridge sent it to ESR from the LMS"
+        return replace(decision, verdict="mirror", completed_at=decision.achieved_on, reason=reason)
+    why, reason = (
+        ("not_accepted", "the trust does not accept it") if achieved.rows else ("unmapped", "no mapping covers it")
+    )
+    return replace(decision, why=why, reason=f"{reason}; {decision.reason}")
+
+
 def _decide_certification(
-    base: Decision,
-    achieved: Achievement,
-    name: str,
-    key: str,
-    context: PersonContext,
-    newest: Mapping[str, date],
-    previous: Mapping[str, Decision],
+    decision: Decision, achieved: Achievement, validity: Expiry, context: PersonContext, others: CertificationContext
 ) -> Decision:
-    decision, before = replace(base, key=key, certification=name), previous.get(key)
-    if before is not None and _is_already_decided(before, decision):
-        return replace(
-            decision, verdict=before.verdict, why=before.why, completed_at=before.completed_at, due_on=before.due_on,
-            reason=before.reason, warnings=before.warnings,
-        )  # fmt: skip
-    status = context.statuses.get(name, NO_STATUS)
-    if withdrawn_on := _matching_day(achieved.day, status.withdrawn_days, context):
-        # ESR shows a completion until it processes the withdrawal. That must not recreate it in the LMS.
-        reason = f"the LMS has withdrawn its completion on {withdrawn_on}"
-        return replace(
-            decision, verdict="mirror", why="taken_back", completed_at=withdrawn_on.isoformat(), reason=reason
-        )
-    if matching_day := _matching_day(achieved.day, status.days, context):
-        reason, mismatches = (
-            f"the LMS already has a completion on {matching_day}",
-            expiry_mismatch_warnings(achieved.expiry, status.expiry_of(matching_day)),
-        )
-        return replace(
-            decision, verdict="mirror", completed_at=matching_day.isoformat(), reason=reason, warnings=mismatches
-        )
-    verdict, why, reason = _choose_verdict(achieved, status, newest.get(name), context)
+    name, before = decision.certification, achieved.previous.get(decision.key)
+    status = others.statuses.get(name, NO_STATUS)
+    was_published = before is not None and any(
+        (copy.certification, copy.day) == (name, decision.achieved_on) for copy in before.provenance.copies
+    )
+    if mirror := _find_mirror(decision, achieved, status, context, was_published=was_published):
+        return mirror
+    verdict, why, reason = _choose_verdict(achieved, validity, status, context, others, name)
+    if _is_ended(decision, achieved, before, context, is_renewed=why.startswith("newer")):
+        return replace(decision, verdict="older", why="ended", reason=f"ESR ended it early, on {decision.expires_on}")
+    is_shown = was_published and achieved.day in status.days
+    # An account that existed before the bridge is read after the first decision, but before anything is written.
+    is_overtaken = status.tells_origin and not is_shown and why in ("kept_by_lms", "newer_in_lms")
+    if before is not None and _is_final(before, decision, validity) and not is_overtaken:
+        return _repeat(before, decision, achieved.expiry, status.expiry_of(achieved.day) if is_shown else None)
     if verdict != "certification":
         return replace(decision, verdict=verdict, why=why, reason=reason)
-    prediction = predict_upload(achieved.day, achieved.expiry, status, context.catalogue.renewal_for(name), context.day)
+    if is_shown:
+        warnings = expiry_mismatch_warnings(achieved.expiry, status.expiry_of(achieved.day))
+        return replace(decision, verdict="certification", warnings=warnings)
+    return _decide_new_copy(decision, achieved, validity, status, context)
+
+
+def _decide_new_copy(
+    decision: Decision, achieved: Achievement, validity: Expiry, status: CertificationStatus, context: PersonContext
+) -> Decision:
+    renewal = context.catalogue.renewal_for(decision.certification)
+    prediction = predict_upload(achieved.day, achieved.expiry, validity, status, renewal, context.day)
     if prediction.loss_code:
         return replace(decision, verdict="evidence", why=prediction.loss_code, reason=prediction.reason)
     due = status.due_on.isoformat() if status.due_on else ""
     return replace(decision, verdict="certification", due_on=due, warnings=prediction.warnings)
 
 
-def _is_already_decided(before: Decision, decision: Decision) -> bool:
-    """Whether this was already sent to, or found in, the LMS, in which case the decision is final.
+def _find_mirror(
+    decision: Decision,
+    achieved: Achievement,
+    status: CertificationStatus,
+    context: PersonContext,
+    *,
+    was_published: bool,
+) -> Decision | None:
+    """Return the decision if the LMS has, or has removed, the same training. Its own copy does not count."""
+    if achieved.is_outdated_copy:
+        return _as_taken_back(decision, achieved.day)
+    if day := _matching_day(achieved.day, status.own_days if was_published else status.days, context):
+        return replace(
+            decision,
+            verdict="mirror",
+            completed_at=day.isoformat(),
+            reason=f"the LMS already has a completion on {day}",
+            warnings=expiry_mismatch_warnings(achieved.expiry, status.expiry_of(day)),
+        )
+    withdrawn_on = _matching_day(achieved.day, status.withdrawn_days, context)
+    if withdrawn_on and (withdrawn_on == achieved.day or not was_published):
+        return _as_taken_back(decision, withdrawn_on)
+    return None
 
-    An expired achievement is reconsidered if ESR corrects its expiry.
+
+def _as_taken_back(decision: Decision, day: date) -> Decision:
+    """ESR shows a completion until it processes the withdrawal or correction. That must not recreate it in the LMS."""
+    reason = f"the LMS has withdrawn its completion on {day}"
+    return replace(decision, verdict="mirror", why="taken_back", completed_at=day.isoformat(), reason=reason)
+
+
+def _is_ended(
+    decision: Decision, achieved: Achievement, before: Decision | None, context: PersonContext, *, is_renewed: bool
+) -> bool:
+    """Whether ESR has brought the expiry forward to a day that has passed, while the LMS's copy is still valid.
+
+    ESR also ends a record when it is renewed. Its copy is then history, and stays.
     """
+    written_expiry = achieved.find_written_expiry()
+    if before is None or not written_expiry or not context.has_expired(achieved.expiry):
+        return False
+    was_ended = (before.why, before.expires_on) == ("ended", decision.expires_on)
+    return was_ended or (written_expiry >= context.day.isoformat() and not is_renewed)
+
+
+def _is_final(before: Decision, decision: Decision, validity: Expiry) -> bool:
+    """Whether this was already published for the LMS. An expired achievement is reconsidered if its expiry changes."""
     if (before.certification, before.achieved_on) != (decision.certification, decision.achieved_on):
         return False
-    run_out = before.why in ("run_out", "window_open") and before.expires_on == decision.expires_on
-    return run_out or before.verdict in ("certification", "mirror")
+    if before.verdict == "evidence" and before.why in ("run_out", "window_open"):
+        valid_until = validity.day.isoformat() if validity.day else ""
+        is_extended = bool(before.valid_until) and (not valid_until or valid_until > before.valid_until)
+        return before.expires_on == decision.expires_on and not is_extended
+    return before.verdict == "certification"
+
+
+def _repeat(before: Decision, decision: Decision, esr_expiry: Expiry, lms_expiry: date | None) -> Decision:
+    """Return the earlier decision. The expiry that the LMS shows replaces the predicted one in its warnings."""
+    outdated: tuple[str, ...] = (RenewalCode.EXCEEDS_PERIOD, *([RenewalCode.DATES_DIFFER] if lms_expiry else []))
+    warnings = [warning for warning in before.warnings if not warning.startswith(outdated)]
+    return replace(
+        decision,
+        verdict=before.verdict,
+        why=before.why,
+        due_on=before.due_on,
+        reason=before.reason if before.why else decision.reason,
+        warnings=(*expiry_mismatch_warnings(esr_expiry, lms_expiry), *warnings),
+    )
 
 
 def _matching_day(day: date, days: Iterable[date], context: PersonContext) -> date | None:
@@ -171,15 +216,21 @@ def _matching_day(day: date, days: Iterable[date], context: PersonContext) -> da
 
 
 def _choose_verdict(
-    achieved: Achievement, status: CertificationStatus, newest_in_esr: date | None, context: PersonContext
+    achieved: Achievement,
+    validity: Expiry,
+    status: CertificationStatus,
+    context: PersonContext,
+    others: CertificationContext,
+    name: str,
 ) -> tuple[Verdict, str, str]:
     """Return the verdict, code and reason, before checking for expiry."""
-    dates = context.catalogue.mapping_set.dates
-    if dates.when_they_differ == "lms" and status.certified:
+    if context.catalogue.mapping_set.dates.when_they_differ == "lms" and status.is_certified_without(achieved.day):
         return "older", "kept_by_lms", "the person is certified in the LMS, and the LMS date takes precedence"
     newest_in_lms = max(filter(context.is_plausible_date, status.days), default=date.min)
     if newest_in_lms > achieved.day:
         return "older", "newer_in_lms", f"the LMS has a newer completion on {newest_in_lms}"
+    # Newer training that ESR has ended does not displace older training that is still valid.
+    newest_in_esr = (others.newest_in_esr if context.has_expired(validity) else others.newest_valid_in_esr).get(name)
     if newest_in_esr is not None and newest_in_esr > achieved.day:
         return "older", "newer_in_esr", f"ESR has a newer achievement on {newest_in_esr}"
     return "certification", "", ""

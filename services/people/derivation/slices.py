@@ -112,6 +112,7 @@ class AssignmentSlice(msgspec.Struct, frozen=True, kw_only=True, gc=False):
     job_name: str = ""
     supervisor_person_id: str = ""
     supervisor_assignment_id: str = ""
+    projected_hire_date: date | None = None
 
     @property
     def of_employment(self) -> bool:

@@ -101,12 +101,12 @@ async def test_lms_withdrawal_is_published_once_with_the_lms_file_as_cause(
         rig.published.clear()
         for _ in range(2):
             await rig.deliver_records(lms_completion("3", withdrawn=True))
-        (event,) = rig.published
+        (event,) = [item for item in rig.published if not isinstance(item, events.TrainingHistoryChanged)]
         assert isinstance(event, events.CertificationWithdrawn)
         assert (event.person_id, event.key, event.cause.stream, event.revision) == ("3", key, "lms", 2)
         await rig.deliver_records(lms_completion("3"))
-        assert isinstance(rig.published[-1], events.CertificationCompleted)
-        assert rig.published[-1].revision > event.revision
+        assert isinstance(rig.published[-2], events.CertificationCompleted)
+        assert rig.published[-2].revision > event.revision
 
 
 async def test_newest_confirmation_wins_in_any_order(database: str, passwords: Mapping[str, str]) -> None:

@@ -249,7 +249,7 @@ async def test_draft_changes_nothing_and_its_preview_matches_applying_it(
         assert (applied["version"], applied["people"]) == (1, 2)
         await rig.run_until_idle()
         assert await rig.decisions() == DECISIONS_WITH_SAFEGUARDING
-        assert rig.pop_event_names() == ["CertificationCompleted", "CompetenceAchieved"]
+        assert rig.pop_event_names() == ["CertificationCompleted", "CompetenceAchieved", "TrainingHistoryChanged"]
 
 
 async def test_undo_restores_bridge_yaml_and_withdraws_nothing_from_esr(

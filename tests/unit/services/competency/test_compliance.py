@@ -74,7 +74,7 @@ def row(status: str, **fields: str) -> Fact:
 
 
 def holdings(*facts: Fact, catalogue: Catalogue = CATALOGUE) -> list[Holding]:
-    return compute_holdings(facts, catalogue, decide(PersonState("employee"), facts, catalogue, {}))
+    return compute_holdings(catalogue, decide(PersonState("employee"), facts, catalogue, {}))
 
 
 # --- status -----------------------------------------------------------------------------------------------------

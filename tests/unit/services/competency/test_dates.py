@@ -142,7 +142,8 @@ def test_completion_from_a_report_and_a_file_counts_once() -> None:
     by_file = completion("2026-03-01T14:05:00+00:00")
     by_report = row("certified", "2026-03-01T14:05:00+00:00", "2027-03-01")
     first = decide_facts(by_file)
-    assert decide_facts(by_file, by_report, before=first) == first
+    both = decide_facts(by_file, by_report, before=first)
+    assert {key: item.content for key, item in both.items()} == {key: item.content for key, item in first.items()}
     assert len(decide_facts(by_report)) == 1
 
 
@@ -224,8 +225,8 @@ def test_expired_evidence_is_unchanged_by_a_newer_completion() -> None:
 
 
 def test_expired_achievement_certifies_once_its_end_is_corrected() -> None:
-    first = decide_facts(element("2025-03-01", "2026-03-01"))
-    after = decide_facts(element("2025-03-01", "2028-03-01"), before=first)
+    first = decide_facts(element("2025-09-01", "2026-03-01"))
+    after = decide_facts(element("2025-09-01", "2026-09-01"), before=first)
     assert [(decision.verdict, after[key].verdict) for key, decision in first.items()] == [
         ("evidence", "certification")
     ]
@@ -266,7 +267,8 @@ def test_last_expiry_becomes_the_due_date_after_expiring() -> None:
 
 def test_predicted_expiry_mismatch_gives_a_warning() -> None:
     result = to_lms(element("2026-02-01", "2029-02-01"), catalogue=make_catalogue(ANNUAL))
-    (warning,) = result.warnings
+    warning, beyond_period = result.warnings
+    assert beyond_period.startswith("RW19 ESR shows 2029-02-01")
     assert warning.startswith("RW01 731 days apart: it would expire on 2027-02-01 in the LMS")
 
 

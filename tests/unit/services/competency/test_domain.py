@@ -8,8 +8,9 @@ import msgspec
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
+from msgspec.structs import replace
 
-from services.competency.decision_events import line_outcome, publish_decision
+from services.competency.decision_events import line_outcome, publish_decision, publish_ended_mirror
 from services.competency.domain import Catalogue, Completion, Decision, Definition, decide
 from shared import config, events
 from shared.accounting import Fate
@@ -169,14 +170,14 @@ def test_a_completion_of_a_mapped_certification_goes_to_esr() -> None:
 
 
 def test_completion_from_the_bridge_is_not_sent_back_after_deletion() -> None:
-    brought = {"FIRE": {"2026-03-03"}}
+    deleted = {key: replace(decision, verdict="removed") for key, decision in decide_facts(element()).items()}
     mirror, own = completion(at="2026-03-03T00:00:00"), completion(at="2026-03-04T10:00:00", line=2)
-    decisions = decide(True, [mirror, own], MAPPED, {}, brought=brought)
+    decisions = decide(True, [mirror, own], MAPPED, deleted)
     assert [(decision.verdict, decision.why) for decision in decisions.values()] == [
         ("held_by_esr", "brought"),
         ("to_esr", ""),
     ]
-    again = decide(True, [mirror, own], MAPPED, decisions, brought=brought)
+    again = decide(True, [mirror, own], MAPPED, deleted | decisions)
     assert again == decisions
 
 
@@ -265,9 +266,9 @@ def test_lms_mirror_of_an_achievement_is_not_sent_back_to_esr() -> None:
     assert verdicts(decisions) == {"esr": "certification", "lms": "held_by_esr"}
 
 
-def test_a_mirror_stays_a_mirror_when_the_completion_is_gone() -> None:
+def test_an_achievement_is_written_once_its_matching_completion_turns_out_to_be_someone_elses() -> None:
     both = decide_facts(element(), completion())
-    assert verdicts(decide_facts(element(), before=both)) == {"esr": "mirror"}
+    assert verdicts(decide_facts(element(), before=both)) == {"esr": "certification"}
 
 
 def test_mirror_with_a_corrected_date_is_sent_to_the_lms() -> None:
@@ -444,7 +445,9 @@ def test_mirror_is_published_so_that_it_need_not_be_sent() -> None:
 
 
 def test_ended_mirror_is_published_so_that_it_can_be_sent() -> None:
-    (event,) = published_events(None, decide_facts(element(), completion())["esr", "12000001"], revision=2)
+    uow = UnitOfWork(None, 0)  # type: ignore[arg-type] # nothing is written here
+    publish_ended_mirror(uow, ("999", "9000001"), decide_facts(element(), completion())["esr", "12000001"], 2, CAUSE)
+    (event,) = [events.decode(message.type, message.body) for message in uow.messages]
     assert (type(event), event.completed_on, event.ended) == (events.CompetenceMirrored, "2026-03-03", True)
 
 
@@ -458,7 +461,10 @@ def test_internal_decisions_publish_no_event(decision: Decision) -> None:
 def test_an_achievement_that_esr_deletes_is_announced_as_withdrawn(name: str) -> None:
     before = only(decide_facts(element(name=name)))
     event = published_events(None, before, revision=2)[0]
-    assert event == events.CompetenceWithdrawn(vpd="999", cause=CAUSE, person_id="9000001", key="12000001", revision=2)
+    copy = events.TrainingCopy(before.certification, "2026-03-03")
+    assert event == events.CompetenceWithdrawn(
+        vpd="999", cause=CAUSE, person_id="9000001", key="12000001", revision=2, copies=(copy,)
+    )
 
 
 def test_an_achievement_that_esr_turns_into_a_mere_plan_is_announced_as_withdrawn() -> None:

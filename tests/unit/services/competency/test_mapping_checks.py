@@ -115,7 +115,7 @@ def test_the_same_mapping_in_different_directions_is_fine() -> None:
 
 def test_one_to_many_and_many_to_one_are_not_cycles() -> None:
     assert findings_for(*COVERED, row(FIRE, "FIRE-WARD")) == []
-    assert findings_for(row(FIRE, "BOTH"), row(SAFE, "BOTH")) == []
+    assert findings_for(row(FIRE, "BOTH"), row(SAFE, "BOTH")) == [("MW08", (1, 2))]
 
 
 def test_mapping_cycle_is_an_error() -> None:
@@ -148,10 +148,10 @@ def test_expired_mapping_covers_nothing() -> None:
     assert ("MW02", ()) in findings_for(row(FIRE, "FIRE", until="2026-03-02"), row(SAFE, "SGA"))
 
 
-def test_local_competence_gets_a_warning_until_listed_in_for_esr() -> None:
+def test_local_competence_gets_a_warning_whether_or_not_it_is_sent() -> None:
     assert findings_for(*COVERED, row(COOKING, "COOK")) == [("MW03", (3,))]
-    assert findings_for(*COVERED, row(COOKING, "COOK"), for_esr=[COOKING]) == []
-    assert findings_for(*COVERED, row(COOKING, "COOK"), for_esr=["999|LOCAL|Cooking|"]) == []
+    assert findings_for(*COVERED, row(COOKING, "COOK"), for_esr=[COOKING]) == [("MW09", (3,))]
+    assert findings_for(*COVERED, row(COOKING, "COOK"), for_esr=["999|LOCAL|Cooking|"]) == [("MW09", (3,))]
     assert findings_for(*COVERED, row(COOKING, "COOK", "to-lms")) == []
 
 

@@ -98,7 +98,8 @@ def test_a_certification_keeps_its_key_when_others_come_and_go() -> None:
     two = run_decide(make_catalogue(row(FIRE, "WARD"), row(FIRE, "FIRE")), achievement(), before=first)
     assert {key: first.certification for (_, key), first in two.items()} == {"7": "FIRE", "7|WARD": "WARD"}
     left = run_decide(make_catalogue(row(FIRE, "WARD")), achievement(), before=two)
-    assert {key: decision.certification for (_, key), decision in left.items()} == {"7|WARD": "WARD"}
+    assert {key: decision.certification for (_, key), decision in left.items()} == {"7": "", "7|WARD": "WARD"}
+    assert (left["esr", "7"].verdict, left["esr", "7"].why) == ("older", "no_longer_mapped")
     other = run_decide(make_catalogue(row(FIRE, "WARD"), row(FIRE, "NEW")), achievement(), before=left)
     assert {key: decision.certification for (_, key), decision in other.items()} == {"7": "NEW", "7|WARD": "WARD"}
 

@@ -1,0 +1,132 @@
+"""Parses ESR's competency elements into achievements, with their provenance, acceptance and validity. No I/O."""
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
+from datetime import date
+
+import msgspec
+
+from services.competency.renewal.esr_expiry import Expiry
+from services.competency.translation.acceptance import (
+    OWN_TRAINING,
+    AcceptanceBasis,
+    PersonState,
+    choose_basis,
+    determine_origin,
+)
+from services.competency.translation.catalogue import Catalogue, Definition
+from services.competency.translation.decision import Decision, Verdict
+from services.competency.translation.lineage import Lineage
+from services.competency.translation.lms_records import LmsRecord
+from services.competency.translation.provenance import NO_PROVENANCE, Provenance
+from services.competency.translation.training_records import Element
+from services.competency.translation.validity import determine_validity
+from shared.config.mappings import MappingRow
+from shared.facts import Fact
+from shared.lms.files.plausible import is_in_future
+
+
+@dataclass(frozen=True, slots=True)
+class PersonContext:
+    """The context for deciding on a person's training. ``day`` is the business day."""
+
+    person: PersonState
+    catalogue: Catalogue
+    lineage: Lineage
+    own_completions: Sequence[LmsRecord]
+    """The LMS's live completions, without the bridge's copies."""
+    identities: Mapping[str, str]
+    """The identity of each live completion, by its key."""
+    day: date
+
+    def is_plausible_date(self, day: date) -> bool:
+        """Whether ``day`` is not in the future; future dates outrank nothing. ``date.min`` means no business day."""
+        return self.day == date.min or not is_in_future(day, self.day)
+
+    def has_expired(self, validity: Expiry) -> bool:
+        """Whether the last valid day has passed."""
+        return validity.day is not None and validity.day < self.day
+
+    def was_completed_in_lms(self, competence_id: str, day: date) -> bool:
+        """Whether one of the LMS's own completions on ``day`` stands for this competence."""
+        for record in self.own_completions:
+            if record.day != day:
+                continue
+            earlier = self.lineage.by_identity.get(self.identities[record.completion.key], {}).values()
+            mapped = self.catalogue.competences_for(record.completion.certification_idnumber, day)
+            if any(decision.was_sent and decision.competence_id == competence_id for decision in earlier) or any(
+                definition is not None and definition.competence_id == competence_id for _, definition in mapped
+            ):
+                return True
+        return False
+
+
+class Achievement(msgspec.Struct, frozen=True, gc=False):
+    """An ESR achievement. ``expiry`` is what ESR shows."""
+
+    fact: Fact
+    element: Element
+    definition: Definition
+    day: date
+    expiry: Expiry
+    basis: AcceptanceBasis
+    rows: Sequence[MappingRow]
+    """One mapping for each certification that it maps to."""
+    accepted: Sequence[tuple[MappingRow, Expiry]]
+    """The mappings that accept it, each with its validity."""
+    previous: Mapping[str, Decision]
+    """Its earlier decisions by key, including removed ones."""
+    is_copy: bool = False
+    """Whether it is ESR's copy of a completion that the bridge sent."""
+    is_outdated_copy: bool = False
+    """Whether the LMS has since removed that completion, or given it another date."""
+
+    def find_written_expiry(self) -> str:
+        """Return the expiry with which it was written to the LMS, if ESR has since set an earlier *Date To*."""
+        day, ends_on = self.day.isoformat(), self.element.date_to
+        if ends_on is None or not self.previous:
+            return ""
+        written = [
+            copy.expires_on or date.max.isoformat()
+            for decision in self.previous.values()
+            for copy in decision.provenance.copies
+            if copy.certification and copy.day == day
+        ]
+        return max(written) if written and ends_on.isoformat() < max(written) else ""
+
+
+def parse_achievement(fact: Fact, element: Element, context: PersonContext) -> Achievement | Decision:
+    """Parse an element. Return a decision instead if it is a requirement or has an unknown person or competence."""
+    day, catalogue = element.date_from, context.catalogue
+    previous = context.lineage.by_element.get(element.competency_element_id, {})
+    if not element.achieved or day is None:
+        return _undecided(fact, "requirement", previous)
+    if not context.person.state:
+        return _undecided(fact, "parked_person", previous)
+    definition = catalogue.find(element.competence_id, element.competency_name)
+    if definition is None:
+        return _undecided(fact, "parked_competence", previous, element.competence_id or element.competency_name)
+    stored = next((item.provenance.basis for item in previous.values() if item.provenance.basis), None)
+    basis = choose_basis(stored, context.person, fact.version.file_no, element.last_update)
+    is_own = context.was_completed_in_lms(definition.competence_id, day)
+    is_copy = context.lineage.was_sent_to_esr(definition.competence_id, day.isoformat())
+    origin = OWN_TRAINING if is_own or is_copy else determine_origin(day, basis)
+    expiry = Expiry(element.date_to, f"ESR shows {element.date_to}") if element.date_to else (
+        catalogue.esr_expiry(definition, day)
+    )  # fmt: skip
+    rows = catalogue.certifications_for(definition, day)
+    accepted = [
+        (row, determine_validity(day, expiry, definition, row, catalogue))
+        for row in rows
+        if origin.meets(catalogue.acceptance_for(row, definition))
+    ]
+    return Achievement(
+        fact, element, definition, day, expiry, basis, rows, accepted, previous, is_copy, is_copy and not is_own
+    )
+
+
+def _undecided(fact: Fact, verdict: Verdict, previous: Mapping[str, Decision], need: str = "") -> Decision:
+    """Return a decision that writes nothing, but still knows of the copies written before."""
+    earlier = previous[fact.key].provenance if fact.key in previous else NO_PROVENANCE
+    provenance = Provenance(copies=earlier.copies, basis=earlier.basis)
+    return Decision("esr", fact.key, verdict, fact.version, need=need, provenance=provenance)

@@ -1,0 +1,84 @@
+"""Tracks the LMS's copies of an ESR achievement, and finds those that a correction has made wrong. No I/O."""
+
+from datetime import date, timedelta
+from typing import Final
+
+from msgspec.structs import replace
+
+from services.competency.renewal.esr_expiry import Expiry
+from services.competency.translation.achievements import Achievement, PersonContext
+from services.competency.translation.decision import Decision
+from services.competency.translation.provenance import NO_PROVENANCE, LmsCopy, Provenance
+from shared.events import TrainingCopy
+
+WITHDRAWAL_GRACE_DAYS: Final = 7
+"""How long ESR may go on showing a completion that the LMS has removed: a file each way, and one resend."""
+
+STILL_IN_ESR: Final = "still-in-esr"
+
+
+def record_provenance(decision: Decision, achieved: Achievement, validity: Expiry, context: PersonContext) -> Decision:
+    """Return the decision with its copies, validity and any conflict."""
+    before = achieved.previous.get(decision.key)
+    valid_until = validity.day.isoformat() if validity.day else ""
+    copies = before.provenance.copies if before else ()
+    if copies and context.day != date.min:  # outbound holds a future date back, so a mistyped one was never written
+        copies = tuple(
+            copy for copy in copies if copy.day <= context.day.isoformat() or copy.day == decision.achieved_on
+        )
+    if decision.verdict in ("certification", "evidence"):
+        name = decision.certification if decision.verdict == "certification" else ""
+        copy = LmsCopy(name, decision.achieved_on, decision.competence_id, valid_until)
+        if not any((other.reference, other.competence_id) == (copy.reference, copy.competence_id) for other in copies):
+            copies = (*copies, copy)
+    review_on, conflict = "", None
+    if decision.why == "taken_back" and not context.has_expired(validity):
+        review_on, conflict = _await_withdrawal(decision, before, achieved, context.day)
+    elif achieved.element.date_to and achieved.find_written_expiry() and not context.has_expired(achieved.expiry):
+        review_on = (achieved.element.date_to + timedelta(days=1)).isoformat()
+    provenance = Provenance(
+        is_copy=achieved.is_copy,
+        conflict=conflict,
+        review_on=review_on,
+        copies=copies,
+        retired=_find_retired(decision, copies, context) if before else (),
+        basis=achieved.basis,
+        valid_until=valid_until if valid_until != decision.expires_on else "",
+    )
+    return replace(decision, provenance=provenance)
+
+
+def _find_retired(decision: Decision, copies: tuple[LmsCopy, ...], context: PersonContext) -> tuple[TrainingCopy, ...]:
+    """Return the copies that must leave the LMS. A day on which the LMS has a completion of its own stays."""
+    retired = {copy.reference for copy in copies if _is_wrong(copy, decision)}
+    if not retired:
+        return ()
+    retired -= {copy.reference for copy in copies if not _is_wrong(copy, decision)}
+    own = {
+        TrainingCopy(record.completion.certification_idnumber, record.day.isoformat())
+        for record in context.own_completions
+    }
+    return tuple(sorted(retired - own))
+
+
+def _is_wrong(copy: LmsCopy, decision: Decision) -> bool:
+    if (copy.day, copy.competence_id) != (decision.achieved_on, decision.competence_id) or decision.why == "taken_back":
+        return True
+    return not copy.certification and decision.verdict in ("certification", "mirror")
+
+
+def _await_withdrawal(
+    decision: Decision, before: Decision | None, achieved: Achievement, day: date
+) -> tuple[str, tuple[str, str] | None]:
+    """Return the day to check again whether ESR still shows removed training, or the conflict if the time is up."""
+    earlier = before.provenance if before is not None and before.why == "taken_back" else NO_PROVENANCE
+    if achieved.is_copy and not earlier.conflict:
+        deadline = earlier.review_on or (day + timedelta(days=WITHDRAWAL_GRACE_DAYS)).isoformat()
+        if day.isoformat() < deadline:
+            return deadline, None
+    message = (
+        f"The completion on {decision.completed_at} was removed or re-dated in the LMS, but ESR still has it "
+        f"(element {achieved.element.competency_element_id}). It does not count for compliance. Delete it in ESR, or "
+        "enter it in the LMS again."
+    )
+    return "", (STILL_IN_ESR, message)

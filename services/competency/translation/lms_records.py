@@ -1,0 +1,145 @@
+"""Works out which completions the LMS holds, and which it has removed, from one person's facts. No I/O.
+
+A report that merely stops showing a completion removes nothing: that is also what expiry, unassignment and a restored
+LMS look like. Only an explicit removal or withdrawal does.
+"""
+
+from collections import defaultdict
+from collections.abc import Iterable
+from dataclasses import dataclass, field
+from datetime import date, timedelta
+from typing import Final
+
+import msgspec
+
+from services.competency.translation.training_records import Completion, ReportRow
+from shared.facts import Fact, Version
+
+CertificationDay = tuple[str, date]
+"""The unit of training in an LMS. Two completions of one certification on one day are the same training."""
+
+_NO_ORDER: Final = (-1, -1)
+
+
+class LmsRecord(msgspec.Struct, gc=False):
+    """A completion, with what all the facts about it say."""
+
+    fact: Fact
+    completion: Completion
+    day: date
+    origin: str = ""
+    last_expiry: date | None = None
+    is_undated: bool = False
+    earlier_days: tuple[date, ...] = ()
+    """The days that it had before someone edited it, the latest first."""
+
+    @property
+    def certification_day(self) -> CertificationDay:
+        """The certification and UK day."""
+        return (self.completion.certification_idnumber, self.day)
+
+
+@dataclass(frozen=True, slots=True)
+class LmsRecords:
+    """One person's records in the LMS."""
+
+    live: list[LmsRecord] = field(default_factory=list)
+    removed: list[LmsRecord] = field(default_factory=list)
+    """One record for each day that a report says was removed or re-dated. Its fact is the one that says so."""
+    withdrawals: list[LmsRecord] = field(default_factory=list)
+    """The withdrawals in completion files."""
+    matched_withdrawals: set[str] = field(default_factory=set)
+    """The keys of withdrawals that apply to a completion whose time was written differently."""
+    rows: list[tuple[Version, ReportRow]] = field(default_factory=list)
+
+
+def read_lms_records(facts: Iterable[Fact]) -> LmsRecords:
+    """Return the LMS's records. A report row counts as a completion unless a completion file already has it."""
+    records = LmsRecords()
+    by_key: dict[str, LmsRecord] = {}
+    rows: list[tuple[Fact, ReportRow]] = []
+    for fact in facts:
+        if fact.entity == "completion":
+            completion = msgspec.convert(fact.data, Completion)
+            if completion.has_day:
+                by_key[completion.key] = LmsRecord(fact, completion, completion.day, "", completion.expires_on)
+        elif fact.entity == "certification":
+            rows.append((fact, msgspec.convert(fact.data, ReportRow)))
+    if not by_key and not rows:
+        return records
+    rows.sort(key=lambda pair: pair[0].version.order)
+    records.rows.extend((fact.version, row) for fact, row in rows if row.status != "removed")
+    removals = _merge_rows(by_key, rows)
+    records.removed.extend(removals.values())
+    records.withdrawals.extend(record for record in by_key.values() if record.completion.withdrawn)
+    for record in by_key.values():
+        if record.completion.withdrawn or record.certification_day in removals:
+            continue
+        matches = [item.completion.key for item in records.withdrawals if _is_withdrawn_by(record, item)]
+        records.matched_withdrawals.update(matches)
+        if not matches:
+            records.live.append(record)
+    return records
+
+
+def _merge_rows(by_key: dict[str, LmsRecord], rows: list[tuple[Fact, ReportRow]]) -> dict[CertificationDay, LmsRecord]:
+    """Add the completions in report rows, oldest first, to ``by_key``. Return the days that are now removed."""
+    reported_at: dict[CertificationDay, tuple[int, int]] = defaultdict(lambda: _NO_ORDER)
+    for record in by_key.values():
+        reported_at[record.certification_day] = max(reported_at[record.certification_day], record.fact.version.order)
+    removals: dict[CertificationDay, LmsRecord] = {}
+    replaced: dict[CertificationDay, date] = {}
+    for fact, row in rows:
+        completion = row.completion
+        if completion is None or not completion.has_day:
+            continue
+        is_undated = row.status in ("assigned", "expired") and row.expires_on is None
+        record = LmsRecord(fact, completion, completion.day, row.origin, row.expires_on, is_undated)
+        if row.replaces is not None:
+            replaced[record.certification_day] = row.replaces
+        if row.status == "removed":
+            removals[record.certification_day] = record
+            continue
+        _merge_record(by_key, record)
+        if row.relisted:  # a restore brings back what was removed or corrected after the backup
+            continue
+        reported_at[record.certification_day] = max(reported_at[record.certification_day], fact.version.order)
+        if row.replaces is not None:  # one row says both, so the edit never looks like an addition
+            removals[row.certification_idnumber, row.replaces] = LmsRecord(fact, completion, row.replaces, row.origin)
+    if replaced:
+        for record in (*by_key.values(), *removals.values()):
+            record.earlier_days = _follow_edits(record.certification_day, replaced)
+    return {key: record for key, record in removals.items() if record.fact.version.order > reported_at[key]}
+
+
+def _merge_record(by_key: dict[str, LmsRecord], record: LmsRecord) -> None:
+    """Add a newer report row to what is known of its completion."""
+    known = by_key.setdefault(record.completion.key, record)
+    if known.fact.entity == "certification":
+        known.fact, known.completion = record.fact, record.completion
+        known.last_expiry = record.last_expiry or known.last_expiry
+    else:
+        known.last_expiry = known.last_expiry or record.last_expiry
+    known.origin = known.origin or record.origin
+    known.is_undated = known.is_undated and record.is_undated
+
+
+def _follow_edits(start: CertificationDay, replaced: dict[CertificationDay, date]) -> tuple[date, ...]:
+    certification, day = start
+    days = [day]
+    while (earlier := replaced.get((certification, days[-1]))) is not None and earlier not in days:
+        days.append(earlier)
+    return tuple(days[1:])
+
+
+def _is_withdrawn_by(record: LmsRecord, withdrawal: LmsRecord) -> bool:
+    """Whether a later withdrawal names this completion with a time that was rounded or cut, as spreadsheets do."""
+    if record.certification_day != withdrawal.certification_day:
+        return False
+    if withdrawal.fact.version.order < record.fact.version.order and record.fact.entity == "completion":
+        return False
+    exact, written = (item.completion.local_time.replace(tzinfo=None) for item in (record, withdrawal))
+    if (written.hour, written.minute, written.second) == (0, 0, 0):
+        return exact == written or record.completion.reference == withdrawal.completion.reference
+    precision = timedelta(seconds=1) if written.second else timedelta(minutes=1)
+    return abs(exact - written) < precision

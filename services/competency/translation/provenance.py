@@ -1,0 +1,61 @@
+"""Where a training record came from and which copies of it exist. Stored with each decision. No I/O."""
+
+from typing import Final
+
+import msgspec
+
+from services.competency.translation.acceptance import AcceptanceBasis
+from shared.events import TrainingCopy
+
+
+class LmsCopy(msgspec.Struct, frozen=True, order=True, array_like=True, gc=False):
+    """A version of an ESR achievement that was published for the LMS. ``certification`` is empty for evidence."""
+
+    certification: str
+    day: str
+    competence_id: str
+    expires_on: str
+    """ESR's expiry when this version was first published."""
+
+    @property
+    def reference(self) -> TrainingCopy:
+        """The copy as events name it."""
+        return TrainingCopy(self.certification, self.day)
+
+
+class Provenance(msgspec.Struct, frozen=True, omit_defaults=True, gc=False):
+    """The part of a decision that outlives changes to its fact. Dates are ISO days."""
+
+    is_copy: bool = False
+    """Whether the bridge wrote this record, as a copy of one on the other side."""
+    conflict: tuple[str, str] | None = None
+    """The code and message of a disagreement that a person must resolve."""
+    review_on: str = ""
+    """The day on which the decision may change without a new fact."""
+
+    # ESR achievements
+    copies: tuple[LmsCopy, ...] = ()
+    """Every version ever published under this key."""
+    retired: tuple[TrainingCopy, ...] = ()
+    """The copies that must no longer be in the LMS."""
+    basis: AcceptanceBasis | None = None
+    valid_until: str = ""
+    """The last valid day, if it is earlier than the expiry that ESR shows."""
+
+    # LMS completions
+    identity: str = ""
+    """The completion's key when it was first seen. Decision keys begin with it, whatever the date is now."""
+    completion: str = ""
+    """The completion's present key: account, certification and time."""
+    day: str = ""
+    lms_expiry: str = ""
+    is_undated: bool = False
+    """Whether it is known only from a report row that has lost its expiry, and so does not count for compliance."""
+    is_mapped: bool = False
+    earlier_days: tuple[str, ...] = ()
+    """The days under which it was sent to ESR before it was corrected."""
+    seen_in_esr: bool = False
+    """Whether ESR's files have shown the record that was sent for ``day``."""
+
+
+NO_PROVENANCE: Final = Provenance()
