@@ -25,6 +25,7 @@ COMMANDS: Final = {
     "codes": "documents",
     "serve": "running",
     "compliance": "compliance",
+    "reconcile": "reconciliation",
     "resync": "resync",
     "tell-again": "resync",
 }
@@ -35,6 +36,7 @@ GROUPS: Final = {
     "files": "files",
     "people": "people",
     "accounts": "accounts",
+    "reconciliation": "reconciliation",
     "mappings": "mappings",
     "nights": "nights",
     "completions": "completions.differences",

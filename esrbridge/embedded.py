@@ -86,8 +86,12 @@ class Bridge:
         watchers = [asyncio.create_task(self._report_progress(on_progress))] if on_progress else []
         try:
             on_demand = self.components["outbound"].on_demand if at_once else ()
+            when_idle = self.components["outbound"].when_idle
             while (
-                await self._run_pass(consumers) or await self._run_jobs(on_demand) or await self._resend_outstanding()
+                await self._run_pass(consumers)
+                or await self._run_jobs(on_demand)
+                or await self._resend_outstanding()
+                or await self._run_jobs(when_idle)
             ):
                 pass
             for part in self.components.values():

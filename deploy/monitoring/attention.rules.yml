@@ -300,3 +300,47 @@ groups:
           summary: "Trust {{ $labels.vpd }}: completions waiting for ESR to send the person's record: {{ $value }}"
           description: "Check the learner's ID number in the LMS."
           runbook_url: docs/attention.md#a-completion-waits-for-its-person
+      - alert: RepairsHeld
+        expr: >-
+          max by (vpd) (esrbridge_attention{what="repairs"}
+          unless on (vpd, what, code) esrbridge_attention_acknowledged) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Trust {{ $labels.vpd }}: repairs to the LMS waiting for approval: {{ $value }}"
+          description: "Check that the LMS was restored or replaced on purpose. Then approve or reject the repairs."
+          runbook_url: docs/reconciliation.md#many-repairs-wait-for-approval
+      - alert: LmsDiffers
+        expr: >-
+          max by (vpd) (esrbridge_attention{what="lms-differs"}
+          unless on (vpd, what, code) esrbridge_attention_acknowledged) > 0
+        for: 1h
+        labels:
+          severity: warning
+        annotations:
+          summary: "Trust {{ $labels.vpd }}: differences in the LMS that have not been repaired: {{ $value }}"
+          description: "Run `esrbridge reconcile`, or wait for the nightly run."
+          runbook_url: docs/reconciliation.md#run-it
+      - alert: DifferencesNeedDecision
+        expr: >-
+          max by (vpd) (esrbridge_attention{what="differences"}
+          unless on (vpd, what, code) esrbridge_attention_acknowledged) > 0
+        for: 1h
+        labels:
+          severity: warning
+        annotations:
+          summary: "Trust {{ $labels.vpd }}: accounts and training records that need a decision: {{ $value }}"
+          description: "Follow the advice for each one, then repair or accept it."
+          runbook_url: docs/reconciliation.md#differences-that-need-attention
+      - alert: LmsUnchecked
+        expr: >-
+          max by (vpd) (esrbridge_attention{what="lms-unchecked"}
+          unless on (vpd, what, code) esrbridge_attention_acknowledged) > 0
+        for: 1h
+        labels:
+          severity: warning
+        annotations:
+          summary: "Trust {{ $labels.vpd }}: the LMS could not be read, so it has not been checked"
+          description: "Fix the problem shown by the error code, then run `esrbridge reconcile`."
+          runbook_url: docs/reconciliation.md#when-the-lms-cannot-be-read

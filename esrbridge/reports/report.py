@@ -18,6 +18,7 @@ from services.ingest.to_esr.full_file_requests import list_requests
 from services.outbound import store as outbound
 from services.outbound.accounts.commands import count_pending_decisions
 from services.outbound.lms import connection_state
+from services.outbound.reconciliation import status as reconciliation
 from services.people import store as people
 from shared.common.clock import Clock
 from shared.config import BridgeConfig, TrustConfig
@@ -71,6 +72,7 @@ async def _trust_report(
         account_warnings = await outbound.count_account_warnings(connection, vpd)
         questions = await count_pending_decisions(connection, vpd)
         lms_state = (await connection_state.load(connection, [vpd]))[vpd]
+        lms_check = await reconciliation.get_status(connection, vpd, bridge.clock.now())
     async with readers["confirmations"].trust(vpd) as connection:
         refused = await confirmations.count_refused(connection, vpd)
         confirmation_issues = await confirmations.attention_counts(connection, vpd)
@@ -101,6 +103,7 @@ async def _trust_report(
         "findings": [{"code": finding.code, "sentence": finding.sentence} for finding in lms_state.findings],
         "certifications": counts["certification"],
         "evidence": counts["evidence"],
+        "reconciliation": lms_check["latest"],
         "completions": counts["completions"],
         "refused_by_esr": refused,
         "answers_of_esr": confirmation_issues,

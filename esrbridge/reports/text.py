@@ -149,4 +149,6 @@ def _state_table(trust: dict[str, Any]) -> Table:
     for name, counts in rows:
         summary = ", ".join(f"{number:,} {state.replace('_', ' ')}" for state, number in sorted(counts.items()))
         table.add_row(name, summary or "none")
+    latest = trust.get("reconciliation")
+    table.add_row("Last LMS check", latest["summary"] if latest else "not verified yet")
     return table

@@ -3,7 +3,7 @@
 import secrets
 from collections.abc import Awaitable, Callable
 from http import HTTPStatus
-from typing import Annotated, Any
+from typing import Annotated, Any, Final
 
 from fastapi import FastAPI, HTTPException, Query, Request, Response
 from fastapi.exceptions import RequestValidationError
@@ -13,6 +13,8 @@ from pydantic import BaseModel, ConfigDict
 from sandbox.lms.operations import Operation
 from sandbox.lms.site import MAX_OPERATIONS, SandboxLms
 from sandbox.lms.validation import SandboxResult
+
+ACCOUNTS_PER_PAGE: Final = 500
 
 CallNext = Callable[[Request], Awaitable[Response]]
 
@@ -61,6 +63,7 @@ def create_app(lms: SandboxLms, *, token: str) -> FastAPI:
         return BatchResults(answers=lms.apply(batch.operations))
 
     _add_read_routes(app, lms)
+    _add_listing_routes(app, lms)
     return app
 
 
@@ -88,6 +91,24 @@ def _add_read_routes(app: FastAPI, lms: SandboxLms) -> None:
     @app.get("/api/evidence")
     def evidence(idnumber: Annotated[str | None, Query()] = None) -> dict[str, list[dict[str, Any]]]:
         return {"evidence": lms.evidence(idnumber)}
+
+
+def _add_listing_routes(app: FastAPI, lms: SandboxLms) -> None:
+    """Add the paged listings. ``next`` is the value of ``after`` for the next page, or empty on the last."""
+
+    def get_cursor(accounts: list[dict[str, Any]]) -> str:
+        return accounts[-1]["idnumber"] if len(accounts) == ACCOUNTS_PER_PAGE else ""
+
+    @app.get("/api/listing/accounts")
+    def list_accounts(prefix: str = "", after: str = "") -> dict[str, Any]:
+        accounts = lms.list_accounts(prefix, after, ACCOUNTS_PER_PAGE)
+        return {"items": accounts, "next": get_cursor(accounts)}
+
+    @app.get("/api/listing/training")
+    def list_training(prefix: str = "", after: str = "") -> dict[str, Any]:
+        accounts = lms.list_accounts(prefix, after, ACCOUNTS_PER_PAGE)
+        records = lms.list_training(accounts[0]["idnumber"], accounts[-1]["idnumber"]) if accounts else []
+        return {"items": records, "next": get_cursor(accounts)}
 
 
 def _check_request(lms: SandboxLms, request: Request, token: str) -> HTTPStatus | None:

@@ -75,6 +75,21 @@ class SandboxLms:
         """Return all accounts in idnumber order."""
         return [_account_to_json(row) for row in self._rows("select * from account order by idnumber")]
 
+    def list_accounts(self, prefix: str, after: str, limit: int) -> list[Json]:
+        """Return a page of the accounts whose idnumber starts with ``prefix``, in idnumber order."""
+        query = "select * from account where substr(idnumber, 1, length(?1)) = ?1 and idnumber > ?2 order by 1 limit ?3"
+        return [_account_to_json(row) for row in self._rows(query, prefix, after, str(limit))]
+
+    def list_training(self, first: str, last: str) -> list[Json]:
+        """Return the certifications, history and evidence of the accounts in a range of idnumbers."""
+        sources = (("held", "certification"), ("history", "certification"), ("evidence", "reference"))
+        query = " union ".join(
+            f"select idnumber, '{'evidence' if table == 'evidence' else 'certification'}' as kind, "  # noqa: S608
+            f"{reference} as reference, completed_on, expires_on from {table} where idnumber between ?1 and ?2"
+            for table, reference in sources
+        )
+        return [dict(row) for row in self._rows(query, first, last)]
+
     def find(self, **criteria: str) -> list[Json]:
         """Return accounts that match any of username, e-mail, first name or last name, ignoring case."""
         filters = {name: value for name, value in criteria.items() if name in _SEARCH_FIELDS and value}

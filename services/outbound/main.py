@@ -13,6 +13,7 @@ from services.outbound.handlers import OutboundHandlers
 from services.outbound.lms.driver_store import DriverStore
 from services.outbound.lms.drivers import DriverFactory, create_drivers
 from services.outbound.reconcile import Reconciler
+from services.outbound.reconciliation.api import make_reconciliation_router
 from services.outbound.schema import METADATA
 from services.outbound.subject_access import PERSONAL_DATA
 from services.outbound.to_esr.completions import CompletionFileService
@@ -53,18 +54,26 @@ def build(context: Context, site: DriverFactory = create_drivers) -> Component:
         return TrustReconciler(context.work, trust, create_drivers, partial(make_directory, trust))
 
     outbound = OutboundHandlers(context.work, {trust.vpd: trust.accounts for trust in context.config.known})
-    reconciler = Reconciler(context.work, [*map(build_trust_reconciler, trusts)], claim_seconds=context.claim_seconds)
+    reconciler = Reconciler(
+        context.work,
+        [*map(build_trust_reconciler, trusts)],
+        claim_seconds=context.claim_seconds,
+        checks_on_demand=context.embedded,
+    )
     profiles = load_profiles(trusts)
     completions = CompletionFileService(context.work, trusts, profiles, context.files, context.clock)
     deliverer = FileDeliverer(context.work, context.config, context.files)
-    scheduler = Scheduler(
-        context.work, trusts, [scheduled_tasks.build_completion_task(completions, profiles)], METADATA
-    )
+    tasks = [
+        scheduled_tasks.build_completion_task(completions, profiles),
+        scheduled_tasks.build_reconciliation_task(context.work, trusts),
+    ]
+    scheduler = Scheduler(context.work, trusts, tasks, METADATA)
 
     def build_router() -> APIRouter:
         router = APIRouter()
         router.include_router(make_router(context.reader, context.config, completions, context.work))
         router.include_router(make_people_router(context.work, context.reader, reconciler))
+        router.include_router(make_reconciliation_router(context.work, context.reader, reconciler))
         return add_export_route(router, NAME, context.reader, PERSONAL_DATA)
 
     async def write_now() -> int:
@@ -92,6 +101,7 @@ def build(context: Context, site: DriverFactory = create_drivers) -> Component:
         attention=attention.find_issues,
         retelling=republisher,
         on_demand=(BackgroundTask("write-completion-files", write_now),),
+        when_idle=(BackgroundTask("check-lms", reconciler.run_checks),),
         leave=reconciler.stop,
         build_router=build_router,
     )

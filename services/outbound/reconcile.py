@@ -37,11 +37,21 @@ MAX_RUN_SECONDS: Final = 30.0
 
 
 class Reconciler:
-    """Syncs all trusts in round robin. ``claim_seconds`` is how long an LMS lease lasts without renewal."""
+    """Syncs all trusts in round robin. ``claim_seconds`` is how long an LMS lease lasts without renewal.
+
+    With ``checks_on_demand``, a requested reconciliation waits for ``run_checks``. The embedded mode calls that when
+    all files and messages have been processed.
+    """
 
     def __init__(
-        self, work: UnitOfWorkFactory, trusts: Sequence[TrustReconciler], *, claim_seconds: float = 15.0
+        self,
+        work: UnitOfWorkFactory,
+        trusts: Sequence[TrustReconciler],
+        *,
+        claim_seconds: float = 15.0,
+        checks_on_demand: bool = False,
     ) -> None:
+        self.checks_on_demand = checks_on_demand
         self._work = work
         self.trusts = {reconciler.trust.vpd: reconciler for reconciler in trusts}
         self._holder_id = secrets.token_hex(8)
@@ -81,6 +91,22 @@ class Reconciler:
                 return done
         return len(self._tasks)
 
+    async def run_checks(self, vpd: str = "") -> int:
+        """Take the next step of the requested reconciliations, of one trust or all. Return the amount done."""
+        async with self._work.reading() as connection:
+            states = await connection_state.load(connection, [vpd] if vpd else list(self.trusts))
+        done = 0
+        for requested in [key for key, state in states.items() if state.has_open_run]:
+            while (task := self._tasks.get(requested)) and not task.done():
+                await asyncio.wait([task])
+            task = self._tasks[requested] = asyncio.create_task(self._sync_trust(requested, due=True, may_check=True))
+            try:
+                done += await task
+            finally:
+                if self._tasks.get(requested) is task:
+                    del self._tasks[requested]
+        return done
+
     async def stop(self) -> None:
         """Stop running tasks and release the leases at once."""
         tasks = list(self._tasks.values())
@@ -103,6 +129,8 @@ class Reconciler:
             states = await connection_state.load(connection, list(self.trusts))
             due_now = await pending.find_trusts_with_work(connection, queries, day, now)
         self._states = states
+        may_check = not self.checks_on_demand
+        due_now |= {vpd for vpd, state in states.items() if may_check and state.has_open_run}
         ready = [
             vpd
             for vpd, state in states.items()
@@ -116,7 +144,8 @@ class Reconciler:
         free_slots = max(0, MAX_CONCURRENT_TRUSTS - len(self._tasks))
         for vpd in ready[:free_slots]:
             self._last_started[vpd] = monotonic()
-            self._tasks[vpd] = asyncio.create_task(self._sync_trust(vpd, due=vpd in due_now), name=f"{JOB} {vpd}")
+            sync = self._sync_trust(vpd, due=vpd in due_now, may_check=may_check)
+            self._tasks[vpd] = asyncio.create_task(sync, name=f"{JOB} {vpd}")
         await self._renew_leases(exclude=ready[free_slots:])
 
     async def _renew_leases(self, *, exclude: Collection[str]) -> None:
@@ -128,7 +157,7 @@ class Reconciler:
         async with self._work.engine.begin() as connection:
             await connection_state.renew_leases(connection, leased, self._holder_id, self._claim_seconds)
 
-    async def _sync_trust(self, vpd: str, *, due: bool) -> int:
+    async def _sync_trust(self, vpd: str, *, due: bool, may_check: bool) -> int:
         async with self._locks.hold(vpd) as acquired:
             if not acquired:
                 return 0
@@ -136,7 +165,7 @@ class Reconciler:
                 state = await connection_state.acquire_lease(connection, vpd, self._holder_id, self._claim_seconds)
             if state is None:
                 return 0
-            done = await self.trusts[vpd].run(state, self._holder_id, due=due)
+            done = await self.trusts[vpd].run(state, self._holder_id, due=due, may_check=may_check)
             async with self._work.engine.begin() as connection:
                 await connection_state.save(connection, vpd, state)
             self._states[vpd] = state

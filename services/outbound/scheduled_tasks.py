@@ -1,14 +1,16 @@
-"""The nightly task of ``outbound``: write each trust's completion file at its cut-off."""
+"""The nightly tasks of ``outbound``: write each trust's completion file at its cut-off, and reconcile its LMS."""
 
 import asyncio
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from typing import Final
 
+from services.outbound.reconciliation import runs
 from services.outbound.to_esr.completions import CompletionFileService
 from services.outbound.to_esr.file_builder import COMPLETION_FILE_KIND
 from shared.config import TrustConfig
+from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.esr.profile import Profile
-from shared.platform.scheduler.schedule import Step
+from shared.platform.scheduler.schedule import Step, compute_due_at
 from shared.platform.scheduler.tasks import ScheduledTask, StepRun
 
 POLL_INTERVAL_SECONDS: Final = 1.0
@@ -36,3 +38,26 @@ def build_completion_task(completions: CompletionFileService, profiles: Mapping[
         return {"completions": written}
 
     return ScheduledTask(lambda trust: completion_file_step(trust, profiles[trust.vpd]), run)
+
+
+def reconciliation_step(trust: TrustConfig) -> Step:
+    """Return the schedule of the nightly reconciliation."""
+    return Step("reconciliation", trust.reconciliation.at)
+
+
+def build_reconciliation_task(work: UnitOfWorkFactory, trusts: Sequence[TrustConfig]) -> ScheduledTask:
+    """Return the task that requests a reconciliation, unless an operator has done so since it was due.
+
+    It does not wait for the result, because reading an LMS can outlast a step and another replica may hold the lease.
+    """
+    times = {trust.vpd: trust.reconciliation.at for trust in trusts}
+
+    async def run(night: StepRun) -> dict[str, int]:
+        async with work.engine.begin() as connection:
+            due_at = compute_due_at(night.day, times[night.vpd])
+            if not night.is_manual and await runs.was_requested_since(connection, night.vpd, due_at):
+                return {"requested": 0}
+            await runs.request(connection, night.vpd, work.clock.now())
+        return {"requested": 1}
+
+    return ScheduledTask(reconciliation_step, run)

@@ -84,6 +84,12 @@ Account-related refusals are retried with the account. A retried achievement is 
 LMS responds.
 """
 
+UNWANTED_IN_LMS: Final = (
+    "(state = 'withdrawn' AND there "
+    "OR state IN ('delivered', 'superseded') AND (code = 'cannot-withdraw' OR ended <> '' AND code <> ''))"
+)
+"""SQL condition: a copy stayed in the LMS after ESR corrected or removed it, by policy or after a refusal."""
+
 DELIVERIES: Final = Table(
     "deliveries",
     METADATA,
@@ -109,6 +115,7 @@ DELIVERIES: Final = Table(
     Index("deliveries_due", "vpd", "file_no", postgresql_where=text("state IN ('wanted', 'withdrawing')")),
     Index("deliveries_of_people", "vpd", "person_id", postgresql_where=text("state IN ('wanted', 'withdrawing')")),
     Index("deliveries_refused", "vpd", "code", postgresql_where=text(REFUSED_LEARNING)),
+    Index("deliveries_unwanted", "vpd", "person_id", postgresql_where=text(UNWANTED_IN_LMS)),
 )
 
 TRAINING_HISTORY: Final = Table(
@@ -334,3 +341,78 @@ SITE_MEMORY: Final = Table(
     Column("said", JSONB, nullable=False),
 )
 """State that drivers store for sites that cannot be queried."""
+
+OBSERVED_ACCOUNTS: Final = Table(
+    "observed_accounts",
+    METADATA,
+    Column("vpd", Text, primary_key=True),
+    Column("person_id", Text, primary_key=True),
+    Column("account", JSONB, nullable=False),
+)
+"""Each account with one of the trust's idnumbers, as of the last complete read."""
+
+OBSERVED_TRAINING: Final = Table(
+    "observed_training",
+    METADATA,
+    Column("vpd", Text, primary_key=True),
+    Column("person_id", Text, primary_key=True),
+    Column("records", JSONB, nullable=False),
+)
+"""The training in each of those accounts, as of the last complete read."""
+
+OBSERVED_PAGES: Final = Table(
+    "observed_pages",
+    METADATA,
+    Column("vpd", Text, primary_key=True),
+    Column("number", Integer, primary_key=True),
+    Column("items", JSONB, nullable=False),
+)
+"""The pages of a read that is in progress."""
+
+OPEN_RUN: Final = "state IN ('requested', 'repairing')"
+"""SQL condition: a reconciliation has not finished."""
+
+RECONCILIATIONS: Final = Table(
+    "reconciliations",
+    METADATA,
+    Column("vpd", Text, primary_key=True),
+    Column("number", BigInteger, Identity(always=True), primary_key=True),
+    Column("is_dry_run", Boolean, nullable=False),
+    Column("state", Text, nullable=False, comment="requested, repairing, done or failed"),
+    Column("requested_at", DateTime(timezone=True), nullable=False),
+    Column("finished_at", DateTime(timezone=True)),
+    Column("rounds", Integer, nullable=False, server_default="0", comment="of repairs"),
+    Column("failures", Integer, nullable=False, server_default="0", comment="attempts in a row that did not finish"),
+    Column("code", Text, nullable=False, server_default="", comment="why the last attempt failed"),
+    Column("unapproved", Integer, nullable=False, server_default="0", comment="repairs that needed no approval"),
+    Column("repaired_on", Date, comment="business day of those repairs"),
+    Column("result", JSONB, nullable=False, server_default="{}"),
+    Index("reconciliations_open", "vpd", postgresql_where=text(OPEN_RUN)),
+)
+
+DIFFERENCES: Final = Table(
+    "differences",
+    METADATA,
+    Column("vpd", Text, primary_key=True),
+    Column("person_id", Text, primary_key=True),
+    Column("id", Text, primary_key=True),
+    Column("code", Text, nullable=False),
+    Column("change", JSONB, nullable=False),
+    Column("facts", Text, nullable=False, comment="digest of the details that a decision depends on"),
+    Column("state", Text, nullable=False),
+    Column("found_at", DateTime(timezone=True), nullable=False),
+    Column("is_approved", Boolean, nullable=False, comment="the repair has passed the guard"),
+    Column("run", BigInteger, nullable=False, comment="that last tried to repair it"),
+    Column("refusal", Text, nullable=False, comment="the LMS's code"),
+)
+"""Differences between the LMS and its desired state. See ``reconciliation.tracking``."""
+
+ACCEPTED_DIFFERENCES: Final = Table(
+    "accepted_differences",
+    METADATA,
+    Column("vpd", Text, primary_key=True),
+    Column("person_id", Text, primary_key=True),
+    Column("id", Text, primary_key=True),
+    Column("facts", Text, nullable=False),
+)
+"""Entries that an operator has accepted. The reasons are in ``decisions``."""

@@ -3,13 +3,17 @@
 from typing import Final
 
 from services.outbound.schema import (
+    ACCEPTED_DIFFERENCES,
     ACCOUNTS,
     COMPLETIONS,
     DECISIONS,
     DELIVERIES,
+    DIFFERENCES,
     ITEMS,
     MATCHES,
     MIRRORS,
+    OBSERVED_ACCOUNTS,
+    OBSERVED_TRAINING,
     SITE_MEMORY,
     TRAINING_HISTORY,
 )
@@ -25,6 +29,21 @@ PERSONAL_DATA: Final = (
     PersonalDataTable(DELIVERIES, "training sent to the LMS", KEPT_WHILE_CURRENT, by_person(DELIVERIES)),
     PersonalDataTable(
         TRAINING_HISTORY, "training completed in the LMS", KEPT_WHILE_CURRENT, by_person(TRAINING_HISTORY)
+    ),
+    PersonalDataTable(
+        OBSERVED_ACCOUNTS, "the account as last read from the LMS", KEPT_WHILE_CURRENT, by_person(OBSERVED_ACCOUNTS)
+    ),
+    PersonalDataTable(
+        OBSERVED_TRAINING, "training as last read from the LMS", KEPT_WHILE_CURRENT, by_person(OBSERVED_TRAINING)
+    ),
+    PersonalDataTable(
+        DIFFERENCES, "how the LMS differs from what it should hold", KEPT_WHILE_CURRENT, by_person(DIFFERENCES)
+    ),
+    PersonalDataTable(
+        ACCEPTED_DIFFERENCES,
+        "differences that an operator has accepted",
+        KEPT_WHILE_CURRENT,
+        by_person(ACCEPTED_DIFFERENCES),
     ),
     PersonalDataTable(COMPLETIONS, "training to be reported to ESR", KEPT_WHILE_CURRENT, by_person(COMPLETIONS)),
     PersonalDataTable(ITEMS, "each record sent to ESR, exactly as sent", KEPT_INDEFINITELY, by_person(ITEMS)),

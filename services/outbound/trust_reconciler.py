@@ -21,6 +21,7 @@ from services.outbound.lms.connection_state import LmsConnectionState
 from services.outbound.lms.credentials import CredentialFingerprint, hash_credentials, verify_credentials
 from services.outbound.lms.deferred_results import DeferredResultHandler
 from services.outbound.lms.drivers import LmsDrivers
+from services.outbound.reconciliation.checker import LmsChecker
 from shared.common.transient_errors import get_error_code, is_database_error, is_transient, safe_log_message
 from shared.config import TrustConfig
 from shared.db.unit_of_work import UnitOfWorkFactory
@@ -45,6 +46,7 @@ class LmsSession:
     parts: Sequence[Callable[[], Awaitable[int]]]
     training: TrainingSync | None
     deferred_results: DeferredResultHandler
+    checker: LmsChecker
     credentials: bytes
     policy_applied: bool = False
     """Whether the trust's current account policy has been applied."""
@@ -100,11 +102,11 @@ class TrustReconciler:
             await self._credentials.read(), state.credentials_hash
         )
 
-    async def run(self, state: LmsConnectionState, holder_id: str, *, due: bool) -> int:
+    async def run(self, state: LmsConnectionState, holder_id: str, *, due: bool, may_check: bool = True) -> int:
         """Run one sync pass, update ``state``, and return the number of operations.
 
         ``holder_id`` identifies this process, which holds the lease. ``due`` is whether work is known to be pending.
-        Raises failures that are not the LMS's.
+        ``may_check`` allows a requested reconciliation to run. Raises failures that are not the LMS's.
         """
         credentials = await self._credentials.read()
         if self._session and (state.lease_holder != holder_id or self._session.credentials != credentials):
@@ -117,7 +119,7 @@ class TrustReconciler:
                 return 0
             state.circuit = Circuit()
         try:
-            return await self._sync(state, credentials, due=due)
+            return await self._sync(state, credentials, due=due, check=may_check and state.has_open_run)
         except Exception as error:
             circuit = self._backoff_for(state, error)
             if circuit is None:
@@ -159,12 +161,15 @@ class TrustReconciler:
             monotonic(), f"{error.code} {error.finding}".strip(), error.retry_after_seconds
         )
 
-    async def _sync(self, state: LmsConnectionState, credentials: bytes, *, due: bool) -> int:
-        """Check the site, then do any pending work."""
+    async def _sync(self, state: LmsConnectionState, credentials: bytes, *, due: bool, check: bool) -> int:
+        """Check the site, then do any pending work. A reconciliation waits for that work, unless it is a dry run."""
         if self._session is None:
             self._session = await self._open_session(state, credentials)
         session = self._session
         await self._check_site(session, state)
+        if check and await session.checker.run_next(is_dry_run=True):
+            state.circuit = state.circuit.after_success()
+            return 1
         done = await session.deferred_results.run()
         state.next_results_poll = monotonic() + RESULTS_POLL_INTERVAL_SECONDS
         if state.checked_on != (today := self._work.clock.today()):
@@ -172,9 +177,11 @@ class TrustReconciler:
             async with self._work.engine.begin() as connection:
                 await refusals.retry_sample(connection, self.trust.vpd, session.site)
             state.checked_on, session.idle_until = today, 0.0
-        if due or done or monotonic() >= session.idle_until:
+        if due or done or check or monotonic() >= session.idle_until:
             session.idle_until = 0.0
             done += await self._run_parts(session)
+            if check and not done:
+                done = await session.checker.run_next(is_dry_run=False)
             session.idle_until = 0.0 if done else monotonic() + IDLE_INTERVAL_SECONDS
         state.circuit = state.circuit.after_success()
         return done
@@ -212,6 +219,7 @@ class TrustReconciler:
             parts,
             learning,
             DeferredResultHandler(self._work, self.trust.vpd, site.channels),
+            LmsChecker(self._work, self.trust, site),
             credentials,
         )
 

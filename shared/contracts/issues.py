@@ -209,6 +209,30 @@ class IssueKind(StrEnum):
         "Check the learner's ID number in the LMS.",
         "attention.md#a-completion-waits-for-its-person",
     )
+    REPAIRS = (
+        "repairs",
+        "the number of repairs to the LMS is over the trust's daily limit",
+        "Check that the LMS was restored or replaced on purpose. Then approve or reject the repairs.",
+        "reconciliation.md#many-repairs-wait-for-approval",
+    )
+    LMS_DIFFERS = (
+        "lms-differs",
+        "a check found differences in the LMS that have not been repaired yet",
+        "Run `esrbridge reconcile`, or wait for the nightly run.",
+        "reconciliation.md#run-it",
+    )
+    DIFFERENCES = (
+        "differences",
+        "an account or training record differs between ESR and the LMS, and needs a decision",
+        "Follow the advice for each one, then repair or accept it.",
+        "reconciliation.md#differences-that-need-attention",
+    )
+    LMS_UNCHECKED = (
+        "lms-unchecked",
+        "the LMS could not be read, so it has not been checked",
+        "Fix the problem shown by the error code, then run `esrbridge reconcile`.",
+        "reconciliation.md#when-the-lms-cannot-be-read",
+    )
 
 
 URGENT_KINDS: Final = (

@@ -63,6 +63,10 @@ def completion(state, code="", **columns):
     return "outbound.completions", {"state": state, "code": code} | columns
 
 
+def difference(state):
+    return "outbound.differences", {"state": state, "code": "copy-missing", "change": {}}
+
+
 def decision(verdict, **columns):
     return "competency.decisions", {"verdict": verdict, "source": "esr"} | columns
 
@@ -130,6 +134,20 @@ EXAMPLES = {
             decision("certification", decision={"warnings": ["RW01", NOT_SHOWN_WARNING]}),
         ]
     ],
+    "training: corrected or removed in ESR, but still in the LMS": [
+        [account(), ("outbound.deliveries", {"content": {"achieved_on": "2026-01-05"}} | columns)]
+        for columns in ({"state": "withdrawn", "there": True}, {"state": "delivered", "code": "cannot-withdraw"})
+    ],
+    "training: in conflict between ESR and the LMS": [
+        [("outbound.training_history", {"completions": [], "conflicts": [{"code": "echoed", "key": "1"}]})]
+    ],
+    "repair: not made yet, as after a dry run": [[difference("found")]],
+    "repair: held": [[difference("held")]],
+    "repair: queued, or waiting for the next check": [[difference("queued")], [difference("watched")]],
+    "repair: refused, undone again, or needing a decision": [
+        [difference(state)] for state in ("refused", "returned", "conflict")
+    ],
+    "repair: the LMS cannot be read": [[("outbound.reconciliations", {"state": "failed", "code": "LMS_UNAVAILABLE"})]],
     "completion: `waiting`, `written`, `sent`": [[completion(state)] for state in ("waiting", "written", "sent")],
     "completion: `withheld`, `held_by_esr`, `withdrawn`, `settled`": [[completion("settled", "O202")]],
     "completion: `unsendable`": [[completion("unsendable", "R102", waits_for="content")]],

@@ -44,6 +44,10 @@ PAGES: Final[Mapping[IssueKind, str]] = {
     IssueKind.ACCOUNTS_REFUSED: "lms",
     IssueKind.LEARNING_REFUSED: "lms",
     IssueKind.MISSING_IN_LMS: "lms",
+    IssueKind.REPAIRS: "reconciliation",
+    IssueKind.LMS_DIFFERS: "reconciliation",
+    IssueKind.DIFFERENCES: "reconciliation",
+    IssueKind.LMS_UNCHECKED: "reconciliation",
     IssueKind.NOTHING_MAPPED: "mappings",
     IssueKind.MAPPING_DRAFT: "mappings",
 }

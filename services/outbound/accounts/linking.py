@@ -88,7 +88,7 @@ class AccountLinker:
             # Refer even if no account is found: an LMS may hide who has the e-mail address.
             among = [candidate for candidate in matches_found if candidate.lms_id in match.among]
             attempts.append(MatchAttempt(row.person_id, row.revision, match, among))
-        await self._save_matches(attempts)
+        await self.save_matches(attempts)
         return {attempt.person_id for attempt in attempts}
 
     async def recover_missing(self, lost: Sequence[tuple[AccountRow, AccountStep]]) -> list[AccountResult]:
@@ -105,7 +105,7 @@ class AccountLinker:
         )
         for (row, step), seen, candidates in zip(lost, previous_accounts, candidate_lists, strict=True):
             # The LMS ID alone is not enough: a restored or rebuilt site may have reassigned it.
-            similar = [candidate for candidate in candidates if _is_similar(seen, candidate)]
+            similar = [candidate for candidate in candidates if is_similar(seen, candidate)]
             is_first_attempt = row.refused != IDNUMBER_RESTORED  # only once, to avoid an endless loop
             exists = (
                 is_first_attempt and bool(seen.lms_id) and any(candidate.lms_id == seen.lms_id for candidate in similar)
@@ -118,7 +118,7 @@ class AccountLinker:
                 attempts.append(MatchAttempt(row.person_id, row.revision, match, similar))
             else:
                 results.append(AccountResult(row.person_id, row.revision, step.account))
-        await self._save_matches(attempts)
+        await self.save_matches(attempts)
         return results
 
     async def adopt(self, row: AccountRow, match_record: StoredMatch) -> tuple[OperationResult, AccountResult | None]:
@@ -196,10 +196,11 @@ class AccountLinker:
             elif match.verdict == "link":
                 taken[match.lms_id] = row.person_id
             attempts.append(MatchAttempt(row.person_id, row.revision, match, eligible))
-        await self._save_matches(attempts)
+        await self.save_matches(attempts)
         return {attempt.person_id: attempt.match.verdict for attempt in attempts}
 
-    async def _save_matches(self, attempts: Sequence[MatchAttempt]) -> None:
+    async def save_matches(self, attempts: Sequence[MatchAttempt]) -> None:
+        """Store and publish the results of matching."""
         vpd, now = self._trust.vpd, self._work.clock.now()
         states = {"ask": "asked", "link": "linked", "new": "new"}
         async with self._work.unit() as uow:
@@ -256,7 +257,7 @@ class AccountLinker:
         )
 
 
-def _is_similar(seen: Account, candidate: Candidate) -> bool:
+def is_similar(seen: Account, candidate: Candidate) -> bool:
     """Whether a candidate could be the same account under another idnumber."""
     names = normalise_name(seen.first_name + seen.last_name) == normalise_name(
         candidate.first_name + candidate.last_name

@@ -66,12 +66,17 @@ def match_account(
             return Match("link", "key", candidate.lms_id)
     if settings.by == "nothing":
         return Match("new", "no-candidate")
-    unclaimed = [candidate for candidate in candidates if not _BRIDGE_IDNUMBER.fullmatch(candidate.idnumber)]
+    unclaimed = [candidate for candidate in candidates if not has_bridge_idnumber(candidate)]
     if settings.by == "ni_number":
         return _match_by_ni_number(criteria, first_name, unclaimed, settings)
     return _match_by_key(
         criteria, [candidate for candidate in unclaimed if _has_same_key(criteria, candidate, settings)]
     )
+
+
+def has_bridge_idnumber(candidate: Candidate) -> bool:
+    """Return whether the bridge gave this account its idnumber, for any trust."""
+    return _BRIDGE_IDNUMBER.fullmatch(candidate.idnumber) is not None
 
 
 def normalise_name(name: str) -> str:

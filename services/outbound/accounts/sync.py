@@ -116,7 +116,7 @@ class AccountSync:
         up_to_date: list[AccountResult] = []
         for row in rows:
             name = names.get(row.person_id, "")
-            desired, warnings = self._build_desired(row, name, day)
+            desired, warnings = build_desired_account(self._trust, row, name, day)
             reactivates = policy.reactivate_on_rehire and not row.is_suspended_externally
             step = next_step(desired, row.seen, reactivates=reactivates)
             if step is None and row.refused in NOT_FOUND_CODES and row.seen is not None and not row.seen.suspended:
@@ -130,14 +130,6 @@ class AccountSync:
             else:
                 steps.append((row, step))
         return steps, up_to_date
-
-    def _build_desired(self, row: AccountRow, directory_name: str, day: date) -> tuple[Account, str]:
-        """Return the desired account and its warning codes."""
-        desired = desired_account(self._trust.vpd, row.person, self._trust.accounts, day, directory_name)
-        owned = preserve_ownership(desired, row.seen, row.matched)
-        capabilities = self._trust.lms.accounts_capabilities
-        account, warnings = substitute_refused_values(owned, row.seen, row.person.preferred_name, capabilities)
-        return account, " ".join(warnings)
 
     def _next_check_day(self, row: AccountRow, name: str, day: date) -> date | None:
         """Return the next day on which the account may need to change without any new event."""
@@ -222,7 +214,7 @@ class AccountSync:
             closed_on=day if step.operation == "suspend" else None,
             matched="new" if row.seen is None and row.matched != "own" else None,
             look_on=self._next_check_day(row, names.get(row.person_id, ""), day) if step.is_final else None,
-            warnings=self._build_desired(row, names.get(row.person_id, ""), day)[1],
+            warnings=build_desired_account(self._trust, row, names.get(row.person_id, ""), day)[1],
         )
 
     def _handle_refused(
@@ -247,6 +239,15 @@ class AccountSync:
         return AccountResult(
             row.person_id, row.revision, created, refused=code, look_on=look_on, released=is_suspension
         )
+
+
+def build_desired_account(trust: TrustConfig, row: AccountRow, directory_name: str, day: date) -> tuple[Account, str]:
+    """Return the desired account and its warning codes."""
+    desired = desired_account(trust.vpd, row.person, trust.accounts, day, directory_name)
+    owned = preserve_ownership(desired, row.seen, row.matched)
+    capabilities = trust.lms.accounts_capabilities
+    account, warnings = substitute_refused_values(owned, row.seen, row.person.preferred_name, capabilities)
+    return account, " ".join(warnings)
 
 
 def _publish_change(uow: UnitOfWork, vpd: str, row: AccountRow, step: AccountStep) -> None:

@@ -14,6 +14,13 @@ from shared.lms.writer_port import HierarchyItem, JobAssignment
 
 
 @dataclass(frozen=True, slots=True)
+class UnverifiedJob(JobAssignment):
+    """An accepted job that the LMS may have lost since. It equals no desired job, so it is sent again."""
+
+    is_unverified: bool = True
+
+
+@dataclass(frozen=True, slots=True)
 class HierarchyRow:
     """An organisation or position: its latest event, its accepted state and its last refusal code."""
 
@@ -121,7 +128,10 @@ async def load_pending_people(connection: AsyncConnection, vpd: str, rows: int) 
             row.file_no,
             msgspec.convert(row.person, Person),
             row.closed,
-            msgspec.convert(row.jobs, dict[str, JobAssignment]),
+            {
+                key: msgspec.convert(job, UnverifiedJob if "is_unverified" in job else JobAssignment)
+                for key, job in row.jobs.items()
+            },
             row.jobs_refused,
         )
         for row in await connection.execute(_PEOPLE, {"vpd": vpd, "rows": rows})

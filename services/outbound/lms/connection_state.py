@@ -14,6 +14,7 @@ from sqlalchemy import text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.outbound.lms.circuit import Circuit
+from services.outbound.schema import OPEN_RUN
 from shared.lms.writer_port import Finding
 
 
@@ -33,6 +34,8 @@ class LmsConnectionState:
     """When the calls made so far stop counting towards the rate limit. None during a pass or after a crash."""
     next_results_poll: float = 0.0
     checked_on: date | None = None
+    has_open_run: bool = False
+    """Whether a reconciliation has been requested and has not finished."""
 
 
 async def load(connection: AsyncConnection, vpds: Sequence[str]) -> dict[str, LmsConnectionState]:
@@ -40,16 +43,17 @@ async def load(connection: AsyncConnection, vpds: Sequence[str]) -> dict[str, Lm
     rows = (await connection.execute(_LOAD, {"vpds": list(vpds)})).all()
     now = monotonic()
     states = {vpd: LmsConnectionState() for vpd in vpds}
-    for vpd, kept_by, is_leased, code, failures, findings, tried_with, waits, calls, results_in, looked_on in rows:
-        states[vpd] = LmsConnectionState(
-            kept_by,
-            is_leased,
-            Circuit(None if waits is None else now + waits, failures, code),
-            tuple(msgspec.convert(findings, list[Finding])) if findings else (),
-            tried_with,
-            None if calls is None else now + calls,
-            now + results_in,
-            looked_on,
+    for row in rows:
+        states[row.vpd] = LmsConnectionState(
+            row.kept_by,
+            row.kept,
+            Circuit(None if row.waits is None else now + row.waits, row.failures, row.code),
+            tuple(msgspec.convert(row.findings, list[Finding])) if row.findings else (),
+            row.tried_with,
+            None if row.calls is None else now + row.calls,
+            now + row.news,
+            row.looked_on,
+            row.has_open_run,
         )
     return states
 
@@ -96,13 +100,15 @@ async def reset_all(connection: AsyncConnection) -> None:
     await connection.execute(_RESET)
 
 
-_LOAD: Final = text("""
+_LOAD: Final = text(f"""
 SELECT vpd, kept_by, COALESCE(kept_until > clock_timestamp(), false) AS kept, code, failures, findings, tried_with,
     CAST(extract(epoch FROM waits_until - clock_timestamp()) AS float8) AS waits,
     CAST(extract(epoch FROM calls_until - clock_timestamp()) AS float8) AS calls,
-    CAST(COALESCE(extract(epoch FROM news_at - clock_timestamp()), 0) AS float8) AS news, looked_on
-FROM outbound.sites WHERE vpd = ANY(CAST(:vpds AS text[]))
-""")
+    CAST(COALESCE(extract(epoch FROM news_at - clock_timestamp()), 0) AS float8) AS news, looked_on,
+    COALESCE((SELECT true FROM outbound.reconciliations r WHERE r.vpd = s.vpd AND {OPEN_RUN} LIMIT 1), false)
+        AS has_open_run
+FROM outbound.sites s WHERE vpd = ANY(CAST(:vpds AS text[]))
+""")  # noqa: S608 - made of constants
 
 _ACQUIRE: Final = text("""
 INSERT INTO outbound.sites AS held (vpd, kept_by, kept_until)

@@ -97,6 +97,8 @@ class Component:
     jobs: tuple[BackgroundTask, ...] = ()
     on_demand: tuple[BackgroundTask, ...] = ()
     """Tasks that run on request instead of on a schedule, as in one-shot mode."""
+    when_idle: tuple[BackgroundTask, ...] = ()
+    """Tasks that the one-shot mode runs once everything else is done. A running service covers them in its jobs."""
     nights: Scheduler | None = None
     """The scheduler of its nightly steps, which runs as one of the tasks."""
     retelling: StateRepublisher | None = None

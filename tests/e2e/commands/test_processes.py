@@ -28,6 +28,8 @@ CASES = [
     ("files list FOLDER", 0, "complete  19 records"),
     ("people show FOLDER 9000001", 0, '"state": "employee"'),
     ("accounts show FOLDER 9000001", 0, '"suspended": false'),
+    ("reconcile FOLDER", 0, "Accounts and training records not verified"),
+    ("reconciliation list FOLDER", 0, "[]"),
     ("mappings show FOLDER", 0, "FIRE"),
     ("nights show FOLDER", 0, "completion-file"),
     ("completions list FOLDER", 0, "[]"),

@@ -40,6 +40,7 @@ IMPERSONAL_TABLES: Final = {
     },
     "outbound": {
         "gates", "waiting", "heard", "outfiles", "counters", "delivered", "hierarchy", "guards", "policies", "sites",
+        "reconciliations", "observed_pages",
     },
     "confirmations": {"sent_files", "file_answers", "cmc_files"},
     "ingest": {
@@ -47,7 +48,10 @@ IMPERSONAL_TABLES: Final = {
         "totara_reads",
     },
 }  # fmt: skip
-"""Tables of org units, files, rules and counters. ``outfiles`` keeps whole files for a time, like the archive."""
+"""Tables of org units, files, rules and counters. ``outfiles`` keeps whole files for a time, like the archive.
+
+``observed_pages`` has rows only while an LMS is being read.
+"""
 
 COMMON_TABLES: Final = {"outbox", "line_fates", "nights", "night_runs", "retellings", "facts", "deletions"}
 """Tables that services have in common; the last two contain personal data."""

@@ -1,8 +1,8 @@
 """Driver ``sandbox``: writes to the sandbox LMS over HTTP."""
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import AsyncIterator, Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
-from typing import Any, Final
+from typing import Any, Final, TypeVar
 
 import httpx2
 
@@ -18,6 +18,8 @@ from shared.lms.writer_port import (
     Finding,
     HierarchyItem,
     JobAssignment,
+    ListingUnsupportedError,
+    ObservedTraining,
     OperationResult,
 )
 from shared.network.http_client import create_external_client
@@ -25,11 +27,15 @@ from shared.network.http_client import create_external_client
 TIMEOUT_SECONDS: Final = 30.0
 MAX_OPERATIONS_PER_CALL: Final = 200
 
+Item = TypeVar("Item")
+
 
 class SandboxDriver:
     """Calls ``POST /api/operations``. ``transport`` lets the embedded mode call it without a socket."""
 
     commit_delay_seconds: float = 1.0
+    lists_lms_completions: bool = False
+    """Its completions arrive as files, and it does not mark removals, so a lost one cannot be recognised."""
 
     def __init__(self, url: str, token: str, transport: httpx2.AsyncBaseTransport | None = None) -> None:
         self._client = create_external_client(
@@ -120,6 +126,31 @@ class SandboxDriver:
             matches.append(accounts)
         return matches
 
+    def list_accounts(self, prefix: str) -> AsyncIterator[Sequence[Candidate]]:
+        """Yield pages of the accounts whose idnumber starts with ``prefix``."""
+        return self._list("accounts", prefix, _parse_candidate)
+
+    async def list_training(
+        self, prefix: str, idnumbers: Sequence[str] = ()
+    ) -> AsyncIterator[Sequence[ObservedTraining]]:
+        """Yield pages of the training of the accounts whose idnumber starts with ``prefix``, or of ``idnumbers``."""
+        for start in sorted(set(idnumbers)) or [prefix]:
+            async for page in self._list("training", start, _parse_training):
+                yield [record for record in page if not idnumbers or record.idnumber == start]
+
+    async def _list(self, part: str, prefix: str, parse: Callable[[Json], Item]) -> AsyncIterator[Sequence[Item]]:
+        after = ""
+        while True:
+            response = await self._send("GET", f"/api/listing/{part}", params={"prefix": prefix, "after": after})
+            if response.status_code == httpx2.codes.NOT_FOUND:
+                raise ListingUnsupportedError("the sandbox LMS is too old to be listed. Restart it from this release")
+            with _parsing_response():
+                body = response.json()
+                page, after = [parse(item) for item in body["items"]], body["next"]
+            yield page
+            if not after:
+                return
+
     async def close(self) -> None:
         """Close the connection pool."""
         await self._client.aclose()
@@ -175,6 +206,12 @@ def _parse_candidate(payload: Json) -> Candidate:
         email=payload["email"],
         suspended=bool(payload["suspended"]),
         fields={"account_type": payload["account_type"], **payload["fields"]},
+    )
+
+
+def _parse_training(payload: Json) -> ObservedTraining:
+    return ObservedTraining(
+        payload["idnumber"], payload["kind"], payload["reference"], payload["completed_on"], payload["expires_on"] or ""
     )
 
 

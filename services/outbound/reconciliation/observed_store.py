@@ -1,0 +1,101 @@
+"""Stores what the LMS holds. A read replaces the stored state only once it is complete.
+
+Pages are staged as they arrive, so memory stays bounded and no connection is held while the LMS responds. One
+statement then merges them, and writes only the people whose state has changed.
+"""
+
+from collections.abc import AsyncIterator, Sequence
+from typing import Final, Literal
+
+import msgspec
+from sqlalchemy import TextClause, text
+from sqlalchemy.ext.asyncio import AsyncEngine
+
+from services.outbound.desired_state import make_idnumber
+from shared.lms.writer_port import Candidate, ObservedTraining
+
+ListingPart = Literal["accounts", "training"]
+
+
+async def store_listing(
+    engine: AsyncEngine,
+    vpd: str,
+    part: ListingPart,
+    pages: AsyncIterator[Sequence[Candidate]] | AsyncIterator[Sequence[ObservedTraining]],
+    people: Sequence[str] | None = None,
+) -> None:
+    """Replace the observed state of all people, or of ``people``. If reading fails, it is left as it was."""
+    scope = {"vpd": vpd}
+    async with engine.begin() as connection:
+        await connection.execute(_CLEAR_PAGES, scope)  # left by a process that died
+    try:
+        number = 0
+        async for page in pages:
+            number += 1
+            async with engine.begin() as connection:
+                await connection.execute(
+                    _STAGE, scope | {"number": number, "items": msgspec.json.encode(page).decode()}
+                )
+        async with engine.begin() as connection:
+            await connection.execute(_MERGE[part], scope | {"prefix": make_idnumber(vpd, ""), "people": people})
+    finally:
+        async with engine.begin() as connection:
+            await connection.execute(_CLEAR_PAGES, scope)
+
+
+async def remember_lms_ids(engine: AsyncEngine, vpd: str) -> None:
+    """Copy the LMS's own keys to the written accounts, so that an account is recognised if its idnumber changes."""
+    async with engine.begin() as connection:
+        await connection.execute(_REMEMBER_LMS_IDS, {"vpd": vpd})
+
+
+def _build_merge(table: str, column: str, aggregate: str) -> TextClause:
+    return text(f"""
+WITH listed AS MATERIALIZED (
+    SELECT substr(item->>'idnumber', length(CAST(:prefix AS text)) + 1) AS person_id, {aggregate} AS value
+    FROM outbound.observed_pages p, jsonb_array_elements(p.items) AS item
+    WHERE p.vpd = :vpd AND starts_with(item->>'idnumber', :prefix) GROUP BY 1
+), changed AS MATERIALIZED (
+    SELECT person_id, listed.value FROM listed FULL JOIN (
+        SELECT person_id, {column} AS value FROM outbound.{table}
+        WHERE vpd = :vpd AND (CAST(:people AS text[]) IS NULL OR person_id = ANY(:people))
+    ) stored USING (person_id) WHERE listed.value IS DISTINCT FROM stored.value
+), deleted AS (
+    DELETE FROM outbound.{table}
+    WHERE vpd = :vpd AND person_id = ANY(ARRAY(SELECT person_id FROM changed WHERE value IS NULL))
+)
+INSERT INTO outbound.{table} (vpd, person_id, {column}) SELECT :vpd, person_id, value FROM changed
+WHERE value IS NOT NULL ON CONFLICT (vpd, person_id) DO UPDATE SET {column} = excluded.{column}
+""")
+
+
+_MERGE: Final = {
+    # If two accounts share an idnumber, the active one matters.
+    "accounts": _build_merge(
+        "observed_accounts", "account", "jsonb_agg(item ORDER BY item->>'suspended', item->>'lms_id') -> 0"
+    ),
+    "training": _build_merge(
+        "observed_training",
+        "records",
+        "jsonb_agg(item ORDER BY item->>'reference' COLLATE \"C\", item->>'completed_on' COLLATE \"C\")",
+    ),
+}
+
+_STAGE: Final = text(
+    "INSERT INTO outbound.observed_pages (vpd, number, items) "
+    "VALUES (:vpd, :number, CAST(CAST(:items AS text) AS jsonb))"
+)
+
+_CLEAR_PAGES: Final = text("DELETE FROM outbound.observed_pages WHERE vpd = :vpd")
+
+_REMEMBER_LMS_IDS: Final = text("""
+WITH changed AS MATERIALIZED (
+    SELECT a.person_id FROM outbound.accounts a WHERE a.vpd = :vpd AND a.seen IS NOT NULL
+        AND COALESCE(a.seen->>'lms_id', '') <> (SELECT o.account->>'lms_id' FROM outbound.observed_accounts o
+            WHERE (o.vpd, o.person_id) = (a.vpd, a.person_id))
+    ORDER BY a.person_id FOR UPDATE
+)
+UPDATE outbound.accounts a SET seen = jsonb_set(a.seen, '{lms_id}', (
+    SELECT o.account->'lms_id' FROM outbound.observed_accounts o WHERE (o.vpd, o.person_id) = (a.vpd, a.person_id)))
+WHERE a.vpd = :vpd AND a.person_id = ANY(ARRAY(SELECT person_id FROM changed))
+""")

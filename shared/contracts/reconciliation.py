@@ -1,0 +1,178 @@
+"""HTTP contract of ``outbound`` for reconciliation: runs, held repairs and differences."""
+
+from typing import Annotated, Final, Literal, Self
+
+from pydantic import Field, model_validator
+
+from shared.contracts.accounts import StrictReason
+from shared.contracts.base import (
+    MAX_BIGINT,
+    TRUST,
+    Counts,
+    Cursor,
+    DayOrEmpty,
+    Identifier,
+    Limit,
+    NoParameters,
+    RequestModel,
+    ResponseModel,
+    Timestamp,
+)
+from shared.contracts.choices import MAX_ROWS
+from shared.contracts.operation import Audit, Operation
+
+RunNumber = Annotated[int, Field(ge=1, le=MAX_BIGINT)]
+
+DifferenceView = Literal["attention", "accepted", "repairs"]
+
+
+class RunOrder(StrictReason):
+    """A request to reconcile the LMS. A dry run only reads and compares."""
+
+    dry_run: bool = False
+
+
+class RepairDecision(StrictReason):
+    """A decision on held repairs. ``expected`` is the number that the operator reviewed."""
+
+    expected: int = Field(ge=1)
+
+
+class DifferenceQuery(RequestModel):
+    """Query parameters for a page of differences."""
+
+    view: DifferenceView = "attention"
+    code: Identifier = ""
+    after: Cursor = ""
+    limit: Limit = MAX_ROWS
+
+
+class DifferenceDecision(StrictReason):
+    """A decision on the difference ``id``, or on all that need attention and have ``code``."""
+
+    decision: Literal["accept", "repair"]
+    id: Identifier = ""
+    code: Identifier = ""
+    expected: int = Field(default=1, ge=1)
+
+    @model_validator(mode="after")
+    def _require_one_selector(self) -> Self:
+        if bool(self.id) == bool(self.code):
+            raise ValueError("give either the ID of a difference or a code")
+        return self
+
+
+class CheckedPart(ResponseModel):
+    """How many accounts or training records were checked, or why they were not verified."""
+
+    verified: bool
+    checked: int
+    reason: str
+
+
+class ReconciliationRun(ResponseModel):
+    """A reconciliation and its counts. ``repairs`` counts by code what was, or is to be, repaired."""
+
+    number: int
+    dry_run: bool
+    state: Literal["requested", "repairing", "done", "failed"]
+    requested_at: Timestamp
+    finished_at: Timestamp | None
+    error: str
+    summary: str
+    accounts: CheckedPart
+    training: CheckedPart
+    repaired: int
+    queued: int
+    to_repair: int
+    held: int
+    to_check_again: int
+    needs_attention: int
+    limit: int
+    repairs: Counts
+
+
+class ReconciliationStatus(ResponseModel):
+    """The latest result and any run in progress. ``held`` and ``needs_attention`` (by code) are current."""
+
+    latest: ReconciliationRun | None
+    running: ReconciliationRun | None
+    held: int
+    needs_attention: Counts
+
+
+class ApprovedRepairs(ResponseModel):
+    """The number of repairs approved, and the run that makes them."""
+
+    approved: int
+    run: int
+
+
+class RejectedRepairs(ResponseModel):
+    """The number of repairs that remain held."""
+
+    rejected: int
+
+
+class DifferenceEntry(ResponseModel):
+    """A difference in an account or a training record.
+
+    ``reference`` is a certification, an evidence reference, or the names of changed fields. ``lms_completed_on`` is the
+    day that someone entered in the LMS instead. ``refusal`` is the LMS's error code.
+    """
+
+    id: str
+    person_id: str
+    code: str
+    state: str
+    kind: str
+    reference: str
+    completed_on: DayOrEmpty
+    lms_completed_on: DayOrEmpty
+    refusal: str
+    meaning: str
+    advice: str
+    can_repair: bool
+    cursor: str
+
+
+class DecidedDifferences(ResponseModel):
+    """The number of differences decided, and the run that repairs them, if any."""
+
+    decision: str
+    differences: int
+    run: int | None
+
+
+_BASE: Final = f"{TRUST}/reconciliation"
+
+GET_RECONCILIATION: Final = Operation("outbound", "GET", _BASE, NoParameters, ReconciliationStatus)
+START_RUN: Final = Operation(
+    "outbound", "POST", f"{_BASE}/runs", RunOrder, ReconciliationRun, Audit("reconciliation: run", "lms"), status=202
+)
+GET_RUN: Final = Operation("outbound", "GET", f"{_BASE}/runs/{{number}}", NoParameters, ReconciliationRun)
+APPROVE_REPAIRS: Final = Operation(
+    "outbound",
+    "POST",
+    f"{_BASE}/repairs/approve",
+    RepairDecision,
+    ApprovedRepairs,
+    Audit("reconciliation: approve", "repairs"),
+)
+REJECT_REPAIRS: Final = Operation(
+    "outbound",
+    "POST",
+    f"{_BASE}/repairs/reject",
+    RepairDecision,
+    RejectedRepairs,
+    Audit("reconciliation: reject", "repairs"),
+)
+LIST_DIFFERENCES: Final = Operation("outbound", "GET", f"{_BASE}/differences", DifferenceQuery, list[DifferenceEntry])
+DECIDE_DIFFERENCES: Final = Operation(
+    "outbound",
+    "POST",
+    f"{_BASE}/differences/decision",
+    DifferenceDecision,
+    DecidedDifferences,
+    Audit("reconciliation: {decision}", "{id}{code}"),
+)
