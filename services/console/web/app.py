@@ -26,6 +26,7 @@ from services.console.web.pages import (
     lms,
     matches,
     person,
+    reconciliation,
     resync,
     runs,
     settings,
@@ -101,6 +102,7 @@ _PAGES: Final[dict[tuple[str, str], Page]] = {
     **full_file.PAGES,
     **upload.PAGES,
     **lms.PAGES,
+    **reconciliation.PAGES,
     **resync.PAGES,
     **mappings.PAGES,
 }

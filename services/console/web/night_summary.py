@@ -45,6 +45,7 @@ _ISSUE_KINDS_BY_SECTION: Final[Mapping[str, Sequence[IssueKind]]] = {
     "steps": (IssueKind.STEP_LATE,),
     "letters": (IssueKind.DEAD_LETTERS, IssueKind.REPLAYS),
     "mappings": (IssueKind.NOTHING_MAPPED, IssueKind.MAPPING_DRAFT),
+    "reconciliation": (IssueKind.REPAIRS, IssueKind.LMS_DIFFERS, IssueKind.DIFFERENCES, IssueKind.LMS_UNCHECKED),
     "settings": (IssueKind.SETTINGS,),
     "notifications": (IssueKind.NOTIFICATIONS_FAILING,),
 }
@@ -128,6 +129,7 @@ def summarise_night(data: NightData) -> list[SummarySection]:
         summarise_steps(data.of("steps"), data.unread),
         summarise_dead_letters(data.letters, data.uncounted, data.of("letters")),
         summarise_accounts(data, today),
+        *_part_if_needed("reconciliation", "Reconciliation", data, "reconciliation"),
         *_part_if_needed("mappings", "Mappings", data, "mappings"),
         *_part_if_needed("notifications", "Notifications", data, "settings"),
         *(

@@ -29,7 +29,8 @@ class Right(Enum):
     RESOLVE = auto()
     """Edit, replay, assign, hold and annotate; resend, withdraw or abandon completions.
 
-    Also decide whether two ESR records are the same person, and start a resync.
+    Also decide whether two ESR records are the same person, start a resync or a reconciliation, and decide on
+    differences in the LMS.
     """
     DISCARD = auto()
     """Discard a dead letter without replaying it, and undo that."""
@@ -197,6 +198,11 @@ PAGES: Final[Mapping[tuple[str, str], Right | OpenAccess]] = MappingProxyType(
         ("POST", "/trusts/{vpd}/hand-in"): Right.RESOLVE,
         ("GET", "/trusts/{vpd}/lms"): Right.SEE,
         ("POST", "/trusts/{vpd}/lms"): Right.RESOLVE,
+        ("GET", "/trusts/{vpd}/reconciliation"): Right.SEE,
+        ("POST", "/trusts/{vpd}/reconciliation"): Right.SEE,
+        ("POST", "/trusts/{vpd}/reconciliation/run"): Right.RESOLVE,
+        ("POST", "/trusts/{vpd}/reconciliation/repairs"): Right.RELEASE,
+        ("POST", "/trusts/{vpd}/reconciliation/differences"): Right.RESOLVE,
         ("GET", "/trusts/{vpd}/retelling"): Right.SEE,
         ("POST", "/trusts/{vpd}/retelling"): Right.RESOLVE,
         ("GET", "/trusts/{vpd}/matches"): Right.SEE,

@@ -1,0 +1,117 @@
+"""The reconciliation page: the summary, held repairs, the list of differences, and who may decide."""
+
+from collections.abc import AsyncIterator, Mapping
+from typing import Any
+
+import pytest
+
+from services.console.web.pages.reconciliation import PAGE_SIZE
+from tests.service.console.web.rig import ConsoleRig, open_console_rig
+from tests.service.console.web.test_completions import get_page
+
+PAGE = "/trusts/991/reconciliation"
+SUMMARY = "18,204 accounts and 149,870 training records checked; 3 repaired; 2 need attention"
+RUN = {
+    "number": 7, "state": "done", "finished_at": "2026-03-04T04:02:00+00:00", "summary": SUMMARY, "limit": 3361,
+    "accounts": {"verified": True}, "training": {"verified": True},
+    "repairs": {"account-open": 120, "copy-missing": 5000},
+}  # fmt: skip
+ENTRY = {
+    "id": "5f0c2a9e41d7b386", "person_id": "9000001", "code": "copy-redated", "state": "conflict",
+    "kind": "certification", "reference": "FIRE", "completed_on": "2026-01-05", "lms_completed_on": "2026-02-02",
+    "meaning": "someone changed the date of training in the LMS that came from ESR", "can_repair": True,
+    "advice": "If ESR is wrong, correct it there. Otherwise repair it, which restores ESR's date.",
+}  # fmt: skip
+RESPONSES: dict[str, Any] = {
+    "outbound/reconciliation": {"latest": RUN, "held": 5120, "needs_attention": {"copy-redated": 2}},
+    "outbound/reconciliation/differences": [ENTRY, ENTRY | {"id": "77aa", "person_id": "9000002"}],
+    "POST outbound/reconciliation/runs": RUN,
+    "POST outbound/reconciliation/repairs/approve": {"approved": 5120, "run": 8},
+    "POST outbound/reconciliation/repairs/reject": {"rejected": 5120},
+    "POST outbound/reconciliation/differences/decision": {"decision": "accept", "differences": 1},
+}
+
+
+@pytest.fixture
+async def site(module_database: str, passwords: Mapping[str, str]) -> AsyncIterator[ConsoleRig]:
+    async with open_console_rig(module_database, passwords["console"]) as console:
+        console.responses |= RESPONSES
+        await console.sign_in("operator")
+        yield console
+
+
+async def test_page_shows_the_summary_the_held_repairs_and_each_difference(site: ConsoleRig) -> None:
+    body = await get_page(site, PAGE)
+    for expected in (SUMMARY, "5,120 repairs", "9000002", "5 January 2026", "In the LMS: 2 February 2026"):
+        assert expected in body
+
+
+async def test_lms_that_cannot_be_read_is_not_green(site: ConsoleRig) -> None:
+    training = {"verified": False, "reason": "driver files cannot read training"}
+    site.responses["outbound/reconciliation"] = {"latest": RUN | {"training": training}}
+    body = await get_page(site, PAGE)
+    assert "Training was not verified: driver files cannot read training" in body
+    assert "No issues" not in body
+
+
+@pytest.mark.parametrize(
+    ("form", "fields", "route", "sent"),
+    [
+        ("run", {"mode": "repair"}, "runs", {"dry_run": False}),
+        ("run", {"mode": "dry-run"}, "runs", {"dry_run": True}),
+        ("repairs", {"decision": "approve", "expected": "5120"}, "repairs/approve", {"expected": 5120}),
+        ("repairs", {"decision": "reject", "expected": "5120"}, "repairs/reject", {"expected": 5120}),
+        (
+            "differences",
+            {"decision": "accept", "selection": "77aa"},
+            "differences/decision",
+            {"decision": "accept", "id": "77aa", "expected": 1},
+        ),
+        (
+            "differences",
+            {"decision": "repair", "selection": "2:copy-redated"},
+            "differences/decision",
+            {"decision": "repair", "code": "copy-redated", "expected": 2},
+        ),
+    ],
+)
+async def test_action_needs_a_reason_and_a_role_and_is_audited(site: ConsoleRig, form, fields, route, sent) -> None:
+    assert (await site.form(PAGE, f"{PAGE}/{form}", **fields)).status_code == 422
+    assert (await site.form(PAGE, f"{PAGE}/{form}", why="restored", **fields)).status_code == 303
+    await site.sign_in("viewer")
+    assert (await site.form(PAGE, f"{PAGE}/{form}", why="restored", **fields)).status_code == 403
+    ((path, body),) = site.posted
+    assert path == f"outbound/reconciliation/{route}"
+    assert body.items() >= (sent | {"who": "person-1", "why": "restored"}).items()
+    assert any(action.startswith("reconciliation: ") for _, _, action, _, _ in await site.audit_events())
+
+
+@pytest.mark.parametrize(
+    ("form", "fields"),
+    [
+        ("repairs", {"expected": "5120"}),
+        ("repairs", {"decision": "approve", "expected": "many"}),
+        ("differences", {"decision": "accept"}),
+        ("differences", {"selection": "77aa"}),
+    ],
+)
+async def test_incomplete_form_is_shown_again(site: ConsoleRig, form, fields) -> None:
+    assert (await site.form(PAGE, f"{PAGE}/{form}", why="restored", **fields)).status_code == 422
+    assert site.posted == []
+
+
+async def test_refusal_is_shown(site: ConsoleRig) -> None:
+    site.responses["POST outbound/reconciliation/repairs/approve"] = "the number of repairs on hold is not 5"
+    response = await site.form(PAGE, f"{PAGE}/repairs", decision="approve", expected="5", why="restored")
+    assert (response.status_code, "is not 5" in response.text) == (409, True)
+
+
+async def test_long_list_is_paged_without_person_ids_in_urls(site: ConsoleRig) -> None:
+    entries = [ENTRY | {"person_id": f"8{index:06}", "cursor": f"8{index:06}/a"} for index in range(PAGE_SIZE + 1)]
+    cursor = entries[-2]["cursor"]
+    site.responses["outbound/reconciliation/differences"] = entries
+    site.responses[f"outbound/reconciliation/differences?after={cursor}"] = entries[-1:]
+    body = await get_page(site, PAGE)
+    assert f'name="after" value="{cursor}"' in body
+    assert entries[-1]["person_id"] not in body
+    assert entries[-1]["person_id"] in (await site.form(PAGE, PAGE, after=cursor)).text
