@@ -10,9 +10,9 @@ defined('MOODLE_INTERNAL') || die();
  */
 final class accounts {
 
-    const MOST = 1000;
+    const MAX_ACCOUNTS = 1000;
 
-    const SHOWN = 'id, idnumber, username, email, firstname, lastname, middlename, auth, suspended, totarasync';
+    const COLUMNS = 'id, idnumber, username, email, firstname, lastname, middlename, auth, suspended, totarasync';
 
     /**
      * Returns each account that has any of the given keys, without duplicates.
@@ -21,19 +21,27 @@ final class accounts {
      */
     public static function find(array $input): array {
         global $DB;
-        $found = self::among('id', array_map('intval', $input['ids'] ?? []), false)
-            + self::among('idnumber', $input['idnumbers'] ?? [], false)
-            + self::among('username', $input['usernames'] ?? [], true)
-            + self::among('email', $input['emails'] ?? [], true);
+        $users = self::select_by('id', array_map('intval', $input['ids'] ?? []), false)
+            + self::select_by('idnumber', $input['idnumbers'] ?? [], false)
+            + self::select_by('username', $input['usernames'] ?? [], true)
+            + self::select_by('email', $input['emails'] ?? [], true);
         foreach ($input['fields'] ?? [] as $field) {
-            $ids = self::with_value($field['shortname'], $field['values']);
-            $found += self::among('id', $ids, false);
+            $ids = self::find_by_field($field['shortname'], $field['values']);
+            $users += self::select_by('id', $ids, false);
         }
-        ksort($found);
-        $found = array_slice($found, 0, self::MOST, true);
-        $fields = self::fields(array_keys($found));
+        ksort($users);
+        return ['items' => self::describe(array_slice($users, 0, self::MAX_ACCOUNTS, true))];
+    }
+
+    /**
+     * Returns users as the bridge expects them, with their profile fields.
+     *
+     * @param \stdClass[] $users COLUMNS, by id
+     */
+    public static function describe(array $users): array {
+        $fields = self::load_fields(array_keys($users));
         $items = [];
-        foreach ($found as $user) {
+        foreach ($users as $user) {
             $items[] = [
                 'id' => (string) $user->id,
                 'idnumber' => (string) $user->idnumber,
@@ -48,10 +56,10 @@ final class accounts {
                 'fields' => $fields[$user->id] ?? [],
             ];
         }
-        return ['items' => $items];
+        return $items;
     }
 
-    private static function among(string $column, array $values, bool $anycase): array {
+    private static function select_by(string $column, array $values, bool $anycase): array {
         global $DB;
         $values = array_filter($values, function($value) {
             return (string) $value !== '';
@@ -64,30 +72,30 @@ final class accounts {
             $column = "LOWER($column)";
         }
         [$in, $params] = $DB->get_in_or_equal(array_values(array_unique($values)));
-        return $DB->get_records_select('user', "deleted = 0 AND $column $in", $params, 'id', self::SHOWN, 0, self::MOST);
+        return $DB->get_records_select('user', "deleted = 0 AND $column $in", $params, 'id', self::COLUMNS, 0, self::MAX_ACCOUNTS);
     }
 
     /**
      * Returns the ids of users who have one of the values in a profile field, ignoring spaces.
      */
-    private static function with_value(string $shortname, array $values): array {
+    private static function find_by_field(string $shortname, array $values): array {
         global $DB;
-        $plain = [];
+        $normalised = [];
         foreach ($values as $value) {
-            $plain[] = str_replace(' ', '', \core_text::strtolower($value));
+            $normalised[] = str_replace(' ', '', \core_text::strtolower($value));
         }
-        $plain = array_values(array_unique(array_diff($plain, [''])));
-        if (!$plain) {
+        $normalised = array_values(array_unique(array_diff($normalised, [''])));
+        if (!$normalised) {
             return [];
         }
-        [$in, $params] = $DB->get_in_or_equal($plain);
+        [$in, $params] = $DB->get_in_or_equal($normalised);
         $data = $DB->sql_compare_text('d.data', 255);
         $sql = "SELECT d.userid FROM {user_info_data} d JOIN {user_info_field} f ON f.id = d.fieldid
                  WHERE f.shortname = ? AND REPLACE(LOWER($data), ' ', '') $in";
         return $DB->get_fieldset_sql($sql, array_merge([$shortname], $params));
     }
 
-    private static function fields(array $userids): array {
+    private static function load_fields(array $userids): array {
         global $DB;
         if (!$userids) {
             return [];

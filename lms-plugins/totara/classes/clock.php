@@ -30,12 +30,17 @@ final class clock {
     /**
      * Formats a timestamp with its UTC offset; empty for 0.
      */
-    public static function moment(int $time): string {
+    public static function timestamp(int $time): string {
         return $time > 0 ? self::at($time)->format('Y-m-d\TH:i:sP') : '';
     }
 
+    public static function milliseconds(): int {
+        return (int) (microtime(true) * 1000);
+    }
+
     public static function zone(): \DateTimeZone {
-        return \core_date::get_server_timezone_object();
+        static $zone = null;
+        return $zone = $zone ?? \core_date::get_server_timezone_object();
     }
 
     private static function at(int $time): \DateTime {

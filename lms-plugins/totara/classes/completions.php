@@ -22,22 +22,24 @@ final class completions {
      *     (stored as an earlier completion), held (already recorded) or refused
      */
     public static function record(array $input): array {
-        self::need_libraries();
+        self::load_libraries();
         $rows = operations::rows($input, ['user', 'certification', 'completed_on']);
-        return operations::alone('import', function() use ($rows) {
+        return operations::run_locked(function() use ($rows) {
             $outcomes = [];
-            $waiting = self::resolve($rows, $outcomes);
-            uasort($waiting, function($one, $other) {
-                return $one->time <=> $other->time;
+            $pending = self::resolve($rows, $outcomes);
+            uasort($pending, function($first, $second) {
+                return $first->time <=> $second->time;
             });
-            while ($waiting) {
-                $turn = [];
-                foreach ($waiting as $place => $row) {
-                    $turn += ["{$row->user->id}/{$row->program->id}" => $place];
+            // Compare first, so that a person's earlier change is not taken for the bridge's.
+            self::compare_users($pending);
+            while ($pending) {
+                $batch = [];
+                foreach ($pending as $index => $row) {
+                    $batch += ["{$row->user->id}/{$row->program->id}" => $index];
                 }
-                $turn = array_intersect_key($waiting, array_flip($turn));
-                $outcomes += self::take($turn);
-                $waiting = array_diff_key($waiting, $turn);
+                $batch = array_intersect_key($pending, array_flip($batch));
+                $outcomes += self::import_batch($batch);
+                $pending = array_diff_key($pending, $batch);
             }
             ksort($outcomes);
             return ['outcomes' => array_values($outcomes)];
@@ -45,29 +47,25 @@ final class completions {
     }
 
     /**
-     * Withdraws completions. An earlier one that is still valid becomes current; otherwise the user is "assigned".
+     * Withdraws completions. Each user gets back the record that they would have without it.
      *
      * @param array $input rows as for record
      * @return array outcomes: withdrawn, absent or refused
      */
     public static function withdraw(array $input): array {
-        self::need_libraries();
+        self::load_libraries();
         $rows = operations::rows($input, ['user', 'certification', 'completed_on']);
-        return operations::alone('import', function() use ($rows) {
+        return operations::run_locked(function() use ($rows) {
             $outcomes = [];
-            foreach (self::resolve($rows, $outcomes) as $place => $row) {
-                $outcomes[$place] = self::take_back($row);
+            foreach (self::resolve($rows, $outcomes) as $index => $row) {
+                $outcomes[$index] = withdrawal::run($row);
             }
             ksort($outcomes);
             return ['outcomes' => array_values($outcomes)];
         });
     }
 
-    public static function outcome(string $outcome, string $code = '', int $expires = 0): array {
-        return ['outcome' => $outcome, 'code' => $code, 'expires_on' => clock::day($expires)];
-    }
-
-    private static function need_libraries(): void {
+    private static function load_libraries(): void {
         global $CFG;
         require_once($CFG->dirroot . '/totara/certification/lib.php');
         require_once($CFG->dirroot . '/totara/program/lib.php');
@@ -80,25 +78,25 @@ final class completions {
      */
     private static function resolve(array $rows, array &$outcomes): array {
         $users = people::by_idnumber(array_column($rows, 'user'));
-        $programs = self::programs(array_column($rows, 'certification'));
-        $found = [];
-        foreach ($rows as $place => $row) {
+        $programs = self::load_programs(array_column($rows, 'certification'));
+        $resolved = [];
+        foreach ($rows as $index => $row) {
             $user = $users[$row['user']] ?? null;
             $program = $programs[$row['certification']] ?? null;
             $time = clock::midnight($row['completed_on']);
             $code = !$user ? 'unknown-account' : (!$program ? 'certification-unknown' : '');
             $code = $code ?: ($time ? '' : 'date-invalid') ?: ($time > time() ? 'date-in-future' : '');
             if ($code) {
-                $outcomes[$place] = self::outcome('refused', $code);
+                $outcomes[$index] = operations::outcome('refused', $code);
             } else {
                 $day = $row['completed_on'];
-                $found[$place] = (object) ['user' => $user, 'program' => $program, 'time' => $time, 'day' => $day];
+                $resolved[$index] = (object) ['user' => $user, 'program' => $program, 'time' => $time, 'day' => $day];
             }
         }
-        return $found;
+        return $resolved;
     }
 
-    private static function programs(array $idnumbers): array {
+    private static function load_programs(array $idnumbers): array {
         global $DB;
         if (!$idnumbers) {
             return [];
@@ -113,15 +111,23 @@ final class completions {
     /**
      * Imports rows that each have a different user and certification.
      */
-    private static function take(array $rows): array {
-        $outcomes = $batch = [];
-        foreach ($rows as $place => $row) {
-            [$outcome, $due] = self::foresee($row);
+    private static function import_batch(array $rows): array {
+        $outcomes = $batch = $changes = [];
+        foreach ($rows as $index => $row) {
+            [$current, $progress] = certif_load_completion($row->program->id, $row->user->id, false);
+            [$outcome, $due] = self::check_row($row, $current ?: null, $progress ?: null);
             if ($outcome) {
-                $outcomes[$place] = $outcome;
+                $outcomes[$index] = $outcome;
                 continue;
             }
-            $batch[$place] = [
+            $changes[$index] = (object) [
+                'userid' => $row->user->id,
+                'certifid' => $row->program->certifid,
+                'day' => $row->day,
+                'priorstate' => $current ? certif_get_completion_state($current) : CERTIFCOMPLETIONSTATE_ASSIGNED,
+                'priortimedue' => $progress ? (int) $progress->timedue : 0,
+            ];
+            $batch[$index] = [
                 'username' => $row->user->username,
                 'certificationshortname' => '',
                 'certificationidnumber' => $row->program->idnumber,
@@ -129,10 +135,21 @@ final class completions {
                 'duedate' => $due,
             ];
         }
-        foreach (import::each($batch, false) as $place => $code) {
-            $outcomes[$place] = $code ? self::outcome('refused', $code) : self::found($rows[$place]);
+        $recordorigin = function(array $indexes) use ($rows, $changes) {
+            $imported = array_flip($indexes);
+            self::compare_users(array_intersect_key($rows, $imported), array_intersect_key($changes, $imported));
+        };
+        foreach (import::run_rows($batch, false, $recordorigin) as $index => $code) {
+            $outcomes[$index] = $code ? operations::outcome('refused', $code) : self::read_outcome($rows[$index]);
         }
         return $outcomes;
+    }
+
+    private static function compare_users(array $rows, array $changes = []): void {
+        $userids = array_unique(array_column(array_column($rows, 'user'), 'id'));
+        foreach (array_chunk($userids, comparison::USERS_PER_BATCH) as $batch) {
+            comparison::run($batch, $changes);
+        }
     }
 
     /**
@@ -140,35 +157,34 @@ final class completions {
      *
      * @return array the outcome (null if the row should be imported) and the due date to import it with
      */
-    private static function foresee(\stdClass $row): array {
+    private static function check_row(\stdClass $row, ?\stdClass $current, ?\stdClass $progress): array {
         $terms = $row->program;
-        [$current, $program] = certif_load_completion($terms->id, $row->user->id, false);
-        if (self::earlier($row)) {
-            return [self::outcome('held'), ''];
+        if (self::find_history($row)) {
+            return [operations::outcome('held'), ''];
         }
         $state = $current ? certif_get_completion_state($current) : 0;
-        $stands = in_array($state, [CERTIFCOMPLETIONSTATE_CERTIFIED, CERTIFCOMPLETIONSTATE_WINDOWOPEN]);
-        if ($stands && clock::day($current->timecompleted) === $row->day) {
-            return [self::outcome('held', '', $current->timeexpires), ''];
+        $iscertified = in_array($state, [CERTIFCOMPLETIONSTATE_CERTIFIED, CERTIFCOMPLETIONSTATE_WINDOWOPEN]);
+        if ($iscertified && clock::day($current->timecompleted) === $row->day) {
+            return [operations::outcome('held', '', $current->timeexpires), ''];
         }
-        if ($stands && $current->timecompleted > $row->time) {
+        if ($iscertified && $current->timecompleted > $row->time) {
             return [null, '']; // It goes to the history, where it does no harm.
         }
         // For an expired certification this is the only record of the last expiry, which the next one counts from.
-        $due = $state == CERTIFCOMPLETIONSTATE_EXPIRED && $program->timedue > 0 ? $program->timedue : 0;
+        $due = $state == CERTIFCOMPLETIONSTATE_EXPIRED && $progress && $progress->timedue > 0 ? $progress->timedue : 0;
         try {
-            $base = get_certiftimebase($terms->recertifydatetype, $stands ? $current->baselinetimeexpires : 0, $row->time,
+            $base = get_certiftimebase($terms->recertifydatetype, $iscertified ? $current->baselinetimeexpires : 0, $row->time,
                 $due, $terms->activeperiod, $terms->minimumactiveperiod, $terms->windowperiod);
             $expires = get_timeexpires($base, $terms->activeperiod);
             $opens = get_timewindowopens($expires, $terms->windowperiod);
         } catch (\Throwable $error) {
-            return [self::outcome('refused', 'certification-unusable'), ''];
+            return [operations::outcome('refused', 'certification-unusable'), ''];
         }
         if ($expires <= time()) {
-            return [self::outcome('refused', 'run-out', $expires), ''];
+            return [operations::outcome('refused', 'run-out', $expires), ''];
         }
-        if ($stands && $opens <= time()) {
-            return [self::outcome('refused', 'window-passed', $expires), '']; // Cron would reset the learner's progress.
+        if ($iscertified && $opens <= time()) {
+            return [operations::outcome('refused', 'window-passed', $expires), '']; // Cron would reset the learner's progress.
         }
         return [null, clock::day($due)];
     }
@@ -176,7 +192,7 @@ final class completions {
     /**
      * Returns the history records that have the row's date.
      */
-    private static function earlier(\stdClass $row): array {
+    private static function find_history(\stdClass $row): array {
         global $DB;
         $next = (new \DateTime($row->day, clock::zone()))->modify('+1 day')->getTimestamp();
         return $DB->get_records_select('certif_completion_history',
@@ -187,54 +203,11 @@ final class completions {
     /**
      * Returns a row's outcome from what the site has stored after the import.
      */
-    private static function found(\stdClass $row): array {
+    private static function read_outcome(\stdClass $row): array {
         [$current] = certif_load_completion($row->program->id, $row->user->id, false);
         if ($current && clock::day((int) $current->timecompleted) === $row->day) {
-            return self::outcome('certified', '', $current->timeexpires);
+            return operations::outcome('certified', '', $current->timeexpires);
         }
-        return self::earlier($row) ? self::outcome('history') : self::outcome('refused', 'not-kept');
-    }
-
-    private static function take_back(\stdClass $row): array {
-        global $DB;
-        $reason = 'Completion withdrawn by ESR Bridge';
-        $transaction = $DB->start_delegated_transaction();
-        $earlier = self::earlier($row);
-        foreach ($earlier as $one) {
-            certif_delete_completion_history($one->id, $reason);
-        }
-        [$current, $program] = certif_load_completion($row->program->id, $row->user->id, false);
-        $stood = $current && clock::day((int) $current->timecompleted) === $row->day;
-        $kept = !$stood || self::stand_back($current, $program, $reason);
-        $transaction->allow_commit();
-        if (!$kept) {
-            return self::outcome('refused', 'not-kept');
-        }
-        return self::outcome($stood || $earlier ? 'withdrawn' : 'absent');
-    }
-
-    /**
-     * Replaces the current completion with the newest earlier one that is still valid, if any.
-     */
-    private static function stand_back(\stdClass $current, \stdClass $program, string $reason): bool {
-        global $DB;
-        $others = $DB->get_records_select('certif_completion_history',
-            'certifid = ? AND userid = ? AND unassigned = 0 AND timecompleted > 0 AND timeexpires > ?',
-            [$current->certifid, $current->userid, time()], 'timecompleted DESC, timeexpires DESC', '*', 0, 1);
-        $other = reset($others);
-        $current->timecompleted = $other ? $other->timecompleted : 0;
-        $current->timewindowopens = $other ? $other->timewindowopens : 0;
-        $current->timeexpires = $current->baselinetimeexpires = $other ? $other->timeexpires : 0;
-        $current->status = $other ? CERTIFSTATUS_COMPLETED : CERTIFSTATUS_ASSIGNED;
-        $current->renewalstatus = CERTIFRENEWALSTATUS_NOTDUE;
-        $current->certifpath = $other ? CERTIFPATH_RECERT : CERTIFPATH_CERT;
-        $current->timemodified = time();
-        $program->status = $other ? STATUS_PROGRAM_COMPLETE : STATUS_PROGRAM_INCOMPLETE;
-        $program->timecompleted = $current->timecompleted;
-        $program->timedue = $other ? $other->timeexpires : COMPLETION_TIME_NOT_SET;
-        if ($other) {
-            certif_delete_completion_history($other->id, $reason);
-        }
-        return certif_write_completion($current, $program, $reason);
+        return self::find_history($row) ? operations::outcome('history') : operations::outcome('refused', 'not-kept');
     }
 }

@@ -11,9 +11,13 @@ use totara_evidence\models\evidence_item;
  * Stores training that has no certification as evidence, in the same form as Totara's own import.
  *
  * The import creates a new item every time. So an item is first looked up by its reference, and is replaced if its
- * details have changed.
+ * details have changed. The plugin's table names the items that should exist, which shows when a person deletes one.
  */
 final class evidence {
+
+    const TABLE = 'local_esrbridge_evidence';
+
+    const PREFIX = 'ESR-';
 
     /**
      * Adds evidence.
@@ -22,29 +26,36 @@ final class evidence {
      * @return array outcomes: added, held or refused
      */
     public static function add(array $input): array {
-        return self::each($input, function($users, $rows) {
+        return self::process_rows($input, function($users, $rows) {
             $outcomes = $batch = [];
-            foreach ($rows as $place => $row) {
-                $name = self::name($row);
-                $held = self::held($users[$place]->id, $row['reference']);
-                $same = array_filter($held, function($one) use ($name) {
-                    return strpos($one->name, $name) !== false;
+            $items = self::load_items(array_column($users, 'id'));
+            foreach ($rows as $index => $row) {
+                $name = self::format_name($row);
+                $idnumber = self::format_idnumber($row['reference']);
+                $existing = $items[$users[$index]->id][$idnumber] ?? [];
+                $matching = array_filter($existing, function($item) use ($name, $row) {
+                    return $item->shortname === $name && clock::day((int) $item->timecompleted) === $row['completed_on'];
                 });
-                if ($same || !clock::midnight($row['completed_on'])) {
-                    $outcomes[$place] = $same ? completions::outcome('held') : completions::outcome('refused', 'date-invalid');
-                    continue;
+                if (!clock::midnight($row['completed_on'])) {
+                    $outcomes[$index] = operations::outcome('refused', 'date-invalid');
+                } else if ($matching) {
+                    $outcomes[$index] = operations::outcome('held');
+                } else {
+                    self::delete($users[$index]->id, $idnumber, $items);
+                    $batch[$index] = [
+                        'username' => $users[$index]->username,
+                        'certificationshortname' => $name,
+                        'certificationidnumber' => $idnumber,
+                        'completiondate' => $row['completed_on'],
+                        'duedate' => '',
+                    ];
                 }
-                self::delete($held);
-                $batch[$place] = [
-                    'username' => $users[$place]->username,
-                    'certificationshortname' => $name,
-                    'certificationidnumber' => self::idnumber($row['reference']),
-                    'completiondate' => $row['completed_on'],
-                    'duedate' => '',
-                ];
             }
-            foreach (import::each($batch, true) as $place => $code) {
-                $outcomes[$place] = $code ? completions::outcome('refused', $code) : completions::outcome('added');
+            $register = function(array $indexes) use ($users) {
+                self::register(self::load_items(array_column(array_intersect_key($users, array_flip($indexes)), 'id')));
+            };
+            foreach (import::run_rows($batch, true, $register) as $index => $code) {
+                $outcomes[$index] = operations::outcome($code ? 'refused' : 'added', $code);
             }
             return $outcomes;
         });
@@ -57,33 +68,54 @@ final class evidence {
      * @return array outcomes: withdrawn, absent or refused
      */
     public static function withdraw(array $input): array {
-        return self::each($input, function($users, $rows) {
+        return self::process_rows($input, function($users, $rows) {
             $outcomes = [];
-            foreach ($rows as $place => $row) {
-                $held = self::held($users[$place]->id, $row['reference']);
-                self::delete($held);
-                $outcomes[$place] = completions::outcome($held ? 'withdrawn' : 'absent');
+            $items = self::load_items(array_column($users, 'id'));
+            foreach ($rows as $index => $row) {
+                $existed = self::delete($users[$index]->id, self::format_idnumber($row['reference']), $items);
+                $outcomes[$index] = operations::outcome($existed ? 'withdrawn' : 'absent');
             }
             return $outcomes;
         });
     }
 
     /**
+     * Returns the listing's records for the bridge's evidence, with a marker for each item that a person deleted.
+     *
+     * @param \stdClass[] $users id and idnumber, by id
+     */
+    public static function list_records(array $users): array {
+        global $DB;
+        $items = self::load_items(array_keys($users));
+        self::register($items);
+        $records = [];
+        foreach ($DB->get_records_list(self::TABLE, 'userid', array_keys($users), 'id') as $row) {
+            $item = $items[$row->userid][$row->idnumber][0] ?? null;
+            $expires = $item && preg_match('/ \(until (\d{4}-\d\d-\d\d)\)$/', $item->shortname, $parts) ? $parts[1] : '';
+            $records[] = [
+                $users[$row->userid]->idnumber, 'evidence', (string) substr($row->idnumber, strlen(self::PREFIX)),
+                clock::day((int) ($item ?? $row)->timecompleted), $expires, 'bridge', !$item, '',
+            ];
+        }
+        return $records;
+    }
+
+    /**
      * Runs the callback for the rows whose user exists. Users and rows are keyed by row index.
      */
-    private static function each(array $input, callable $work): array {
+    private static function process_rows(array $input, callable $callback): array {
         $rows = operations::rows($input, ['user', 'reference', 'name', 'completed_on', 'expires_on']);
-        return operations::alone('import', function() use ($rows, $work) {
+        return operations::run_locked(function() use ($rows, $callback) {
             $people = people::by_idnumber(array_column($rows, 'user'));
             $users = $outcomes = [];
-            foreach ($rows as $place => $row) {
+            foreach ($rows as $index => $row) {
                 if (isset($people[$row['user']])) {
-                    $users[$place] = $people[$row['user']];
+                    $users[$index] = $people[$row['user']];
                 } else {
-                    $outcomes[$place] = completions::outcome('refused', 'unknown-account');
+                    $outcomes[$index] = operations::outcome('refused', 'unknown-account');
                 }
             }
-            $outcomes += $work($users, array_intersect_key($rows, $users));
+            $outcomes += $callback($users, array_intersect_key($rows, $users));
             ksort($outcomes);
             return ['outcomes' => array_values($outcomes)];
         });
@@ -92,29 +124,76 @@ final class evidence {
     /**
      * The import has no expiry field, so the expiry date goes into the name.
      */
-    private static function name(array $row): string {
+    private static function format_name(array $row): string {
         $until = $row['expires_on'] === '' ? '' : " (until {$row['expires_on']})";
         return \core_text::substr($row['name'], 0, 255 - \core_text::strlen($until)) . $until;
     }
 
-    private static function idnumber(string $reference): string {
-        return \core_text::substr('ESR-' . $reference, 0, 100);
+    private static function format_idnumber(string $reference): string {
+        return \core_text::substr(self::PREFIX . $reference, 0, 100);
     }
 
-    private static function held(int $userid, string $reference): array {
+    /**
+     * Returns lists of the bridge's items (id, shortname, timecompleted), by user id and ID number.
+     */
+    private static function load_items(array $userids): array {
         global $DB;
-        $data = $DB->sql_compare_text('d.data', 255);
-        $sql = "SELECT i.id, i.name
+        if (!$userids) {
+            return [];
+        }
+        [$in, $params] = $DB->get_in_or_equal(array_values(array_unique($userids)));
+        $sql = "SELECT i.id, i.user_id, f.shortname, d.data
                   FROM {totara_evidence_item} i
                   JOIN {totara_evidence_type_info_data} d ON d.evidenceid = i.id
-                  JOIN {totara_evidence_type_info_field} f ON f.id = d.fieldid AND f.shortname = 'certificationidnumber'
-                 WHERE i.user_id = ? AND i.imported = 1 AND $data = ?";
-        return $DB->get_records_sql($sql, [$userid, self::idnumber($reference)]);
+                  JOIN {totara_evidence_type_info_field} f ON f.id = d.fieldid
+                 WHERE i.user_id $in AND i.imported = 1
+                       AND f.shortname IN ('certificationidnumber', 'certificationshortname', 'completiondate')";
+        $fields = [];
+        foreach ($DB->get_recordset_sql($sql, $params) as $row) {
+            $fields[$row->id]['userid'] = $row->user_id;
+            $fields[$row->id][$row->shortname] = (string) $row->data;
+        }
+        $items = [];
+        foreach ($fields as $id => $values) {
+            if (strpos($values['certificationidnumber'] ?? '', self::PREFIX) === 0) {
+                $items[$values['userid']][$values['certificationidnumber']][] = (object) [
+                    'id' => $id,
+                    'shortname' => $values['certificationshortname'] ?? '',
+                    'timecompleted' => (int) ($values['completiondate'] ?? 0),
+                ];
+            }
+        }
+        return $items;
     }
 
-    private static function delete(array $items): void {
-        foreach ($items as $one) {
-            evidence_item::load_by_id($one->id)->delete();
+    /**
+     * Adds items to the plugin's table, including any that an earlier version wrote.
+     */
+    private static function register(array $items): void {
+        global $DB;
+        foreach ($DB->get_records_list(self::TABLE, 'userid', array_keys($items)) as $row) {
+            unset($items[$row->userid][$row->idnumber]);
         }
+        $rows = [];
+        foreach ($items as $userid => $useritems) {
+            foreach ($useritems as $idnumber => [$item]) {
+                $rows[] = ['userid' => $userid, 'idnumber' => $idnumber, 'timecompleted' => $item->timecompleted];
+            }
+        }
+        comparison::replace_rows(self::TABLE, [], $rows);
+    }
+
+    /**
+     * Deletes a user's items with an ID number, also from the loaded items. Returns whether there were any.
+     */
+    private static function delete(int $userid, string $idnumber, array &$items): bool {
+        global $DB;
+        $existing = $items[$userid][$idnumber] ?? [];
+        unset($items[$userid][$idnumber]);
+        $DB->delete_records(self::TABLE, ['userid' => $userid, 'idnumber' => $idnumber]); // First, so it is never a marker.
+        foreach ($existing as $item) {
+            evidence_item::load_by_id($item->id)->delete();
+        }
+        return (bool) $existing;
     }
 }

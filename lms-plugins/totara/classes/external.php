@@ -23,11 +23,11 @@ final class external extends \external_api {
     public static function ask($operation, $input) {
         $given = self::validate_parameters(self::ask_parameters(), ['operation' => $operation, 'input' => $input]);
         self::validate_context(\context_system::instance());
-        $said = json_decode($given['input'], true);
-        if (!is_array($said)) {
+        $params = json_decode($given['input'], true);
+        if (!is_array($params)) {
             throw new \moodle_exception('inputinvalid', 'local_esrbridge', '', 'JSON');
         }
-        return json_encode(operations::run($given['operation'], $said));
+        return json_encode(operations::run($given['operation'], $params));
     }
 
     public static function ask_returns() {

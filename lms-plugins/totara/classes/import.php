@@ -24,23 +24,26 @@ final class import {
     /**
      * Imports rows. If the batch fails, they are imported one by one, so that a bad row does not block the others.
      *
+     * @param array $rows as for run_batch
+     * @param bool $asevidence whether to import them as evidence
+     * @param callable $afterimport gets the keys of imported rows, inside the import's transaction
      * @return string[] an error code for each row, empty on success, with the keys of the rows
      */
-    public static function each(array $rows, bool $asevidence): array {
+    public static function run_rows(array $rows, bool $asevidence, callable $afterimport): array {
         if (!$rows) {
             return [];
         }
         try {
             return array_map(function($row) {
                 return $row->importerror ? 'import-' . strtok($row->importerrormsg, ';') : '';
-            }, self::run($rows, $asevidence));
+            }, self::run_batch($rows, $asevidence, $afterimport));
         } catch (\Throwable $error) {
             if (count($rows) === 1) {
                 return [key($rows) => 'import-failed'];
             }
             $codes = [];
             foreach ($rows as $key => $row) {
-                $codes += self::each([$key => $row], $asevidence);
+                $codes += self::run_rows([$key => $row], $asevidence, $afterimport);
             }
             return $codes;
         }
@@ -51,10 +54,11 @@ final class import {
      *
      * @param array $rows username, certificationshortname, certificationidnumber, completiondate, duedate; by any key
      * @param bool $asevidence whether to import them as evidence
+     * @param callable $afterimport
      * @return \stdClass[] the rows after the import, with the same keys
      * @throws \Throwable if the import fails; nothing is changed
      */
-    private static function run(array $rows, bool $asevidence): array {
+    private static function run_batch(array $rows, bool $asevidence, callable $afterimport): array {
         global $CFG, $DB, $USER;
         require_once($CFG->dirroot . '/totara/completionimport/lib.php');
         require_once($CFG->dirroot . '/totara/customfield/fieldlib.php');
@@ -64,7 +68,8 @@ final class import {
         $USER->timezone = '99'; // Dates become midnight in the user's zone; 99 is the site's zone.
         $transaction = $DB->start_delegated_transaction();
         try {
-            $done = self::import($rows, $asevidence);
+            $imported = self::import($rows, $asevidence);
+            $afterimport(array_keys($rows));
             $transaction->allow_commit();
         } catch (\Throwable $error) {
             $transaction->rollback($error);
@@ -76,15 +81,15 @@ final class import {
                 $CFG->forced_plugin_settings[$plugin] = $settings;
             }
         }
-        return $done;
+        return $imported;
     }
 
     private static function import(array $rows, bool $asevidence): array {
         global $DB;
-        $second = self::free_second();
+        $second = self::wait_for_unused_second();
         $ids = [];
         foreach ($rows as $key => $row) {
-            $ids[$key] = $DB->insert_record(self::TABLE, self::record($row, $second, count($ids) + 2));
+            $ids[$key] = $DB->insert_record(self::TABLE, self::build_record($row, $second, count($ids) + 2));
         }
         import_data_checks('certification', $second);
         import_data_adjustments('certification', $second);
@@ -101,13 +106,13 @@ final class import {
         if (isset($DB->get_columns(self::TABLE)['processed'])) {
             $DB->set_field(self::TABLE, 'processed', 1, ['timecreated' => $second]);
         }
-        $done = $DB->get_records(self::TABLE, ['timecreated' => $second]);
-        return array_map(function($id) use ($done) {
-            return $done[$id];
+        $imported = $DB->get_records(self::TABLE, ['timecreated' => $second]);
+        return array_map(function($id) use ($imported) {
+            return $imported[$id];
         }, $ids);
     }
 
-    private static function record(array $row, int $second, int $number): \stdClass {
+    private static function build_record(array $row, int $second, int $number): \stdClass {
         global $USER;
         return (object) ($row + [
             'completiondateparsed' => clock::midnight($row['completiondate']),
@@ -120,7 +125,7 @@ final class import {
         ]);
     }
 
-    private static function free_second(): int {
+    private static function wait_for_unused_second(): int {
         global $DB;
         while ($DB->record_exists(self::TABLE, ['timecreated' => time()])) {
             usleep(100000);

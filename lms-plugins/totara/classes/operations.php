@@ -11,17 +11,22 @@ defined('MOODLE_INTERNAL') || die();
 final class operations {
 
     /** The version of the requests and responses. The bridge rejects a version older than it needs. */
-    const PROTOCOL = 1;
+    const PROTOCOL = 2;
 
     const CAPABILITY = 'local/esrbridge:exchange';
 
-    const MOST_ROWS = 500;
+    const MAX_ROWS = 500;
+
+    const LOCK_WAIT_SECONDS = 20;
 
     const ALL = [
         'site' => [site::class, 'describe'],
         'certifications' => [certifications::class, 'all'],
         'accounts' => [accounts::class, 'find'],
-        'standings' => [standings::class, 'since'],
+        'account_list' => [listing::class, 'list_accounts'],
+        'training_list' => [listing::class, 'list_training'],
+        'changes' => [feed::class, 'read_changes'],
+        'standings' => [feed::class, 'read_standings'],
         'record_completions' => [completions::class, 'record'],
         'withdraw_completions' => [completions::class, 'withdraw'],
         'add_evidence' => [evidence::class, 'add'],
@@ -49,32 +54,37 @@ final class operations {
      */
     public static function rows(array $input, array $columns): array {
         $rows = $input['rows'] ?? null;
-        if (!is_array($rows) || count($rows) > self::MOST_ROWS) {
+        if (!is_array($rows) || count($rows) > self::MAX_ROWS) {
             throw new \moodle_exception('inputinvalid', 'local_esrbridge', '', 'rows');
         }
         return array_map(function($row) use ($columns) {
-            $known = [];
+            $values = [];
             foreach ($columns as $name) {
-                $known[$name] = is_scalar($row[$name] ?? '') ? trim((string) ($row[$name] ?? '')) : '';
+                $values[$name] = is_scalar($row[$name] ?? '') ? trim((string) ($row[$name] ?? '')) : '';
             }
-            return $known;
+            return $values;
         }, array_values($rows));
     }
 
     /**
-     * Runs a callback under a lock.
+     * Returns the outcome of one input row.
+     */
+    public static function outcome(string $outcome, string $code = '', int $expires = 0): array {
+        return ['outcome' => $outcome, 'code' => $code, 'expires_on' => clock::day($expires)];
+    }
+
+    /**
+     * Runs a callback under the plugin's lock. Writes and comparisons share it, so neither sees half of the other.
      *
-     * @param string $purpose
-     * @param callable $work
      * @return mixed the callback's result
      */
-    public static function alone(string $purpose, callable $work) {
-        $lock = \core\lock\lock_config::get_lock_factory('local_esrbridge')->get_lock($purpose, 20);
+    public static function run_locked(callable $callback) {
+        $lock = \core\lock\lock_config::get_lock_factory('local_esrbridge')->get_lock('import', self::LOCK_WAIT_SECONDS);
         if (!$lock) {
             throw new \moodle_exception('busy', 'local_esrbridge');
         }
         try {
-            return $work();
+            return $callback();
         } finally {
             $lock->release();
         }

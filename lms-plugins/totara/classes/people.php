@@ -21,13 +21,13 @@ final class people {
         }
         [$in, $params] = $DB->get_in_or_equal(array_values($idnumbers));
         $users = [];
-        $twice = [];
-        foreach ($DB->get_records_select('user', "deleted = 0 AND idnumber $in", $params, 'id', 'id, idnumber, username') as $one) {
-            if (isset($users[$one->idnumber])) {
-                $twice[$one->idnumber] = true;
+        $duplicates = [];
+        foreach ($DB->get_records_select('user', "deleted = 0 AND idnumber $in", $params, 'id', 'id, idnumber, username') as $user) {
+            if (isset($users[$user->idnumber])) {
+                $duplicates[$user->idnumber] = true;
             }
-            $users[$one->idnumber] = $one;
+            $users[$user->idnumber] = $user;
         }
-        return array_diff_key($users, $twice);
+        return array_diff_key($users, $duplicates);
     }
 }

@@ -14,6 +14,11 @@ Row = dict[str, str]
 OLD_MANAGER_JOB: Final = "managerjobassignmentidnumber"
 MANAGER_JOB: Final = "managerjaidnumber"
 
+_ERASABLE_COLUMNS: Final = {
+    "startdate": "startdate", "enddate": "enddate", "orgidnumber": "organisation", "posidnumber": "position",
+    "manageridnumber": "managerjaid",
+}  # fmt: skip
+
 
 class _SkippedError(Exception):
     """A row is skipped. In the log, ``cause`` precedes its name and ``why`` follows it."""
@@ -133,6 +138,8 @@ def _values(db: sqlite3.Connection, settings: TotaraSettings, journal: ImportLog
             values[kind] = items[0]["id"]
     if row.get("manageridnumber"):
         values["managerjaid"] = _manager(db, settings, row)
+    if settings.empty_erases:
+        values |= {name: None for column, name in _ERASABLE_COLUMNS.items() if row.get(column) == ""}
     return values
 
 

@@ -22,8 +22,8 @@ MIN_PROTOCOL_VERSION: Final = 1
 CORRECTIONS_PROTOCOL_VERSION: Final = 2
 """The first protocol version that reports edits and removals, and lists accounts and training."""
 
-MAX_ROWS_PER_CALL: Final = 500
-"""The maximum number of rows sent in one call."""
+MAX_ROWS_PER_CALL: Final = 200
+"""The maximum number of rows sent in one call. The plugin accepts 500, but that can take Totara ten seconds."""
 
 MAX_FORM_VARIABLES: Final = 50
 """More than enough, because a REST call sends its entire input as one JSON variable."""

@@ -14,6 +14,9 @@ from shared.lms.products.totara.plugin_client import MAX_ROWS_PER_CALL, MIN_PROT
 from shared.lms.responses import TOO_LARGE
 from shared.lms.writer_port import Candidate, Certification, Evidence, Finding, ObservedTraining, OperationResult
 
+MAX_CERTIFICATIONS_PER_CALL: Final = 4
+"""To assign one person, Totara's import rechecks everyone in the certification: over a second for 18,000 people."""
+
 _SUCCESS_OUTCOMES: Final = frozenset({"certified", "history", "held", "added", "withdrawn", "absent"})
 
 PREREQUISITE_ADVICE: Final[Mapping[str, str]] = {
@@ -102,24 +105,26 @@ class TotaraPlugin:
 
     async def _send_rows(self, operation: str, rows: Sequence[Mapping[str, str]]) -> list[OperationResult]:
         """Send rows in batches. If a response is lost, the retry finds the rows that were already written."""
-        results: list[OperationResult] = []
-        start = 0
-        while batch := list(rows[start : start + self._rows_per_call]):
+        results: dict[int, OperationResult] = {}
+        order = sorted(range(len(rows)), key=lambda index: rows[index].get("certification", ""))
+        while batch := _limit_certifications(order[len(results) : len(results) + self._rows_per_call], rows):
             try:
-                response = await self._plugin.request(operation, {"rows": batch})
+                response = await self._plugin.request(operation, {"rows": [rows[index] for index in batch]})
             except LmsMisconfiguredError as error:
                 if error.finding != TOO_LARGE or len(batch) == 1:
                     raise
                 self._rows_per_call = len(batch) // 2
                 continue
-            start += len(batch)
-            results += [
-                OperationResult("applied")
-                if item["outcome"] in _SUCCESS_OUTCOMES
-                else OperationResult("rejected", item["code"])
-                for item in response["outcomes"]
-            ]
-        return results
+            for index, item in zip(batch, response["outcomes"], strict=True):
+                is_applied = item["outcome"] in _SUCCESS_OUTCOMES
+                results[index] = OperationResult("applied") if is_applied else OperationResult("rejected", item["code"])
+        return [results[index] for index in range(len(rows))]
+
+
+def _limit_certifications(indexes: Sequence[int], rows: Sequence[Mapping[str, str]]) -> list[int]:
+    """Return the indexes of the rows whose certifications fit in one call."""
+    allowed = sorted({rows[index].get("certification", "") for index in indexes})[:MAX_CERTIFICATIONS_PER_CALL]
+    return [index for index in indexes if rows[index].get("certification", "") in allowed]
 
 
 def _completion_row(item: Certification) -> Mapping[str, str]:

@@ -3,6 +3,7 @@
 from dataclasses import replace
 from datetime import datetime
 from pathlib import Path
+from unittest.mock import Mock
 
 import pytest
 from graphql import build_schema, parse, validate
@@ -98,6 +99,16 @@ async def test_evidence_is_there_once_and_follows_a_correction(site: SandboxTota
     ]
     assert await driver.withdraw_evidence([item]) == [APPLIED]
     assert site.evidence() == []
+
+
+async def test_call_has_at_most_four_certifications_and_results_keep_their_order(site: SandboxTotara) -> None:
+    plugin = Mock(wraps=new_plugin(site))
+    names = ["Z", "IG", "A", "B", "FIRE", "C"]
+    results = await TotaraPlugin(plugin, "Europe/London").record_completion(
+        [completion("2026-10-01", name) for name in names]
+    )
+    assert [name for name, result in zip(names, results, strict=True) if result == APPLIED] == ["IG", "FIRE"]
+    assert [len(call.args[1]["rows"]) for call in plugin.request.call_args_list] == [4, 2]
 
 
 async def test_old_plugin_still_records_but_cannot_list(site: SandboxTotara, driver: TotaraPlugin) -> None:

@@ -1,0 +1,208 @@
+<?php
+// Part of ESR Bridge for Totara, free software under the GNU GPL, version 3 or later. See the file LICENSE.
+
+namespace local_esrbridge;
+
+defined('MOODLE_INTERNAL') || die();
+
+/**
+ * Tracks the days on which one user completed one certification: who wrote each, and which were edited or removed.
+ *
+ * A day is present while any row has it, current or history. Opening a window, expiry, unassignment and renewal only
+ * move rows between the two tables, so they remove nothing.
+ */
+final class days {
+
+    const TABLE = 'local_esrbridge_day';
+
+    const PRESENT = 'present';
+
+    /** A person deleted or re-dated the completion. */
+    const REMOVED = 'removed';
+
+    /** The bridge withdrew the completion. */
+    const WITHDRAWN = 'withdrawn';
+
+    /** Every column except the id; db/install.xml describes them. */
+    const DEFAULTS = [
+        'userid' => 0, 'certifid' => 0, 'timecompleted' => 0, 'timeexpires' => 0, 'state' => self::PRESENT, 'origin' => 'lms',
+        'timereplaced' => 0, 'currentid' => 0, 'historyid' => 0, 'windowopen' => 0, 'priorstate' => 0, 'priortimedue' => 0,
+        'noticedms' => 0,
+    ];
+
+    /** Totara's values of renewalstatus. */
+    const RENEWAL_DUE = 1;
+    const RENEWAL_EXPIRED = 2;
+
+    /** @var bool whether the update found a day that a person removed */
+    public $hasremovals = false;
+
+    private $userid;
+    private $program;
+    private $stored = [];
+
+    /**
+     * Stores the site's completions with an unknown origin, because an earlier installation may have written them.
+     */
+    public static function record_existing(): void {
+        global $DB;
+        $now = clock::milliseconds();
+        $DB->execute("INSERT INTO {local_esrbridge_day}
+                             (userid, certifid, timecompleted, timeexpires, currentid, historyid, windowopen, state, noticedms)
+                      SELECT userid, certifid, timecompleted, COALESCE(MAX(timeexpires), 0), MAX(currentid), MAX(historyid),
+                             MAX(windowopen), 'present', $now
+                        FROM (SELECT userid, certifid, timecompleted, timeexpires, id AS currentid, 0 AS historyid,
+                                     CASE WHEN renewalstatus = 1 THEN 1 ELSE 0 END AS windowopen
+                                FROM {certif_completion}
+                               UNION ALL
+                              SELECT userid, certifid, timecompleted, timeexpires, 0, id, 0
+                                FROM {certif_completion_history}) completions
+                       WHERE timecompleted > 0
+                    GROUP BY userid, certifid, timecompleted");
+    }
+
+    /**
+     * @param int $userid
+     * @param \stdClass $program id and certifid
+     * @param \stdClass[] $rows the stored days
+     */
+    public function __construct(int $userid, \stdClass $program, array $rows) {
+        $this->userid = $userid;
+        $this->program = $program;
+        foreach ($rows as $row) {
+            $day = clock::day($row->timecompleted);
+            if (empty($this->stored[$day]->currentid)) { // An installation stores each time of day separately.
+                $this->stored[$day] = $row;
+            }
+        }
+    }
+
+    /**
+     * Returns the days as they are now.
+     *
+     * @param \stdClass[] $records Totara's rows: the history by expiry, then the current one
+     * @param \stdClass|null $change the day that the bridge has just recorded or withdrawn
+     * @return \stdClass[] by day
+     */
+    public function update(array $records, ?\stdClass $change): array {
+        $observed = self::observe($records);
+        $days = $added = [];
+        foreach ($observed as $day => $values) {
+            $old = $this->stored[$day] ?? null;
+            if ($old && $old->state === self::PRESENT) {
+                $days[$day] = (object) ($values + (array) $old);
+            } else if ($change && $change->day === $day) {
+                $prior = ['priorstate' => $change->priorstate ?? 0, 'priortimedue' => $change->priortimedue ?? 0];
+                $days[$day] = $this->create_day($values + $prior + ['origin' => 'bridge']);
+            } else {
+                $origin = $old && $old->state === self::REMOVED ? $old->origin : 'lms'; // A person may be undoing a removal.
+                $days[$day] = $added[$day] = $this->create_day($values + ['origin' => $origin]);
+            }
+        }
+        foreach (array_diff_key($this->stored, $observed) as $day => $old) {
+            $row = clone $old;
+            if ($old->state === self::PRESENT) {
+                $row->state = $change && $change->day === $day ? self::WITHDRAWN : self::REMOVED;
+                $row->noticedms = clock::milliseconds();
+                if ($row->state === self::REMOVED && !$this->explain_removal($old, $added, $records)) {
+                    continue;
+                }
+            }
+            $days[$day] = $row;
+        }
+        foreach ($days as $row) {
+            if (isset($observed[clock::day($row->timereplaced)])) {
+                $row->timereplaced = 0;
+            }
+        }
+        return $days;
+    }
+
+    /**
+     * Merges the rows of each day. The dates of the last row count.
+     */
+    private static function observe(array $records): array {
+        $days = [];
+        foreach ($records as $row) {
+            if ($row->timecompleted > 0) {
+                $day = clock::day($row->timecompleted);
+                $days[$day] = [
+                    'timecompleted' => $row->timecompleted,
+                    'timeexpires' => $row->timeexpires,
+                    'currentid' => $row->iscurrent ? $row->id : 0,
+                    'historyid' => $row->iscurrent ? $days[$day]['historyid'] ?? 0 : $row->id,
+                    'windowopen' => (int) ($row->iscurrent && $row->renewalstatus == self::RENEWAL_DUE),
+                ];
+            }
+        }
+        return $days;
+    }
+
+    private function create_day(array $values): \stdClass {
+        $key = ['userid' => $this->userid, 'certifid' => $this->program->certifid, 'noticedms' => clock::milliseconds()];
+        return (object) ($values + $key + self::DEFAULTS);
+    }
+
+    /**
+     * Links a missing day to the added one that replaces it, if any. Returns false if nobody removed it.
+     */
+    private function explain_removal(\stdClass $old, array &$added, array $records): bool {
+        $this->hasremovals = true;
+        foreach ($added as $day => $new) {
+            if ($this->is_edit($old, $new)) {
+                $new->origin = $old->origin;
+                $new->timereplaced = $old->timecompleted;
+                unset($added[$day]);
+                return true;
+            }
+        }
+        return $records ? !self::has_lapsed($old, end($records)) : !$this->was_purged($old);
+    }
+
+    /**
+     * Returns whether a person changed one day to the other.
+     *
+     * The editor keeps a row's id, but so does a learner's completion, and cron may since have moved the edited row to
+     * the history. Totara's completion log, which is always in English, tells these apart.
+     */
+    private function is_edit(\stdClass $old, \stdClass $new): bool {
+        global $DB;
+        if ($old->historyid && $old->historyid == $new->historyid) {
+            return true;
+        }
+        if (!$old->currentid) {
+            return false;
+        }
+        $entries = $DB->get_fieldset_select('prog_completion_log', 'description',
+            'programid = ? AND userid = ? AND timemodified >= ?',
+            [$this->program->id, $this->userid, intdiv($old->noticedms, 1000)]);
+        $entries = preg_grep("/<li>Completion date: [^<]*\\({$new->timecompleted}\\)/", $entries);
+        if (preg_grep('/^User certified/', $entries)) {
+            return false;
+        }
+        return $old->currentid == $new->currentid || preg_grep('/^Completion (history )?manually edited/', $entries);
+    }
+
+    /**
+     * Returns whether expiry or a renewal overwrote a day's only row, after its copy in the history had been deleted.
+     */
+    private static function has_lapsed(\stdClass $old, \stdClass $current): bool {
+        if (!$current->iscurrent || $old->historyid || !$old->windowopen) {
+            return false;
+        }
+        $hasexpired = $current->renewalstatus == self::RENEWAL_EXPIRED && $old->timeexpires <= time();
+        return $hasexpired || $current->timecompleted > $old->timecompleted;
+    }
+
+    /**
+     * Returns whether the user's certification data was purged for data protection, which does not undo the training.
+     */
+    private function was_purged(\stdClass $old): bool {
+        global $DB;
+        $sql = "SELECT 1
+                  FROM {totara_userdata_purge} p
+                  JOIN {totara_userdata_purge_item} i ON i.purgeid = p.id AND i.component = 'totara_certification'
+                 WHERE p.userid = ? AND i.timestarted >= ?";
+        return $DB->record_exists_sql($sql, [$this->userid, intdiv($old->noticedms, 1000)]);
+    }
+}

@@ -1,0 +1,114 @@
+<?php
+// Part of ESR Bridge for Totara, free software under the GNU GPL, version 3 or later. See the file LICENSE.
+
+namespace local_esrbridge;
+
+defined('MOODLE_INTERNAL') || die();
+
+/**
+ * A change feed of each user's certifications, read with a cursor.
+ *
+ * A read first compares all users, over as many calls as that takes, and then returns the changed rows page by page.
+ */
+final class feed {
+
+    const MAX_ROWS = 2000;
+
+    /**
+     * Returns the next changes, including removals.
+     *
+     * @param array $input cursor (empty on the first call), prefix of users' ID numbers, limit
+     * @return array items, cursor for the next call, more, and restarted: the cursor was unknown or has expired
+     */
+    public static function read_changes(array $input): array {
+        return operations::run_locked(function() use ($input) {
+            return self::read($input, true);
+        });
+    }
+
+    /**
+     * Returns the next changes as protocol 1 does, without removals, origins and replaced days.
+     */
+    public static function read_standings(array $input): array {
+        $page = operations::run_locked(function() use ($input) {
+            return self::read($input, false);
+        });
+        foreach ($page['items'] as &$item) {
+            unset($item['origin'], $item['replaces']);
+        }
+        return $page;
+    }
+
+    private static function read(array $input, bool $withremovals): array {
+        $limit = min(self::MAX_ROWS, max(1, (int) ($input['limit'] ?? self::MAX_ROWS)));
+        $prefix = (string) ($input['prefix'] ?? '');
+        $cursor = cursor::parse((string) ($input['cursor'] ?? ''));
+        $deadline = microtime(true) + comparison::SECONDS_PER_CALL;
+        while ($cursor->compareduserid !== cursor::ALL_COMPARED && microtime(true) < $deadline) {
+            $userids = self::select_users($prefix, $cursor->compareduserid);
+            comparison::run($userids);
+            $cursor->compareduserid = count($userids) < comparison::USERS_PER_BATCH ? cursor::ALL_COMPARED : end($userids);
+        }
+        $rows = [];
+        $more = true;
+        if ($cursor->compareduserid === cursor::ALL_COMPARED) {
+            $rows = self::select_rows($cursor, $prefix, $limit, $withremovals);
+            $more = count($rows) === $limit;
+            $cursor->advance($rows ? (int) end($rows)->id : 0, $withremovals, $more);
+        }
+        return [
+            'items' => array_map([self::class, 'format_row'], array_values($rows)),
+            'cursor' => $cursor->format(),
+            'more' => $more,
+            'restarted' => $cursor->restarted,
+        ];
+    }
+
+    /**
+     * Returns the next users who have the prefix or were reported with it, and deleted users who still have data.
+     */
+    private static function select_users(string $prefix, int $afteruserid): array {
+        global $DB;
+        $pattern = $DB->sql_like_escape($prefix) . '%';
+        $hasprefix = $DB->sql_like('u.idnumber', '?');
+        $hadprefix = $DB->sql_like('s.useridnumber', '?');
+        $sql = "SELECT u.id
+                  FROM {user} u
+                 WHERE u.id > ?
+                       AND ((u.idnumber <> '' AND $hasprefix)
+                            OR (SELECT MAX(s.id) FROM {local_esrbridge_standing} s WHERE s.userid = u.id AND $hadprefix) > 0
+                            OR (u.deleted = 1
+                                AND (EXISTS (SELECT 1 FROM {local_esrbridge_day} d WHERE d.userid = u.id)
+                                     OR EXISTS (SELECT 1 FROM {local_esrbridge_evidence} e WHERE e.userid = u.id))))
+              ORDER BY u.id";
+        return array_keys($DB->get_records_sql($sql, [$afteruserid, $pattern, $pattern], 0, comparison::USERS_PER_BATCH));
+    }
+
+    private static function select_rows(cursor $cursor, string $prefix, int $limit, bool $withremovals): array {
+        global $DB;
+        $unread = "status <> 'removed' AND id > :afterid";
+        $params = ['afterid' => $cursor->afterid, 'firstid' => $cursor->afterid];
+        if ($withremovals) {
+            $unread = "($unread) OR (status = 'removed' AND id > :afterremovalid AND noticedms >= :skipbefore)";
+            $params['firstid'] = min($cursor->afterid, $cursor->afterremovalid);
+            $params += ['afterremovalid' => $cursor->afterremovalid, 'skipbefore' => $cursor->skipremovalsbeforems];
+        }
+        $where = "id > :firstid AND ($unread) AND " . $DB->sql_like('useridnumber', ':pattern');
+        $params['pattern'] = $DB->sql_like_escape($prefix) . '%';
+        return $DB->get_records_select(statuses::TABLE, $where, $params, 'id', '*', 0, $limit);
+    }
+
+    private static function format_row(\stdClass $row): array {
+        return [
+            'sequence' => (string) $row->id,
+            'user' => $row->useridnumber,
+            'certification' => $row->certifidnumber,
+            'status' => $row->status,
+            'completed_at' => clock::timestamp($row->timecompleted),
+            'expires_on' => clock::day($row->timeexpires),
+            'window_opens_on' => clock::day($row->timewindowopens),
+            'origin' => (string) $row->origin,
+            'replaces' => clock::day($row->timereplaced),
+        ];
+    }
+}

@@ -1,0 +1,108 @@
+<?php
+// Part of ESR Bridge for Totara, free software under the GNU GPL, version 3 or later. See the file LICENSE.
+
+namespace local_esrbridge;
+
+defined('MOODLE_INTERNAL') || die();
+
+/**
+ * The rows of the change feed: each user's current statuses, history and removals. A changed row gets a new, higher id.
+ */
+final class statuses {
+
+    const TABLE = 'local_esrbridge_standing';
+
+    /** Totara's status of a completed certification. */
+    const STATUS_COMPLETED = 3;
+
+    /** The columns that can change, with their empty values. */
+    const EMPTY_VALUES = [
+        'status' => 'gone', 'timecompleted' => 0, 'timeexpires' => 0, 'timewindowopens' => 0, 'origin' => null,
+        'timereplaced' => 0, 'noticedms' => 0,
+    ];
+
+    /**
+     * Replaces the users' rows that differ from their records and days, which are by user id and certification id.
+     */
+    public static function update(array $users, array $programs, array $records, array $days): void {
+        global $DB;
+        $desired = [];
+        foreach ($days as $userid => $certifications) {
+            foreach ($certifications as $certifid => $certificationdays) {
+                $names = [
+                    'userid' => $userid, 'certifid' => $certifid,
+                    'useridnumber' => (string) $users[$userid]->idnumber,
+                    'certifidnumber' => (string) $programs[$certifid]->idnumber,
+                ];
+                if ($names['useridnumber'] === '' || $names['certifidnumber'] === '') {
+                    continue;
+                }
+                foreach (self::describe($records[$userid][$certifid] ?? [], $certificationdays) as $values) {
+                    $row = $names + array_merge(self::EMPTY_VALUES, $values);
+                    $desired[self::identify($row)] = $row;
+                }
+            }
+        }
+        $oldids = $unchanged = [];
+        foreach ($DB->get_recordset_list(self::TABLE, 'userid', array_keys($users)) as $old) {
+            $old = (array) $old;
+            $key = self::identify($old);
+            if (!isset($desired[$key]) && !self::is_dated($old)) {
+                $names = array_diff_key($old, self::EMPTY_VALUES, ['id' => 0]);
+                $desired[$key] = $names + self::EMPTY_VALUES;
+            }
+            if (isset($desired[$key]) && !array_diff_assoc($desired[$key], $old)) {
+                $unchanged[$key] = true;
+            } else {
+                $oldids[] = $old['id'];
+            }
+        }
+        $newrows = array_diff_key($desired, $unchanged);
+        if ($oldids || $newrows) {
+            comparison::replace_rows(self::TABLE, $oldids, $newrows);
+            cursor::create_token();
+        }
+    }
+
+    /**
+     * Yields the values of one user's rows in one certification. Of several expiry dates in the history, the last counts.
+     */
+    private static function describe(array $records, array $days): \Generator {
+        foreach ($records as $row) {
+            $day = $days[clock::day($row->timecompleted)] ?? null;
+            yield [
+                'status' => $row->iscurrent ? self::name_status($row) : 'history',
+                'timecompleted' => $row->timecompleted,
+                'timeexpires' => $row->timeexpires,
+                'timewindowopens' => $row->iscurrent ? $row->timewindowopens : 0,
+                'origin' => $day->origin ?? null,
+                'timereplaced' => $day->timereplaced ?? 0,
+            ];
+        }
+        foreach ($days as $day) {
+            if ($day->state !== days::PRESENT) {
+                yield [
+                    'status' => 'removed',
+                    'timecompleted' => $day->timecompleted,
+                    'origin' => $day->origin,
+                    'timereplaced' => $day->timereplaced,
+                    'noticedms' => $day->noticedms,
+                ];
+            }
+        }
+    }
+
+    private static function name_status(\stdClass $current): string {
+        $renewals = [days::RENEWAL_DUE => 'window-open', days::RENEWAL_EXPIRED => 'expired'];
+        return $renewals[(int) $current->renewalstatus] ?? ($current->status == self::STATUS_COMPLETED ? 'certified' : 'assigned');
+    }
+
+    private static function is_dated(array $row): bool {
+        return $row['status'] === 'history' || $row['status'] === 'removed';
+    }
+
+    private static function identify(array $row): string {
+        $dated = self::is_dated($row) ? "{$row['status']} {$row['timecompleted']}" : '';
+        return "{$row['userid']}\0{$row['certifid']}\0{$row['useridnumber']}\0{$row['certifidnumber']}\0$dated";
+    }
+}

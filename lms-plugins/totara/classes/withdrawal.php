@@ -1,0 +1,115 @@
+<?php
+// Part of ESR Bridge for Totara, free software under the GNU GPL, version 3 or later. See the file LICENSE.
+
+namespace local_esrbridge;
+
+defined('MOODLE_INTERNAL') || die();
+
+/**
+ * Deletes a day's completion and puts back the record that the user would have without it.
+ *
+ * The renewal methods "expiry" and "fixed" count from the previous expiry or due date, so a corrected date gets the
+ * right expiry only if these are put back too.
+ */
+final class withdrawal {
+
+    const REASON = 'Completion withdrawn by ESR Bridge';
+
+    /**
+     * Withdraws a completion atomically.
+     *
+     * @param \stdClass $row user, program, time and day
+     * @return array the outcome: withdrawn, absent or refused
+     */
+    public static function run(\stdClass $row): array {
+        global $DB;
+        $key = ['userid' => $row->user->id, 'certifid' => $row->program->certifid];
+        $stored = comparison::run([$key['userid']])[$key['userid']][$key['certifid']][$row->day] ?? null;
+        if (!$stored || $stored->state !== days::PRESENT) {
+            return operations::outcome('absent');
+        }
+        $transaction = $DB->start_delegated_transaction();
+        $iswritten = self::delete($row, $stored);
+        comparison::run([$key['userid']], [(object) ($key + ['day' => $row->day])]);
+        $transaction->allow_commit();
+        return $iswritten ? operations::outcome('withdrawn') : operations::outcome('refused', 'not-kept');
+    }
+
+    /**
+     * Deletes the day's rows. Returns false, and changes nothing, if Totara rejects the record that would be current.
+     */
+    private static function delete(\stdClass $row, \stdClass $stored): bool {
+        global $DB;
+        $history = $DB->get_records_select('certif_completion_history', 'certifid = ? AND userid = ? AND timecompleted > 0',
+            [$row->program->certifid, $row->user->id], 'timecompleted DESC, timeexpires DESC');
+        $copies = array_filter($history, function($record) use ($row) {
+            return clock::day($record->timecompleted) === $row->day;
+        });
+        $previous = current(array_diff_key($history, $copies)) ?: null;
+        [$current, $progress] = certif_load_completion($row->program->id, $row->user->id, false);
+        $hasexpired = $current && certif_get_completion_state($current) == CERTIFCOMPLETIONSTATE_EXPIRED;
+        $wasnewest = !$previous || $previous->timecompleted < $row->time;
+        if ($stored->currentid || ($hasexpired && $wasnewest)) {
+            if (!$current || !$progress || !self::reinstate($current, $progress, $previous, $stored)) {
+                return false;
+            }
+        }
+        foreach ($copies as $copy) {
+            certif_delete_completion_history($copy->id, self::REASON);
+            if ($copy->unassigned && $previous) {
+                // Totara makes the row with this flag current when the user is assigned again.
+                $DB->set_field('certif_completion_history', 'unassigned', 1, ['id' => $previous->id]);
+            }
+        }
+        return true;
+    }
+
+    /**
+     * Writes the current record that follows from the previous completion and the state before the withdrawn one.
+     */
+    private static function reinstate(\stdClass $current, \stdClass $progress, ?\stdClass $previous, \stdClass $stored): bool {
+        $isvalid = $previous && $previous->timeexpires > time();
+        // If the window had been opened, cron must not open it again, which would reset the learner's progress.
+        $isopen = $isvalid && $stored->priorstate == CERTIFCOMPLETIONSTATE_WINDOWOPEN && $previous->timewindowopens <= time();
+        $current->timecompleted = $isvalid ? $previous->timecompleted : 0;
+        $current->timewindowopens = $isvalid ? $previous->timewindowopens : 0;
+        $current->timeexpires = $isvalid ? $previous->timeexpires : 0;
+        $current->baselinetimeexpires = $isvalid ? ($previous->baselinetimeexpires ?: $previous->timeexpires) : 0;
+        $current->certifpath = $isvalid ? CERTIFPATH_RECERT : CERTIFPATH_CERT;
+        $current->timemodified = time();
+        if ($isvalid) {
+            $current->status = CERTIFSTATUS_COMPLETED;
+            $current->renewalstatus = $isopen ? CERTIFRENEWALSTATUS_DUE : CERTIFRENEWALSTATUS_NOTDUE;
+            $progress->timedue = $previous->timeexpires;
+        } else if ($lastexpiry = self::find_last_expiry($previous, $stored)) {
+            $current->status = CERTIFSTATUS_EXPIRED;
+            $current->renewalstatus = CERTIFRENEWALSTATUS_EXPIRED;
+            $progress->timedue = $lastexpiry;
+        } else {
+            $current->status = CERTIFSTATUS_ASSIGNED;
+            $current->renewalstatus = CERTIFRENEWALSTATUS_NOTDUE;
+            $haddue = $stored->priorstate == CERTIFCOMPLETIONSTATE_ASSIGNED && $stored->priortimedue > 0;
+            $progress->timedue = $haddue ? $stored->priortimedue : COMPLETION_TIME_NOT_SET;
+        }
+        $iscertified = $isvalid && !$isopen;
+        $progress->status = $iscertified ? STATUS_PROGRAM_COMPLETE : STATUS_PROGRAM_INCOMPLETE;
+        $progress->timecompleted = $iscertified ? $current->timecompleted : 0;
+        if (!certif_write_completion($current, $progress, self::REASON)) {
+            return false;
+        }
+        if ($iscertified) {
+            certif_delete_completion_history($previous->id, self::REASON);
+        }
+        return true;
+    }
+
+    /**
+     * Returns when the user's certification expired, or 0 if they would only be assigned.
+     */
+    private static function find_last_expiry(?\stdClass $previous, \stdClass $stored): int {
+        if ($previous && $stored->priorstate != CERTIFCOMPLETIONSTATE_ASSIGNED) {
+            return (int) $previous->timeexpires;
+        }
+        return $stored->priorstate == CERTIFCOMPLETIONSTATE_EXPIRED ? max(0, (int) $stored->priortimedue) : 0;
+    }
+}

@@ -1,0 +1,33 @@
+<?php
+// Part of ESR Bridge for Totara, free software under the GNU GPL, version 3 or later. See the file LICENSE.
+
+defined('MOODLE_INTERNAL') || die();
+
+function xmldb_local_esrbridge_upgrade($oldversion) {
+    global $DB;
+    $manager = $DB->get_manager();
+
+    if ($oldversion < 2026122600) {
+        $table = new xmldb_table('local_esrbridge_standing');
+        $fields = [
+            new xmldb_field('origin', XMLDB_TYPE_CHAR, '6'),
+            new xmldb_field('timereplaced', XMLDB_TYPE_INTEGER, '10', null, XMLDB_NOTNULL, null, '0'),
+            new xmldb_field('noticedms', XMLDB_TYPE_INTEGER, '15', null, XMLDB_NOTNULL, null, '0'),
+        ];
+        foreach ($fields as $field) {
+            if (!$manager->field_exists($table, $field)) {
+                $manager->add_field($table, $field);
+            }
+        }
+        foreach (['local_esrbridge_day', 'local_esrbridge_evidence'] as $name) {
+            if (!$manager->table_exists($name)) {
+                $manager->install_one_table_from_xmldb_file(__DIR__ . '/install.xml', $name);
+            }
+        }
+        $DB->delete_records('local_esrbridge_day'); // An interrupted upgrade may have filled it.
+        \local_esrbridge\days::record_existing();
+        upgrade_plugin_savepoint(true, 2026122600, 'local', 'esrbridge');
+    }
+
+    return true;
+}

@@ -1,0 +1,211 @@
+<?php
+// Acts on a real Totara site as its administrator or a learner would, through Totara's own functions.
+// Usage: php totara_admin.php SERVER_FOLDER ACTION, with the action's values as JSON on standard input.
+
+define('CLI_SCRIPT', true);
+require($argv[1] . '/config.php');
+require_once($CFG->dirroot . '/totara/certification/lib.php');
+require_once($CFG->dirroot . '/totara/program/lib.php');
+require_once($CFG->dirroot . '/user/lib.php');
+
+final class admin_actions {
+    private $input;
+    private $user;
+    private $program;
+    private $terms;
+
+    public function __construct(array $input) {
+        global $DB;
+        $this->input = $input;
+        if (isset($input['user'])) {
+            $this->user = $DB->get_record('user', ['idnumber' => $input['user'], 'deleted' => 0], '*', MUST_EXIST);
+        }
+        if (isset($input['certification'])) {
+            $this->program = $DB->get_record('prog', ['idnumber' => $input['certification']], '*', MUST_EXIST);
+            $this->terms = $DB->get_record('certif', ['id' => $this->program->certifid], '*', MUST_EXIST);
+        }
+    }
+
+    public function table_prefix() {
+        global $CFG;
+        echo $CFG->prefix;
+    }
+
+    public function purge_caches() {
+        cache_helper::purge_all();
+    }
+
+    public function add_certification() {
+        global $DB;
+        $methods = ['completion' => CERTIFRECERT_COMPLETION, 'expiry' => CERTIFRECERT_EXPIRY, 'fixed' => CERTIFRECERT_FIXED];
+        $certifid = $DB->insert_record('certif', (object) [
+            'learningcomptype' => CERTIFTYPE_PROGRAM,
+            'activeperiod' => "{$this->input['years']} year",
+            'minimumactiveperiod' => '6 month',
+            'windowperiod' => '1 month',
+            'recertifydatetype' => $methods[$this->input['renewal']],
+            'timemodified' => time(),
+        ]);
+        $name = $this->input['idnumber'];
+        program::create([
+            'fullname' => $name, 'shortname' => $name, 'idnumber' => $name, 'certifid' => $certifid,
+            'category' => $DB->get_field_sql('SELECT MIN(id) FROM {course_categories} WHERE issystem = 0'),
+        ]);
+    }
+
+    public function add_account() {
+        global $CFG;
+        $defaults = ['auth' => 'manual', 'confirmed' => 1, 'mnethostid' => $CFG->mnet_localhost_id ?? 1];
+        user_create_user((object) ($this->input['values'] + $defaults), false);
+    }
+
+    public function edit_account() {
+        $values = array_map(function($value) {
+            return is_bool($value) ? (int) $value : $value;
+        }, $this->input['values']);
+        user_update_user((object) (['id' => $this->user->id] + $values), false);
+    }
+
+    public function delete_account() {
+        delete_user($this->user);
+    }
+
+    public function remove_evidence() {
+        \totara_evidence\models\evidence_item::load_by_id($this->input['id'])->delete();
+    }
+
+    public function assign() {
+        global $DB;
+        if (!$DB->record_exists('prog_assignment', $this->assignment_key())) {
+            \totara_program\assignment\base::create_from_instance_id($this->program->id, ASSIGNTYPE_INDIVIDUAL, $this->user->id)
+                ->save();
+            (new program($this->program->id))->update_learner_assignments(true);
+        }
+    }
+
+    public function unassign() {
+        global $DB;
+        foreach ($DB->get_records('prog_assignment', $this->assignment_key()) as $assignment) {
+            \totara_program\assignment\base::create_from_id($assignment->id)->remove();
+        }
+        (new program($this->program->id))->update_learner_assignments(true);
+    }
+
+    public function run_cron() {
+        (new \totara_certification\task\update_certification_task())->execute();
+    }
+
+    public function complete() {
+        global $DB;
+        $this->assign();
+        $time = $this->input['time'];
+        $day = self::to_day($time);
+        [$current] = certif_load_completion($this->program->id, $this->user->id);
+        if (self::to_day($current->timecompleted) >= $day) {
+            if (self::to_day($current->timecompleted) !== $day && !$this->find_history($day)) {
+                $row = (object) ['certifid' => $this->terms->id, 'userid' => $this->user->id, 'unassigned' => 0,
+                    'status' => CERTIFSTATUS_COMPLETED, 'renewalstatus' => CERTIFRENEWALSTATUS_NOTDUE,
+                    'certifpath' => CERTIFPATH_RECERT];
+                self::check(certif_write_completion_history($this->set_dates($row, $time), 'Completion history manually created'));
+            }
+            return;
+        }
+        if (certif_get_completion_state($current) == CERTIFCOMPLETIONSTATE_CERTIFIED) {
+            self::check(certif_set_state_windowopen($this->program->id, $this->user->id));
+        }
+        // Totara takes the time of completion from the course sets, so give the certification one for a moment.
+        $setid = $DB->insert_record('prog_courseset', (object) ['programid' => $this->program->id, 'label' => 'Test',
+            'certifpath' => $current->certifpath, 'contenttype' => CONTENTTYPE_MULTICOURSE]);
+        $DB->insert_record('prog_completion', (object) ['programid' => $this->program->id, 'userid' => $this->user->id,
+            'coursesetid' => $setid, 'status' => STATUS_COURSESET_COMPLETE, 'timecompleted' => $time]);
+        self::check(certif_set_state_certified($this->program->id, $this->user->id));
+        $DB->delete_records('prog_completion', ['coursesetid' => $setid]);
+        $DB->delete_records('prog_courseset', ['id' => $setid]);
+    }
+
+    public function redate() {
+        foreach ($this->select_history() as $row) {
+            self::check(certif_write_completion_history($this->set_dates($row, $this->input['time']),
+                'Completion history manually edited'));
+        }
+        if ([$current, $progress] = $this->select_current()) {
+            $this->save_current($this->set_dates($current, $this->input['time']), $progress);
+        }
+    }
+
+    public function remove() {
+        global $DB;
+        foreach ($this->select_history() as $row) {
+            certif_delete_completion_history($row->id, 'Completion history manually deleted');
+        }
+        if (!([$current, $progress] = $this->select_current())) {
+            return;
+        }
+        $valid = $DB->get_records_select('certif_completion_history', 'certifid = ? AND userid = ? AND timeexpires > ?',
+            [$this->terms->id, $this->user->id, time()], 'timecompleted DESC');
+        $previous = current(array_diff_key($valid, $this->find_history($this->input['day'])));
+        foreach (['timecompleted', 'timewindowopens', 'timeexpires', 'baselinetimeexpires'] as $name) {
+            $current->$name = $previous ? $previous->$name : 0;
+        }
+        $current->status = $previous ? CERTIFSTATUS_COMPLETED : CERTIFSTATUS_ASSIGNED;
+        $current->certifpath = $previous ? CERTIFPATH_RECERT : CERTIFPATH_CERT;
+        $current->renewalstatus = CERTIFRENEWALSTATUS_NOTDUE;
+        $this->save_current($current, $progress);
+        if ($previous) {
+            certif_delete_completion_history($previous->id, 'Completion history manually deleted');
+        }
+    }
+
+    /** Saves the current record with the call and the message of the completion editor. */
+    private function save_current(stdClass $current, stdClass $progress) {
+        $iscertified = certif_get_completion_state($current) == CERTIFCOMPLETIONSTATE_CERTIFIED;
+        $progress->status = $iscertified ? STATUS_PROGRAM_COMPLETE : STATUS_PROGRAM_INCOMPLETE;
+        $progress->timecompleted = $iscertified ? $current->timecompleted : 0;
+        $progress->timedue = $current->timeexpires ?: COMPLETION_TIME_NOT_SET;
+        self::check(certif_write_completion($current, $progress, 'Completion manually edited'));
+    }
+
+    private function set_dates(stdClass $row, int $time): stdClass {
+        $row->timecompleted = $time;
+        $row->timeexpires = $row->baselinetimeexpires = get_timeexpires($time, $this->terms->activeperiod);
+        $row->timewindowopens = get_timewindowopens($row->timeexpires, $this->terms->windowperiod);
+        $row->timemodified = time();
+        return $row;
+    }
+
+    private function select_current(): ?array {
+        $records = certif_load_completion($this->program->id, $this->user->id, false);
+        $matches = $records[0] && self::to_day($records[0]->timecompleted) === $this->input['day'];
+        return $matches && $this->input['rows'] !== 'history' ? $records : null;
+    }
+
+    private function select_history(): array {
+        return $this->input['rows'] === 'current' ? [] : $this->find_history($this->input['day']);
+    }
+
+    private function find_history(string $day): array {
+        global $DB;
+        $rows = $DB->get_records('certif_completion_history', ['certifid' => $this->terms->id, 'userid' => $this->user->id]);
+        return array_filter($rows, function($row) use ($day) {
+            return self::to_day($row->timecompleted) === $day;
+        });
+    }
+
+    private function assignment_key(): array {
+        return ['programid' => $this->program->id, 'assignmenttype' => ASSIGNTYPE_INDIVIDUAL, 'assignmenttypeid' => $this->user->id];
+    }
+
+    private static function to_day($time): string {
+        return $time > 0 ? date('Y-m-d', $time) : '';
+    }
+
+    private static function check(bool $succeeded) {
+        if (!$succeeded) {
+            cli_error('Totara rejected the change. See the completion log.');
+        }
+    }
+}
+
+require_once($CFG->libdir . '/clilib.php');
+\core\session\manager::set_user(get_admin());
+(new admin_actions(json_decode(stream_get_contents(STDIN), true)))->{$argv[2]}();
