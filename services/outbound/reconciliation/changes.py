@@ -58,6 +58,12 @@ class DifferenceCode(StrEnum):
         "If ESR is wrong, correct it there. Otherwise repair it, which restores ESR's date.",
     )
     COPY_RETIRED = ("copy-retired", "repair", "training that ESR corrected or removed is in the LMS again")
+    COPY_LEFT_OVER = (
+        "copy-left-over",
+        "ask",
+        "someone changed the date of training in the LMS that ESR has since corrected or removed",
+        "If the LMS is right, enter the training in ESR. Otherwise repair it, which withdraws the record.",
+    )
     COPY_KEPT = (
         "copy-kept",
         "ask",

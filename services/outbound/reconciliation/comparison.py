@@ -223,6 +223,8 @@ def _compare_copies(desired: DesiredState, listing: _Listing) -> Iterator[Change
                 yield _training_change(desired, DifferenceCode.COPY_GONE, unwanted, delivery)
         if delivery.withdrawn:
             yield from _compare_withdrawn(desired, delivery, listing)
+        if delivery.withdrawn or delivery.unwanted:
+            yield from _find_left_overs(desired, delivery, listing)
 
 
 def _compare_withdrawn(desired: DesiredState, delivery: Delivery, listing: _Listing) -> Iterator[Change]:
@@ -233,6 +235,14 @@ def _compare_withdrawn(desired: DesiredState, delivery: Delivery, listing: _List
         is_needed = key in needed or (key[0] == "evidence" and any(other[:2] == key[:2] for other in needed))
         if record is not None and not is_needed and not _is_entered_by_hand(record):
             yield replace(_training_change(desired, DifferenceCode.COPY_RETIRED, key, delivery), expires_on="")
+
+
+def _find_left_overs(desired: DesiredState, delivery: Delivery, listing: _Listing) -> Iterator[Change]:
+    """Yield the outdated copies that a withdrawal misses, because a person has given them another day."""
+    for key in map(delivery.get_key, (*(delivery.withdrawn or ()), *(delivery.unwanted or ()))):
+        moved = (*key[:2], listing.find_new_day(key))
+        if moved in listing.present and listing.present[moved].origin != "lms" and moved not in _list_needed(desired):
+            yield replace(_training_change(desired, DifferenceCode.COPY_LEFT_OVER, moved, delivery), expires_on="")
 
 
 def _is_entered_by_hand(record: ObservedTraining) -> bool:

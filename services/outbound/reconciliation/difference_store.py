@@ -63,7 +63,7 @@ async def load_repairs(
 
 
 async def count(connection: AsyncConnection, vpd: str, run: int) -> tuple[dict[str, int], dict[str, int]]:
-    """Count differences by state, and repairs by code. Repairs that other runs have completed are omitted."""
+    """Count differences by state, and repairs by code. Repairs that other runs have started are omitted."""
     states: dict[str, int] = {}
     codes: dict[str, int] = {}
     for row in await connection.execute(_COUNT, {"vpd": vpd, "run": run}):
@@ -107,5 +107,5 @@ ORDER BY person_id, id LIMIT :limit
 
 _COUNT: Final = text(
     "SELECT state, code, count(*) AS number FROM outbound.differences "
-    "WHERE vpd = :vpd AND (state <> 'repaired' OR run = :run) GROUP BY 1, 2 ORDER BY 2"
+    "WHERE vpd = :vpd AND (state NOT IN ('queued', 'repaired') OR run = :run) GROUP BY 1, 2 ORDER BY 2"
 )

@@ -28,6 +28,8 @@ async def search(driver: Accounts, lost: Sequence[Account]) -> list[SearchResult
 
 
 def _classify(account: Account, candidates: Sequence[Candidate]) -> SearchResult:
+    if listed_late := [candidate for candidate in candidates if candidate.idnumber == account.idnumber]:
+        return SearchResult(renamed=listed_late[0])  # its idnumber was restored during the read
     similar = tuple(
         candidate
         for candidate in candidates

@@ -34,6 +34,7 @@ _ACCOUNT_CODES: Final = (
 )
 _WITHDRAWAL_CODES: Final = (
     DifferenceCode.COPY_RETIRED,
+    DifferenceCode.COPY_LEFT_OVER,
     DifferenceCode.COMPLETION_RESTORED,
     DifferenceCode.COMPLETION_BACK,
 )

@@ -84,6 +84,7 @@ async def test_repair_that_the_lms_refuses_is_reported_as_queued(outbound) -> No
     run = await outbound.reconcile()
     assert (run.repaired, run.queued) == (0, 1)
     assert await outbound.issues() == {("learning-refused", 1, "certification-unknown")}
+    assert (await outbound.next_night()).queued == 0  # from now on it is an ordinary refusal
 
 
 async def test_copy_that_a_person_removed_waits_for_an_operator(outbound) -> None:
@@ -110,6 +111,18 @@ async def test_accepted_difference_returns_when_its_facts_change(outbound) -> No
     assert [entry.lms_completed_on for entry in await outbound.entries()] == ["2026-02-09"]
     await outbound.decide("repair")
     assert (days(outbound), await outbound.issues()) == ({JANUARY}, set())
+
+
+@pytest.mark.parametrize(("corrected_to", "codes"), [("2026-01-05", ["copy-left-over"]), ("2026-02-09", [])])
+async def test_edited_copy_is_listed_after_esr_corrects_its_source(outbound, corrected_to, codes) -> None:
+    await outbound.receive(outbound.achieved("2026-02-02"))
+    outbound.site.redate(IDNUMBER, "FIRE", FEBRUARY, date(2026, 2, 9))
+    await outbound.receive(outbound.achieved(corrected_to, replaces=WRONG_COPY))
+    await outbound.reconcile()
+    assert [entry.code for entry in await outbound.entries()] == codes
+    if codes:
+        await outbound.decide("repair")
+    assert (days(outbound), await outbound.issues()) == ({date.fromisoformat(corrected_to)}, set())
 
 
 async def test_retired_copy_that_a_restore_brought_back_is_withdrawn(outbound) -> None:
