@@ -27,6 +27,14 @@ class WriterRecords(Protocol):
         """Return the last version of this account that the LMS accepted, or None."""
         ...
 
+    async def list_idnumbers(self) -> Sequence[str]:
+        """Return the idnumbers of all accounts that the LMS has accepted, for a site that cannot list its own."""
+        ...
+
+    async def list_certifications(self) -> Sequence[str]:
+        """Return the idnumbers of all certifications that training may have been written to."""
+        ...
+
     def driver_storage(self, driver: str) -> DriverStateStorage:
         """Return persistent storage for a driver's state."""
         ...

@@ -129,6 +129,8 @@ class Certification:
     due_on: str = ""
     replaces: tuple[str, ...] = ()
     """Wrong days that this completion corrects. They may still be in an LMS that cannot withdraw them."""
+    is_repeat: bool = False
+    """Whether this day was written before and is not known to be lost, so that at most its expiry is new."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -185,6 +187,8 @@ class OperationResult:
     """Whether a rejected account nevertheless exists in the LMS, with other values."""
     lms_id: str = field(default="", compare=False)
     """The LMS's own key for the account, if known."""
+    is_outdated: bool = field(default=False, compare=False)
+    """Whether a successful completion was left out, because it would hide a later one that the LMS has."""
 
     @property
     def is_successful(self) -> bool:
@@ -297,6 +301,15 @@ class SupportsDeferredResults(Protocol):
 
     async def acknowledge_results(self) -> None:
         """Confirm that the last results are stored. A process that dies before this receives them again."""
+        ...
+
+
+@runtime_checkable
+class MayIgnoreEmptyValues(Protocol):
+    """A driver whose LMS can be set up to keep its old value when it is sent an empty one."""
+
+    def ignores_empty_values(self, part: Literal["accounts", "jobs"]) -> bool:
+        """Whether values of this part cannot be cleared."""
         ...
 
 

@@ -25,6 +25,16 @@ class DriverStore:
         async with self._engine.connect() as connection:
             return await pending.load_last_accepted(connection, self._vpd, idnumber)
 
+    async def list_idnumbers(self) -> list[str]:
+        """Return the idnumbers of all accounts that the LMS has accepted."""
+        async with self._engine.connect() as connection:
+            return list(await connection.scalars(_IDNUMBERS, {"vpd": self._vpd}))
+
+    async def list_certifications(self) -> list[str]:
+        """Return the idnumbers of all certifications that training may have been written to."""
+        async with self._engine.connect() as connection:
+            return list(await connection.scalars(_CERTIFICATIONS, {"vpd": self._vpd}))
+
     def driver_storage(self, driver: str) -> "DriverStateStorage":
         """Return the storage for a driver's state."""
         return DriverStateStorage(self._engine, self._vpd, driver)
@@ -52,6 +62,16 @@ class DriverStateStorage:
             await connection.execute(_UPSERT, self._scope | entries)
             await connection.execute(_DELETE, self._scope | {"keys": [key for key in changed if key not in encoded]})
 
+
+_IDNUMBERS: Final = text(
+    "SELECT seen->>'idnumber' FROM outbound.accounts WHERE vpd = :vpd AND seen IS NOT NULL ORDER BY person_id"
+)
+
+_CERTIFICATIONS: Final = text("""
+SELECT DISTINCT copy->>'certification' FROM outbound.deliveries,
+    jsonb_array_elements(written || retired || jsonb_build_object('certification', content->'certification')) AS copy
+WHERE vpd = :vpd AND copy->>'certification' <> ''
+""")
 
 _LOAD: Final = text("SELECT key, said FROM outbound.site_memory WHERE vpd = :vpd AND driver = :driver")
 

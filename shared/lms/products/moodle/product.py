@@ -30,7 +30,7 @@ class RestDriver(Driver[MoodleSiteSettings]):
         from shared.lms.products.moodle.writer import MoodleRest
 
         token = context.open_secret(context.settings.token_file)
-        return MoodleRest(context.settings, context.fields, token, transport=context.transport)
+        return MoodleRest(context.settings, context.fields, token, transport=context.transport, records=context.records)
 
     def validate(self, settings: MoodleSiteSettings) -> None:
         if settings.token_file is None:

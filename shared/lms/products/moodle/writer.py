@@ -5,7 +5,7 @@ are looked up before creation, and writes are read back.
 """
 
 import time
-from collections.abc import Awaitable, Callable, Mapping, Sequence
+from collections.abc import AsyncIterator, Awaitable, Callable, Mapping, Sequence
 from typing import Final
 from zoneinfo import ZoneInfo
 
@@ -13,6 +13,7 @@ import httpx2
 
 from shared.errors import ConfigurationError
 from shared.lms.account_settings import FieldMapping
+from shared.lms.contexts import WriterRecords
 from shared.lms.products.moodle.accounts import checks, rules
 from shared.lms.products.moodle.accounts.adopt import adopt, search_candidates
 from shared.lms.products.moodle.accounts.guard import KeyLocks, PendingWrites
@@ -22,6 +23,7 @@ from shared.lms.products.moodle.accounts.sync import AccountSynchroniser
 from shared.lms.products.moodle.accounts.update import ResultsByIdnumber, rejected
 from shared.lms.products.moodle.learning import checks as learning_checks
 from shared.lms.products.moodle.learning.ratings import MoodleRatings
+from shared.lms.products.moodle.listing import MoodleListing
 from shared.lms.products.moodle.plugin_client import MoodlePlugin
 from shared.lms.products.moodle.settings import MoodleSiteSettings
 from shared.lms.products.moodle.write_calls import MoodleWriter
@@ -33,6 +35,7 @@ from shared.lms.writer_port import (
     Certification,
     Evidence,
     Finding,
+    ObservedTraining,
     OperationResult,
 )
 
@@ -46,8 +49,10 @@ class MoodleRest:
     ``fields`` are the trust's profile fields, used here for their menu options. ``token`` reads the token for each
     call; ``clock`` counts seconds. Every operation raises LmsUnavailableError if the site is unavailable, LmsBusyError
     if it is rate limiting, and LmsMisconfiguredError if an operator must act. Raises ConfigurationError if
-    ``settings.time_zone`` is invalid.
+    ``settings.time_zone`` is invalid. The listings need ``records``.
     """
+
+    lists_lms_completions = False
 
     def __init__(
         self,
@@ -57,6 +62,7 @@ class MoodleRest:
         *,
         transport: httpx2.AsyncBaseTransport | None = None,
         clock: Callable[[], float] = time.monotonic,
+        records: WriterRecords | None = None,
     ) -> None:
         self.commit_delay_seconds = max(MIN_COMMIT_DELAY_SECONDS, 2 * settings.timeout_seconds)
         self._menus = {mapping.to: mapping.options for mapping in fields if mapping.kind == "menu"}
@@ -76,6 +82,7 @@ class MoodleRest:
         self._moodle = settings.moodle
         self._plugin = MoodlePlugin(self._call, self._search)
         self._ratings = MoodleRatings(self._call, self._search, settings.moodle, self.commit_delay_seconds, clock)
+        self._listing = MoodleListing(self._search, self._plugin, settings.moodle, records)
 
     async def check(self) -> list[Finding]:
         """Check that the site is usable and would store what we send."""
@@ -132,6 +139,14 @@ class MoodleRest:
     async def add_evidence(self, evidence: Sequence[Evidence]) -> list[OperationResult]:
         """Record evidence under the configured competency, or reject it with ``no-evidence`` if none is set."""
         return await self._ratings.add_evidence(evidence)
+
+    def list_accounts(self, prefix: str) -> AsyncIterator[Sequence[Candidate]]:
+        """Yield pages of the accounts that the bridge has created or linked, as Moodle holds them now."""
+        return self._listing.list_accounts(prefix)
+
+    def list_training(self, prefix: str, idnumbers: Sequence[str] = ()) -> AsyncIterator[Sequence[ObservedTraining]]:
+        """Yield pages of the ratings that the bridge wrote. Raises ListingUnsupportedError without the plugin."""
+        return self._listing.list_training(prefix, idnumbers)
 
     async def _apply_to_accounts(
         self, accounts: Sequence[Account], operation: Callable[[Mapping[str, Account]], Awaitable[ResultsByIdnumber]]

@@ -33,5 +33,11 @@ class FakeBridgeRecords:
     async def get_account(self, idnumber: str) -> Account | None:
         return replace(self._account, idnumber=idnumber)
 
+    async def list_idnumbers(self) -> list[str]:
+        return [self._account.idnumber]
+
+    async def list_certifications(self) -> list[str]:
+        return ["FIRE"]
+
     def driver_storage(self, driver: str) -> MemoryDriverStorage:
         return self.storages.setdefault(driver, MemoryDriverStorage())

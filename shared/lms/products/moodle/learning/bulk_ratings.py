@@ -63,9 +63,10 @@ class BulkRatingWriter:
         for index, (rating, row) in enumerate(zip(ratings, lookups, strict=True)):
             grade = self._grade(row)
             code = _rejection_code(row, missing_code) or ("" if grade else "scale-unfit")
-            results.append(rejected(code) if code else APPLIED)
             existing_notes = notes_by_pair.setdefault((row["user"], row["competency"]), notes.parse_notes(row["notes"]))
-            if not code and not notes.is_recorded(rating.note, existing_notes):
+            recorded = notes.check_recorded(rating.note, existing_notes)
+            results.append(rejected(code) if code else recorded or APPLIED)
+            if not code and recorded is None:
                 existing_notes.insert(0, rating.note)
                 pair = {"user": row["user"], "competency": row["competency"]}
                 todo[index] = {**pair, "grade": grade, "note": notes.format_note(rating.note)}

@@ -9,7 +9,7 @@ from collections.abc import Iterable, Sequence
 from dataclasses import asdict, dataclass
 from typing import Final
 
-from shared.lms.writer_port import Certification, Evidence
+from shared.lms.writer_port import Certification, Evidence, OperationResult
 
 SOURCE: Final = "ESR"
 
@@ -85,17 +85,19 @@ def drop_corrected(existing: Sequence[Note]) -> list[Note]:
     return valid
 
 
-def is_recorded(note: Note, existing: Sequence[Note]) -> bool:
-    """Whether the existing notes, newest first, make this one unnecessary.
+def check_recorded(note: Note, existing: Sequence[Note]) -> OperationResult | None:
+    """Return the result if the existing notes, newest first, make this one unnecessary, or None if it must be written.
 
     A certification is written again if its expiry was corrected, but never once a later completion is recorded, which
-    it would hide, unless it corrects that one. Evidence is written once, and again only to correct its day.
+    it would hide, unless it corrects that one. Evidence is written once for each day.
     """
     others = [other for other in drop_corrected(existing) if other.reference == note.reference]
     valid = [other for other in others if other.completed not in note.replaces.split()]
+    same = [other for other in valid if (other.key, other.completed) == (note.key, note.completed)]
     if note.reference:
-        return bool(valid)
-    if any(other.completed > note.completed for other in valid):
-        return True
-    same = [other for other in valid if other.key == note.key]
-    return len(valid) == len(others) and bool(same) and same[0].expires == note.expires
+        is_recorded = bool(same)
+    elif any(other.completed > note.completed for other in valid):
+        return OperationResult("applied", is_outdated=not same)
+    else:
+        is_recorded = len(valid) == len(others) and bool(same) and same[0].expires == note.expires
+    return OperationResult("applied") if is_recorded else None

@@ -101,15 +101,15 @@ class MoodleRatings:
 
     async def _ensure_rating(self, user: int, competency: Competency, note: Note) -> OperationResult:
         pair = (user, competency.id)
-        if await self._is_recorded(pair, note):
+        if recorded := await self._check_recorded(pair, note):
             self._pending_until.pop(pair, None)
-            return APPLIED
+            return recorded
         if self._clock() < self._pending_until.get(pair, 0.0):
             return unknown()
         result = await self._grade(pair, competency.grade, note)
         if result.code == WRITE_FAILED:
             # The database rejects some concurrent first ratings: ours either exists now or can be retried once.
-            result = APPLIED if await self._is_recorded(pair, note) else await self._grade(pair, competency.grade, note)
+            result = await self._check_recorded(pair, note) or await self._grade(pair, competency.grade, note)
         return result
 
     async def _grade(self, pair: tuple[int, int], grade: int, note: Note) -> OperationResult:
@@ -127,11 +127,11 @@ class MoodleRatings:
                 return rejected(WRITE_FAILED)
             case _:
                 # Includes Moodle failing to build its response, when the rating may still exist.
-                return APPLIED if await self._is_recorded(pair, note) else rejected("rating-refused")
+                return await self._check_recorded(pair, note) or rejected("rating-refused")
 
-    async def _is_recorded(self, pair: tuple[int, int], note: Note) -> bool:
+    async def _check_recorded(self, pair: tuple[int, int], note: Note) -> OperationResult | None:
         summary = await self._call.query(SUMMARY, _pair_params(pair))
-        return notes.is_recorded(note, notes.parse_notes(_note_texts(summary)))
+        return notes.check_recorded(note, notes.parse_notes(_note_texts(summary)))
 
 
 def _rejection_code(rows: Sequence[MoodleUser]) -> str:

@@ -333,9 +333,9 @@ def test_newest_completion_is_the_latest_note_in_any_order(told: list[tuple[int,
     stored: list[Note] = []
     for day, expiry in told:
         note = moodle_notes.from_certification(replace(FIRE, completed_on=f"2026-03-0{day}", expires_on=f"203{expiry}"))
-        if not moodle_notes.is_recorded(note, stored):
+        if not moodle_notes.check_recorded(note, stored):
             stored.insert(0, note)
-        assert moodle_notes.is_recorded(note, stored)
+        assert moodle_notes.check_recorded(note, stored)
     completed = [note.completed for note in stored]
     assert completed == sorted(completed, reverse=True)
 

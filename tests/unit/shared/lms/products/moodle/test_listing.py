@@ -1,0 +1,106 @@
+"""Listing a trust's accounts and ratings in Moodle, and correcting a rating."""
+
+from collections.abc import AsyncIterator
+from dataclasses import replace
+from pathlib import Path
+from typing import Any
+
+import httpx2
+import pytest
+
+from sandbox.moodle.access import FUNCTIONS, PLUGIN
+from sandbox.moodle.http import create_app
+from sandbox.moodle.site import TOKEN, SandboxMoodle
+from shared.errors import LmsMisconfiguredError
+from shared.lms.products.moodle import listing
+from shared.lms.products.moodle.writer import MoodleRest
+from shared.lms.writer_port import Certification, Evidence, ListingUnsupportedError, ObservedTraining
+from tests.unit.shared.lms.conformance.rig_moodle import FIELDS, create_site, settings
+from tests.unit.shared.lms.conformance.rigs import LEARNER
+from tests.unit.shared.lms.memory_storage import FakeBridgeRecords
+
+FIRE = Certification("999-1", "FIRE", "2026-03-02", "2027-03-02")
+ITEM = Evidence("999-2", "E77", "Induction", "2026-03-02", "")
+
+
+class ThreeAccounts(FakeBridgeRecords):
+    async def list_idnumbers(self) -> list[str]:
+        return ["999-1", "999-2", "999-404"]
+
+
+@pytest.fixture
+def site(tmp_path: Path) -> SandboxMoodle:
+    site = create_site(tmp_path)
+    site.offer(*FUNCTIONS, PLUGIN)
+    for number, idnumber in enumerate(("999-1", "999-2", "998-1")):
+        name = f"u{number}"
+        site.add_account(username=name, firstname="Fern", lastname="Mock", email=f"{name}@x.example", idnumber=idnumber)
+    return site
+
+
+@pytest.fixture
+async def driver(site: SandboxMoodle) -> AsyncIterator[MoodleRest]:
+    framework = site.competencies.add_framework("CSTF")
+    for idnumber in ("FIRE", "OTHER"):
+        site.competencies.add(framework, idnumber)
+    driver = MoodleRest(
+        settings(framework=framework, evidence_competency="OTHER"),
+        FIELDS,
+        lambda: TOKEN,
+        transport=httpx2.ASGITransport(create_app(site)),
+        records=ThreeAccounts(LEARNER),
+    )
+    yield driver
+    await driver.close()
+
+
+async def read_all(pages: Any) -> list[Any]:
+    return [item async for page in pages for item in page]
+
+
+async def test_accounts_are_listed_as_the_site_holds_them(site: SandboxMoodle, driver: MoodleRest) -> None:
+    site.change(next(user["id"] for user in site.accounts() if user["idnumber"] == "999-2"), suspended=1)
+    accounts = await read_all(driver.list_accounts("999-"))
+    assert [(account.idnumber, account.email, account.suspended) for account in accounts] == [
+        ("999-1", "u0@x.example", False),
+        ("999-2", "u1@x.example", True),
+    ]
+
+
+async def test_hidden_accounts_are_not_taken_for_missing(site: SandboxMoodle, driver: MoodleRest) -> None:
+    site.allow()
+    with pytest.raises(LmsMisconfiguredError):
+        await read_all(driver.list_accounts("999-"))
+
+
+async def test_ratings_are_listed_once_a_day_in_few_calls(
+    site: SandboxMoodle, driver: MoodleRest, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(listing, "RATINGS_PER_PAGE", 3)
+    await driver.record_completion([FIRE, replace(FIRE, expires_on="2028-03-02"), replace(FIRE, idnumber="998-1")])
+    await driver.add_evidence([ITEM])
+    site.calls.clear()
+    evidence = ObservedTraining("999-2", "evidence", "E77", "2026-03-02", origin="bridge")
+    assert await read_all(driver.list_training("999-")) == [
+        ObservedTraining("999-1", "certification", "FIRE", "2026-03-02", "2028-03-02", origin="bridge"),
+        evidence,
+    ]
+    assert len(site.calls) == 2
+    assert await read_all(driver.list_training("999-", ["999-2"])) == [evidence]
+
+
+async def test_ratings_cannot_be_listed_without_the_plugin(site: SandboxMoodle, driver: MoodleRest) -> None:
+    site.offer(*FUNCTIONS)
+    with pytest.raises(ListingUnsupportedError, match="Install the ESR Bridge plugin for Moodle"):
+        await read_all(driver.list_training("999-"))
+
+
+async def test_an_earlier_day_is_written_only_as_a_correction(driver: MoodleRest) -> None:
+    earlier = replace(FIRE, completed_on="2025-03-02")
+    results = await driver.record_completion([FIRE, earlier])
+    assert [result.is_outdated for result in results] == [False, True]
+    await driver.record_completion([replace(earlier, replaces=(FIRE.completed_on,))])
+    await driver.add_evidence([ITEM, replace(ITEM, completed_on="2025-03-02", replaces=(ITEM.completed_on,))])
+    assert sorted((item.reference, item.completed_on) for item in await read_all(driver.list_training("999-"))) == [
+        (reference, day) for reference in ("E77", "FIRE") for day in ("2025-03-02", "2026-03-02")
+    ]
