@@ -6,6 +6,7 @@ Rows are stored as digests, so the state contains no names, idnumbers or dates.
 import json
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
+from datetime import datetime
 from pathlib import Path
 from typing import Any, Self
 
@@ -23,7 +24,7 @@ class PendingFile:
 
 
 class UploadState:
-    """The pending files, and all evidence ever sent."""
+    """The pending files, recent completions, and all evidence ever sent."""
 
     def __init__(self, state: DriverState | None = None) -> None:
         self._state = state or DriverState()
@@ -58,6 +59,17 @@ class UploadState:
     def remove_file(self, file: PendingFile) -> None:
         """Remove a file that was collected or never arrived."""
         self._state.delete("file", file.name)
+
+    def record_recent(self, number: int, digests: Sequence[str], sent_at: datetime) -> None:
+        """Record the completions in a file that is being delivered."""
+        self._state.put("recent", str(number), [sent_at.timestamp(), list(digests)])
+
+    def list_recent(self, since: datetime) -> set[str]:
+        """Return the completions sent since a time, and drop the earlier ones from the state."""
+        for key, (sent_at, _) in list(self._state.get_namespace("recent").items()):
+            if sent_at < since.timestamp():
+                self._state.delete("recent", key)
+        return {digest for _, digests in self._state.get_namespace("recent").values() for digest in digests}
 
     def was_sent(self, digest: str) -> bool:
         """Whether an evidence item was sent. Each repeated upload would create a duplicate."""

@@ -7,6 +7,7 @@ second is calculated from the first.
 """
 
 from collections.abc import Awaitable, Callable, Sequence
+from datetime import timedelta
 from typing import Final
 
 from shared.common.clock import Clock
@@ -34,6 +35,12 @@ FILE_PATTERN: Final = "esrbridge-*.csv"
 
 LATER_FILE: Final = "later-file"
 """The code for a deferred row: another date for the same pair is pending, or the file is full."""
+
+REPEAT_WINDOW: Final = timedelta(hours=36)
+"""A completion that is sent again within this time is a repeat, for example after a crash, and is left out.
+
+Totara would add it to the history. A completion whose file was lost is retried only after two days.
+"""
 
 ACCEPTED: Final = OperationResult("accepted")
 
@@ -69,7 +76,8 @@ class CompletionUpload:
     async def record_completion(self, certifications: Sequence[Certification]) -> list[OperationResult]:
         """Write completions to a file, at most one per person and certification.
 
-        Further completions get an unknown outcome and wait for a later file.
+        Further completions get an unknown outcome and wait for a later file. A day that was written before is left out,
+        because the file has no column for a new expiry.
         """
         names = await self._usernames([item.idnumber for item in certifications])
         today = self._clock.today()
@@ -79,7 +87,12 @@ class CompletionUpload:
             else "account-not-known"
             for item in certifications
         ]
-        return await self._send(COMPLETIONS, rows)
+        results = iter(
+            await self._send(
+                COMPLETIONS, [row for row, item in zip(rows, certifications, strict=True) if not item.is_repeat]
+            )
+        )
+        return [ACCEPTED if item.is_repeat else next(results) for item in certifications]
 
     async def add_evidence(self, evidence: Sequence[Evidence]) -> list[OperationResult]:
         """Write evidence to a separate file, skipping items that were already sent."""
@@ -106,6 +119,8 @@ class CompletionUpload:
             done = {digest for file in pending for digest in file.rows}
             if kind == EVIDENCE:
                 done |= {row.digest for row in valid_rows if self._state.was_sent(row.digest)}
+            else:
+                done |= self._state.list_recent(self._clock.now() - REPEAT_WINDOW)
             pending_groups = {group for file in pending for group in file.groups}
             chosen = select_rows(
                 (
@@ -121,7 +136,7 @@ class CompletionUpload:
         return [_row_result(row, done) for row in rows]
 
     async def _refresh_pending_files(self) -> None:
-        """Drop collected files from the state, so that their completions can be sent again. Evidence is not resent.
+        """Drop collected files from the state, so that other days of their certifications can be sent.
 
         Also publishes any file that was recorded just before the process died.
         """
@@ -141,11 +156,14 @@ class CompletionUpload:
         Whenever the process dies, the rows are either sent and recorded, or were never visible.
         """
         state, now = self._state, self._clock.now()
-        name = f"esrbridge-{kind}-{self._vpd}-{now:%Y%m%d-%H%M%S}-{state.next_number():06d}.csv"
+        number = state.next_number()
+        name = f"esrbridge-{kind}-{self._vpd}-{now:%Y%m%d-%H%M%S}-{number:06d}.csv"
         await self._drop_folder.stage(name, render_csv(rows, self._settings))
         state.add_file(PendingFile(name, [row.digest for row in rows], [compute_digest(row.group) for row in rows]))
         if kind == EVIDENCE:
             state.record_evidence(row.digest for row in rows)
+        else:
+            state.record_recent(number, [row.digest for row in rows], now)
         await state.flush()
         await self._drop_folder.publish(name)
 

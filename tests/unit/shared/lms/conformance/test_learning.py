@@ -55,6 +55,7 @@ async def writer(driver: str, site: LearningSite, tmp_path: Path) -> AsyncIterat
 async def test_completion_sent_twice_is_stored_once_with_its_date(site: LearningSite, writer: Learning) -> None:
     for _ in range(2):
         assert [result.is_successful for result in await writer.record_completion([FIRE])] == [True]
+        site.list_completion_days()  # collects the files of drivers that write them
     assert site.list_completion_days() == [FIRE.completed_on]
 
 

@@ -4,6 +4,7 @@ import csv
 import io
 import json
 from collections.abc import Sequence
+from dataclasses import replace
 from datetime import datetime, timedelta
 from pathlib import Path
 from typing import Any, Final
@@ -31,6 +32,7 @@ from shared.network.transport.remote import make_remote
 from tests.unit.shared.lms.memory_storage import FakeBridgeRecords, MemoryDriverStorage
 
 AMY, BOB = "999-1", "999-2"
+TWO_DAYS_SECONDS = 2 * 86_400
 LATER: Final = OperationResult("unknown", "later-file")
 NOON: Final = datetime(2026, 11, 22, 12, tzinfo=LONDON)
 
@@ -165,13 +167,26 @@ async def test_another_date_of_a_pair_waits_until_the_file_with_the_first_is_gon
     assert await site.driver.record_completion([fire(AMY, "2026-06-01")]) == [ACCEPTED]
 
 
-async def test_a_repeated_delivery_leaves_the_certification_and_adds_one_history_row_at_most(site: UploadSite) -> None:
-    for _ in range(3):
-        assert await site.driver.record_completion([fire(AMY, "2026-06-01")]) == [ACCEPTED]
-        site.upload_pending()
-        site.advance_clock(2)
-    assert site.state() == ("certified", "2026-06-01", "2027-06-01")
-    assert site.history() == [("2026-06-01", "2027-06-01")]
+async def test_a_completion_is_sent_again_only_as_a_retry_days_later(site: UploadSite) -> None:
+    completion = fire(AMY, "2026-06-01")
+    await site.driver.record_completion([completion])
+    site.upload_pending()
+    site.driver = await site.start()
+    assert await site.driver.record_completion([completion]) == [ACCEPTED]
+    site.advance_clock(TWO_DAYS_SECONDS)
+    assert await site.driver.record_completion([replace(completion, is_repeat=True)]) == [ACCEPTED]
+    assert (site.files(), site.history()) == ([], [])
+    assert await site.driver.record_completion([completion]) == [ACCEPTED]
+    assert len(site.rows()) == 1
+
+
+async def test_evidence_is_sent_again_only_to_correct_its_date(site: UploadSite) -> None:
+    await site.driver.add_evidence([Evidence(AMY, "E1", "Tea", "2026-06-01", "")])
+    site.upload_pending()
+    for _ in range(2):
+        await site.driver.add_evidence([Evidence(AMY, "E1", "Tea", "2026-05-01", "", replaces=("2026-06-01",))])
+    site.upload_pending()
+    assert len(site.totara.evidence()) == 2
 
 
 async def test_two_dates_of_one_person_go_in_two_files_the_older_first(site: UploadSite) -> None:
@@ -189,7 +204,7 @@ async def test_two_dates_of_one_person_go_in_two_files_the_older_first(site: Upl
 async def test_current_and_newer_date_never_share_a_file_so_history_is_kept(site: UploadSite) -> None:
     await site.driver.record_completion([fire(AMY, "2026-01-01"), fire(BOB, "2026-01-02")])
     site.upload_pending()
-    site.advance_clock(2)
+    site.advance_clock(TWO_DAYS_SECONDS)
     again = [fire(AMY, "2026-01-01"), fire(AMY, "2026-10-01"), fire(BOB, "2026-10-02")]
     assert await site.driver.record_completion(again) == [ACCEPTED, LATER, ACCEPTED]
     site.upload_pending()
