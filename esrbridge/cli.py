@@ -40,6 +40,7 @@ GROUPS: Final = {
     "mappings": "mappings",
     "nights": "nights",
     "completions": "completions.differences",
+    "withdrawals": "withdrawals",
     "notify": "notify",
 }
 """The module of each command group."""

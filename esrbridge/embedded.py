@@ -26,6 +26,7 @@ from services.console import main as console
 from services.ingest import main as ingest
 from services.ingest import store as ingest_store
 from services.outbound import main as outbound
+from services.outbound.learning.first_read import list_awaiting_history
 from services.outbound.lms import connection_state
 from services.outbound.lms.drivers import DriverFactory, create_drivers
 from services.outbound.reconcile import JOB as RECONCILE
@@ -71,6 +72,8 @@ class Bridge:
     """The code of what was unavailable when the run ended; empty if nothing was."""
     _last_outstanding: Mapping[str, int] = field(default_factory=dict)
     """The outstanding count per trust when records were last resent."""
+    _last_awaiting: frozenset[tuple[str, str]] = frozenset()
+    """The accounts that the feeds were last read again for."""
 
     @property
     def clock(self) -> Clock:
@@ -89,6 +92,7 @@ class Bridge:
             when_idle = self.components["outbound"].when_idle
             while (
                 await self._run_pass(consumers)
+                or await self._reread_feeds()
                 or await self._run_jobs(on_demand)
                 or await self._resend_outstanding()
                 or await self._run_jobs(when_idle)
@@ -102,6 +106,17 @@ class Bridge:
             for task in (*consumers, *watchers):
                 task.cancel()
             await asyncio.gather(*consumers, *watchers, return_exceptions=True)
+
+    async def _reread_feeds(self) -> bool:
+        """Make the feeds due if training waits for the completions of newly linked accounts. Return whether so."""
+        work = self.components["outbound"].work
+        async with work.reading() as connection:
+            awaiting = await list_awaiting_history(connection, work.clock.now())
+        is_new, self._last_awaiting = not awaiting <= self._last_awaiting, awaiting
+        if is_new:
+            for reset in self.components["ingest"].feed_resets:
+                reset()
+        return is_new
 
     async def _resend_outstanding(self) -> bool:
         """When idle, resend the records of incomplete files. Return whether anything was resent.

@@ -257,6 +257,11 @@ class CompletionCode(Code):
         "ESR has not sent any details for this person yet",
         "Wait for the next ESR file. If the problem continues, check the person ID in the LMS.",
     )
+    O105 = (
+        "O105",
+        "its withdrawal is on hold, because the number of withdrawals is over the trust's daily limit",
+        "Check whether the LMS has lost data. Then approve or reject it with 'esrbridge withdrawals'.",
+    )
     O201 = (
         "O201",
         "ESR has not confirmed the completion, and the trust's limit on resends has been reached",

@@ -344,3 +344,36 @@ groups:
           summary: "Trust {{ $labels.vpd }}: the LMS could not be read, so it has not been checked"
           description: "Fix the problem shown by the error code, then run `esrbridge reconcile`."
           runbook_url: docs/reconciliation.md#when-the-lms-cannot-be-read
+      - alert: EsrWithdrawalsHeld
+        expr: >-
+          max by (vpd) (esrbridge_attention{what="esr-withdrawals"}
+          unless on (vpd, what, code) esrbridge_attention_acknowledged) > 0
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Trust {{ $labels.vpd }}: withdrawals from ESR awaiting approval: {{ $value }}"
+          description: "Check whether the LMS has lost data. Then approve or reject the withdrawals."
+          runbook_url: docs/completions.md#too-many-withdrawals
+      - alert: LmsWithdrawalsHeld
+        expr: >-
+          max by (vpd) (esrbridge_attention{what="lms-withdrawals"}
+          unless on (vpd, what, code) esrbridge_attention_acknowledged) > 0
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Trust {{ $labels.vpd }}: withdrawals from the LMS awaiting approval: {{ $value }}"
+          description: "Check that they were removed from ESR on purpose. Then approve or reject the withdrawals."
+          runbook_url: docs/completions.md#too-many-withdrawals
+      - alert: ValuesNotCleared
+        expr: >-
+          max by (vpd) (esrbridge_attention{what="values-not-cleared"}
+          unless on (vpd, what, code) esrbridge_attention_acknowledged) > 0
+        for: 1h
+        labels:
+          severity: warning
+        annotations:
+          summary: "Trust {{ $labels.vpd }}: values that ESR cleared and the LMS still has: {{ $value }}"
+          description: "Clear the value in the LMS, then acknowledge this issue."
+          runbook_url: docs/accounts.md#values-that-esr-clears

@@ -127,6 +127,7 @@ def build(context: Context) -> Component:
         nights=scheduler,
         retelling=republisher,
         on_demand=(BackgroundTask("start-over", start_over),),
+        feed_resets=tuple(poller.make_due for poller in pollers),
         attention=attention.find_issues,
         figures=metrics.read_metrics,
         build_router=build_router,

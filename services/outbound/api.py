@@ -7,6 +7,7 @@ from services.outbound.to_esr import commands
 from services.outbound.to_esr.commands import CompletionCommands
 from services.outbound.to_esr.completions import CompletionFileService
 from services.outbound.to_esr.decisions import apply_decision
+from services.outbound.withdrawals_api import make_withdrawals_router
 from shared.common.json_types import Json
 from shared.config import BridgeConfig
 from shared.contracts import outbound as contract
@@ -57,4 +58,5 @@ def make_router(
         """Resend, withdraw or abandon a completion in the next file. Returns 409 if its state does not allow it."""
         return await apply_decision(CompletionCommands(work, body.who), vpd, body)
 
+    router.include_router(make_withdrawals_router(reader, config, work))
     return router

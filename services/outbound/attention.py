@@ -8,10 +8,12 @@ from sqlalchemy import text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.outbound.accounts.commands import count_pending_decisions
+from services.outbound.accounts.uncleared import find_uncleared_values
 from services.outbound.barriers import ACCOUNT_BARRIER
 from services.outbound.lms import connection_state
 from services.outbound.reconciliation import status as reconciliation
 from services.outbound.schema import COMPLETION_CASES, REFUSED_LEARNING
+from services.outbound.withdrawals_api import find_held_withdrawals
 from shared.config import TrustConfig
 from shared.contracts.issues import Issue, IssueKind
 from shared.errors import LmsBusyError
@@ -36,6 +38,8 @@ async def find_issues(connection: AsyncConnection, trusts: Sequence[TrustConfig]
         questions = await count_pending_decisions(connection, vpd)
         issues.append(Issue(vpd, IssueKind.SUSPENSIONS, questions["suspensions"]))
         issues.append(Issue(vpd, IssueKind.MATCHES, questions["matches"]))
+    issues += await find_held_withdrawals(connection, [trust.vpd for trust in trusts])
+    issues += await find_uncleared_values(connection, [trust.vpd for trust in trusts])
     issues += await reconciliation.find_issues(connection, [trust.vpd for trust in trusts], now)
     before = int((now - FILE_ARRIVAL_WINDOW).strftime("%Y%m%d")) * SEQUENCE_SPAN
     params = {"vpd": [trust.vpd for trust in trusts], "day": now.date(), "before": before}

@@ -23,7 +23,6 @@ _SEPARATE_WRITERS: Final[tuple[tuple[Callable[..., Awaitable[None]], tuple[type[
     (event_store.mark_overdue, (events.ConfirmationOverdue,)),
     (event_store.save_file_confirmations, (events.CompletionFileAnswered,)),
     (desired_state_store.upsert_mirrors, (events.CompetenceMirrored,)),
-    (desired_state_store.upsert_training_history, (events.TrainingHistoryChanged,)),
     (desired_state_store.redeliver_on_relink, (events.PersonEvent,)),
 )
 """Writers that run first, each in its own transaction.
@@ -54,6 +53,10 @@ class OutboundHandlers:
             await desired_state_store.upsert_hierarchies(connection, _of_type(received, events.HierarchyChanged))
             await delivery_store.upsert_achievements(
                 connection, [event for event in received if isinstance(event, DeliveryEvent)]
+            )
+            # In the same transaction, because a new history releases deliveries that these events may cancel.
+            await desired_state_store.upsert_training_history(
+                connection, _of_type(received, events.TrainingHistoryChanged)
             )
             await event_store.requeue_for_people(connection, _of_type(received, events.PersonEvent))
             await self.barrier_opener.barrier.record_received(connection, messages, completed)

@@ -64,6 +64,13 @@ ACCOUNTS: Final = Table(
     Column("jobs_refused", Text, nullable=False, server_default=""),
     Column("jobs_dirty", Boolean, nullable=False, server_default=false()),
     Column("refers_to", ARRAY(Text), nullable=False, server_default="{}", comment="what the jobs name"),
+    Column("training_read_for", Text, comment="the LMS ID of the account whose training was read"),
+    Column("awaited", JSONB, comment="its own completions, which competency must know first"),
+    Column("awaited_until", DateTime(timezone=True), comment="when its deliveries stop waiting for them"),
+    Column(
+        "uncleared", JSONB, nullable=False, server_default="{}", comment="values that ESR cleared and the LMS still has"
+    ),
+    Index("accounts_uncleared", "vpd", "person_id", postgresql_where=text("uncleared <> '{}'")),
     Index("accounts_dirty", "vpd", "file_no", postgresql_where=text("dirty")),
     Index("accounts_look_on", "look_on", postgresql_where=text("look_on IS NOT NULL")),
     Index("accounts_jobs_dirty", "vpd", "file_no", postgresql_where=text("jobs_dirty AND seen IS NOT NULL")),
@@ -100,7 +107,8 @@ DELIVERIES: Final = Table(
     Column("file_no", BigInteger, nullable=False),
     Column("kind", Text, nullable=False, comment="certification or evidence"),
     Column("content", JSONB, nullable=False),
-    # The state can also be "withdrawing" (it has ended, and copies are still to be withdrawn) or "superseded".
+    # The state can also be "withdrawing" (it has ended, and copies are still to be withdrawn), "held" (that
+    # waits for approval) or "superseded".
     Column("state", Text, nullable=False, comment="wanted, delivered, refused or withdrawn"),
     Column("code", Text, nullable=False, server_default=""),
     Column(
@@ -112,6 +120,14 @@ DELIVERIES: Final = Table(
     Column(
         "ended", Text, nullable=False, server_default="", comment="superseded, withdrawn or reported; empty if live"
     ),
+    Column(
+        "approved_revision",
+        BigInteger,
+        nullable=False,
+        server_default="-1",
+        comment="the revision whose withdrawal passed the guard",
+    ),
+    Index("deliveries_held", "vpd", "person_id", postgresql_where=text("state = 'held'")),
     Index("deliveries_due", "vpd", "file_no", postgresql_where=text("state IN ('wanted', 'withdrawing')")),
     Index("deliveries_of_people", "vpd", "person_id", postgresql_where=text("state IN ('wanted', 'withdrawing')")),
     Index("deliveries_refused", "vpd", "code", postgresql_where=text(REFUSED_LEARNING)),
@@ -141,6 +157,9 @@ A refusal counts from ESR's confirmation, not from the next cut-off, which sets 
 records that ESR already holds are excluded.
 """
 
+WITHDRAWAL_HELD: Final = "(code = 'O105' AND withdrawn AND NOT barred)"
+"""SQL condition: a completion's withdrawal from ESR waits for approval."""
+
 COMPLETIONS: Final = Table(
     "completions",
     METADATA,
@@ -162,6 +181,14 @@ COMPLETIONS: Final = Table(
     Column("waits_for", Text, nullable=False, server_default="", comment="answer, person, content, day or operator"),
     Column("look_on", Date, comment="business day from which it has to be decided on again"),
     Column("fault_column", Text, nullable=False, server_default="", comment="that makes it unsendable"),
+    Column(
+        "approved_revision",
+        BigInteger,
+        nullable=False,
+        server_default="-1",
+        comment="the revision whose withdrawal passed the guard",
+    ),
+    Index("completions_held", "vpd", "person_id", postgresql_where=text(WITHDRAWAL_HELD)),
     Index("completions_due", "vpd", "person_id", "key", postgresql_where=text("look_on IS NOT NULL")),
     Index("completions_cases", "vpd", "person_id", "key", postgresql_where=text("waits_for = 'operator'")),
     Index("completions_stopped", "vpd", "person_id", "key", postgresql_where=text(COMPLETION_CASES)),

@@ -172,6 +172,8 @@ class Account(ResponseModel):
     jobs_refused: str
     jobs: list[str] | None
     warnings: list[str] = Field(default_factory=list)
+    uncleared: dict[str, date] = Field(default_factory=dict)
+    """Values that ESR cleared but the LMS still has, with the day on which each was cleared."""
 
 
 class LmsFinding(ResponseModel):

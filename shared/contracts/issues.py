@@ -233,6 +233,24 @@ class IssueKind(StrEnum):
         "Fix the problem shown by the error code, then run `esrbridge reconcile`.",
         "reconciliation.md#when-the-lms-cannot-be-read",
     )
+    ESR_WITHDRAWALS = (
+        "esr-withdrawals",
+        "the number of completions to withdraw from ESR is over the trust's daily limit",
+        "Check whether the LMS has lost data. Then approve or reject the withdrawals.",
+        "completions.md#too-many-withdrawals",
+    )
+    LMS_WITHDRAWALS = (
+        "lms-withdrawals",
+        "the number of training records to withdraw from the LMS is over the trust's daily limit",
+        "Check that they were removed from ESR on purpose. Then approve or reject the withdrawals.",
+        "completions.md#too-many-withdrawals",
+    )
+    VALUES_NOT_CLEARED = (
+        "values-not-cleared",
+        "ESR has cleared a value, but the import cannot clear it in the LMS",
+        "Clear the value in the LMS, then acknowledge this issue.",
+        "accounts.md#values-that-esr-clears",
+    )
 
 
 URGENT_KINDS: Final = (

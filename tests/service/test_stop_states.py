@@ -142,6 +142,9 @@ EXAMPLES = {
         [("outbound.training_history", {"completions": [], "conflicts": [{"code": "echoed", "key": "1"}]})]
     ],
     "repair: not made yet, as after a dry run": [[difference("found")]],
+    "training: withdrawal held": [[("outbound.deliveries", {"state": "held"})]],
+    "completion: withdrawal held": [[completion("waiting", "O105", withdrawn=True)]],
+    "account: a cleared value stays in the LMS": [[account(uncleared={"middle names": "2026-03-19"})]],
     "repair: held": [[difference("held")]],
     "repair: queued, or waiting for the next check": [[difference("queued")], [difference("watched")]],
     "repair: refused, undone again, or needing a decision": [

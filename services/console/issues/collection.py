@@ -28,6 +28,8 @@ PAGES: Final[Mapping[IssueKind, str]] = {
     IssueKind.LMS_WAITS: "lms",
     IssueKind.ACCOUNTS_MISSING: "lms",
     IssueKind.SUSPENSIONS: "guards",
+    IssueKind.ESR_WITHDRAWALS: "guards",
+    IssueKind.LMS_WITHDRAWALS: "guards",
     IssueKind.MATCHES: "matches",
     IssueKind.COMPLETIONS: "completions/cases",
     IssueKind.ANSWERS_OVERDUE: "completions",

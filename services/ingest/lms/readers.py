@@ -61,6 +61,10 @@ class FeedPoller:
         """Return the code of the last failure for each trust whose poll is waiting to be retried."""
         return self._poller.waiting
 
+    def make_due(self) -> None:
+        """Let the next ``run`` poll every trust again without waiting for its interval."""
+        self._poller.make_due()
+
     async def run(self) -> int:
         """Poll the trusts that are due. Return the number of new files, or at least 1 while a poll is running."""
         return await self._poller.run()

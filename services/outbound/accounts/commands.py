@@ -196,7 +196,7 @@ async def get_account_status(connection: AsyncConnection, vpd: str, person_id: s
 async def list_pending_accounts(
     connection: AsyncConnection, vpd: str, after: str = "", limit: int = MAX_LISTED, *, warnings: bool = False
 ) -> list[dict[str, Any]]:
-    """Return the status of accounts that are not created or were refused, by person ID.
+    """Return the status of accounts that are not created, were refused or have uncleared values, by person ID.
 
     With ``warnings``, return instead the active accounts that have a substituted value.
     """
@@ -243,7 +243,7 @@ _SHOWN: Final = """
 SELECT person_id, person->>'state' AS state, seen->>'idnumber' AS idnumber, seen IS NOT NULL AS made,
     CAST(seen->>'suspended' AS boolean) AS suspended, seen->>'account_type' AS account_type, dirty AS waiting, refused,
     matched, closes_on, jobs_refused, (SELECT array_agg(key) FROM jsonb_object_keys(jobs) AS key) AS jobs,
-    string_to_array(warnings, ' ') AS warnings
+    string_to_array(warnings, ' ') AS warnings, uncleared
 FROM outbound.accounts WHERE vpd = :vpd
 """
 
@@ -255,6 +255,6 @@ _WITH_WARNINGS: Final = text(
 )
 
 _WAITING: Final = text(
-    f"{_SHOWN} AND person_id > :after AND (refused <> '' OR seen IS NULL AND (dirty OR matched = 'asked')) "
-    "ORDER BY person_id LIMIT :limit"
+    f"{_SHOWN} AND person_id > :after AND (refused <> '' OR uncleared <> '{{}}' "
+    "OR seen IS NULL AND (dirty OR matched = 'asked')) ORDER BY person_id LIMIT :limit"
 )

@@ -4,17 +4,17 @@ Nothing is pending until its source file is fully accounted for. An operation wi
 outcome can be looked up.
 """
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import date, datetime
-from typing import Final
+from typing import Any, Final
 
 import msgspec
-from sqlalchemy import text
+from sqlalchemy import Row, text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.outbound.barriers import ACCOUNT_BARRIER, FILE_BARRIER
-from services.outbound.learning.pending import IS_DUE
+from services.outbound.learning.pending import IS_AWAITING_HISTORY, IS_DUE
 from shared.events import Person
 from shared.lms.writer_port import Account
 
@@ -99,22 +99,40 @@ async def load_pending_accounts(
     pending_rows = await connection.execute(
         _DIRTY, {"vpd": vpd, "day": day, "now": now, "rows": rows, "held": suspensions_held}
     )
-    return [
-        AccountRow(
-            row.person_id,
-            row.revision,
-            msgspec.convert(row.person, Person),
-            msgspec.convert(row.seen, Account) if row.seen else None,
-            row.matched,
-            row.directory_name,
-            row.closes_on,
-            row.closed_on,
-            row.refused,
-            row.stream,
-            row.file_no,
-        )
-        for row in pending_rows
-    ]
+    return [_to_account_row(row) for row in pending_rows]
+
+
+async def load_holders(
+    connection: AsyncConnection, vpd: str, now: datetime, values: Collection[tuple[str, str]]
+) -> tuple[list[AccountRow], set[str]]:
+    """Return the accounts with an unapplied change that have one of these user names or e-mail addresses.
+
+    Also return the IDs of those whose change was refused because of another account, and is not due for a retry.
+    """
+    params = {name: [value for field, value in values if field == name] for name in ("username", "email")}
+    rows = (await connection.execute(_HOLDERS, params | {"vpd": vpd, "now": now})).all()
+    return [_to_account_row(row) for row in rows], {row.person_id for row in rows if not row.dirty}
+
+
+async def mark_dirty(connection: AsyncConnection, vpd: str, people: Collection[str]) -> None:
+    """Make accounts pending again."""
+    await connection.execute(_MARK_DIRTY, {"vpd": vpd, "people": sorted(people)})
+
+
+def _to_account_row(row: Row[Any]) -> AccountRow:
+    return AccountRow(
+        row.person_id,
+        row.revision,
+        msgspec.convert(row.person, Person),
+        msgspec.convert(row.seen, Account) if row.seen else None,
+        row.matched,
+        row.directory_name,
+        row.closes_on,
+        row.closed_on,
+        row.refused,
+        row.stream,
+        row.file_no,
+    )
 
 
 async def load_last_accepted(connection: AsyncConnection, vpd: str, idnumber: str) -> Account | None:
@@ -167,10 +185,24 @@ _SEEN: Final = text("SELECT seen FROM outbound.accounts WHERE vpd = :vpd AND per
 
 _IS_READY: Final = f"(a.not_before IS NULL OR a.not_before <= :now) AND {ACCOUNT_BARRIER}"
 
-_DIRTY: Final = text(
+_SELECT_ACCOUNTS: Final = (
     "SELECT a.person_id, a.revision, a.person, a.seen, a.matched, a.directory_name, a.closes_on, a.closed_on, "
-    "a.refused, a.stream, a.file_no "
-    "FROM outbound.accounts a "
+    "a.refused, a.stream, a.file_no, a.dirty FROM outbound.accounts a"
+)
+
+_HOLDERS: Final = text(f"""
+{_SELECT_ACCOUNTS}
+WHERE a.vpd = :vpd AND (a.dirty OR a.refused <> '' AND a.refused IN ('username-taken', 'email-taken'))
+    AND (lower(a.seen->>'username') = ANY(CAST(:username AS text[]))
+        OR lower(a.seen->>'email') = ANY(CAST(:email AS text[]))) AND {_IS_READY} ORDER BY a.person_id
+""")
+
+_MARK_DIRTY: Final = text(
+    "UPDATE outbound.accounts SET dirty = true WHERE vpd = :vpd AND person_id = ANY(CAST(:people AS text[]))"
+)
+
+_DIRTY: Final = text(
+    f"{_SELECT_ACCOUNTS} "
     f"WHERE a.vpd = :vpd AND (a.dirty OR a.look_on <= :day) AND {_IS_READY} "
     f"AND NOT (CAST(:held AS boolean) AND COALESCE({UNRELEASED_SUSPENSION.format(row='a')}, false)) "
     "ORDER BY a.person_id LIMIT :rows"
@@ -197,6 +229,7 @@ OR COALESCE((SELECT min(d.file_no) FROM outbound.deliveries d
         WHERE d.vpd = t.vpd AND d.state IN ('wanted', 'withdrawing')) <= {_NEWEST_BARRIER}, false)
     AND (SELECT true FROM outbound.deliveries d JOIN outbound.accounts a USING (vpd, person_id)
         WHERE d.vpd = t.vpd AND {IS_DUE.format(day="to_char(CAST(:day AS date), 'YYYY-MM-DD')")}
+        AND NOT {IS_AWAITING_HISTORY.format(row="a")}
         AND (a.seen IS NOT NULL OR a.person->>'same_as' <> '') AND {FILE_BARRIER.format(row="d")} ORDER BY d.file_no
             LIMIT 1)
 """)
@@ -208,7 +241,12 @@ rows.
 """
 
 _SAVE_RESULTS: Final = text("""
-UPDATE outbound.accounts a SET seen = COALESCE(CAST(t.seen AS jsonb), a.seen),
+UPDATE outbound.accounts a SET seen = COALESCE(CAST(t.seen AS jsonb) || CASE
+        WHEN (a.seen->'username', a.seen->'email')
+            <> (CAST(t.seen AS jsonb)->'username', CAST(t.seen AS jsonb)->'email')
+        THEN jsonb_build_object('previous',
+            jsonb_build_object('username', a.seen->'username', 'email', a.seen->'email'))
+        ELSE '{}' END, a.seen),
     refused = CASE WHEN a.revision = t.revision THEN t.refused ELSE a.refused END,
     dirty = a.dirty AND NOT (a.revision = t.revision AND t.done),
     closed_on = COALESCE(t.closed_on, a.closed_on), matched = COALESCE(t.matched, a.matched),
@@ -225,3 +263,4 @@ FROM unnest(CAST(:person_id AS text[]), CAST(:revision AS bigint[]), CAST(:seen 
         warnings)
 WHERE a.vpd = :vpd AND a.person_id = t.person_id
 """)
+"""``previous`` keeps a changed user name and e-mail address, for an import that later rejects the change."""

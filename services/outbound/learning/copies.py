@@ -18,6 +18,9 @@ Copies = frozenset[TrainingCopy]
 
 CANNOT_WITHDRAW: Final = "cannot-withdraw"
 
+RESTORE_KEY_PREFIX: Final = "lms:"
+"""Marks a delivery that writes one of the LMS's own completions back to it. The result is not a copy."""
+
 
 @dataclass(frozen=True, slots=True)
 class Delivery:
@@ -48,7 +51,7 @@ def make_copy(kind: str, certification: str, day: str) -> TrainingCopy:
 
 def upgrade_delivery(delivery: Delivery, copy: TrainingCopy, *, is_in_lms: bool) -> Delivery:
     """Fill in the copies of a row that an earlier release stored. ``copy`` is that of the row's content."""
-    if delivery.state == "withdrawing" and not delivery.withdrawals:
+    if delivery.state in ("withdrawing", "held") and not delivery.withdrawals:
         written = delivery.written | {copy}
         return replace(
             delivery, ended="withdrawn", written=written, retired=delivery.retired | written, withdrawals=written
@@ -80,9 +83,15 @@ def apply_event(stored: Delivery | None, event: DeliveryEvent, *, may_be_written
     elif event.withdraw:
         new = replace(new, ended="withdrawn", retired=old.retired | old.written | set(event.copies))
     else:
-        new = replace(new, ended="reported", retired=old.retired - old.written - old.withdrawals)
+        return keep_copies(new)
     unconfirmed = new.retired - old.retired if may_be_written else frozenset()
     return _update_state(replace(new, withdrawals=new.retired & (old.written | old.withdrawals | unconfirmed)))
+
+
+def keep_copies(delivery: Delivery) -> Delivery:
+    """Return the delivery of an achievement that ESR removed, but whose copies stay in the LMS and are reported."""
+    retired = delivery.retired - delivery.written - delivery.withdrawals
+    return _update_state(replace(delivery, ended="reported", retired=retired, withdrawals=frozenset()))
 
 
 def record_write(delivery: Delivery, revision: int, copy: TrainingCopy) -> Delivery:
@@ -110,7 +119,7 @@ def record_withdrawals(delivery: Delivery, cleared: Copies, refused: Copies, cod
 
 
 def record_duplicate(delivery: Delivery, revision: int) -> Delivery:
-    """Return the delivery after its evidence was skipped, because the LMS has the certification of that day."""
+    """Return the delivery once it needs no copy, because the LMS has its own of that day, or a later one."""
     if revision != delivery.revision:
         return delivery
     return _update_state(replace(delivery, ended="superseded", code=CANNOT_WITHDRAW if delivery.wrong_copies else ""))

@@ -3,7 +3,7 @@
 from collections import defaultdict
 from collections.abc import Collection, Sequence
 from dataclasses import dataclass
-from datetime import date
+from datetime import datetime
 from typing import Any, Final
 
 from sqlalchemy import text
@@ -11,6 +11,7 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.outbound.barriers import FILE_BARRIER
 from services.outbound.learning.copies import Delivery, Kind, make_copy
+from services.outbound.learning.guard import NEEDS_APPROVAL
 from services.outbound.learning.store import STATE_COLUMNS, parse_copies, parse_delivery
 from shared.events import TrainingCopy
 
@@ -22,6 +23,14 @@ IS_DUE: Final = (
 
 Training dated later waits, because an LMS would refuse it or certify too early. The copies it replaces do not.
 """
+
+IS_READ: Final = "(o.training_read_for IS NOT DISTINCT FROM COALESCE(o.seen->>'lms_id', ''))"
+"""SQL condition: the training of account ``o`` was read, and the person has not been linked to another since."""
+
+IS_AWAITING_HISTORY: Final = """({row}.awaited_until IS NOT NULL AND {row}.awaited_until > :now AND NOT COALESCE((
+    SELECT (h.completions || h.removed) @> {row}.awaited FROM outbound.training_history h
+    WHERE (h.vpd, h.person_id) = ({row}.vpd, {row}.person_id)), false))"""
+"""SQL condition: the account has completions that ``competency`` does not know yet, so its deliveries wait."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -36,20 +45,24 @@ class DeliveryRow:
     key: str
     content: dict[str, Any]
     delivery: Delivery
+    needs_approval: bool = False
+    """Whether it is a withdrawal that has not passed the guard."""
+    is_account_read: bool = True
 
     def get_copy(self, kind: Kind) -> TrainingCopy:
         """Return the copy that the content becomes when it is written as ``kind``."""
         return make_copy(kind, self.content.get("certification", ""), self.content["achieved_on"])
 
 
-async def load_pending_deliveries(connection: AsyncConnection, vpd: str, day: date, rows: int) -> list[DeliveryRow]:
+async def load_pending_deliveries(connection: AsyncConnection, vpd: str, now: datetime, rows: int) -> list[DeliveryRow]:
     """Return pending achievements of people with an account: each person's withdrawals, then their oldest training.
 
     They are read person by person, so that a trust's first night does not scan all pending rows for each batch.
     """
+    params = {"vpd": vpd, "day": now.date().isoformat(), "now": now, "rows": rows}
     return [
-        DeliveryRow(row.person_id, row.owner, row.key, row.content, parse_delivery(row))
-        for row in await connection.execute(_PENDING, {"vpd": vpd, "day": day.isoformat(), "rows": rows})
+        DeliveryRow(row.person_id, row.owner, row.key, row.content, parse_delivery(row), row.is_guarded, row.is_read)
+        for row in await connection.execute(_PENDING, params)
     ]
 
 
@@ -87,12 +100,15 @@ async def requeue_for_accounts(connection: AsyncConnection, vpd: str, owners: Se
 
 
 _PENDING: Final = text(
-    f"SELECT d.person_id, o.person_id AS owner, d.key, d.content, {STATE_COLUMNS.format(row='d')} "
+    f"SELECT d.person_id, o.person_id AS owner, d.key, d.content, {STATE_COLUMNS.format(row='d')}, "
+    f"{NEEDS_APPROVAL} AS is_guarded, o.is_read "
     "FROM outbound.deliveries d CROSS JOIN LATERAL ("
     "SELECT COALESCE(NULLIF(a.person->>'same_as', ''), a.person_id) AS person_id FROM outbound.accounts a "
     "WHERE (a.vpd, a.person_id) = (d.vpd, d.person_id) LIMIT 1) a CROSS JOIN LATERAL ("
-    "SELECT person_id, seen FROM outbound.accounts WHERE (vpd, person_id) = (d.vpd, a.person_id) LIMIT 1) o "
-    f"WHERE d.vpd = :vpd AND {IS_DUE.format(day=':day')} AND o.seen IS NOT NULL AND {FILE_BARRIER.format(row='d')} "
+    f"SELECT o.person_id, {IS_READ} AS is_read FROM outbound.accounts o "
+    "WHERE (o.vpd, o.person_id) = (d.vpd, a.person_id) AND o.seen IS NOT NULL "
+    f"AND NOT {IS_AWAITING_HISTORY.format(row='o')} LIMIT 1) o "
+    f"WHERE d.vpd = :vpd AND {IS_DUE.format(day=':day')} AND {FILE_BARRIER.format(row='d')} "
     "ORDER BY d.person_id, d.state DESC, d.withdrawals = '[]', d.kind, d.content->>'achieved_on', d.key LIMIT :rows"
 )
 

@@ -1,6 +1,7 @@
 """Stores the state of deliveries. Rows are locked in key order, so that replicas cannot deadlock."""
 
 from collections.abc import Callable, Mapping, Sequence
+from dataclasses import replace
 from typing import Any, Final
 
 import msgspec
@@ -56,7 +57,11 @@ async def upsert_achievements(connection: AsyncConnection, received: Sequence[De
     for row in await connection.execute(_INSERT_OR_LOCK, columns):
         key = (row.vpd, row.person_id, row.key)
         may_be_written = row.has_account and row.achieved_on is not None
-        outdated[key] = copies.apply_event(parse_delivery(row), newest[key], may_be_written=may_be_written)
+        stored = parse_delivery(row)
+        if _is_retry(newest[key], row.content):
+            lost = copies.make_copy("certification", row.certification, row.achieved_on)
+            stored = replace(stored, written=stored.written - {lost})
+        outdated[key] = copies.apply_event(stored, newest[key], may_be_written=may_be_written)
     if outdated:
         await connection.execute(_UPDATE, _to_columns(outdated, newest))
 
@@ -70,6 +75,14 @@ async def change_deliveries(connection: AsyncConnection, changes: Mapping[Delive
         key = (row.vpd, row.person_id, row.key)
         changed[key] = changes[key](parse_delivery(row))
     await connection.execute(_UPDATE, _to_columns(changed, {}))
+
+
+def _is_retry(event: DeliveryEvent, content: Mapping[str, Any]) -> bool:
+    """Whether ``competency`` repeats a certification unchanged, as it does when an upload has not reached the LMS."""
+    if not isinstance(event, events.CompetenceAchieved) or event.cause.stream:
+        return False
+    names = ("certification", "achieved_on", "expires_on")
+    return all(getattr(event, name) == content.get(name, "") for name in names)
 
 
 def _to_key_columns(keys: Sequence[DeliveryKey]) -> dict[str, list[Any]]:
@@ -111,7 +124,7 @@ WITH locked AS (
     ON CONFLICT (vpd, person_id, key) DO UPDATE SET revision = held.revision WHERE held.revision < excluded.revision
     RETURNING held.*, held.xmax <> 0 AS existed
 )
-SELECT d.vpd, d.person_id, d.key, {STATE_COLUMNS.format(row="d")}, COALESCE((
+SELECT d.vpd, d.person_id, d.key, d.content, {STATE_COLUMNS.format(row="d")}, COALESCE((
     SELECT a.seen IS NOT NULL OR a.person->>'same_as' <> '' FROM outbound.accounts a
     WHERE (a.vpd, a.person_id) = (d.vpd, d.person_id)), false) AS has_account
 FROM locked d WHERE d.existed

@@ -10,7 +10,7 @@ from typing import Final, NamedTuple
 
 from services.outbound.accounts import pending as due_accounts
 from services.outbound.desired_state import make_idnumber
-from services.outbound.learning import copies, store
+from services.outbound.learning import copies, first_read, guard, store
 from services.outbound.learning import pending as due_learning
 from services.outbound.learning.copies import Delivery, Kind
 from services.outbound.learning.pending import DeliveryRow
@@ -20,7 +20,14 @@ from shared.config import TrustConfig
 from shared.db.unit_of_work import UnitOfWork, UnitOfWorkFactory
 from shared.errors import LmsBusyError
 from shared.events import TrainingCopy
-from shared.lms.writer_port import Certification, Evidence, Learning, OperationResult, SupportsWithdrawal
+from shared.lms.writer_port import (
+    Certification,
+    Evidence,
+    Learning,
+    OperationResult,
+    SupportsTrainingListing,
+    SupportsWithdrawal,
+)
 from shared.messaging.tracing.tracer import TRACER
 
 NO_CAUSE: Final = events.Cause("", "", 0)
@@ -53,8 +60,11 @@ class TrainingSync:
         day = self._work.clock.today()
         async with self._work.reading() as connection:
             rows = await due_learning.load_pending_deliveries(
-                connection, self._trust.vpd, day, self._trust.lms.learning_rows
+                connection, self._trust.vpd, self._work.clock.now(), self._trust.lms.learning_rows
             )
+        if await self._prepare(rows):
+            return await self.run()
+        async with self._work.reading() as connection:
             corrected_owners = {row.owner for row in rows if row.delivery.retired}
             needed = await due_learning.load_needed_certifications(connection, self._trust.vpd, corrected_owners)
         unsettled_owners = await self._withdraw([row for row in rows if row.delivery.withdrawals], needed)
@@ -74,6 +84,19 @@ class TrainingSync:
         if unsettled_owners or any(write.result.status == "unknown" for write in writes + evidence):
             raise LmsBusyError("the outcome of an LMS request is unknown and will be checked later")
         return len(rows)
+
+    async def _prepare(self, rows: Sequence[DeliveryRow]) -> bool:
+        """Read new accounts and apply the withdrawal guard. Return whether either may have held some of the rows."""
+        driver = self._learning
+        unread = {row.owner for row in rows if not row.is_account_read}
+        if unread and isinstance(driver, SupportsTrainingListing) and driver.lists_lms_completions:
+            await first_read.read_new_accounts(self._work, self._trust.vpd, driver, unread)
+            return True
+        if any(row.needs_approval for row in rows) and isinstance(driver, SupportsWithdrawal):
+            async with self._work.engine.begin() as connection:
+                await guard.admit_or_hold(connection, self._trust, self._work.clock.today())
+            return True
+        return False
 
     async def _withdraw(self, rows: Sequence[DeliveryRow], needed: CopiesByOwner) -> set[str]:
         """Withdraw the rows' retired copies. Return the accounts with a withdrawal whose outcome is unknown."""
@@ -199,13 +222,13 @@ class TrainingSync:
 
     def _publish(self, uow: UnitOfWork, write: Write) -> None:
         row, vpd, revision = write.row, self._trust.vpd, write.row.delivery.revision
-        if write.result.is_successful:
+        if not write.result.is_successful:
+            refusals.publish_refusal(uow, vpd, row.key, revision, write.result.code, row.delivery.code)
+        elif not row.key.startswith(copies.RESTORE_KEY_PREFIX):
             event = events.CertificationDelivered(
                 vpd=vpd, cause=NO_CAUSE, person_id=row.person_id, key=row.key, revision=revision, as_=write.kind
             )
             uow.emit(event, row.person_id, row.key, revision)
-        else:
-            refusals.publish_refusal(uow, vpd, row.key, revision, write.result.code, row.delivery.code)
 
     def _trace(self, row: DeliveryRow) -> str:
         """Return the trace of the record that an achievement came from."""
@@ -227,6 +250,7 @@ class TrainingSync:
             content.get("expires_on", ""),
             content.get("due_on", ""),
             _list_days(row.delivery.retired - needed, content["certification"]),
+            is_repeat=row.get_copy("certification") in row.delivery.written,
         )
 
     def _to_evidence(self, row: DeliveryRow) -> Evidence:
@@ -248,5 +272,8 @@ def _list_days(retired: copies.Copies, certification: str) -> tuple[str, ...]:
 def _record_result(write: Write, delivery: Delivery) -> Delivery:
     revision = write.row.delivery.revision
     if write.result.is_successful:
+        is_restored = write.kind == "certification" and write.row.key.startswith(copies.RESTORE_KEY_PREFIX)
+        if is_restored or write.result.is_outdated:
+            return copies.record_duplicate(delivery, revision)
         return copies.record_write(delivery, revision, write.row.get_copy(write.kind))
     return replace(delivery, state="refused", code=write.result.code) if revision == delivery.revision else delivery

@@ -10,7 +10,7 @@ from pathlib import Path
 from typing import Final
 
 from services.outbound.locks import trust_lock
-from services.outbound.to_esr import store
+from services.outbound.to_esr import store, withdrawal_guard
 from services.outbound.to_esr.delivery import CompletionFileDelivery
 from services.outbound.to_esr.file_builder import COMPLETION_FILE_KIND, CompletionFileBuilder
 from services.outbound.to_esr.sequence_guard import WRITE_LOCK, SequenceGuard
@@ -69,6 +69,9 @@ class CompletionFileService:
         builder = CompletionFileBuilder(self._trusts[vpd], self._profiles[vpd])
         written = 0
         async with trust_lock(self._work.engine, WRITE_LOCK, vpd) as acquired:
+            if acquired and not (once_on and await self.is_cut_off_done(vpd, once_on)):
+                async with self._work.engine.begin() as connection:
+                    await withdrawal_guard.admit_or_hold(connection, self._trusts[vpd], self._clock.today())
             while acquired:
                 async with self._work.unit() as uow:
                     if once_on and await store.get_counter(uow.connection, vpd, "cut_off") >= once_on:

@@ -25,7 +25,7 @@ CompletionState = Literal[
 ]
 """A completion's state. ``settled`` means that an operator abandoned it."""
 
-WaitsFor = Literal["", "answer", "person", "content", "day", "operator"]
+WaitsFor = Literal["", "answer", "person", "content", "day", "operator", "approval"]
 
 
 @dataclass(frozen=True, slots=True)

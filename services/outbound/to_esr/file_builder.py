@@ -11,7 +11,7 @@ from typing import Any, Final
 
 import msgspec
 
-from services.outbound.to_esr import outfiles, store
+from services.outbound.to_esr import outfiles, store, withdrawal_guard
 from services.outbound.to_esr.content import (
     LOAD,
     WITHDRAW,
@@ -114,6 +114,10 @@ class CompletionFileBuilder:
                 case.desired, case.items, case.person_summary, self._trust.completions, now.date()
             )
             record = None
+            if withdrawal_guard.needs_approval(case, next_step):
+                if case.code != withdrawal_guard.HELD_CODE:
+                    continue  # it arrived after the guard ran, so it waits for the next file
+                next_step = withdrawal_guard.HOLD
             if next_step.change:
                 if not self._has_room(case, next_step, draft):
                     continue

@@ -36,6 +36,8 @@ class CompletionCase:
     items: tuple[CompletionItem, ...]
     person: Person | None
     barred: bool
+    is_approved: bool
+    """Whether the withdrawal of this revision has passed the guard."""
     state: str
     code: str
 
@@ -48,14 +50,15 @@ class CompletionCase:
 
 
 async def lock_pending(
-    connection: AsyncConnection, vpd: str, day: date, after: CompletionKey, rows: int
+    connection: AsyncConnection, vpd: str, day: date, after: CompletionKey, rows: int, *, only_withdrawn: bool = False
 ) -> list[CompletionKey]:
     """Lock and return the next completions awaiting a decision, in key order.
 
     A separate statement loads them, so that it sees everything committed before the lock was acquired.
     """
     params = {"vpd": vpd, "day": day, "person_id": after[0], "key": after[1], "rows": rows}
-    return [(row.person_id, row.key) for row in await connection.execute(_LOCK_PENDING, params)]
+    locked = await connection.execute(_LOCK_PENDING, params | {"only_withdrawn": only_withdrawn})
+    return [(row.person_id, row.key) for row in locked]
 
 
 async def load_cases(connection: AsyncConnection, vpd: str, keys: Sequence[CompletionKey]) -> list[CompletionCase]:
@@ -81,6 +84,7 @@ def _row_to_case(row: RowMapping) -> CompletionCase:
         items=tuple(row_to_item(item) for item in row["items"] or ()),
         person=msgspec.convert(row["person"], Person) if row["person"] else None,
         barred=row["barred"],
+        is_approved=row["approved_revision"] >= row["revision"],
         state=row["state"],
         code=row["code"],
     )
@@ -146,13 +150,13 @@ _LOCK_PENDING: Final = text(
     "SELECT c.person_id, c.key FROM outbound.completions c WHERE c.vpd = :vpd AND c.look_on <= :day "
     "AND (c.person_id, c.key) > (:person_id, :key) AND c.file_no <= "
     "COALESCE((SELECT g.upto FROM outbound.gates g WHERE g.vpd = c.vpd AND g.stream = 'lms'), 0) "
-    "ORDER BY c.person_id, c.key LIMIT :rows FOR UPDATE OF c"
+    "AND (c.withdrawn OR NOT :only_withdrawn) ORDER BY c.person_id, c.key LIMIT :rows FOR UPDATE OF c"
 )
 
 # OFFSET 0 forces a lookup by key for each row, even before the table has statistics.
 _CASES: Final = text("""
 SELECT c.person_id, c.key, c.revision, c.content, c.withdrawn, c.barred, c.given_up, c.asked, c.state, c.code,
-    a.person,
+    c.approved_revision, a.person,
     EXISTS (SELECT FROM outbound.mirrors m WHERE (m.vpd, m.person_id, m.competence_id, m.completed_on) =
         (c.vpd, c.person_id, c.content->>'competence_id', c.content->>'achieved_on') AND NOT m.ended) AS mirrored,
     EXISTS (SELECT FROM outbound.completions o CROSS JOIN LATERAL (

@@ -84,6 +84,12 @@ class ConnectionPoller:
         """The last error code of each connection in backoff, keyed by trust and folder (``999/esr``)."""
         return {f"{target.vpd}/{target.folder}": state.code for target, state in self._states.items() if state.code}
 
+    def make_due(self) -> None:
+        """Let the next ``run`` poll every connection that is not in backoff."""
+        for state in self._states.values():
+            if not state.code:
+                state.due = 0.0
+
     async def run(self, targets: Iterable[PollTarget] | None = None) -> int:
         """Poll the due ``targets`` (default all) and return the amount of work done.
 

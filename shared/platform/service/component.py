@@ -99,6 +99,8 @@ class Component:
     """Tasks that run on request instead of on a schedule, as in one-shot mode."""
     when_idle: tuple[BackgroundTask, ...] = ()
     """Tasks that the one-shot mode runs once everything else is done. A running service covers them in its jobs."""
+    feed_resets: tuple[Callable[[], None], ...] = ()
+    """Each makes an LMS feed due at once, for the one-shot mode, which cannot wait for the next poll."""
     nights: Scheduler | None = None
     """The scheduler of its nightly steps, which runs as one of the tasks."""
     retelling: StateRepublisher | None = None

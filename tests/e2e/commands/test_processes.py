@@ -30,6 +30,7 @@ CASES = [
     ("accounts show FOLDER 9000001", 0, '"suspended": false'),
     ("reconcile FOLDER", 0, "Accounts and training records not verified"),
     ("reconciliation list FOLDER", 0, "[]"),
+    ("withdrawals held FOLDER", 0, '"withdrawals": 0'),
     ("mappings show FOLDER", 0, "FIRE"),
     ("nights show FOLDER", 0, "completion-file"),
     ("completions list FOLDER", 0, "[]"),

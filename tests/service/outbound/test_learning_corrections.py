@@ -201,6 +201,22 @@ async def test_event_during_a_write_still_removes_the_copy(
         assert list_copies(outbound) == []
 
 
+async def test_driver_is_told_a_repeat_from_a_retry(bench: BenchFactory, monkeypatch: pytest.MonkeyPatch) -> None:
+    repeats: list[bool] = []
+
+    async def record(items: Sequence[Certification]) -> list[OperationResult]:
+        repeats.extend(item.is_repeat for item in items)
+        return [OperationResult("accepted")] * len(items)
+
+    async with bench() as outbound:
+        await set_up(outbound)
+        monkeypatch.setattr(outbound.site.learning, "record_completion", record)
+        no_file = events.Cause("", "", 0)
+        changes = [achieved(revision, LATE, expires_on="2028-02-10", cause=no_file) for revision in (2, 3)]
+        await sync(outbound, achieved(1, LATE), *changes)
+        assert repeats == [False, True, False]
+
+
 async def test_rows_of_the_previous_release_are_corrected_and_withdrawn(bench: BenchFactory) -> None:
     async with bench() as outbound:
         await set_up(outbound)

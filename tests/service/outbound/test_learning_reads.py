@@ -1,7 +1,7 @@
 """Loading a batch of training reads a bounded number of rows, however large a trust's initial load is."""
 
 from collections.abc import AsyncIterator
-from datetime import date
+from datetime import UTC, datetime
 
 import pytest
 from sqlalchemy import text
@@ -14,6 +14,7 @@ from tests.service.query_plans import disable_autovacuum, max_rows_read
 PEOPLE = 3_000
 DELIVERIES_PER_PERSON = 3
 ROWS = 100
+NOW = datetime(2026, 3, 3, 12, tzinfo=UTC)
 
 ACCOUNTS = """
 INSERT INTO outbound.accounts (vpd, person_id, revision, file_no, person, dirty, jobs_dirty, seen)
@@ -44,10 +45,10 @@ async def outbound(database: str) -> AsyncIterator[AsyncConnection]:
 async def test_batch_does_not_read_all_pending_rows(outbound: AsyncConnection, known: bool) -> None:
     if known:
         await outbound.execute(text("ANALYZE outbound.accounts, outbound.deliveries"))
-    params = {"vpd": "999", "day": "2026-03-03", "rows": ROWS}
+    params = {"vpd": "999", "day": "2026-03-03", "now": NOW, "rows": ROWS}
     assert await max_rows_read(outbound, pending._PENDING, params) <= 2 * ROWS
 
 
 async def test_batch_takes_people_in_turn_with_withdrawals_first(outbound: AsyncConnection) -> None:
-    rows = await pending.load_pending_deliveries(outbound, "999", date(2026, 3, 3), 5)
+    rows = await pending.load_pending_deliveries(outbound, "999", NOW, 5)
     assert [(row.person_id, row.key) for row in rows] == [("1", "2"), ("1", "3"), ("1", "1"), ("10", "2"), ("10", "3")]

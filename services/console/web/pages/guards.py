@@ -1,4 +1,4 @@
-"""The approvals page: suspensions and files held by a guard until an operator releases or refuses them."""
+"""The approvals page: suspensions, withdrawals and files that a guard holds until an operator decides."""
 
 import asyncio
 from typing import Any, Final
@@ -17,7 +17,7 @@ from services.console.web.page_helpers import (
     form_reason,
     parse_number,
 )
-from shared.contracts import accounts, ingest
+from shared.contracts import accounts, ingest, withdrawals
 from shared.contracts.operation import AnyOperation
 from shared.network.service_client import RefusedError
 
@@ -31,6 +31,13 @@ SUCCESS_MESSAGES: Final = {
         "cover later suspensions."
     ),
     "refuse": "Your decision has been saved. The suspensions will stay on hold until the cause is fixed.",
+    "approve-esr": "The withdrawals have been approved. They will be sent with the next completion file.",
+    "reject-esr": (
+        "The withdrawals have been rejected. The records will stay in ESR, and will be written back to the LMS if "
+        "the bridge sends training to it."
+    ),
+    "approve-lms": "The withdrawals have been approved. The records will be removed from the LMS within minutes.",
+    "reject-lms": "The withdrawals have been rejected. The records will stay in the LMS.",
     **{f"file-{name}": words for name, words in file_decisions.SUCCESS_MESSAGES.items()},
 }
 DECIDED: Final = {"release": "approved", "refuse": "rejected"}
@@ -38,6 +45,24 @@ CHOICES: Final = (
     ("release", "Approve: the accounts will be suspended"),
     ("refuse", "Reject: the suspensions will stay on hold while the cause is fixed"),
 )
+WITHDRAWAL_TEXTS: Final = {
+    "esr": {
+        "name": "ESR",
+        "source": "the LMS",
+        "choices": (
+            ("approve", "Approve: the records will be removed from ESR"),
+            ("reject", "Reject: the LMS lost the records, so they will stay in ESR and be written back to the LMS"),
+        ),
+    },
+    "lms": {
+        "name": "the LMS",
+        "source": "ESR",
+        "choices": (
+            ("approve", "Approve: the records will be removed from the LMS"),
+            ("reject", "Reject: the records will stay in the LMS, and will need attention until ESR has them again"),
+        ),
+    },
+}
 
 
 async def show_approvals(context: PageRequest) -> Response:
@@ -46,11 +71,12 @@ async def show_approvals(context: PageRequest) -> Response:
 
 
 async def _render(context: PageRequest, status: int = 200, **extra: Any) -> Response:  # noqa: ANN401 - for the template
-    waiting, days, decisions, files = await asyncio.gather(
+    waiting, days, decisions, files, held_withdrawals = await asyncio.gather(
         fetch_optional(context, accounts.GET_SUSPENSIONS.at(context.vpd), limit=MAX_PEOPLE_SHOWN),
         fetch_optional(context, accounts.LIST_GUARD_DAYS.at(context.vpd)),
         fetch_optional(context, accounts.LIST_DECISIONS.at(context.vpd), subject="suspensions"),
         _fetch_held_files(context),
+        fetch_optional(context, withdrawals.GET_WITHDRAWALS.at(context.vpd), limit=MAX_PEOPLE_SHOWN),
     )
     variables = {"problem": None, "done": "", "place": ""} | extra
     return context.page(
@@ -62,6 +88,8 @@ async def _render(context: PageRequest, status: int = 200, **extra: Any) -> Resp
         days=(days or [])[:MAX_HISTORY_ROWS],
         decisions=(decisions or [])[:MAX_HISTORY_ROWS],
         files=files,
+        withdrawals=held_withdrawals,
+        withdrawal_texts=WITHDRAWAL_TEXTS,
         choices=CHOICES,
         decided=DECIDED,
         **variables,
@@ -109,6 +137,27 @@ async def decide_suspensions(context: PageRequest) -> Response:
     return RedirectResponse(context.path("guards", done=decision), 303)
 
 
+async def decide_withdrawals(context: PageRequest) -> Response:
+    """Approve or reject the held withdrawals from one system that the user was shown."""
+    system, decision, why = form_field(context, "system"), form_field(context, "decision"), form_reason(context)
+    form_id = "lms-withdrawals" if system == "lms" else "esr-withdrawals"
+    if system not in WITHDRAWAL_TEXTS or decision not in ("approve", "reject"):
+        return await _render(context, 422, problem=(f"{form_id}-decision", "Select what to do"))
+    if not why:
+        return await _render(context, 422, problem=(f"{form_id}-why", REASON_REQUIRED_MESSAGE))
+    operation: AnyOperation = (
+        withdrawals.APPROVE_WITHDRAWALS if decision == "approve" else withdrawals.REJECT_WITHDRAWALS
+    )
+    expected = parse_number(form_field(context, "expected"))
+    try:
+        await call_action(
+            context, operation.at(context.vpd), who=context.caller.who, why=why, system=system, expected=expected
+        )
+    except RefusedError as error:
+        return await _render(context, 409, problem=(f"{form_id}-why", error.sentence))
+    return RedirectResponse(context.path("guards", done=f"{decision}-{system}"), 303)
+
+
 async def decide_file(context: PageRequest) -> Response:
     """Release or discard a held file."""
     name, decision, why = (
@@ -133,5 +182,6 @@ _BASE_PATH: Final = "/trusts/{vpd}/guards"
 PAGES: Final[dict[tuple[str, str], Page]] = {
     ("GET", _BASE_PATH): show_approvals,
     ("POST", f"{_BASE_PATH}/suspensions"): decide_suspensions,
+    ("POST", f"{_BASE_PATH}/withdrawals"): decide_withdrawals,
     ("POST", f"{_BASE_PATH}/files/{{name}}"): decide_file,
 }

@@ -20,16 +20,8 @@ def upgrade() -> None:
     ):
         column = sa.Column(name, kind, nullable=False, server_default=default, comment=comment)
         op.add_column("deliveries", column, schema=SCHEMA)
-    op.create_index(
-        "accounts_same_as",
-        "accounts",
-        ["vpd", sa.text("(person->>'same_as')")],
-        schema=SCHEMA,
-        postgresql_where=sa.text("person->>'same_as' <> ''"),
-    )
 
 
 def downgrade() -> None:
-    op.drop_index("accounts_same_as", schema=SCHEMA)
     for name in ("ended", "withdrawals", "written"):
         op.drop_column("deliveries", name, schema=SCHEMA)

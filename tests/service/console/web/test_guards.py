@@ -21,7 +21,12 @@ HELD_SUSPENSIONS = {
     "people": [{"person_id": "9000001", "state": "leaver", "closes_on": "2026-03-03"}],
 }  # fmt: skip
 NO_SUSPENSIONS = HELD_SUSPENSIONS | {"suspensions": 0, "held": False, "people": []}
+NO_WITHDRAWALS = {"withdrawals": 0, "records": 4000, "allowed": 80, "items": []}
+WITHDRAWAL = {"person_id": "9000002", "key": "k", "competence_name": "Fire <Safety>", "achieved_on": "2026-03-01"}
 RESPONSES: dict[str, Any] = {
+    "outbound/guards/withdrawals": {"esr": NO_WITHDRAWALS, "lms": NO_WITHDRAWALS},
+    "POST outbound/guards/withdrawals/approve": {"approved": 90},
+    "POST outbound/guards/withdrawals/reject": {"rejected": 90, "restoring": 0},
     "ingest/files": [HELD_FILE],
     f"ingest/files/{FILE}": [HELD_FILE | {"offers": ["release", "discard"], "confirmations": []}],
     "outbound/guards": [
@@ -106,6 +111,24 @@ async def test_suspension_decision_sends_the_user_and_expected_count(site: Conso
     assert "Done" in await get_page(site, f"{PAGE}?done={decision}")
 
 
+@pytest.mark.parametrize("system", ["esr", "lms"])
+@pytest.mark.parametrize("decision", ["approve", "reject"])
+async def test_held_withdrawals_are_shown_and_decided(site: ConsoleRig, system: str, decision: str) -> None:
+    held = NO_WITHDRAWALS | {"withdrawals": 90, "items": [WITHDRAWAL]}
+    site.responses["outbound/guards/withdrawals"] = RESPONSES["outbound/guards/withdrawals"] | {system: held}
+    body = await get_page(site, PAGE)
+    assert "90 training records out of 4,000 would be withdrawn" in body
+    assert "Fire &lt;Safety&gt;" in body
+    assert f'name="system" value="{system}">\n    <input type="hidden" name="expected" value="90"' in body
+    fields = {"system": system, "decision": decision, "expected": "90"}
+    assert (await site.form(PAGE, f"{PAGE}/withdrawals", **fields)).status_code == 422
+    response = await site.form(PAGE, f"{PAGE}/withdrawals", why="agreed", **fields)
+    assert "The withdrawals have been" in await get_page(site, response.headers["location"])
+    sent = {"who": "person-1", "why": "agreed", "system": system, "expected": 90}
+    assert site.posted == [(f"outbound/guards/withdrawals/{decision}", sent)]
+    assert (await site.audit_events())[-1][2] == f"guards: {decision}"
+
+
 @pytest.mark.parametrize("decision", ["release", "discard"])
 async def test_held_file_is_released_or_discarded_by_checksum(site: ConsoleRig, decision: str) -> None:
     form_data = {"decision": decision, "why": "agreed", "sha256": "ab" * 32, "place": "file-1"}
@@ -142,6 +165,8 @@ async def test_only_an_operator_decides(site: ConsoleRig) -> None:
         assert 'type="radio"' not in await get_page(site, PAGE)
         response = await site.form(PAGE, f"{PAGE}/suspensions", decision="release", why="a test", expected="212")
         assert response.status_code == 403
+        fields = {"system": "esr", "decision": "approve", "why": "a test", "expected": "90"}
+        assert (await site.form(PAGE, f"{PAGE}/withdrawals", **fields)).status_code == 403
     assert site.posted == []
 
 
@@ -153,5 +178,9 @@ async def test_page_works_against_the_real_outbound_and_ingest(serve: Serve, sit
         for decision in ("release", "refuse"):
             response = await site.form(PAGE, f"{PAGE}/suspensions", decision=decision, why="a test", expected="5")
             assert (response.status_code, "The number of suspensions on hold is not 5" in response.text) == (409, True)
+        assert "No withdrawals from ESR need approval." in body
+        fields = {"system": "lms", "decision": "reject", "why": "a test", "expected": "5"}
+        response = await site.form(PAGE, f"{PAGE}/withdrawals", **fields)
+        assert (response.status_code, "The number of withdrawals on hold is not 5" in response.text) == (409, True)
         response = await site.form(PAGE, f"{PAGE}/files/{FILE}", decision="release", why="a test", sha256="")
         assert (response.status_code, "0 files in trust 991 match" in response.text) == (409, True)

@@ -1,0 +1,85 @@
+"""HTTP contract of ``outbound`` for withdrawals that are over a trust's daily limit and wait for approval."""
+
+from datetime import date
+from typing import Final, Literal
+
+from pydantic import Field
+
+from shared.contracts.accounts import StrictReason
+from shared.contracts.base import TRUST, RequestModel, ResponseModel, SampleLimit
+from shared.contracts.operation import Audit, Operation
+
+System = Literal["esr", "lms"]
+"""The system that records would be withdrawn from."""
+
+
+class WithdrawalQuery(RequestModel):
+    """Query parameters for listing held withdrawals."""
+
+    limit: SampleLimit = 20
+
+
+class WithdrawalDecision(StrictReason):
+    """A decision on the held withdrawals from one system. ``expected`` is the number that the operator reviewed."""
+
+    system: System
+    expected: int = Field(ge=1)
+
+
+class HeldWithdrawal(ResponseModel):
+    """A training record that would be withdrawn."""
+
+    person_id: str
+    key: str
+    competence_name: str
+    achieved_on: date
+
+
+class SystemWithdrawals(ResponseModel):
+    """The number of held withdrawals from one system, the records that it holds, the daily limit and a sample."""
+
+    withdrawals: int
+    records: int
+    allowed: int
+    items: list[HeldWithdrawal]
+
+
+class HeldWithdrawals(ResponseModel):
+    """Held withdrawals from ESR of what the LMS removed, and from the LMS of what ESR removed."""
+
+    esr: SystemWithdrawals
+    lms: SystemWithdrawals
+
+
+class ApprovedWithdrawals(ResponseModel):
+    """The number of withdrawals approved."""
+
+    approved: int
+
+
+class RejectedWithdrawals(ResponseModel):
+    """The number of withdrawals rejected, and of completions that will be written back to the LMS."""
+
+    rejected: int
+    restoring: int
+
+
+_WITHDRAWALS: Final = f"{TRUST}/guards/withdrawals"
+
+GET_WITHDRAWALS: Final = Operation("outbound", "GET", _WITHDRAWALS, WithdrawalQuery, HeldWithdrawals)
+APPROVE_WITHDRAWALS: Final = Operation(
+    "outbound",
+    "POST",
+    f"{_WITHDRAWALS}/approve",
+    WithdrawalDecision,
+    ApprovedWithdrawals,
+    Audit("guards: approve", "{system}-withdrawals"),
+)
+REJECT_WITHDRAWALS: Final = Operation(
+    "outbound",
+    "POST",
+    f"{_WITHDRAWALS}/reject",
+    WithdrawalDecision,
+    RejectedWithdrawals,
+    Audit("guards: reject", "{system}-withdrawals"),
+)
