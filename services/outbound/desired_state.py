@@ -150,10 +150,10 @@ def _job_assignment(vpd: str, person: Person, job: Job) -> JobAssignment:
 
 
 def _profile_field(vpd: str, person: Person, mapping: FieldMapping) -> ProfileField | None:
-    """Build a profile field, or return None if it is a menu that has no option for the value."""
+    """Build a profile field, or return None if it is a menu that has no option for the value. Empty clears it."""
     value = _field_value(vpd, person, mapping)
     value = mapping.values.get(value, value)
-    if mapping.kind == "menu" and value not in mapping.options:
+    if mapping.kind == "menu" and value and value not in mapping.options:
         return None
     return ProfileField(mapping.to, value, mapping.kind)
 

@@ -19,11 +19,13 @@ class AccountStep:
 
     operation: AccountOperation
     account: Account
+    is_temporary: bool = False
+    """Whether it only frees the account's user name or e-mail address for another account."""
 
     @property
     def is_final(self) -> bool:
         """Whether the account is then in its desired state. A reactivated one may still need updating."""
-        return self.operation != "reactivate"
+        return self.operation != "reactivate" and not self.is_temporary
 
 
 def next_step(desired: Account, current: Account | None, *, reactivates: bool = True) -> AccountStep | None:

@@ -7,11 +7,12 @@ from datetime import date, timedelta
 from itertools import groupby
 from typing import Final
 
-from services.outbound.accounts import guard, pending
+from services.outbound.accounts import guard, pending, swaps, uncleared
 from services.outbound.accounts.directory import Directory
 from services.outbound.accounts.linking import CONFLICT_REASONS, NO_CAUSE, NOT_FOUND_CODES, AccountLinker
 from services.outbound.accounts.pending import AccountResult, AccountRow
 from services.outbound.accounts.substitutes import substitute_refused_values
+from services.outbound.accounts.swaps import PlannedStep
 from services.outbound.desired_state import desired_account, needs_directory_lookup, preserve_ownership
 from services.outbound.domain import AccountStep, next_step
 from services.outbound.learning import pending as due_learning
@@ -19,10 +20,9 @@ from services.outbound.lms import refusals
 from shared import events
 from shared.config import TrustConfig
 from shared.db.unit_of_work import UnitOfWork, UnitOfWorkFactory
+from shared.lms.product import Capability
 from shared.lms.writer_port import Account, Accounts, OperationResult
 from shared.messaging.tracing.tracer import TRACER
-
-PlannedStep = tuple[AccountRow, AccountStep]
 
 _EVENTS: Final = {"suspend": events.AccountSuspended, "reactivate": events.AccountReactivated}
 
@@ -67,7 +67,7 @@ class AccountSync:
         if up_to_date:
             async with self._work.engine.begin() as connection:
                 await pending.save_results(connection, self._trust.vpd, up_to_date)
-        steps = await self._link_existing(steps, names)
+        steps = await self._link_existing(await self._free_unique_values(steps, names, day), names)
         steps.sort(key=lambda planned: (planned[1].operation, planned[0].person_id))
         for operation, group in groupby(steps, key=lambda planned: planned[1].operation):
             members = list(group)
@@ -131,6 +131,37 @@ class AccountSync:
                 steps.append((row, step))
         return steps, up_to_date
 
+    async def _free_unique_values(
+        self, steps: list[PlannedStep], names: dict[str, str], day: date
+    ) -> list[PlannedStep]:
+        """Put the accounts that give up a user name or e-mail address before those that take it."""
+        if not self._trust.lms.accounts_capabilities & (Capability.NEEDS_URL | Capability.VALIDATES_ACCOUNTS):
+            return steps  # plain files, whose reader is unknown
+        holders, already_refused = await self._plan_holders(steps, names, day)
+        if not holders:
+            return steps
+        next_holders, _ = await self._plan_holders(holders, names, day)
+        ordered = swaps.move_holders_first(steps, holders, next_holders, already_refused)
+        async with self._work.engine.begin() as connection:
+            await pending.mark_dirty(
+                connection, self._trust.vpd, already_refused & {row.person_id for row, _ in ordered}
+            )
+        return ordered
+
+    async def _plan_holders(
+        self, steps: Sequence[PlannedStep], names: dict[str, str], day: date
+    ) -> tuple[list[PlannedStep], set[str]]:
+        """Return the steps that release a value which ``steps`` claim, and whose were refused. Adds to ``names``."""
+        claims = swaps.list_claims(steps)
+        if not claims:
+            return [], set()
+        async with self._work.reading() as connection:
+            rows, refused = await pending.load_holders(connection, self._trust.vpd, self._work.clock.now(), claims)
+        rows = [row for row in rows if row.person_id not in self._linker.unlinking]
+        names |= await self._look_up_usernames(rows, day)
+        planned, _ = self._plan_steps(rows, names, day)
+        return [item for item in planned if swaps.list_releases([item]) & claims], refused
+
     def _next_check_day(self, row: AccountRow, name: str, day: date) -> date | None:
         """Return the next day on which the account may need to change without any new event."""
         if (needs_directory_lookup(row.person, self._trust.accounts) and not name) or row.is_suspended_externally:
@@ -185,6 +216,17 @@ class AccountSync:
                     look_on = self._next_check_day(row, names.get(row.person_id, ""), day)
                     updates.append(self._handle_refused(uow, row, step, result, look_on))
             await pending.save_results(uow.connection, self._trust.vpd, updates)
+            if uncleared.keeps_old_values(self._accounts, "accounts"):
+                changes = [
+                    (
+                        row.person_id,
+                        uncleared.list_account_values(row.seen),
+                        uncleared.list_account_values(step.account),
+                    )
+                    for (row, step), result in zip(members, results, strict=True)
+                    if result.is_successful
+                ]
+                await uncleared.record_changes(uow.connection, self._trust.vpd, day, changes)
             previous_codes = [
                 row.refused for (row, _), result in zip(members, results, strict=True) if result.is_successful
             ]
@@ -229,6 +271,8 @@ class AccountSync:
             delay = timedelta(seconds=self._accounts.commit_delay_seconds)
             return AccountResult(row.person_id, row.revision, done=False, not_before=self._work.clock.now() + delay)
         code = result.code or "refused"
+        if step is not None and step.is_temporary and code in CONFLICT_REASONS:
+            code = swaps.TEMPORARY_VALUE_REFUSED  # or it would be moved again at once
         refusals.publish_refusal(uow, self._trust.vpd, row.person_id, row.revision, code, row.refused)
         created = None
         if step and result.account_exists and row.seen is None:

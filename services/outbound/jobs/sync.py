@@ -8,6 +8,7 @@ from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import replace
 from typing import Final
 
+from services.outbound.accounts import uncleared
 from services.outbound.desired_state import desired_hierarchy_item, desired_jobs, ended_jobs
 from services.outbound.jobs import pending as due_jobs
 from services.outbound.jobs.pending import HierarchyRow, JobHolder, JobsResult, JobsRow
@@ -94,6 +95,7 @@ class JobSync:
         contested = held_keys | {job.idnumber for row, job in to_put if claims[job.idnumber] is not row}
         to_put = [(row, job) for row, job in to_put if claims[job.idnumber] is row and job.idnumber not in held_keys]
         put = await self._call_lms(to_put, put=True)
+        await self._record_uncleared(to_put, put, desired)
         leaving = {row.person_id for row, _ in to_remove}
         updates = [
             _build_result(row, _results_for(row, to_put, put), put=True, is_incomplete=row.person_id in leaving,
@@ -103,6 +105,27 @@ class JobSync:
         await self._save_results(updates)  # before any job is removed
         removed = await self._remove_jobs(rows, updates, to_remove, desired, contested) if to_remove else []
         _raise_if_unknown([*put, *removed])
+
+    async def _record_uncleared(
+        self,
+        steps: Sequence[tuple[JobsRow, JobAssignment]],
+        results: Sequence[OperationResult],
+        desired: Mapping[str, Mapping[str, JobAssignment]],
+    ) -> None:
+        """Record cleared values that the LMS keeps. A reference that is only missing for now does not count."""
+        if not uncleared.keeps_old_values(self._jobs, "jobs"):
+            return
+        changes = [
+            (
+                row.person_id,
+                uncleared.list_job_values(row.jobs.get(job.idnumber)),
+                uncleared.list_job_values(desired[row.person_id][job.idnumber]),
+            )
+            for (row, job), result in zip(steps, results, strict=True)
+            if result.is_successful
+        ]
+        async with self._work.engine.begin() as connection:
+            await uncleared.record_changes(connection, self._trust.vpd, self._work.clock.today(), changes)
 
     async def _remove_jobs(
         self,

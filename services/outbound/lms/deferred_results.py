@@ -77,7 +77,8 @@ _CLEAR_NOT_FOUND: Final = text(
 _ACCOUNT: Final = text("""
 UPDATE outbound.accounts SET refused = :code, seen = CASE WHEN CAST(seen->>'suspended' AS boolean)
     THEN jsonb_set(seen, '{suspended}', 'false') WHEN CAST(:there AS boolean)
-    THEN jsonb_set(seen, '{last_name}', to_jsonb(seen->>'last_name' || ' ')) ELSE NULL END,
+    THEN jsonb_set(seen, '{last_name}', to_jsonb(seen->>'last_name' || ' '))
+        || COALESCE(CASE WHEN :code IN ('username-taken', 'email-taken') THEN seen->'previous' END, '{}') END,
     look_on = CASE WHEN CAST(seen->>'suspended' AS boolean) THEN CAST(:tomorrow AS date) ELSE look_on END,
     released = released OR COALESCE(CAST(seen->>'suspended' AS boolean), false)
 WHERE vpd = :vpd AND person_id = :key AND refused = '' AND CAST(:idnumber AS text) <> '' RETURNING revision
@@ -85,7 +86,8 @@ WHERE vpd = :vpd AND person_id = :key AND refused = '' AND CAST(:idnumber AS tex
 """Reverts an account's accepted state after a deferred refusal.
 
 A failed creation means no account. A failed suspension means it is active, and is retried the next day. After a failed
-update, a trailing space that no real row has makes it differ, so it is sent again next time.
+update, a trailing space that no real row has makes it differ, so it is sent again next time. If its new user
+name or e-mail address was taken, it still has the previous ones.
 """
 
 _JOB: Final = text("""

@@ -37,6 +37,8 @@ class HrImportSettings(Section):
     """The site's deletion setting. ``suspend`` uses the ``deleted`` column to suspend; ``keep`` uses ``suspended``."""
     columns: tuple[str, ...] = ()
     """Extra columns enabled in the site's source. They are sent empty, because a missing column fails the file."""
+    empty_fields_erase: tuple[Literal["user", "jobassignment"], ...] = ()
+    """The elements whose source is set to erase existing data for empty fields. The others cannot clear a value."""
     organisation_framework: str = ""
     """Idnumber of the organisation framework. If empty, no ``org.csv`` is sent."""
     position_framework: str = ""

@@ -4,42 +4,13 @@ A row that depends on another gets the result "unknown", so that it is resent af
 """
 
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from typing import Final
 
 from shared.lms.writer_port import Account, HierarchyItem, JobAssignment
 
-LATER_EMAIL: Final = "email-later"
 LATER_MANAGER: Final = "manager-later"
 LATER_PARENT: Final = "parent-later"
-
-TEMPORARY_EMAIL_DOMAIN: Final = "no-mail.invalid"
-"""The undeliverable domain of a temporary address used while two people swap e-mail addresses."""
-
-
-@dataclass(frozen=True, slots=True)
-class EmailPlan:
-    """The accounts to send now by idnumber, and the idnumbers to resend later."""
-
-    send_now: Mapping[str, Account]
-    resend: frozenset[str]
-
-
-def plan_emails(accounts: Mapping[str, Account], current_emails: Mapping[str, str]) -> EmailPlan:
-    """Defer any account whose new e-mail address another row is giving up: both rows would be skipped.
-
-    ``current_emails`` has the known addresses in the LMS. In a cycle, one account gets a temporary address.
-    """
-    owner = {current_emails[key].lower(): key for key in accounts if current_emails.get(key)}
-    depends_on: dict[str, str] = {}
-    for key, account in accounts.items():
-        other = owner.get(account.email.lower(), key)
-        if other != key and accounts[other].email.lower() != account.email.lower():
-            depends_on[key] = other
-    moved = {min(cycle) for cycle in _find_cycles(depends_on)}
-    send_now = {key: account for key, account in accounts.items() if key not in depends_on}
-    send_now |= {key: replace(accounts[key], email=f"moved-{key.lower()}@{TEMPORARY_EMAIL_DOMAIN}") for key in moved}
-    return EmailPlan(send_now, frozenset(depends_on))
 
 
 def find_duplicates(accounts: Mapping[str, Account]) -> dict[str, str]:

@@ -73,17 +73,13 @@ class ImportUploader:
         self._returned_count = 0
         await self._state.flush()
 
-    async def deliver_users(
-        self, new_rows: Iterable[Row], *, forced: bool = False, untracked: Collection[str] = ()
-    ) -> None:
-        """Deliver ``user.csv`` unless it is empty. ``untracked`` rows get no results, because they will be resent."""
+    async def deliver_users(self, new_rows: Iterable[Row], *, forced: bool = False) -> None:
+        """Deliver ``user.csv`` unless it is empty."""
         file_rows = list(new_rows)
-        await self.deliver(
-            "user", rows.user_columns(file_rows, self._settings), file_rows, forced=forced, untracked=untracked
-        )
+        await self.deliver("user", rows.user_columns(file_rows, self._settings), file_rows, forced=forced)
 
     async def deliver_jobs(self, new_rows: Iterable[Row], *, untracked: Collection[str] = ()) -> None:
-        """Deliver ``jobassignment.csv`` unless it is empty."""
+        """Deliver ``jobassignment.csv`` unless it is empty. ``untracked`` rows get no results: they will be resent."""
         await self.deliver("jobassignment", rows.job_columns(self._settings), list(new_rows), untracked=untracked)
 
     async def require_no_pending_file(self, element: str) -> None:

@@ -7,17 +7,15 @@ row's deleted flag, so a file is never treated as a full list.
 
 from collections.abc import Awaitable, Callable, Iterable, Sequence
 from dataclasses import replace
-from typing import Final
+from typing import Final, Literal
 
 from shared.common.clock import Clock
 from shared.lms.products.totara.drop_folder import DropFolder
 from shared.lms.products.totara.hr_import import rows
 from shared.lms.products.totara.hr_import.hierarchy import HierarchyWriter
 from shared.lms.products.totara.hr_import.plan import (
-    LATER_EMAIL,
     LATER_MANAGER,
     find_duplicates,
-    plan_emails,
     plan_jobs,
 )
 from shared.lms.products.totara.hr_import.state import ImportState
@@ -85,6 +83,10 @@ class HrImport:
     async def acknowledge_results(self) -> None:
         """Discard the most recently returned results."""
         await self._uploader.acknowledge_results()
+
+    def ignores_empty_values(self, part: Literal["accounts", "jobs"]) -> bool:
+        """Whether the site's source for this part leaves a value unchanged if its cell is empty."""
+        return ("user" if part == "accounts" else "jobassignment") not in self._settings.empty_fields_erase
 
     async def close(self) -> None:
         """Do nothing: there are no connections."""
@@ -183,22 +185,13 @@ class HrImport:
         desired = {item.idnumber: item for item, error in zip(accounts, errors, strict=True) if not error}
         duplicates = find_duplicates(desired)
         desired = {key: account for key, account in desired.items() if key not in duplicates}
-        last = {key: await self._last_sent(key) for key in desired}
-        plan = plan_emails(desired, {key: item.email for key, item in last.items() if item is not None})
         reactivates = forced and self._settings.delete_mode == "keep"
-        file_rows = [rows.account_row(account, self._settings) for account in plan.send_now.values()]
+        file_rows = [rows.account_row(account, self._settings) for account in desired.values()]
         file_rows = [row | {"suspended": "0"} if reactivates else row for row in file_rows]
-        await self._uploader.deliver_users(file_rows, forced=forced, untracked=plan.resend)
-        self._accounts |= plan.send_now
-        results: list[OperationResult] = []
-        for account, error in zip(accounts, errors, strict=True):
-            if error or account.idnumber in duplicates:
-                results.append(OperationResult("rejected", error or duplicates[account.idnumber]))
-            elif account.idnumber in plan.resend:
-                results.append(OperationResult("unknown", LATER_EMAIL))
-            else:
-                results.append(ACCEPTED)
-        return results
+        await self._uploader.deliver_users(file_rows, forced=forced)
+        self._accounts |= desired
+        codes = [error or duplicates.get(account.idnumber) for account, error in zip(accounts, errors, strict=True)]
+        return [OperationResult("rejected", code) if code else ACCEPTED for code in codes]
 
     def _validate(self, account: Account) -> str:
         if error := validate_account(account):

@@ -9,7 +9,7 @@ import pytest
 from services.outbound.lms.drivers import create_drivers
 from shared.config import TrustConfig
 from shared.lms.products.totara.hr_import.writer import HrImport
-from shared.lms.writer_port import Account, DeferredResult, HierarchyItem, OperationResult, ProfileField
+from shared.lms.writer_port import Account, DeferredResult, HierarchyItem, ProfileField
 from tests.unit.shared.lms.conformance.rig_totara import IMPORT, ImportSite, read_account
 from tests.unit.shared.lms.memory_storage import FakeBridgeRecords
 from tests.unit.shared.lms.products.totara.hr_import.conftest import (
@@ -267,33 +267,3 @@ async def test_a_site_that_deletes_in_place_of_suspending_is_found_at_once(
     import_site.run()
     assert [finding.code for finding in await driver.check()] == ["delete-mode"]
     assert (await results_by_key(driver))["999-1"] == rejected("account-deleted")
-
-
-async def test_two_who_exchange_addresses_never_do_so_in_one_file_and_both_arrive(
-    import_site: ImportSite, driver: HrImport
-) -> None:
-    await driver.ensure_account([ZOE, TOM])
-    import_site.run()
-    await take_results(driver)
-    desired = {"999-1": replace(ZOE, email=TOM.email), "999-2": replace(TOM, email=ZOE.email)}
-    pending = dict(desired)
-    for _ in range(4):
-        results = dict(zip(pending, await driver.update_account(list(pending.values())), strict=True))
-        import_site.run()
-        deferred = await results_by_key(driver)
-        assert set(deferred.values()) <= {APPLIED}
-        assert not [key for key in deferred if results[key].status == "unknown"]
-        pending = {key: desired[key] for key in pending if results[key] != ACCEPTED}
-        if not pending:
-            break
-    assert [stored(import_site, key)["email"] for key in desired] == [TOM.email, ZOE.email]
-
-
-async def test_email_is_not_reassigned_before_it_is_released(import_site: ImportSite, driver: HrImport) -> None:
-    await driver.ensure_account([ZOE, TOM])
-    import_site.run()
-    heir = replace(TOM, email=ZOE.email)
-    giver = replace(ZOE, email="new@trust.example")
-    assert await driver.update_account([heir, giver]) == [OperationResult("unknown", "email-later"), ACCEPTED]
-    import_site.run()
-    assert await driver.update_account([heir]) == [ACCEPTED]

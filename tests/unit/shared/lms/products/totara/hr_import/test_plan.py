@@ -9,11 +9,11 @@ from hypothesis import strategies as st
 
 from shared.errors import LmsMisconfiguredError
 from shared.lms.products.totara.hr_import.log import finished_runs, read_log, row_results
-from shared.lms.products.totara.hr_import.plan import plan_emails, plan_items, plan_jobs
+from shared.lms.products.totara.hr_import.plan import plan_items, plan_jobs
 from shared.lms.products.totara.hr_import.rows import is_encodable, render_csv, user_columns
 from shared.lms.products.totara.hr_import.state import ImportState, SentRow
 from shared.lms.products.totara.settings import HrImportSettings
-from shared.lms.writer_port import Account, HierarchyItem, JobAssignment, OperationResult
+from shared.lms.writer_port import HierarchyItem, JobAssignment, OperationResult
 
 NAMES = [f"K{number}" for number in range(7)]
 LINKS = st.dictionaries(st.sampled_from(NAMES), st.sampled_from([*NAMES, ""]), min_size=1)
@@ -52,21 +52,6 @@ def test_item_plan_never_includes_an_item_without_its_parent(links: dict[str, st
         present.add(item.idnumber)
     assert {item.idnumber for item in plan.order} | set(plan.refused) | plan.deferred == set(items)
     assert len(plan.order) + len(plan.refused) + len(plan.deferred) == len(items)
-
-
-@given(st.permutations(NAMES), st.permutations(NAMES))
-def test_email_swaps_never_collide_and_eventually_complete(old: list[str], new: list[str]) -> None:
-    current = dict(zip(NAMES, (f"{name}@t.example" for name in old), strict=True))
-    desired = dict(zip(NAMES, (f"{name}@t.example" for name in new), strict=True))
-    pending = {key: Account(key, key.lower(), "A", "B", desired[key], "PERM") for key in NAMES}
-    for _ in range(2 * len(NAMES)):
-        plan = plan_emails(pending, current)
-        taken = {email: key for key, email in current.items()}
-        for key, account in plan.send_now.items():
-            assert taken.get(account.email, key) == key
-        current |= {key: account.email for key, account in plan.send_now.items()}
-        pending = {key: pending[key] for key in plan.resend}
-    assert current == desired
 
 
 @given(st.lists(st.tuples(st.sampled_from("ab"), st.integers(0, 5), st.integers(0, 10)), max_size=20))
