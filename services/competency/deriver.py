@@ -189,10 +189,14 @@ def _apply_decision(
     if stored is not None and before == decision:
         return []
     revision = stored.revision if stored else 0
-    if before is None or before.content != decision.content:
+    if before is None or before.content != decision.content or _retires_more(decision, before):
         revision += 1
         publish_decision(uow, key, decision, before, revision, cause, withdraws)
     return [(key, StoredDecision(decision, revision))]
+
+
+def _retires_more(decision: Decision, before: Decision) -> bool:
+    return not set(decision.provenance.retired) <= set(before.provenance.retired)
 
 
 def _supersede_parked_line(uow: UnitOfWork, vpd: str, before: Decision) -> None:

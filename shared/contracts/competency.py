@@ -32,6 +32,10 @@ class TrainingDecision(ResponseModel):
     file: str
     line: int
     esr_said: str = ""
+    valid_until: DayOrEmpty = ""
+    """The last day on which it counts, if that is earlier than ``expires_on``."""
+    is_copy: bool = False
+    """Whether the bridge wrote this record, as a copy of one on the other side."""
 
 
 class Difference(ResponseModel):

@@ -40,8 +40,6 @@ class CertificationStatus:
     """UK dates of completions that the LMS has withdrawn."""
     own_days: frozenset[date] = field(default=frozenset())
     """The days that are not the bridge's copies."""
-    tells_origin: bool = False
-    """Whether the LMS reports who wrote each completion."""
 
     @property
     def newest(self) -> date | None:
@@ -119,7 +117,6 @@ def certification_statuses(
             frozenset((record.completion.completed_at, record.completion.expires_on) for record in records),
             frozenset(record.day for record in removed_by_name[name]),
             frozenset(record.day for record in own_by_name[name]),
-            any(record.origin for record in records),
         )
     return statuses
 

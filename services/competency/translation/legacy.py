@@ -34,7 +34,25 @@ def add_missing_provenance(
         )
         for decision in legacy
     }
-    return {**decisions, **inferred}
+    return {**decisions, **_adopt_orphaned_copies(inferred)}
+
+
+def _adopt_orphaned_copies(decisions: dict[tuple[str, str], Decision]) -> dict[tuple[str, str], Decision]:
+    """Give a known copy whose day no achievement has any more to the one that was probably corrected."""
+    copied = {(copy.certification, copy.day) for item in decisions.values() for copy in item.provenance.copies}
+    for orphan in [item for item in decisions.values() if item.why == "brought"]:
+        name, day = orphan.certification, orphan.achieved_on
+        candidates = [
+            item
+            for item in decisions.values()
+            if item.source == "esr" and item.certification == name and item.verdict not in ("removed", "mirror")
+        ]
+        if candidates and (name, day) not in copied:
+            owner = max(candidates, key=lambda item: item.achieved_on)
+            copies = (*owner.provenance.copies, LmsCopy(name, day, owner.competence_id, orphan.expires_on))
+            decisions[owner.identity] = replace(owner, provenance=replace(owner.provenance, copies=copies))
+            copied.add((name, day))
+    return decisions
 
 
 def _infer_for_achievement(decision: Decision, person: PersonState, saved_on: str) -> Provenance:

@@ -94,7 +94,7 @@ class Lineage:
         )
 
     def _earlier_identities(self, record: LmsRecord) -> Iterable[str]:
-        for day in record.earlier_days:
+        for day in (*record.earlier_days, record.day):  # the same day again: it was removed, and then put back
             for known in self._by_day.get((record.completion.certification_idnumber, day.isoformat()), ()):
                 yield known.identity
 

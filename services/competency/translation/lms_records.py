@@ -4,7 +4,6 @@ A report that merely stops showing a completion removes nothing: that is also wh
 LMS look like. Only an explicit removal or withdrawal does.
 """
 
-from collections import defaultdict
 from collections.abc import Iterable
 from dataclasses import dataclass, field
 from datetime import date, timedelta
@@ -69,11 +68,10 @@ def read_lms_records(facts: Iterable[Fact]) -> LmsRecords:
         return records
     rows.sort(key=lambda pair: pair[0].version.order)
     records.rows.extend((fact.version, row) for fact, row in rows if row.status != "removed")
-    removals = _merge_rows(by_key, rows)
-    records.removed.extend(removals.values())
+    records.removed.extend(_merge_rows(by_key, rows))
     records.withdrawals.extend(record for record in by_key.values() if record.completion.withdrawn)
     for record in by_key.values():
-        if record.completion.withdrawn or record.certification_day in removals:
+        if record.completion.withdrawn:
             continue
         matches = [item.completion.key for item in records.withdrawals if _is_withdrawn_by(record, item)]
         records.matched_withdrawals.update(matches)
@@ -82,11 +80,9 @@ def read_lms_records(facts: Iterable[Fact]) -> LmsRecords:
     return records
 
 
-def _merge_rows(by_key: dict[str, LmsRecord], rows: list[tuple[Fact, ReportRow]]) -> dict[CertificationDay, LmsRecord]:
-    """Add the completions in report rows, oldest first, to ``by_key``. Return the days that are now removed."""
-    reported_at: dict[CertificationDay, tuple[int, int]] = defaultdict(lambda: _NO_ORDER)
-    for record in by_key.values():
-        reported_at[record.certification_day] = max(reported_at[record.certification_day], record.fact.version.order)
+def _merge_rows(by_key: dict[str, LmsRecord], rows: list[tuple[Fact, ReportRow]]) -> list[LmsRecord]:
+    """Apply report rows, oldest first, to the completions in ``by_key``. Return the days that are now removed."""
+    reported_at = {key: record.fact.version.order for key, record in by_key.items()}
     removals: dict[CertificationDay, LmsRecord] = {}
     replaced: dict[CertificationDay, date] = {}
     for fact, row in rows:
@@ -103,13 +99,25 @@ def _merge_rows(by_key: dict[str, LmsRecord], rows: list[tuple[Fact, ReportRow]]
         _merge_record(by_key, record)
         if row.relisted:  # a restore brings back what was removed or corrected after the backup
             continue
-        reported_at[record.certification_day] = max(reported_at[record.certification_day], fact.version.order)
+        reported_at[completion.key] = max(reported_at.get(completion.key, _NO_ORDER), fact.version.order)
         if row.replaces is not None:  # one row says both, so the edit never looks like an addition
             removals[row.certification_idnumber, row.replaces] = LmsRecord(fact, completion, row.replaces, row.origin)
     if replaced:
         for record in (*by_key.values(), *removals.values()):
             record.earlier_days = _follow_edits(record.certification_day, replaced)
-    return {key: record for key, record in removals.items() if record.fact.version.order > reported_at[key]}
+    return _apply_removals(by_key, removals, reported_at) if removals else []
+
+
+def _apply_removals(
+    by_key: dict[str, LmsRecord], removals: dict[CertificationDay, LmsRecord], reported_at: dict[str, tuple[int, int]]
+) -> list[LmsRecord]:
+    """Delete the completions last reported before their day was removed. Return the days that have none left."""
+    for key, record in list(by_key.items()):
+        removal = removals.get(record.certification_day)
+        if removal and not record.completion.withdrawn and reported_at.get(key, _NO_ORDER) < removal.fact.version.order:
+            del by_key[key]
+    remaining = {record.certification_day for record in by_key.values()}
+    return [record for day, record in removals.items() if day not in remaining]
 
 
 def _merge_record(by_key: dict[str, LmsRecord], record: LmsRecord) -> None:

@@ -117,7 +117,8 @@ def _decide_certification(
         return replace(decision, verdict="older", why="ended", reason=f"ESR ended it early, on {decision.expires_on}")
     is_shown = was_published and achieved.day in status.days
     # An account that existed before the bridge is read after the first decision, but before anything is written.
-    is_overtaken = status.tells_origin and not is_shown and why in ("kept_by_lms", "newer_in_lms")
+    reports_copies = context.catalogue.listed is not None and status.row is not None
+    is_overtaken = reports_copies and not is_shown and why in ("kept_by_lms", "newer_in_lms")
     if before is not None and _is_final(before, decision, validity) and not is_overtaken:
         return _repeat(before, decision, achieved.expiry, status.expiry_of(achieved.day) if is_shown else None)
     if verdict != "certification":

@@ -1,0 +1,149 @@
+"""Copies, identities and removals, over several rounds of decisions."""
+
+from datetime import date
+from itertools import permutations
+
+import pytest
+from msgspec.structs import replace
+
+from services.competency.compliance.holdings import compute_holdings
+from services.competency.domain import PersonState, decide
+from services.competency.translation.history import summarise_history
+from shared.events import TrainingCopy
+from shared.facts import Fact, Version
+from tests.unit.services.competency.test_domain import MAPPED, MOVING_NAME, completion, element
+
+FIRST, SECOND, THIRD = date(2026, 3, 3), date(2026, 2, 2), date(2026, 1, 1)
+TODAY = date(2026, 3, 10)
+
+
+def row(day, file_no, status="certified", time="14:05:09", **fields):
+    data = {
+        "user_idnumber": "999-9000001",
+        "certification_idnumber": "FIRE",
+        "status": status,
+        "completed_at": f"{day}T{time}",
+    } | {name: str(value) for name, value in fields.items()}
+    return Fact(
+        "999", "certification", "999-9000001|FIRE", f"{status} {day}", "9000001", Version("r", file_no, 1), data
+    )
+
+
+class Rounds:
+    """Decides again and again, keeping removed decisions as the service does."""
+
+    def __init__(self, *facts):
+        self.stored, self.active = {}, {}
+        self.decide(*facts)
+
+    def decide(self, *facts, day=TODAY):
+        self.active = decide(PersonState("employee"), facts, MAPPED, self.stored, day)
+        self.stored = {key: replace(item, verdict="removed") for key, item in self.stored.items()} | self.active
+        assert decide(PersonState("employee"), facts, MAPPED, self.stored, day).keys() == self.active.keys()
+
+    @property
+    def for_esr(self):
+        return {item.key: item.achieved_on for item in self.active.values() if item.verdict == "to_esr"}
+
+    @property
+    def counted(self):
+        return [holding.achieved_on for holding in compute_holdings(MAPPED, self.active)]
+
+    @property
+    def conflicts(self):
+        return [conflict.code for conflict in summarise_history(self.active.values()).conflicts]
+
+
+@pytest.mark.parametrize("order", list(permutations(range(3))))
+def test_two_edits_end_as_one_record_in_any_order_of_arrival(order):
+    original = row(FIRST, 1)
+    edits = [row(THIRD, 2, replaces=SECOND), row(SECOND, 3, "removed", replaces=FIRST), row(FIRST, 4, "removed")]
+    rounds = Rounds(original)
+    for count in (1, 2, 3):
+        rounds.decide(original, *(edits[index] for index in order[:count]))
+    assert list(rounds.for_esr.values()) == [str(THIRD)]
+
+
+def test_edited_completion_keeps_its_key_and_a_new_one_at_its_old_time_gets_another():
+    rounds = Rounds(row(FIRST, 1))
+    (key,) = rounds.for_esr
+    rounds.decide(row(FIRST, 1), row(SECOND, 2, replaces=FIRST))
+    assert rounds.for_esr == {key: str(SECOND)}
+    rounds.decide(row(FIRST, 3), row(SECOND, 2, replaces=FIRST))
+    assert rounds.for_esr.pop(key) == str(SECOND)
+    assert sorted(rounds.for_esr.values()) == [str(SECOND), str(FIRST)]
+
+
+def test_removed_completion_that_the_bridge_puts_back_keeps_its_key():
+    rounds = Rounds(row(FIRST, 1))
+    sent = rounds.for_esr
+    rounds.decide(row(FIRST, 1), row(FIRST, 2, "removed"))
+    assert rounds.for_esr == {}
+    rounds.decide(row(FIRST, 1), row(FIRST, 2, "removed"), row(FIRST, 3, time="00:00:00", origin="bridge"))
+    assert rounds.for_esr == sent
+
+
+def test_row_listed_after_a_restore_does_not_revive_a_removed_completion():
+    rounds = Rounds(row(FIRST, 1), row(FIRST, 2, "removed"), row(FIRST, 3, relisted="yes"))
+    assert (rounds.for_esr, rounds.counted) == ({}, [])
+
+
+def test_no_version_of_a_copy_is_sent_back_or_counted():
+    rounds = Rounds(element(day=FIRST))
+    rounds.decide(element(day=SECOND))
+    copies = [row(day, 1, time="00:00:00") for day in (FIRST, SECOND)]
+    rounds.decide(element(day=THIRD), *copies)
+    assert (rounds.for_esr, rounds.counted) == ({}, [THIRD])
+    retired = rounds.active["esr", "12000001"].provenance.retired
+    assert retired == (TrainingCopy("FIRE", str(SECOND)), TrainingCopy("FIRE", str(FIRST)))
+    rounds.decide(*copies)
+    assert (rounds.for_esr, rounds.counted) == ({}, [])
+
+
+def test_learner_who_completes_on_the_day_of_a_copy_is_no_copy_and_is_not_withdrawn():
+    rounds = Rounds(element(day=FIRST))
+    rounds.decide(element(day=SECOND), row(FIRST, 1))
+    assert list(rounds.for_esr.values()) == [str(FIRST)]
+    assert rounds.active["esr", "12000001"].provenance.retired == ()
+
+
+def test_copy_is_retired_when_esr_corrects_the_competence():
+    rounds = Rounds(element())
+    rounds.decide(element(name=MOVING_NAME))
+    decision = rounds.active["esr", "12000001"]
+    assert (decision.verdict, decision.provenance.retired) == ("evidence", (TrainingCopy("FIRE", str(FIRST)),))
+
+
+def test_record_that_esr_ends_on_renewal_keeps_its_copy():
+    rounds = Rounds(element(day=THIRD))
+    rounds.decide(element(day=THIRD, date_to="2026-03-02"), element("12000002", day=FIRST))
+    assert [item.verdict for item in rounds.active.values()] == ["certification", "certification"]
+
+
+def test_esr_copy_of_a_removed_completion_needs_attention_after_a_week():
+    facts = (row(FIRST, 1), element(day=FIRST), row(FIRST, 2, "removed"))
+    rounds = Rounds(facts[0])
+    rounds.decide(*facts)
+    assert (rounds.counted, rounds.conflicts) == ([], [])
+    assert rounds.active["esr", "12000001"].provenance.review_on == "2026-03-17"
+    rounds.decide(*facts, day=date(2026, 3, 17))
+    assert (rounds.counted, rounds.conflicts) == ([], ["still-in-esr"])
+
+
+@pytest.mark.parametrize(
+    ("written_as", "is_withdrawn"),
+    [
+        ("2026-03-03T10:15:00", True),
+        ("2026-03-03T10:16:00", True),
+        ("2026-03-03T10:15:42+00:00", True),
+        ("2026-03-03T00:00:00", True),
+        ("2026-03-03T11:15:42", False),
+        ("2026-02-03T10:15:42", False),
+    ],
+)
+def test_withdrawal_with_another_time_applies_or_needs_attention(written_as, is_withdrawn):
+    original = completion(at="2026-03-03T10:15:42")
+    withdrawal = replace(completion(at=written_as, withdrawn="yes"), version=Version("D.csv", 8, 1))
+    rounds = Rounds(original)
+    rounds.decide(original, withdrawal)
+    assert (not rounds.for_esr, rounds.conflicts) == (is_withdrawn, [] if is_withdrawn else ["withdrawal-unmatched"])
