@@ -6,6 +6,11 @@ MAIN, SYSTEM = "main", "system"
 
 TIERS = {
     "tests/": MAIN,
+    "tests/acceptance/": SYSTEM,
+    "tests/acceptance/test_corrections_in_esr.py::test_corrected_date_replaces_the_one_in_the_lms": MAIN,
+    "tests/acceptance/test_corrections_in_lms.py::test_moved_date_is_one_correction": MAIN,
+    "tests/acceptance/test_restored_lms.py::test_restored_lms_is_repaired_by_the_next_night": MAIN,
+    "tests/acceptance/totara_plugin/": MAIN,
     "tests/browser/": SYSTEM,
     "tests/browser/test_journeys.py::test_edit_replay_and_read_the_history": MAIN,
     "tests/e2e/": SYSTEM,

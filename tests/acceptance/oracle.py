@@ -1,0 +1,60 @@
+"""What training people really have. It uses no code of the product and knows nothing of how the bridge works."""
+
+from dataclasses import dataclass, replace
+from datetime import date
+from typing import Literal
+
+
+@dataclass(frozen=True)
+class Training:
+    person: str
+    competence: str
+    origin: Literal["esr", "lms"]
+    day: date
+    element: str = ""
+    """Its ID in ESR, if that is where it was entered."""
+
+
+class Oracle:
+    """Training is what its origin last said. A restore undoes the LMS's changes that the bridge has not read."""
+
+    def __init__(self, years: dict[str, int]) -> None:
+        self._years = years
+        self.training: list[Training] = []
+        self.used_days: set[tuple[str, date]] = set()
+        self.contested: set[str] = set()
+        """People for whom the two sides have been made to disagree, which only a person can settle."""
+        self._read: list[Training] = []
+        self._backed_up: list[Training] | None = None
+
+    def add(self, training: Training) -> None:
+        self.training.append(training)
+        self.used_days.add((training.person, training.day))
+
+    def correct(self, training: Training, day: date) -> None:
+        self.remove(training)
+        self.add(replace(training, day=day))
+
+    def remove(self, training: Training) -> None:
+        self.training.remove(training)
+
+    def note_lms_read(self) -> None:
+        self._read, self._backed_up = self.from_origin("lms"), None
+
+    def note_backup(self) -> None:
+        self._backed_up = self.from_origin("lms")
+
+    def note_restore(self) -> None:
+        self.training = self.from_origin("esr") + (self._read if self._backed_up is None else self._backed_up)
+
+    def from_origin(self, origin: str) -> list[Training]:
+        return [training for training in self.training if training.origin == origin]
+
+    def days(self, person: str, competence: str) -> set[date]:
+        return {item.day for item in self.training if (item.person, item.competence) == (person, competence)}
+
+    def expiry(self, competence: str, day: date) -> date:
+        return day.replace(year=day.year + self._years[competence])
+
+    def newest_valid(self, competence: str, days: set[date], today: date) -> date | None:
+        return max((day for day in days if self.expiry(competence, day) >= today), default=None)

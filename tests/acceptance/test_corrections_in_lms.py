@@ -1,0 +1,105 @@
+"""What an administrator corrects or removes in the LMS is corrected or removed in ESR."""
+
+import pytest
+
+from tests.acceptance.trust import FIRE, RESUSCITATION, account, add_years
+
+
+def complete_and_confirm(trust, day, certification="FIRE"):
+    """Return a person whose completion ESR has loaded and shown in its next file."""
+    person = trust.employ()
+    trust.run_nights()
+    trust.lms.complete(account(person), certification, day)
+    trust.run_nights(2)
+    return person
+
+
+def test_removed_completion_is_withdrawn_from_esr(trust):
+    day = trust.ago(40)
+    person = complete_and_confirm(trust, day)
+    assert trust.esr.days(person, FIRE) == [day]
+
+    trust.lms.remove(account(person), "FIRE", day)
+    trust.run_nights()
+    assert trust.valid_until(person, FIRE) is None
+    trust.run_nights(2)
+
+    assert trust.received_by_esr() == [("NEW", day), ("WITHDRAWAL", None)]
+    assert trust.esr.days(person, FIRE) == []
+    assert trust.lms.completions(account(person), "FIRE") == set()
+    assert trust.lms.evidence(account(person)) == []
+
+
+@pytest.mark.parametrize("corrected_days_ago", [200, 20], ids=["earlier", "later"])
+def test_moved_date_is_one_correction(trust, corrected_days_ago):
+    wrong, right = trust.ago(40), trust.ago(corrected_days_ago)
+    person = complete_and_confirm(trust, wrong)
+
+    trust.lms.redate(account(person), "FIRE", wrong, right)
+    trust.run_nights()
+    assert trust.valid_until(person, FIRE) == add_years(right, 2)
+    trust.run_nights(2)
+
+    assert trust.received_by_esr() == [("NEW", wrong), ("CORRECTION", right)]
+    assert trust.esr.days(person, FIRE) == [right]
+    assert trust.lms.completions(account(person), "FIRE") == {right}
+    assert trust.people_needing_attention() == set()
+
+
+def test_renewal_unassignment_and_expiry_withdraw_nothing(trust):
+    first, renewed = trust.ago(345), trust.ago(5)
+    person = complete_and_confirm(trust, first, "RESUS")
+    trust.lms.run_cron()
+    assert trust.lms.record(account(person), "RESUS").state == "window open"
+    trust.run_nights()
+    trust.lms.complete(account(person), "RESUS", renewed)
+    trust.run_nights()
+    trust.lms.run_cron(days_ahead=400)
+    assert trust.lms.record(account(person), "RESUS").state == "expired"
+    trust.run_nights()
+    trust.lms.unassign(account(person), "RESUS")
+    trust.run_nights(2)
+
+    assert trust.received_by_esr() == [("NEW", first), ("NEW", renewed)]
+    assert trust.esr.days(person, RESUSCITATION) == [first, renewed]
+
+
+@pytest.mark.parametrize("change", ["removed", "moved later"])
+def test_changed_copy_of_an_esr_record_changes_nothing_in_esr_and_needs_attention(trust, change):
+    person, day = trust.employ(), trust.ago(200)
+    trust.esr.add(person, FIRE, day)
+    trust.run_nights(2)
+
+    if change == "removed":
+        trust.lms.remove(account(person), "FIRE", day)
+    else:
+        trust.lms.redate(account(person), "FIRE", day, trust.ago(10))
+    trust.run_nights(2)
+
+    assert trust.received_by_esr() == []
+    assert trust.valid_until(person, FIRE) == add_years(day, 2)
+    assert day not in trust.lms.completions(account(person), "FIRE")
+    assert trust.people_needing_attention() == {person}
+
+
+def test_completion_that_someone_deletes_in_esr_needs_attention(trust):
+    day = trust.ago(40)
+    person = complete_and_confirm(trust, day)
+
+    trust.esr.delete(*trust.esr.elements(person, FIRE))
+    trust.run_nights()
+
+    assert trust.lms.certified_on(account(person), "FIRE") == day
+    assert trust.people_needing_attention() == {person}
+
+
+def test_completion_of_a_course_with_two_live_versions_is_sent_once_as_the_newer(trust):
+    newer = "3100901"
+    trust.esr.add_version(FIRE, newer, "NHS|CSTF|Fire Safety - 1 Year|", trust.ago(100))
+    trust.settings["mappings"].append({"competence_id": newer, "certification": "FIRE"})
+
+    person = complete_and_confirm(trust, trust.ago(40))
+
+    assert trust.received_by_esr() == [("NEW", trust.ago(40))]
+    assert (trust.esr.days(person, FIRE), trust.esr.days(person, newer)) == ([], [trust.ago(40)])
+    assert "ME04" in [finding["code"] for finding in trust.run("mappings check", code=1)["findings"]]

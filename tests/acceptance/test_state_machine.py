@@ -1,0 +1,185 @@
+"""After any history of changes, delays and restores, ESR, the LMS and compliance all agree with an oracle."""
+
+import tempfile
+from contextlib import ExitStack
+from pathlib import Path
+
+from hypothesis import HealthCheck, Phase, note, settings
+from hypothesis import strategies as st
+from hypothesis.stateful import RuleBasedStateMachine, initialize, precondition, rule, run_state_machine_as_test
+
+from tests.acceptance.oracle import Oracle, Training
+from tests.acceptance.trust import CERTIFICATIONS, FIRE, RESUSCITATION, account, open_trust
+
+COMPETENCES = (FIRE, RESUSCITATION)
+PEOPLE = 2
+QUIET_NIGHTS = 5
+
+# Days on which training is clearly valid or clearly expired, so that none changes from one to the other in a run.
+AGES = st.one_of(st.integers(20, 250), st.integers(20, 250), st.integers(800, 1000))
+PICKS = st.integers(0, 999)
+
+
+class TrainingMachine(RuleBasedStateMachine):
+    def __init__(self):
+        super().__init__()
+        self._stack = ExitStack()
+        self.folder = Path(self._stack.enter_context(tempfile.TemporaryDirectory()))
+        self.folder.chmod(0o755)  # PostgreSQL does not run as root
+        self.trust = self._stack.enter_context(open_trust(self.folder, simulated=True))
+        self.oracle = Oracle({key: CERTIFICATIONS[key][1] for key in COMPETENCES})
+        self.people = [self.trust.employ() for _ in range(PEOPLE)]
+        self.backup, self.restores = None, 0
+        self.removes_copies = self.is_mapped = True
+
+    @initialize(on_removal=st.sampled_from(["withdraw", "withdraw", "report"]))
+    def go_live(self, on_removal):
+        self.removes_copies = on_removal == "withdraw"
+        self.trust.run_nights()
+        self._apply_mappings()
+
+    @rule(person=PICKS, competence=st.sampled_from(COMPETENCES), age=AGES)
+    def add_in_esr(self, person, competence, age):
+        person = pick(self.people, person)
+        day = self._unused_day(person, age)
+        self.oracle.add(Training(person, competence, "esr", day, self.trust.esr.add(person, competence, day)))
+
+    @rule(person=PICKS, competence=st.sampled_from(COMPETENCES), age=AGES)
+    def complete_in_lms(self, person, competence, age):
+        """A first completion, a renewal, or an older one that an administrator adds to the history."""
+        person = pick(self.people, person)
+        day = self._unused_day(person, age)
+        self.trust.lms.complete(account(person), CERTIFICATIONS[competence][0], day)
+        self.oracle.add(Training(person, competence, "lms", day))
+
+    @precondition(lambda self: self.oracle.from_origin("esr"))
+    @rule(choice=PICKS, age=AGES)
+    def correct_in_esr(self, choice, age):
+        training = pick(self.oracle.from_origin("esr"), choice)
+        day = self._unused_day(training.person, age)
+        self.trust.esr.edit(training.element, date_from=day)
+        self.oracle.correct(training, day)
+
+    @precondition(lambda self: self.oracle.from_origin("esr"))
+    @rule(choice=PICKS)
+    def remove_in_esr(self, choice):
+        training = pick(self.oracle.from_origin("esr"), choice)
+        self.trust.esr.delete(training.element)
+        self.oracle.remove(training)
+        if not self.removes_copies:
+            self.oracle.contested.add(training.person)
+
+    @precondition(lambda self: self._shown_in_lms("lms"))
+    @rule(choice=PICKS, age=AGES)
+    def correct_in_lms(self, choice, age):
+        training = pick(self._shown_in_lms("lms"), choice)
+        day = self._unused_day(training.person, age)
+        self.trust.lms.redate(*self._in_lms(training), training.day, day)
+        self.oracle.correct(training, day)
+
+    @precondition(lambda self: self._shown_in_lms("lms"))
+    @rule(choice=PICKS)
+    def remove_in_lms(self, choice):
+        training = pick(self._shown_in_lms("lms"), choice)
+        self.trust.lms.remove(*self._in_lms(training), training.day)
+        self.oracle.remove(training)
+
+    @precondition(lambda self: self._shown_in_lms("esr"))
+    @rule(choice=PICKS, age=st.none() | AGES)
+    def change_a_copy_in_lms(self, choice, age):
+        training = pick(self._shown_in_lms("esr"), choice)
+        if age is None:
+            self.trust.lms.remove(*self._in_lms(training), training.day)
+        else:
+            self.trust.lms.redate(*self._in_lms(training), training.day, self._unused_day(training.person, age))
+        self.oracle.contested.add(training.person)
+
+    @rule(delayed=st.sampled_from(["", "", "esr", "lms"]))
+    def run_night(self, delayed):
+        self.trust.run_nights(esr_runs=delayed != "esr", lms_is_up=delayed != "lms")
+        if delayed != "lms":
+            self.oracle.note_lms_read()
+
+    @rule()
+    def run_two_nights(self):
+        self.trust.run_nights(2)
+        self.oracle.note_lms_read()
+
+    @rule()
+    def back_up_lms(self):
+        self.backup = self.trust.lms.back_up()
+        self.oracle.note_backup()
+
+    @precondition(lambda self: self.backup)
+    @rule()
+    def restore_lms(self):
+        self.trust.lms.restore(self.backup)
+        self.oracle.note_restore()
+        self.restores += 1
+
+    @rule()
+    def change_mapping(self):
+        self.is_mapped = not self.is_mapped
+        self._apply_mappings()
+
+    def teardown(self):
+        with self._stack:
+            if self.oracle.used_days:
+                self._check_after_quiet_nights()
+
+    def _check_after_quiet_nights(self):
+        if not self.is_mapped:
+            self.change_mapping()
+        self.trust.run_nights(QUIET_NIGHTS)
+        self.trust.lms.run_cron()
+        compliance, flagged = self.trust.compliance(), self.trust.people_needing_attention()
+        today = self.trust.clock.today()
+        # The same loss twice in a row looks like another writer, and is reported instead of repaired.
+        assert flagged <= self.oracle.contested or self.restores > 1
+        for person in self.people:
+            for competence in COMPETENCES:
+                days, name = self.oracle.days(person, competence), CERTIFICATIONS[competence][0]
+                newest = self.oracle.newest_valid(competence, days, today)
+                in_esr = self.trust.esr.days(person, competence)
+                in_lms = self.trust.lms.completions(account(person), name)
+                note(f"{person} {name}: true {sorted(days)}, in ESR {in_esr}, in the LMS {sorted(in_lms)}")
+                assert compliance.get((person, competence)) == (newest and self.oracle.expiry(competence, newest))
+                assert len(in_esr) == len(set(in_esr))
+                assert set(in_esr) <= days
+                assert self.oracle.newest_valid(competence, set(in_esr), today) == newest
+                if person not in flagged:
+                    assert self.trust.lms.certified_on(account(person), name) == newest
+                    assert in_lms <= days or person in self.oracle.contested
+
+    def _apply_mappings(self):
+        mappings = [row for row in self.trust.settings["mappings"] if self.is_mapped or row["certification"] != "RESUS"]
+        self.trust.apply_mappings(mappings=mappings, on_removal="withdraw" if self.removes_copies else "report")
+
+    def _unused_day(self, person, age):
+        """Two records of one day are the same training, which the oracle does not model."""
+        while (person, day := self.trust.ago(age)) in self.oracle.used_days:
+            age += 1
+        self.oracle.used_days.add((person, day))
+        return day
+
+    def _in_lms(self, training):
+        return account(training.person), CERTIFICATIONS[training.competence][0]
+
+    def _shown_in_lms(self, origin):
+        candidates = self.oracle.from_origin(origin)
+        return [item for item in candidates if item.day in self.trust.lms.completions(*self._in_lms(item))]
+
+
+def pick(items, number):
+    return items[number % len(items)]
+
+
+def test_both_sides_and_compliance_agree_with_the_oracle():
+    """An example runs the bridge for about 15 nights, so there are few and they are not shrunk."""
+    options = settings(
+        max_examples=max(1, settings().max_examples // 25),
+        stateful_step_count=40,
+        phases=[Phase.generate],
+        suppress_health_check=list(HealthCheck),
+    )
+    run_state_machine_as_test(TrainingMachine, settings=options)

@@ -1,0 +1,90 @@
+"""The LMS and compliance agree on how long training is valid, and on which transferred training is accepted."""
+
+from datetime import timedelta
+
+from tests.acceptance.trust import FIRE, RESUSCITATION, SAFEGUARDING, account, add_years
+
+AT_MOST_A_YEAR_OLD = [{"max_age_months": 12}]
+
+
+def test_training_that_has_expired_by_the_trusts_period_is_valid_nowhere(trust):
+    trust.run_nights()
+    local_period = {"competence_id": FIRE, "certification": "FIRE", "expiry": "local", "period": "1 year"}
+    shorter_in_lms = {"competence_id": SAFEGUARDING, "certification": "RESUS"}
+    trust.apply_mappings(mappings=[local_period, shorter_in_lms])
+    expired, recent = trust.employ(), trust.employ()
+    for competence in (FIRE, SAFEGUARDING):
+        trust.esr.add(expired, competence, trust.ago(500))
+        trust.esr.add(recent, competence, trust.ago(100))
+
+    trust.run_nights()
+
+    assert trust.compliance() == {(recent, key): add_years(trust.ago(100), 1) for key in (FIRE, SAFEGUARDING)}
+    assert [trust.lms.certified_on(account(expired), name) for name in ("FIRE", "RESUS")] == [None, None]
+
+
+def test_date_to_far_beyond_the_period_is_not_believed(trust):
+    person, day = trust.employ(), trust.ago(1000)
+    trust.esr.add(person, RESUSCITATION, day, add_years(day, 10))
+
+    trust.run_nights()
+
+    assert trust.valid_until(person, RESUSCITATION) is None
+    assert trust.lms.certified_on(account(person), "RESUS") is None
+    assert trust.run("mappings warnings")["codes"] == {"RW19": 1}
+
+
+def test_training_that_esr_has_ended_does_not_certify_for_the_lms_period(trust):
+    trust.run_nights()
+    person = trust.employ()
+    trust.esr.add(person, FIRE, trust.ago(100), trust.ago(30))
+
+    trust.run_nights()
+
+    assert trust.lms.certified_on(account(person), "FIRE") is None
+
+
+def test_age_of_transferred_training_counts_to_the_projected_hire_date(trust):
+    trust.run_nights()
+    trust.apply_mappings(accept=AT_MOST_A_YEAR_OLD)
+    day = trust.ago(350)
+    soon, later = (trust.esr.add_applicant(trust.first_day + timedelta(days=days)) for days in (10, 90))
+    for person in (soon, later):
+        trust.esr.add(person, FIRE, day)
+
+    trust.run_nights()
+
+    assert [trust.lms.certified_on(account(person), "FIRE") for person in (soon, later)] == [day, None]
+
+
+def test_accepted_training_stays_accepted_when_esr_saves_it_again_after_the_hire(trust):
+    trust.run_nights()
+    trust.apply_mappings(accept=[{"sources": ["own", "brought_before_hire"]}])
+    person, day = trust.esr.add_applicant(trust.first_day + timedelta(days=3)), trust.ago(100)
+    element = trust.esr.add(person, FIRE, day)
+    trust.run_nights(2)
+    trust.esr.hire(person)
+    trust.run_nights()
+
+    trust.esr.edit(element)
+    trust.run_nights()
+
+    assert trust.valid_until(person, FIRE) == add_years(day, 2)
+    assert trust.lms.evidence(account(person)) == []
+
+
+def test_own_training_is_no_transfer_after_retire_and_return(trust):
+    person, in_esr, in_lms = trust.employ(), trust.ago(500), trust.ago(450)
+    trust.esr.add(person, FIRE, in_esr)
+    trust.run_nights()
+    trust.apply_mappings(accept=[{"sources": ["own"]}])
+    trust.lms.complete(account(person), "SGA", in_lms)
+    trust.run_nights(2)
+
+    trust.esr.terminate(person, trust.clock.today())
+    trust.run_nights(3)
+    trust.esr.rehire(person)
+    trust.run_nights()
+
+    assert trust.compliance() == {(person, FIRE): add_years(in_esr, 2), (person, SAFEGUARDING): add_years(in_lms, 3)}
+    assert trust.lms.evidence(account(person)) == []

@@ -1,0 +1,140 @@
+"""A trust with ESR, an LMS and a one-shot bridge between them, which is run only through its commands."""
+
+import json
+import socket
+from collections.abc import Iterator
+from contextlib import contextmanager
+from datetime import date, datetime, time, timedelta
+from pathlib import Path
+
+import yaml
+
+from sandbox.esr.format import LAYOUTS, parse_day
+from shared.common.clock import LONDON, FixedClock
+from tests.acceptance.esr import ScriptedEsr
+from tests.acceptance.sites import Site, open_simulated_site, open_site, wants_real_site
+from tests.support.cli import run_cli
+from tests.support.embedded import keep_database_running
+
+VPD = "901"
+FIRE, SAFEGUARDING, RESUSCITATION, LOCAL = "3100001", "3100002", "3100003", "3190001"
+CERTIFICATIONS = {FIRE: ("FIRE", 2), SAFEGUARDING: ("SGA", 3), RESUSCITATION: ("RESUS", 1)}
+"""Each competence's certification and its period in years, which is the same in ESR."""
+
+BY_TITLE = {"Fire": FIRE, "Safeguarding": SAFEGUARDING, "Resuscitation": RESUSCITATION}
+
+STORY_DAYS = 15
+"""A real site's clock cannot be set, so a story starts this many days ago and must end by today."""
+
+
+class Trust:
+    def __init__(self, folder: Path, site: Site, clock: FixedClock) -> None:
+        self.folder, self.lms, self.clock = folder / "bridge", site, clock
+        self.esr = ScriptedEsr(folder / "esr.sqlite", VPD, clock)
+        self.first_day = clock.today()
+        self.settings = {
+            "mappings": [{"competence_id": key, "certification": name} for key, (name, _) in CERTIFICATIONS.items()],
+            "compliance": {"esr_requirements": "ignored", "rules": [{"competence_id": key} for key in CERTIFICATIONS]},
+        }
+        """The trust's section of ``bridge.yaml``, as of the next night."""
+        self.report = {}
+        self._from_esr, self._to_esr = self.folder / VPD / "from-esr", self.folder / VPD / "to-esr"
+        for name, years in CERTIFICATIONS.values():
+            site.add_certification(name, years)
+        for path in (self._from_esr, self._to_esr):
+            path.mkdir(parents=True, exist_ok=True)
+
+    def ago(self, days: int) -> date:
+        """Return a day before the story began."""
+        return self.first_day - timedelta(days=days)
+
+    def employ(self) -> str:
+        """Add an employee of ten years' standing to ESR, and return the person ID."""
+        return self.esr.add_employee(self.ago(3650))
+
+    def run_nights(self, count: int = 1, *, esr_runs: bool = True, lms_is_up: bool = True) -> None:
+        """Let ESR load what it was sent and write its file, and then run the bridge, once for each night."""
+        for _ in range(count):
+            self.clock.set(datetime.combine(self.clock.today() + timedelta(days=1), time(6), LONDON))
+            if esr_runs:
+                self._run_esr()
+            with socket.socket() as closed:
+                closed.bind(("127.0.0.1", 0))
+                outage = {} if lms_is_up else {"url": f"http://127.0.0.1:{closed.getsockname()[1]}"}
+                section = {"vpd": VPD, "lms": self.lms.lms_settings | outage} | self.settings
+                (self.folder / "bridge.yaml").write_text(yaml.safe_dump({"trusts": [section]}), encoding="utf-8")
+                self.report = self.run("once", "--json", code=None)
+
+    def run(self, command: str, *options: object, code: int | None = 0):
+        """Run a command on the bridge's folder at the story's time, and return the JSON that it prints."""
+        now = self.clock.now().astimezone(LONDON).strftime("%Y-%m-%dT%H:%M")
+        result = run_cli(*command.split(), self.folder, *options, code=code, env={"ESRBRIDGE_NOW": now})
+        assert result.exit_code < 2, result.output
+        return json.loads(result.stdout)
+
+    def apply_mappings(self, **content: object) -> None:
+        """Apply a version of the mappings. By default it has those of ``bridge.yaml``."""
+        draft = self.folder.parent / "mappings.yaml"
+        draft.write_text(yaml.safe_dump({"mappings": self.settings["mappings"]} | content), encoding="utf-8")
+        self.run("mappings import", draft, "--why", "agreed")
+        self.run("mappings apply", "--why", "agreed")
+
+    def valid_until(self, person: str, competence_id: str) -> date | None:
+        """Return the last day on which the compliance report counts a person as trained, unless it has passed."""
+        return self.compliance().get((person, competence_id))
+
+    def compliance(self) -> dict[tuple[str, str], date]:
+        rows = self.run("compliance", "--list", "valid", "--format", "json")["rows"]
+        return {
+            (row["person_id"], BY_TITLE[row["requirement"].split()[0].strip(",")]): date.fromisoformat(
+                row["expires_on"]
+            )
+            for row in rows
+        }
+
+    def people_needing_attention(self) -> set[str]:
+        return {entry["person_id"] for entry in self.run("reconciliation list")}
+
+    def received_by_esr(self) -> list[tuple[str, date | None]]:
+        """Return the change reason and day of each record in the files for ESR. A withdrawal has no day."""
+        received = []
+        for path in sorted(self._to_esr.glob("*_CMP_*"), key=lambda file: file.name[-12:]):
+            for fields in (line.split("~") for line in path.read_text("iso-8859-1").splitlines()):
+                if fields[0] == "TCD":
+                    received.append(("WITHDRAWAL", None))
+                elif fields[0] == "TCA":
+                    record = dict(zip(LAYOUTS["TCA"], fields[1:], strict=True))
+                    received.append((record["change_reason"], parse_day(record["date_from"])))
+        return received
+
+    def _run_esr(self) -> None:
+        now = self.clock.now()
+        self.esr.confirm_completions(self._to_esr, self._from_esr, now - timedelta(hours=8))
+        if self.esr.write_requested(self._from_esr, now):
+            return
+        if self.esr.has_written_file():
+            self.esr.write_changes(self._from_esr, now.date(), with_faults=False)
+        else:
+            self.esr.write_full(self._from_esr, now.date())
+
+
+def account(person: str) -> str:
+    """Return the idnumber of a person's account."""
+    return f"{VPD}-{person}"
+
+
+def add_years(day: date, years: int) -> date:
+    return day.replace(year=day.year + years)
+
+
+@contextmanager
+def open_trust(folder: Path, *, simulated: bool = False) -> Iterator[Trust]:
+    """Yield a trust on the real site if the environment names one, unless ``simulated``."""
+    is_real = wants_real_site() and not simulated
+    first_day = datetime.now(LONDON).date() - timedelta(days=STORY_DAYS) if is_real else date(2026, 3, 10)
+    clock = FixedClock(datetime.combine(first_day, time(12), LONDON))
+    with (
+        (open_site if is_real else open_simulated_site)(folder, clock) as site,
+        keep_database_running(folder / "bridge"),
+    ):
+        yield Trust(folder, site, clock)
