@@ -443,3 +443,13 @@ ACCEPTED_DIFFERENCES: Final = Table(
     Column("facts", Text, nullable=False),
 )
 """Entries that an operator has accepted. The reasons are in ``decisions``."""
+
+SUSPECTED_ECHOES: Final = Table(
+    "suspected_echoes",
+    METADATA,
+    Column("vpd", Text, primary_key=True),
+    Column("person_id", Text, primary_key=True),
+    Column("key", Text, primary_key=True),
+    Column("achieved_on", Text, nullable=False),
+)
+"""Completions that an earlier release may have sent to ESR although they came from there. Filled once, on upgrade."""

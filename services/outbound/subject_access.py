@@ -15,6 +15,7 @@ from services.outbound.schema import (
     OBSERVED_ACCOUNTS,
     OBSERVED_TRAINING,
     SITE_MEMORY,
+    SUSPECTED_ECHOES,
     TRAINING_HISTORY,
 )
 from shared.platform.subject_access import KEPT_INDEFINITELY, KEPT_WHILE_CURRENT, PersonalDataTable, by_person
@@ -44,6 +45,12 @@ PERSONAL_DATA: Final = (
         "differences that an operator has accepted",
         KEPT_WHILE_CURRENT,
         by_person(ACCEPTED_DIFFERENCES),
+    ),
+    PersonalDataTable(
+        SUSPECTED_ECHOES,
+        "training that may have been sent back to ESR in error",
+        KEPT_INDEFINITELY,
+        by_person(SUSPECTED_ECHOES),
     ),
     PersonalDataTable(COMPLETIONS, "training to be reported to ESR", KEPT_WHILE_CURRENT, by_person(COMPLETIONS)),
     PersonalDataTable(ITEMS, "each record sent to ESR, exactly as sent", KEPT_INDEFINITELY, by_person(ITEMS)),

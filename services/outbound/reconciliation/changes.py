@@ -77,6 +77,15 @@ class DifferenceCode(StrEnum):
         "Remove the record from the LMS by hand.",
     )
     COPY_GONE = ("copy-gone", "note", "training that ESR corrected or removed is no longer in the LMS")
+    ECHOED_TO_ESR = (
+        "echoed-to-esr",
+        "ask",
+        "an earlier release may have sent training back to ESR that came from there",
+        (
+            "It looks like the bridge's own copy of an ESR record that was corrected later. If so, remove it in the "
+            "LMS; ESR then gets a withdrawal."
+        ),
+    )
     COMPLETION_MISSING = ("completion-missing", "repair", "the LMS has lost one of its own completions")
     COMPLETION_RESTORED = ("completion-restored", "repair", "a restore brought back a completion that was removed")
     COMPLETION_BACK = ("completion-back", "repair-later", "a completion that was removed is in the LMS again")

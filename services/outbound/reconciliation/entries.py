@@ -1,7 +1,8 @@
 """The one list of accounts and training that need attention, and an operator's decisions about it.
 
-It joins three sources: differences that a check could not settle, copies that stayed in the LMS after ESR corrected or
-removed them, and conflicts that ``competency`` found. The last two need no check, so they work for every driver.
+It joins four sources: differences that a check could not settle, copies that stayed in the LMS after ESR corrected or
+removed them, conflicts that ``competency`` found, and echoes that an upgrade marked. Only the first needs a driver that
+can read.
 """
 
 from collections.abc import Sequence
@@ -164,10 +165,20 @@ SELECT h.vpd, 'competency', left(md5(concat_ws('/', h.person_id, c->>'code', c->
 FROM outbound.training_history h, jsonb_array_elements(h.conflicts) c WHERE h.vpd {_OF_TRUSTS} AND h.conflicts <> '[]'
 """  # noqa: S608 - made of constants
 
+_FROM_UPGRADE: Final = f"""
+SELECT s.vpd, 'upgrade', left(md5(concat_ws('/', s.person_id, 'echo', s.key)), 16), '', s.person_id,
+    '{DifferenceCode.ECHOED_TO_ESR}', 'conflict', 'certification', c.certification, s.achieved_on, '', '', '', '', ''
+FROM outbound.suspected_echoes s CROSS JOIN LATERAL (
+    SELECT content->>'certification' AS certification FROM outbound.completions
+    WHERE (vpd, person_id, key) = (s.vpd, s.person_id, s.key) AND NOT withdrawn AND NOT barred
+        AND content->>'achieved_on' = s.achieved_on LIMIT 1
+) c WHERE s.vpd {_OF_TRUSTS}
+"""  # noqa: S608 - made of constants
+
 _ENTRIES: Final = f"""WITH entries AS (
     SELECT e.*, CASE WHEN e.state NOT IN ('conflict', 'returned', 'refused') THEN 'repairs'
         WHEN x.id IS NULL THEN 'attention' ELSE 'accepted' END AS view
-    FROM ({_FROM_CHECKS} UNION ALL {_FROM_DELIVERIES} UNION ALL {_FROM_COMPETENCY}) e
+    FROM ({_FROM_CHECKS} UNION ALL {_FROM_DELIVERIES} UNION ALL {_FROM_COMPETENCY} UNION ALL {_FROM_UPGRADE}) e
     LEFT JOIN outbound.accepted_differences x ON (x.vpd, x.id, x.facts) = (e.vpd, e.id, e.facts)
 )"""  # noqa: S608 - made of constants
 
