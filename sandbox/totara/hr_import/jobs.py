@@ -140,6 +140,7 @@ def _values(db: sqlite3.Connection, settings: TotaraSettings, journal: ImportLog
         values["managerjaid"] = _manager(db, settings, row)
     if settings.empty_erases:
         values |= {name: None for column, name in _ERASABLE_COLUMNS.items() if row.get(column) == ""}
+        values |= {"fullname": ""} if row.get("fullname") == "" else {}
     return values
 
 

@@ -164,3 +164,23 @@ async def test_certification_list_is_published_when_it_changes(site: TotaraRig) 
     await site.poll()
     await site.poll()
     assert await listed() == [(2, ["FIRE", "MOVING"])]
+
+
+async def test_removal_that_is_undone_during_a_read_is_not_published(
+    site: TotaraRig, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    site.totara.add_completion("u1", "FIRE", EARLIER, history=True)
+    await site.poll()
+    site.totara.remove_completion("u1", "FIRE", date(2026, 1, 5))
+    monkeypatch.setattr("sandbox.totara.plugin.feed.MAX_ROWS_PER_PAGE", 1)
+    call = site.totara.call
+
+    def undo_after_removal(authorization: str, body: object) -> Any:
+        response = call(authorization, body)
+        if "'removed'" in str(response):
+            site.totara.add_completion("u1", "FIRE", EARLIER, history=True)
+            site.totara.plugin.resolvers["local_esrbridge_training_list"](input={})  # as reconciliation would
+        return response
+
+    monkeypatch.setattr(site.totara, "call", undo_after_removal)
+    assert await site.poll() == []
