@@ -125,8 +125,15 @@ final class admin_actions {
 
     public function redate() {
         foreach ($this->select_history() as $row) {
-            self::check(certif_write_completion_history($this->set_dates($row, $this->input['time']),
-                'Completion history manually edited'));
+            $row = $this->set_dates($row, $this->input['time']);
+            foreach ($this->find_history(self::to_day($row->timecompleted)) as $other) {
+                // The editor rejects a second history row with the same dates.
+                if ($other->id != $row->id && $other->timecompleted == $row->timecompleted
+                        && $other->timeexpires == $row->timeexpires) {
+                    certif_delete_completion_history($other->id, 'Completion history manually deleted');
+                }
+            }
+            self::check(certif_write_completion_history($row, 'Completion history manually edited'));
         }
         if ([$current, $progress] = $this->select_current()) {
             $this->save_current($this->set_dates($current, $this->input['time']), $progress);

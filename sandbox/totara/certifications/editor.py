@@ -38,7 +38,10 @@ class TotaraCompletionEditor(TotaraCertifications):
     def redate_completion(
         self, username: str, certification: str, day: date, at: int, *, current: bool = True, history: bool = True
     ) -> None:
-        """Give the rows of a day another time of completion, with the expiry that follows from it."""
+        """Give the rows of a day another time of completion, with the expiry that follows from it.
+
+        Totara rejects a second history row with the same dates, so the administrator deletes that one first.
+        """
         with database.transaction(self._path) as db:
             key = self._key(db, username, certification)
             new = self._build_record(db, key[1], at)

@@ -56,10 +56,14 @@ async def test_accounts_are_listed_as_they_are_now(rig: PluginRig, *, with_plugi
 
 
 @pytest.mark.parametrize("with_plugin", [True, False])
-async def test_cache_does_not_hide_an_emptied_site(rig: PluginRig, *, with_plugin: bool) -> None:
+async def test_cache_does_not_hide_an_emptied_site(
+    rig: PluginRig, monkeypatch: pytest.MonkeyPatch, *, with_plugin: bool
+) -> None:
+    monkeypatch.setattr("shared.lms.products.totara.graphql.index.PAGE_SIZE", 2)
     accounts = [new_account(number) for number in (2, 3, 4)]
     async with open_accounts(rig, with_plugin=with_plugin) as driver:
         await driver.ensure_account(accounts)
+        await driver.find_account("999-404")  # reads to the last page
         rig.site.empty()
         rig.site.add_account("999-3", "person3", last_name="Restored")
         assert [result.status for result in await driver.ensure_account(accounts)] == ["applied"] * 3

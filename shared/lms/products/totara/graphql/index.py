@@ -124,7 +124,11 @@ class AccountCache:
                 self.cache_user(user)
             cursor = page["next_cursor"]
             if not cursor or int(page["items"][-1]["id"]) >= int(known.lms_id):
-                return self.get(idnumber)
+                break
+        if self.get(idnumber) is None:  # the site may have been restored, and have the account under another id
+            self._clear()
+            await self._read_new()
+        return self.get(idnumber)
 
     def _drop(self, lms_id: str) -> None:
         previous = self._users.pop(lms_id, None)
@@ -132,7 +136,7 @@ class AccountCache:
             del self._ids[previous.idnumber]
 
     async def _scan(self) -> None:
-        """Fetch all pages, starting from the last known one. If the site has lost users, start again from the first."""
+        """Fetch all pages, starting from the last known one. If the count is then wrong, start again from the first."""
         is_resumed = bool(self._users)
         while True:
             page = await self._fetch_page(self._cursors[-1])
@@ -142,7 +146,7 @@ class AccountCache:
                 break
             self._last_ids.append(max(int(user["id"]) for user in page["items"]))
             self._cursors.append(page["next_cursor"])
-        if is_resumed and len(self._users) > page["total"]:
+        if is_resumed and len(self._users) != page["total"]:
             self._clear()  # after a restore, ids are used again, so new users may be on any page
             await self._scan()
         elif len(self._users) < page["total"]:
