@@ -1,0 +1,99 @@
+"""An LMS that has lost data is repaired, and its loss never reaches ESR."""
+
+from tests.acceptance.trust import FIRE, RESUSCITATION, account, add_years
+
+
+def test_restored_lms_is_repaired_by_the_next_night(trust):
+    renewed_in_esr, renewed_in_lms, leaver = trust.employ(), trust.employ(), trust.employ()
+    old, new = trust.ago(300), trust.ago(15)
+    for person in (renewed_in_esr, renewed_in_lms):
+        trust.esr.add(person, FIRE, old)
+    trust.run_nights()
+    backup = trust.lms.back_up()
+    starter = trust.employ()
+    for person in (renewed_in_esr, starter):
+        trust.esr.add(person, FIRE, new)
+    trust.lms.complete(account(renewed_in_lms), "FIRE", new)
+    trust.esr.terminate(leaver, trust.clock.today())
+    trust.run_nights(3)
+
+    trust.lms.restore(backup)
+    trust.run_nights()
+
+    trained = (renewed_in_esr, renewed_in_lms, starter)
+    assert [trust.lms.certified_on(account(person), "FIRE") for person in trained] == [new] * 3
+    assert trust.lms.account(account(leaver)).suspended
+    trust.run_nights(2)
+    assert trust.received_by_esr() == [("NEW", new)]
+    assert trust.compliance() == {(person, FIRE): add_years(new, 2) for person in trained}
+    assert trust.people_needing_attention() == set()
+
+
+def test_restore_does_not_undo_corrections(trust):
+    in_esr, moved, removed = trust.employ(), trust.employ(), trust.employ()
+    wrong, right = trust.ago(20), trust.ago(200)
+    element = trust.esr.add(in_esr, RESUSCITATION, wrong)
+    trust.run_nights()
+    for person in (moved, removed):
+        trust.lms.complete(account(person), "RESUS", wrong)
+    trust.run_nights(2)
+    backup = trust.lms.back_up()
+    trust.esr.edit(element, date_from=right)
+    trust.lms.redate(account(moved), "RESUS", wrong, right)
+    trust.lms.remove(account(removed), "RESUS", wrong)
+    trust.run_nights(2)
+
+    trust.lms.restore(backup)
+    trust.run_nights(3)
+
+    people = (in_esr, moved, removed)
+    assert [trust.lms.completions(account(person), "RESUS") for person in people] == [{right}, {right}, set()]
+    assert [trust.esr.days(person, RESUSCITATION) for person in people] == [[right], [right], []]
+
+
+def test_new_empty_lms_is_filled_after_one_approval(trust):
+    trust.settings["reconciliation"] = {"max_changes_always": 2}
+    people, day = [trust.employ() for _ in range(3)], trust.ago(40)
+    for person in people:
+        trust.esr.add(person, FIRE, day)
+    trust.run_nights()
+    trust.lms.complete(account(people[0]), "RESUS", day)
+    trust.run_nights(2)
+
+    trust.lms.empty()
+    trust.run_nights()
+
+    assert trust.report["exit"] == 1
+    assert [trust.lms.account(account(person)) for person in people] == [None] * 3
+
+    held = trust.run("reconcile", "--dry-run", "--json", code=1)["held"]
+    trust.run("reconciliation approve", "--expected", held, "--why", "the site was replaced")
+    trust.run_nights()
+
+    assert [trust.lms.certified_on(account(person), "FIRE") for person in people] == [day] * 3
+    assert trust.lms.certified_on(account(people[0]), "RESUS") == day
+    assert trust.received_by_esr() == [("NEW", day)]
+    assert trust.report["exit"] == 0
+
+
+def test_mass_removal_waits_and_is_undone_when_it_is_rejected(trust):
+    trust.settings["reconciliation"] = {"max_changes_always": 2}
+    people, day = [trust.employ() for _ in range(3)], trust.ago(40)
+    trust.run_nights()
+    for person in people:
+        trust.lms.complete(account(person), "FIRE", day)
+    trust.run_nights(2)
+
+    for person in people:
+        trust.lms.remove(account(person), "FIRE", day)
+    trust.run_nights(2)
+
+    assert trust.report["exit"] == 1
+    assert [trust.esr.days(person, FIRE) for person in people] == [[day]] * 3
+
+    trust.run("withdrawals reject", "--from", "esr", "--expected", 3, "--why", "a script deleted them by mistake")
+    trust.run_nights(3)
+
+    assert [trust.lms.certified_on(account(person), "FIRE") for person in people] == [day] * 3
+    assert trust.received_by_esr() == [("NEW", day)] * 3
+    assert trust.compliance() == {(person, FIRE): add_years(day, 2) for person in people}
