@@ -315,6 +315,8 @@ BODIES = {
     "/completion-files": {"who": "an operator", "why": "a test"},
     "/completion-decisions": {"who": "an operator", "why": "a test", "decision": "resend", "code": "B201"},
     "/completion-numbers": {"who": "an operator", "why": "a test", "last_file": "CS_991_CST_CMP_20260303_00000001.DAT"},
+    "/withdrawals/approve": {"who": "an operator", "why": "a test", "system": "esr", "expected": 1},
+    "/withdrawals/reject": {"who": "an operator", "why": "a test", "system": "lms", "expected": 1},
     "/release": {"who": "an operator", "why": "a test", "expected": 1},
     "/refuse": {"who": "an operator", "why": "a test", "expected": 1},
     "/people/file": {"who": "an operator", "why": "a test", "person_id": "1"},
