@@ -4,6 +4,7 @@ import tempfile
 from contextlib import ExitStack
 from pathlib import Path
 
+import pytest
 from hypothesis import HealthCheck, Phase, note, settings
 from hypothesis import strategies as st
 from hypothesis.stateful import RuleBasedStateMachine, initialize, precondition, rule, run_state_machine_as_test
@@ -12,12 +13,16 @@ from tests.acceptance.oracle import Oracle, Training
 from tests.acceptance.trust import CERTIFICATIONS, FIRE, RESUSCITATION, account, open_trust
 
 COMPETENCES = (FIRE, RESUSCITATION)
-PEOPLE = 2
+PEOPLE = 8
 QUIET_NIGHTS = 5
+EXAMPLES = max(1, settings().max_examples // 25)
 
 # Days on which training is clearly valid or clearly expired, so that none changes from one to the other in a run.
 AGES = st.one_of(st.integers(20, 250), st.integers(20, 250), st.integers(800, 1000))
 PICKS = st.integers(0, 999)
+# A night costs the same for many changes as for one, so each step makes several.
+CHANGES = st.lists(st.tuples(PICKS, AGES), min_size=4, max_size=8)
+FEW_CHANGES = st.lists(st.tuples(PICKS, AGES), min_size=1, max_size=4)
 
 
 class TrainingMachine(RuleBasedStateMachine):
@@ -29,70 +34,75 @@ class TrainingMachine(RuleBasedStateMachine):
         self.trust = self._stack.enter_context(open_trust(self.folder, simulated=True))
         self.oracle = Oracle({key: CERTIFICATIONS[key][1] for key in COMPETENCES})
         self.people = [self.trust.employ() for _ in range(PEOPLE)]
+        self.subjects = [(person, competence) for person in self.people for competence in COMPETENCES]
         self.backup, self.restores = None, 0
         self.removes_copies = self.is_mapped = True
 
-    @initialize(on_removal=st.sampled_from(["withdraw", "withdraw", "report"]))
-    def go_live(self, on_removal):
+    @initialize(on_removal=st.sampled_from(["withdraw", "withdraw", "report"]), in_esr=CHANGES, in_lms=CHANGES)
+    def go_live(self, on_removal, in_esr, in_lms):
         self.removes_copies = on_removal == "withdraw"
+        self.trust.settings["reconciliation"] = {"max_changes_percent": 100.0, "max_changes_always": 1000}
         self.trust.run_nights()
         self._apply_mappings()
+        self.back_up_lms()
+        self.add_in_esr(in_esr)
+        self.complete_in_lms(in_lms)
 
-    @rule(person=PICKS, competence=st.sampled_from(COMPETENCES), age=AGES)
-    def add_in_esr(self, person, competence, age):
-        person = pick(self.people, person)
-        day = self._unused_day(person, age)
-        self.oracle.add(Training(person, competence, "esr", day, self.trust.esr.add(person, competence, day)))
+    @rule(changes=CHANGES)
+    def add_in_esr(self, changes):
+        for choice, age in changes:
+            person, competence = pick(self.subjects, choice)
+            day = self._unused_day(person, age)
+            self.oracle.add(Training(person, competence, "esr", day, self.trust.esr.add(person, competence, day)))
 
-    @rule(person=PICKS, competence=st.sampled_from(COMPETENCES), age=AGES)
-    def complete_in_lms(self, person, competence, age):
+    @rule(changes=CHANGES)
+    def complete_in_lms(self, changes):
         """A first completion, a renewal, or an older one that an administrator adds to the history."""
-        person = pick(self.people, person)
-        day = self._unused_day(person, age)
-        self.trust.lms.complete(account(person), CERTIFICATIONS[competence][0], day)
-        self.oracle.add(Training(person, competence, "lms", day))
+        for choice, age in changes:
+            person, competence = pick(self.subjects, choice)
+            day = self._unused_day(person, age)
+            self.trust.lms.complete(account(person), CERTIFICATIONS[competence][0], day)
+            self.oracle.add(Training(person, competence, "lms", day))
 
     @precondition(lambda self: self.oracle.from_origin("esr"))
-    @rule(choice=PICKS, age=AGES)
-    def correct_in_esr(self, choice, age):
-        training = pick(self.oracle.from_origin("esr"), choice)
-        day = self._unused_day(training.person, age)
-        self.trust.esr.edit(training.element, date_from=day)
-        self.oracle.correct(training, day)
+    @rule(changes=CHANGES)
+    def correct_in_esr(self, changes):
+        for training, day in self._choose("esr", changes):
+            self.trust.esr.edit(training.element, date_from=day)
+            self.oracle.correct(training, day)
 
     @precondition(lambda self: self.oracle.from_origin("esr"))
-    @rule(choice=PICKS)
-    def remove_in_esr(self, choice):
-        training = pick(self.oracle.from_origin("esr"), choice)
-        self.trust.esr.delete(training.element)
-        self.oracle.remove(training)
-        if not self.removes_copies:
-            self.oracle.contested.add(training.person)
+    @rule(changes=FEW_CHANGES)
+    def remove_in_esr(self, changes):
+        for training, _ in self._choose("esr", changes):
+            self.trust.esr.delete(training.element)
+            self.oracle.remove(training)
+            if not self.removes_copies:
+                self.oracle.contested.add(training.person)
 
-    @precondition(lambda self: self._shown_in_lms("lms"))
-    @rule(choice=PICKS, age=AGES)
-    def correct_in_lms(self, choice, age):
-        training = pick(self._shown_in_lms("lms"), choice)
-        day = self._unused_day(training.person, age)
-        self.trust.lms.redate(*self._in_lms(training), training.day, day)
-        self.oracle.correct(training, day)
+    @precondition(lambda self: self.oracle.from_origin("lms"))
+    @rule(changes=CHANGES)
+    def correct_in_lms(self, changes):
+        for training, day in self._choose("lms", changes, in_lms=True):
+            self.trust.lms.redate(*self._in_lms(training), training.day, day)
+            self.oracle.correct(training, day)
 
-    @precondition(lambda self: self._shown_in_lms("lms"))
-    @rule(choice=PICKS)
-    def remove_in_lms(self, choice):
-        training = pick(self._shown_in_lms("lms"), choice)
-        self.trust.lms.remove(*self._in_lms(training), training.day)
-        self.oracle.remove(training)
-
-    @precondition(lambda self: self._shown_in_lms("esr"))
-    @rule(choice=PICKS, age=st.none() | AGES)
-    def change_a_copy_in_lms(self, choice, age):
-        training = pick(self._shown_in_lms("esr"), choice)
-        if age is None:
+    @precondition(lambda self: self.oracle.from_origin("lms"))
+    @rule(changes=FEW_CHANGES)
+    def remove_in_lms(self, changes):
+        for training, _ in self._choose("lms", changes, in_lms=True):
             self.trust.lms.remove(*self._in_lms(training), training.day)
-        else:
-            self.trust.lms.redate(*self._in_lms(training), training.day, self._unused_day(training.person, age))
-        self.oracle.contested.add(training.person)
+            self.oracle.remove(training)
+
+    @precondition(lambda self: self.oracle.from_origin("esr"))
+    @rule(choice=PICKS, age=AGES, is_removal=st.booleans())
+    def change_a_copy_in_lms(self, choice, age, is_removal):
+        for training, day in self._choose("esr", [(choice, age)], in_lms=True):
+            if is_removal:
+                self.trust.lms.remove(*self._in_lms(training), training.day)
+            else:
+                self.trust.lms.redate(*self._in_lms(training), training.day, day)
+            self.oracle.contested.add(training.person)
 
     @rule(delayed=st.sampled_from(["", "", "esr", "lms"]))
     def run_night(self, delayed):
@@ -110,7 +120,6 @@ class TrainingMachine(RuleBasedStateMachine):
         self.backup = self.trust.lms.back_up()
         self.oracle.note_backup()
 
-    @precondition(lambda self: self.backup)
     @rule()
     def restore_lms(self):
         self.trust.lms.restore(self.backup)
@@ -165,19 +174,24 @@ class TrainingMachine(RuleBasedStateMachine):
     def _in_lms(self, training):
         return account(training.person), CERTIFICATIONS[training.competence][0]
 
-    def _shown_in_lms(self, origin):
-        candidates = self.oracle.from_origin(origin)
-        return [item for item in candidates if item.day in self.trust.lms.completions(*self._in_lms(item))]
+    def _choose(self, origin, changes, *, in_lms=False):
+        """Yield records of one origin, each with a new day. With ``in_lms``, only those that the LMS shows."""
+        for choice, age in changes:
+            if candidates := self.oracle.from_origin(origin):
+                training = pick(candidates, choice)
+                if not in_lms or training.day in self.trust.lms.completions(*self._in_lms(training)):
+                    yield training, self._unused_day(training.person, age)
 
 
 def pick(items, number):
     return items[number % len(items)]
 
 
+@pytest.mark.timeout(EXAMPLES * 300)
 def test_both_sides_and_compliance_agree_with_the_oracle():
     """An example runs the bridge for about 15 nights, so there are few and they are not shrunk."""
     options = settings(
-        max_examples=max(1, settings().max_examples // 25),
+        max_examples=EXAMPLES,
         stateful_step_count=40,
         phases=[Phase.generate],
         suppress_health_check=list(HealthCheck),

@@ -1,0 +1,107 @@
+"""A trust as stored format 2 left it, with the mistakes that it made.
+
+It was recorded by running that release for six nights: ``python -m tests.acceptance.earlier_release ITS_ESRBRIDGE``.
+"""
+
+import gzip
+import json
+import sqlite3
+import subprocess
+import sys
+import tempfile
+from contextlib import closing
+from datetime import datetime
+from pathlib import Path
+
+import asyncpg
+
+from esrbridge.local.wheel import programs_for
+from tests.acceptance.trust import FIRE, LOCAL, Trust, account, open_trust
+from tests.support.embedded import keep_database_running
+
+RECORDING = Path(__file__).parents[1] / "released" / "format-2" / "corrections.json.gz"
+SIMULATORS = ("esr.sqlite", "totara.sqlite")
+
+ECHOED, ECHOED_UNREAD, DELETED, ORDINARY, CORRECTED = (f"900000{number}" for number in range(1, 6))
+FIRST_AGE, CORRECTED_AGE, OWN_AGE = 40, 405, 60
+
+
+def run_story(trust: Trust) -> None:
+    elements = {trust.employ(): "" for _ in range(5)}
+    for person in elements:
+        elements[person] = trust.esr.add(person, FIRE, trust.ago(FIRST_AGE))
+    trust.esr.add(ORDINARY, LOCAL, trust.ago(FIRST_AGE))
+    trust.run_nights()
+    trust.lms.complete(account(ORDINARY), "RESUS", trust.ago(OWN_AGE))
+    trust.esr.edit(elements[ECHOED_UNREAD], date_from=trust.ago(CORRECTED_AGE))
+    trust.run_nights(2)
+    for person in (ECHOED, CORRECTED):
+        trust.esr.edit(elements[person], date_from=trust.ago(CORRECTED_AGE))
+    trust.esr.delete(elements[DELETED])
+    trust.run_nights()
+    trust.esr.add(ECHOED, LOCAL, trust.ago(FIRST_AGE))  # any later change to the person set off the echo
+    trust.run_nights(2)
+
+
+async def load_bridge(folder: Path) -> None:
+    """Fill the empty database of the bridge in ``folder``."""
+    with keep_database_running(folder) as server:
+        connection = await asyncpg.connect(server.url)
+        await connection.execute(_read_recording()["bridge"])
+        await connection.close()
+
+
+def load_simulators(trust: Trust) -> None:
+    """Put ESR, Totara and the clock where the recording ended."""
+    recording = _read_recording()
+    trust.clock.set(datetime.fromisoformat(recording["now"]))
+    for name in SIMULATORS:
+        with closing(sqlite3.connect(trust.folder.parent / name)) as database, database:
+            for table, rows in recording[name].items():
+                database.execute(f'delete from "{table}"')
+                for row in rows:
+                    columns, marks = ", ".join(f'"{column}"' for column in row), ", ".join("?" * len(row))
+                    database.execute(f'insert into "{table}" ({columns}) values ({marks})', list(row.values()))
+
+
+def _read_recording():
+    return json.loads(gzip.decompress(RECORDING.read_bytes()))
+
+
+def _dump_simulator(path: Path):
+    with closing(sqlite3.connect(path)) as database:
+        database.row_factory = sqlite3.Row
+        names = [row[0] for row in database.execute("select name from sqlite_master where type = 'table'")]
+        skipped = ("outgoing", "sent")  # copies of ESR's files
+        tables = {
+            name: list(map(dict, database.execute(f'select * from "{name}"'))) for name in names if name not in skipped
+        }
+    for name in ("plugin_day", "plugin_status"):  # that release's plugin did not note what it wrote
+        for row in tables.get(name, ()):
+            row["origin"] = ""
+    return tables
+
+
+def _record(command: str) -> None:
+    from tests.released.record import as_fixture  # noqa: PLC0415 - importing it starts recording all SQL
+
+    with tempfile.TemporaryDirectory() as place:
+        folder = Path(place)
+        folder.chmod(0o755)
+        with open_trust(folder, simulated=True) as trust, keep_database_running(trust.folder) as server:
+
+            def run_earlier_release(*_, **__):
+                subprocess.run([command, "once", trust.folder, "--now", f"{trust.clock.today()}T06:00"], check=False)
+
+            trust.run = run_earlier_release
+            run_story(trust)
+            program = programs_for(trust.folder / "state" / "postgres" / "pgdata") / "pg_dump"
+            dump = subprocess.check_output([program, server.url, "--inserts", "--rows-per-insert=500", "--no-owner"])
+            recording = {name: _dump_simulator(folder / name) for name in SIMULATORS}
+            recording |= {"bridge": as_fixture(dump.decode()), "now": trust.clock.now().isoformat()}
+    RECORDING.parent.mkdir(exist_ok=True)
+    RECORDING.write_bytes(gzip.compress(json.dumps(recording).encode(), mtime=0))
+
+
+if __name__ == "__main__":
+    _record(sys.argv[1])

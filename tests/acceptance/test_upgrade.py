@@ -1,0 +1,62 @@
+"""Data in stored format 2 gains provenance, and nothing is sent again."""
+
+import asyncio
+
+import pytest
+
+from tests.acceptance import earlier_release
+from tests.acceptance.earlier_release import (
+    CORRECTED,
+    CORRECTED_AGE,
+    DELETED,
+    ECHOED,
+    ECHOED_UNREAD,
+    FIRST_AGE,
+    ORDINARY,
+    OWN_AGE,
+)
+from tests.acceptance.trust import FIRE, RESUSCITATION, account, add_years, open_trust
+
+
+@pytest.fixture
+def upgraded(tmp_path, without_template):
+    with open_trust(tmp_path, simulated=True) as trust:
+        asyncio.run(earlier_release.load_bridge(trust.folder))
+        earlier_release.load_simulators(trust)
+        yield trust
+
+
+def read_training(totara):
+    """Return Totara's rows, except for the person whose correction the earlier release left undone."""
+    rows = [*totara.completions("FIRE"), *totara.history("FIRE"), *totara.completions("RESUS"), *totara.evidence()]
+    return [row for row in rows if row.get("user_idnumber") != account(CORRECTED)]
+
+
+def test_upgrade_sends_nothing_and_later_corrections_follow_the_old_records(upgraded):
+    trust, totara = upgraded, upgraded.lms.totara
+    first, corrected, own = trust.ago(FIRST_AGE), trust.ago(CORRECTED_AGE), trust.ago(OWN_AGE)
+    assert trust.esr.days(ECHOED, FIRE) == [corrected, first]
+    before = read_training(totara)
+
+    trust.run_nights(2)
+
+    assert read_training(totara) == before
+    assert trust.lms.completions(account(CORRECTED), "FIRE") == {corrected}
+    assert trust.received_by_esr() == []
+    assert trust.valid_until(DELETED, FIRE) is None
+    listed = {(entry["person_id"], entry["code"]) for entry in trust.run("reconciliation list")}
+    assert listed == {(ECHOED, "echoed-to-esr"), (ECHOED_UNREAD, "echoed-to-esr"), (DELETED, "copy-kept")}
+
+    for person in (ECHOED, ECHOED_UNREAD):
+        trust.lms.remove(account(person), "FIRE", first)
+    trust.esr.edit(*trust.esr.elements(ORDINARY, FIRE), date_from=corrected)
+    trust.lms.redate(account(ORDINARY), "RESUS", own, first)
+    trust.run_nights(3)
+
+    for person in (ECHOED, ECHOED_UNREAD, ORDINARY):
+        assert trust.esr.days(person, FIRE) == [corrected]
+        assert trust.lms.completions(account(person), "FIRE") == {corrected}
+        assert trust.valid_until(person, FIRE) == add_years(corrected, 2)
+    assert trust.esr.days(ORDINARY, RESUSCITATION) == [first]
+    assert sorted(trust.received_by_esr()) == [("CORRECTION", first), ("WITHDRAWAL", None), ("WITHDRAWAL", None)]
+    assert trust.people_needing_attention() == {DELETED}
