@@ -254,7 +254,8 @@ async def test_incident_10_missed_export_runs_once_when_the_service_is_back(
     scheduler = learning.bridge.components["outbound"].nights
     assert scheduler is not None
     async with learning.bridge.readers["outbound"].trust(learning.vpd) as connection:
-        (missed,) = (await scheduler.history.get_overview(connection, learning.vpd, date(2026, 3, 3)))["steps"]
+        overview = await scheduler.history.get_overview(connection, learning.vpd, date(2026, 3, 3))
+    (missed,) = [step for step in overview["steps"] if step["step"] == "completion-file"]
     assert (missed["state"], missed["late"], missed["result"]["completions"]) == ("done", True, 2)
 
 
@@ -272,7 +273,8 @@ async def test_incident_10_any_step_can_be_rerun_without_exporting_twice(
 
     assert [run["result"]["completions"] for run in runs] == [2, 0, 0]
     assert _references(learning) == [_both_references(learning)]
-    assert [request["who"] for request in runs[-1]["steps"][0]["asked"]] == ["a.nother"] * 3
+    (export,) = [step for step in runs[-1]["steps"] if step["step"] == "completion-file"]
+    assert [request["who"] for request in export["asked"]] == ["a.nother"] * 3
     for name, component in learning.bridge.components.items():
         for step in component.nights.steps(learning.vpd) if component.nights else ():
             rerun = await component.nights.run_manually(learning.vpd, step, night, "a.nother", "an exercise")  # type: ignore[union-attr]
