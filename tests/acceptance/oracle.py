@@ -26,6 +26,8 @@ class Oracle:
         """People for whom the two sides have been made to disagree, which only a person can settle."""
         self._read: list[Training] = []
         self._backed_up: list[Training] | None = None
+        self._unread_at_backup: set[Training] = set()
+        self._is_restored = False
 
     def add(self, training: Training) -> None:
         self.training.append(training)
@@ -40,12 +42,20 @@ class Oracle:
 
     def note_lms_read(self) -> None:
         self._read, self._backed_up = self.from_origin("lms"), None
+        self._is_restored = False
 
     def note_backup(self) -> None:
         self._backed_up = self.from_origin("lms")
+        still_unread = self._unread_at_backup if self._is_restored else set()
+        self._unread_at_backup = still_unread | (set(self._backed_up) - set(self._read))
 
     def note_restore(self) -> None:
         self.training = self.from_origin("esr") + (self._read if self._backed_up is None else self._backed_up)
+        self._is_restored = True
+
+    def looks_lost_if_changed(self, training: Training) -> bool:
+        """Whether a restored site has no trace of having shown it, so that nobody could tell a change from a loss."""
+        return self._is_restored and training in self._unread_at_backup
 
     def from_origin(self, origin: str) -> list[Training]:
         return [training for training in self.training if training.origin == origin]

@@ -7,7 +7,14 @@ from pathlib import Path
 import pytest
 from hypothesis import HealthCheck, Phase, note, settings
 from hypothesis import strategies as st
-from hypothesis.stateful import RuleBasedStateMachine, initialize, precondition, rule, run_state_machine_as_test
+from hypothesis.stateful import (
+    RuleBasedStateMachine,
+    initialize,
+    invariant,
+    precondition,
+    rule,
+    run_state_machine_as_test,
+)
 
 from tests.acceptance.oracle import Oracle, Training
 from tests.acceptance.trust import CERTIFICATIONS, FIRE, RESUSCITATION, account, open_trust
@@ -15,6 +22,7 @@ from tests.acceptance.trust import CERTIFICATIONS, FIRE, RESUSCITATION, account,
 COMPETENCES = (FIRE, RESUSCITATION)
 PEOPLE = 8
 QUIET_NIGHTS = 5
+MAX_STEPS_A_DAY = 3
 EXAMPLES = max(1, settings().max_examples // 25)
 
 # Days on which training is clearly valid or clearly expired, so that none changes from one to the other in a run.
@@ -35,7 +43,7 @@ class TrainingMachine(RuleBasedStateMachine):
         self.oracle = Oracle({key: CERTIFICATIONS[key][1] for key in COMPETENCES})
         self.people = [self.trust.employ() for _ in range(PEOPLE)]
         self.subjects = [(person, competence) for person in self.people for competence in COMPETENCES]
-        self.backup, self.restores = None, 0
+        self.backup, self.restores, self.steps_today = None, 0, 0
         self.removes_copies = self.is_mapped = True
 
     @initialize(on_removal=st.sampled_from(["withdraw", "withdraw", "report"]), in_esr=CHANGES, in_lms=CHANGES)
@@ -107,13 +115,16 @@ class TrainingMachine(RuleBasedStateMachine):
     @rule(delayed=st.sampled_from(["", "", "esr", "lms"]))
     def run_night(self, delayed):
         self.trust.run_nights(esr_runs=delayed != "esr", lms_is_up=delayed != "lms")
+        self.steps_today = 0
         if delayed != "lms":
             self.oracle.note_lms_read()
 
-    @rule()
-    def run_two_nights(self):
-        self.trust.run_nights(2)
-        self.oracle.note_lms_read()
+    @invariant()
+    def end_a_busy_day(self):
+        """Hypothesis leaves some rules out of each history, and one without nights would show little."""
+        self.steps_today += 1
+        if self.steps_today > MAX_STEPS_A_DAY:
+            self.run_night("")
 
     @rule()
     def back_up_lms(self):
@@ -179,6 +190,8 @@ class TrainingMachine(RuleBasedStateMachine):
         for choice, age in changes:
             if candidates := self.oracle.from_origin(origin):
                 training = pick(candidates, choice)
+                if in_lms and self.oracle.looks_lost_if_changed(training):
+                    continue
                 if not in_lms or training.day in self.trust.lms.completions(*self._in_lms(training)):
                     yield training, self._unused_day(training.person, age)
 
@@ -192,7 +205,7 @@ def test_both_sides_and_compliance_agree_with_the_oracle():
     """An example runs the bridge for about 15 nights, so there are few and they are not shrunk."""
     options = settings(
         max_examples=EXAMPLES,
-        stateful_step_count=40,
+        stateful_step_count=30,
         phases=[Phase.generate],
         suppress_health_check=list(HealthCheck),
     )
