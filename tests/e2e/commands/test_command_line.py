@@ -207,6 +207,8 @@ def _fix_dead_letters(folder: Path) -> DeadLetterRuns:
     record, row = ids["R103"], ids["L103"]
     short = next(record[:end] for end in range(1, 33) if not row.startswith(record[:end]))
     why = ("--why", "told to")
+    # ESR deletes a competence in the story. Its copy in the LMS would otherwise keep the exit code at 1.
+    _run("reconciliation", "accept", folder, "--code", "copy-kept", *why, "--now", story.NOW)
     return DeadLetterRuns(
         folder=folder,
         listed=listed,
