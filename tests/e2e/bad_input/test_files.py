@@ -197,6 +197,10 @@ def _backdate(path: Path) -> None:
     os.utime(path, ns=(stat.st_atime_ns, stat.st_mtime_ns - 60_000_000_000))
 
 
+def _list_issue_codes(report: dict) -> list[str]:
+    return [issue["code"] for issue in report["needs_somebody"]]
+
+
 async def test_repeated_file_is_counted_and_not_applied_twice(trust: Trust) -> None:
     path = trust.put(story.FIRST_CHANGES, story.sample(trust.vpd, story.FIRST_CHANGES))
     _backdate(path)
@@ -209,7 +213,7 @@ async def test_repeated_file_is_counted_and_not_applied_twice(trust: Trust) -> N
     assert await trust.snapshot() == before
     assert [file["repeats"] for file in second["files"]] == [0, 1]
     assert second | {"files": []} == first | {"files": [], "events": _with_repeat_events(first["events"])}
-    assert second["exit"] == SUCCESS
+    assert _list_issue_codes(second) == ["copy-kept"]  # the file deletes a competence that the LMS has
 
 
 async def test_repeat_detection_ignores_the_case_of_the_file_name(trust: Trust) -> None:
@@ -332,7 +336,8 @@ async def test_a_file_older_than_the_last_is_refused_with_f015(trust: Trust) -> 
     report = await trust.run_night()
 
     refused = _find_file(report, old, "refused")
-    assert (refused["code"], report["exit"]) == ("F015", 0)  # the later full file supersedes it
+    # The later full file supersedes it, so only the competence that the first changes delete needs attention.
+    assert (refused["code"], _list_issue_codes(report)) == ("F015", ["copy-kept"])
     assert "a later file, number" in refused["reason"]
     assert await trust.snapshot() == before
     await _assert_last_changes_are_applied(trust)
