@@ -44,6 +44,7 @@ class TrainingMachine(RuleBasedStateMachine):
         self.people = [self.trust.employ() for _ in range(PEOPLE)]
         self.subjects = [(person, competence) for person in self.people for competence in COMPETENCES]
         self.backup, self.restores, self.steps_today = None, 0, 0
+        self.reordered = set()
         self.removes_copies = self.is_mapped = True
 
     @initialize(on_removal=st.sampled_from(["withdraw", "withdraw", "report"]), in_esr=CHANGES, in_lms=CHANGES)
@@ -92,7 +93,7 @@ class TrainingMachine(RuleBasedStateMachine):
     @rule(changes=CHANGES)
     def correct_in_lms(self, changes):
         for training, day in self._choose("lms", changes, in_lms=True):
-            self.trust.lms.redate(*self._in_lms(training), training.day, day)
+            self._redate(training, day)
             self.oracle.correct(training, day)
 
     @precondition(lambda self: self.oracle.from_origin("lms"))
@@ -109,7 +110,7 @@ class TrainingMachine(RuleBasedStateMachine):
             if is_removal:
                 self.trust.lms.remove(*self._in_lms(training), training.day)
             else:
-                self.trust.lms.redate(*self._in_lms(training), training.day, day)
+                self._redate(training, day)
             self.oracle.contested.add(training.person)
 
     @rule(delayed=st.sampled_from(["", "", "esr", "lms"]))
@@ -168,12 +169,21 @@ class TrainingMachine(RuleBasedStateMachine):
                 assert set(in_esr) <= days
                 assert self.oracle.newest_valid(competence, set(in_esr), today) == newest
                 if person not in flagged:
-                    assert self.trust.lms.certified_on(account(person), name) == newest
+                    assert self.oracle.newest_valid(competence, in_lms, today) == newest
+                    is_reordered = (person, competence) in self.reordered
+                    assert self.trust.lms.certified_on(account(person), name) == newest or is_reordered
                     assert in_lms <= days or person in self.oracle.contested
 
     def _apply_mappings(self):
         mappings = [row for row in self.trust.settings["mappings"] if self.is_mapped or row["certification"] != "RESUS"]
         self.trust.apply_mappings(mappings=mappings, on_removal="withdraw" if self.removes_copies else "report")
+
+    def _redate(self, training, day):
+        """Totara's editor does not change which completion is current when a date moves past another one."""
+        others = self.trust.lms.completions(*self._in_lms(training)) - {training.day}
+        if others and (max(others) < day) != (max(others) < training.day):
+            self.reordered.add((training.person, training.competence))
+        self.trust.lms.redate(*self._in_lms(training), training.day, day)
 
     def _unused_day(self, person, age):
         """Two records of one day are the same training, which the oracle does not model."""
