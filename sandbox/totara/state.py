@@ -18,6 +18,7 @@ create table if not exists user (
     timemodified integer not null default 0, timezone text not null default '');
 create index if not exists user_idnumber on user (idnumber);
 create index if not exists user_username on user (username);
+create index if not exists user_email on user (email);
 create table if not exists user_field (
     userid integer not null, shortname text not null, data text not null, primary key (userid, shortname));
 create table if not exists field (
