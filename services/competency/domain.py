@@ -60,7 +60,7 @@ def decide(
     person = known if isinstance(known, PersonState) else PersonState("employee" if known else "")
     all_facts = list(facts)
     before = add_missing_provenance(before, person, all_facts)
-    lineage, lms = Lineage(before), read_lms_records(all_facts)
+    lineage, lms = Lineage(before), read_lms_records(all_facts, None if day == date.min else day)
     copies = {record.completion.key for record in lms.live if lineage.is_copy(record)}
     own = [record for record in lms.live if record.completion.key not in copies]
     context = PersonContext(person, catalogue, lineage, own, lineage.assign_identities(lms.live), day)

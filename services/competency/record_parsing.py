@@ -40,7 +40,8 @@ def parse_fact(record: Record, today: date | None = None) -> Fact:
     if record.entity == "certification":
         row = records.read(record, ReportRow)
         person_id = _parse_person_id(vpd, row.user_idnumber)
-        if row.completion is not None and row.status != "removed":
+        # An edit to an impossible date is stored, or the completion would seem to have been removed.
+        if row.completion is not None and row.status != "removed" and row.replaces is None:
             _check_dates(row.completion, today)
         key = f"{row.user_idnumber}|{row.certification_idnumber}"
         completed = row.completed_at.isoformat() if row.completed_at else ""

@@ -1,5 +1,6 @@
 """Events published by ``competency``: training records translated between ESR and the LMS."""
 
+from enum import StrEnum
 from typing import Literal
 
 import msgspec
@@ -21,6 +22,15 @@ class LmsCompletion(msgspec.Struct, frozen=True, order=True, gc=False):
     completed_on: str
     expires_on: str = ""
     mapped: bool = False
+
+
+class ConflictCode(StrEnum):
+    """The kinds of ``TrainingConflict``. A later release may add others."""
+
+    CHANGED_IN_ESR = "changed-in-esr"
+    IMPOSSIBLE_DATE = "impossible-date"
+    STILL_IN_ESR = "still-in-esr"
+    WITHDRAWAL_UNMATCHED = "withdrawal-unmatched"
 
 
 class TrainingConflict(msgspec.Struct, frozen=True, order=True, gc=False):

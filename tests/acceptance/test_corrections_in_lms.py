@@ -103,3 +103,22 @@ def test_completion_of_a_course_with_two_live_versions_is_sent_once_as_the_newer
     assert trust.received_by_esr() == [("NEW", trust.ago(40))]
     assert (trust.esr.days(person, FIRE), trust.esr.days(person, newer)) == ([], [trust.ago(40)])
     assert "ME04" in [finding["code"] for finding in trust.run("mappings check", code=1)["findings"]]
+
+
+def test_mistyped_year_withdraws_nothing_and_its_correction_is_sent(trust):
+    wrong, typo, right = trust.ago(40), trust.ago(-325), trust.ago(70)
+    person = complete_and_confirm(trust, wrong)
+
+    trust.lms.redate(account(person), "FIRE", wrong, typo)
+    trust.run_nights(2)
+
+    assert trust.esr.days(person, FIRE) == [wrong]
+    assert "impossible-date" in [entry["code"] for entry in trust.run("reconciliation list")]
+
+    trust.lms.redate(account(person), "FIRE", typo, right)
+    trust.run_nights(2)
+
+    assert trust.received_by_esr() == [("NEW", wrong), ("CORRECTION", right)]
+    assert trust.valid_until(person, FIRE) == add_years(right, 2)
+    assert trust.report["exit"] == 0
+    assert "L301" not in str(trust.report)

@@ -130,6 +130,7 @@ class RenewalCode(codes.Code):
         "the expiry date is more than three months beyond the renewal period",
         "Correct the expiry date at its source, or give the mapping the trust's own period.",
     )
+    ENDS_BEFORE_START = ("RW20", "the expiry date is before the date achieved", "Correct the record in ESR.")
 
 
 # A row with one of these codes is useless or harmful in the LMS. Withhold it, or upload it as history only.

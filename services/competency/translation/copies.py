@@ -9,12 +9,10 @@ from services.competency.renewal.esr_expiry import Expiry
 from services.competency.translation.achievements import Achievement, PersonContext
 from services.competency.translation.decision import Decision
 from services.competency.translation.provenance import NO_PROVENANCE, LmsCopy, Provenance
-from shared.events import TrainingCopy
+from shared.events import ConflictCode, TrainingCopy
 
 WITHDRAWAL_GRACE_DAYS: Final = 7
 """How long ESR may go on showing a completion that the LMS has removed: a file each way, and one resend."""
-
-STILL_IN_ESR: Final = "still-in-esr"
 
 
 def record_provenance(decision: Decision, achieved: Achievement, validity: Expiry, context: PersonContext) -> Decision:
@@ -81,4 +79,4 @@ def _await_withdrawal(
         f"(element {achieved.element.competency_element_id}). It does not count for compliance. Delete it in ESR, or "
         "enter it in the LMS again."
     )
-    return "", (STILL_IN_ESR, message)
+    return "", (ConflictCode.STILL_IN_ESR, message)

@@ -13,6 +13,7 @@ import msgspec
 
 from services.competency.translation.training_records import Completion, ReportRow
 from shared.facts import Fact, Version
+from shared.lms.files.plausible import find_impossible_date
 
 CertificationDay = tuple[str, date]
 """The unit of training in an LMS. Two completions of one certification on one day are the same training."""
@@ -31,6 +32,8 @@ class LmsRecord(msgspec.Struct, gc=False):
     is_undated: bool = False
     earlier_days: tuple[date, ...] = ()
     """The days that it had before someone edited it, the latest first."""
+    impossible_day: date | None = None
+    """The day that someone has changed it to, if that cannot be right. The edit is then not applied."""
 
     @property
     def certification_day(self) -> CertificationDay:
@@ -52,7 +55,7 @@ class LmsRecords:
     rows: list[tuple[Version, ReportRow]] = field(default_factory=list)
 
 
-def read_lms_records(facts: Iterable[Fact]) -> LmsRecords:
+def read_lms_records(facts: Iterable[Fact], today: date | None = None) -> LmsRecords:
     """Return the LMS's records. A report row counts as a completion unless a completion file already has it."""
     records = LmsRecords()
     by_key: dict[str, LmsRecord] = {}
@@ -68,7 +71,7 @@ def read_lms_records(facts: Iterable[Fact]) -> LmsRecords:
         return records
     rows.sort(key=lambda pair: pair[0].version.order)
     records.rows.extend((fact.version, row) for fact, row in rows if row.status != "removed")
-    records.removed.extend(_merge_rows(by_key, rows))
+    records.removed.extend(_merge_rows(by_key, rows, today))
     records.withdrawals.extend(record for record in by_key.values() if record.completion.withdrawn)
     for record in by_key.values():
         if record.completion.withdrawn:
@@ -80,7 +83,9 @@ def read_lms_records(facts: Iterable[Fact]) -> LmsRecords:
     return records
 
 
-def _merge_rows(by_key: dict[str, LmsRecord], rows: list[tuple[Fact, ReportRow]]) -> list[LmsRecord]:
+def _merge_rows(
+    by_key: dict[str, LmsRecord], rows: list[tuple[Fact, ReportRow]], today: date | None
+) -> list[LmsRecord]:
     """Apply report rows, oldest first, to the completions in ``by_key``. Return the days that are now removed."""
     reported_at = {key: record.fact.version.order for key, record in by_key.items()}
     removals: dict[CertificationDay, LmsRecord] = {}
@@ -105,7 +110,30 @@ def _merge_rows(by_key: dict[str, LmsRecord], rows: list[tuple[Fact, ReportRow]]
     if replaced:
         for record in (*by_key.values(), *removals.values()):
             record.earlier_days = _follow_edits(record.certification_day, replaced)
+        _suspend_impossible_edits(by_key, removals, reported_at, today)
     return _apply_removals(by_key, removals, reported_at) if removals else []
+
+
+def _suspend_impossible_edits(
+    by_key: dict[str, LmsRecord],
+    removals: dict[CertificationDay, LmsRecord],
+    reported_at: dict[str, tuple[int, int]],
+    today: date | None,
+) -> None:
+    """Keep a completion's last possible date while the LMS shows an impossible one, such as a mistyped year."""
+    for key, edited in list(by_key.items()):
+        if not edited.earlier_days or not find_impossible_date(edited.day, edited.completion.expires_on, today):
+            continue
+        del by_key[key]
+        removal = removals.get(edited.certification_day)
+        if removal and reported_at.get(key, _NO_ORDER) < removal.fact.version.order:
+            continue  # it has been changed again, or removed
+        name = edited.completion.certification_idnumber
+        last_day = next((day for day in edited.earlier_days if not find_impossible_date(day, None, today)), None)
+        for record in by_key.values():
+            if record.certification_day == (name, last_day):
+                removals.pop(record.certification_day, None)
+                record.impossible_day = edited.day
 
 
 def _apply_removals(

@@ -1,13 +1,10 @@
 """Decides on the completions that the LMS has removed or withdrawn. No I/O."""
 
-from typing import Final
-
 from services.competency.translation.achievements import PersonContext
 from services.competency.translation.decision import Decision, PreviousDecisions
 from services.competency.translation.lms_records import LmsRecord, LmsRecords
 from services.competency.translation.provenance import Provenance
-
-WITHDRAWAL_UNMATCHED: Final = "withdrawal-unmatched"
+from shared.events import ConflictCode
 
 
 def decide_removals(lms: LmsRecords, context: PersonContext, before: PreviousDecisions) -> list[Decision]:
@@ -39,14 +36,18 @@ def _decide_withdrawal(
     is_matched = key in lms.matched_withdrawals or context.lineage.is_known(key) or (earlier and not earlier.why)
     intended = None if is_matched else _find_intended(withdrawal, context)
     message = intended and (
-        f"The withdrawal of {withdrawal.completion.local_time:%Y-%m-%d %H:%M:%S} matches no completion. The one of "
-        f"{intended.completion.local_time:%Y-%m-%d %H:%M:%S} still counts. To withdraw that, send its exact time."
+        f"The withdrawal of {_describe(withdrawal)} matches no completion, and {_describe(intended)} still counts. "
+        "To withdraw that, send its certification and time exactly."
     )
     provenance = Provenance(
-        day=withdrawal.day.isoformat(), conflict=(WITHDRAWAL_UNMATCHED, message) if message else None
+        day=withdrawal.day.isoformat(), conflict=(ConflictCode.WITHDRAWAL_UNMATCHED, message) if message else None
     )
     why = "" if is_matched else "unmatched"
     return Decision("lms", key, "withdrawn", withdrawal.fact.version, name, why=why, provenance=provenance)
+
+
+def _describe(record: LmsRecord) -> str:
+    return f"{record.completion.certification_idnumber} at {record.completion.local_time:%Y-%m-%d %H:%M:%S}"
 
 
 def _find_intended(withdrawal: LmsRecord, context: PersonContext) -> LmsRecord | None:

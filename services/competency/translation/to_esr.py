@@ -7,7 +7,6 @@ completion whose date it corrects keeps its decision keys, so that ESR receives 
 from collections import defaultdict
 from collections.abc import Mapping, Sequence
 from datetime import date, timedelta
-from typing import Final
 
 import msgspec
 from msgspec.structs import replace
@@ -19,9 +18,7 @@ from services.competency.translation.lms_records import LmsRecord
 from services.competency.translation.provenance import Provenance
 from services.competency.translation.validity import EARLY_RENEWAL_DAYS, find_expiry_warnings
 from shared.config.mappings import MappingRow
-from shared.events import NON_STAFF_PREFIX
-
-CHANGED_IN_ESR: Final = "changed-in-esr"
+from shared.events import NON_STAFF_PREFIX, ConflictCode
 
 
 class EsrAchievement(msgspec.Struct, frozen=True, gc=False):
@@ -58,6 +55,7 @@ def decide_completion(
         lms_expiry=record.last_expiry.isoformat() if record.last_expiry else "",
         is_undated=record.is_undated,
         is_mapped=catalogue.is_mapped(name, record.day),
+        conflict=None if is_copy else _describe_impossible_edit(record),
     )
     base = Decision("lms", identity, "not_staff", record.fact.version, certification=name, provenance=provenance)
     if record.fact.owner.startswith(NON_STAFF_PREFIX):  # ESR has no record of them, whatever their current state
@@ -71,6 +69,16 @@ def decide_completion(
         _decide_competence(replace(base, key=key), record, target, previous.get(key), in_esr, context)
         for key, target in targets.items()
     ]
+
+
+def _describe_impossible_edit(record: LmsRecord) -> tuple[str, str] | None:
+    if record.impossible_day is None:
+        return None
+    message = (
+        f"The completion on {record.day} was changed in the LMS to {record.impossible_day}, which cannot be right. "
+        "ESR and compliance keep the earlier date until it is corrected in the LMS."
+    )
+    return ConflictCode.IMPOSSIBLE_DATE, message
 
 
 def _find_targets(
@@ -154,12 +162,16 @@ def _check_esr_copy(outgoing: Decision, sent: Decision, in_esr: Sequence[EsrAchi
     is_outdated = any(item.day > day for item in in_esr) or (expires is not None and expires < today)
     conflict = None
     if was_shown and not is_shown and not is_outdated:
+        newest = max(in_esr, key=lambda item: item.day, default=None)
+        shown = f"only {newest.day}, valid until {newest.until or 'further notice'}" if newest else "no such training"
         message = (
-            f"The completion on {day} was sent to ESR, where it has since been deleted, re-dated or ended. The LMS "
-            "still has it, so it counts for compliance. Correct or remove it in the LMS, or enter it in ESR again."
+            f"The completion on {day} was sent to ESR, but ESR now shows {shown}. The LMS still has it, so it counts "
+            "for compliance. Correct or remove it in the LMS, or enter it in ESR again."
         )
-        conflict = (CHANGED_IN_ESR, message)
-    provenance = replace(outgoing.provenance, seen_in_esr=is_shown or was_shown, conflict=conflict)
+        conflict = (ConflictCode.CHANGED_IN_ESR, message)
+    provenance = replace(
+        outgoing.provenance, seen_in_esr=is_shown or was_shown, conflict=outgoing.provenance.conflict or conflict
+    )
     return replace(outgoing, provenance=provenance)
 
 

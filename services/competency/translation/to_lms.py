@@ -65,7 +65,8 @@ def decide_achievement(achieved: Achievement, context: PersonContext, others: Ce
 def _finish(
     decision: Decision, achieved: Achievement, row: MappingRow | None, validity: Expiry, context: PersonContext
 ) -> Decision:
-    if validity is not achieved.expiry and not achieved.is_copy:
+    is_reversed = achieved.expiry.day is not None and achieved.expiry.day < achieved.day
+    if (is_reversed or validity is not achieved.expiry) and not achieved.is_copy:
         warnings = find_expiry_warnings(
             achieved.day, achieved.expiry, achieved.definition, row, context.catalogue, from_lms=False
         )
@@ -198,7 +199,11 @@ def _is_final(before: Decision, decision: Decision, validity: Expiry) -> bool:
 
 def _repeat(before: Decision, decision: Decision, esr_expiry: Expiry, lms_expiry: date | None) -> Decision:
     """Return the earlier decision. The expiry that the LMS shows replaces the predicted one in its warnings."""
-    outdated: tuple[str, ...] = (RenewalCode.EXCEEDS_PERIOD, *([RenewalCode.DATES_DIFFER] if lms_expiry else []))
+    outdated: tuple[str, ...] = (
+        RenewalCode.EXCEEDS_PERIOD,
+        RenewalCode.ENDS_BEFORE_START,
+        *([RenewalCode.DATES_DIFFER] if lms_expiry else []),
+    )
     warnings = [warning for warning in before.warnings if not warning.startswith(outdated)]
     return replace(
         decision,

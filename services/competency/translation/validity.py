@@ -39,7 +39,9 @@ def determine_validity(
 def find_expiry_warnings(
     day: date, shown: Expiry, definition: Definition, row: MappingRow | None, catalogue: Catalogue, *, from_lms: bool
 ) -> tuple[str, ...]:
-    """Return a warning if an expiry contradicts its period. The LMS's own expiry may follow the LMS's own period."""
+    """Return a warning if an expiry contradicts its dates. The LMS's own expiry may follow the LMS's own period."""
+    if shown.day is not None and shown.day < day:
+        return (f"{RenewalCode.ENDS_BEFORE_START} It was achieved on {day}, but {shown.reason}. It does not count.",)
     has_own_period = row is not None and (from_lms or row.expiry == "local")
     own_period = _trust_period(day, row, catalogue) if row is not None and has_own_period else None
     period = find_contradiction(day, shown, definition, own_period, catalogue)

@@ -23,6 +23,7 @@ from services.outbound.schema import UNWANTED_IN_LMS
 from shared.common.json_types import Json
 from shared.contracts.reconciliation import DifferenceDecision, DifferenceQuery
 from shared.errors import DecisionError
+from shared.events import ConflictCode
 
 EntryRow = Row[*tuple[Any, ...]]
 
@@ -46,7 +47,10 @@ async def list_entries(connection: AsyncConnection, vpd: str, day: date, query: 
     person_id, _, entry_id = query.after.rpartition("/")
     params = {"vpds": [vpd], "day": day, "view": query.view, "code": query.code, "limit": query.limit}
     rows = await connection.execute(_PAGE, params | {"person_id": person_id, "id": entry_id})
-    return [_describe(row) for row in rows]
+    entries = [_describe(row) for row in rows]
+    if not entries:
+        _check_code(query.code)
+    return entries
 
 
 async def count_entries(connection: AsyncConnection, vpds: Sequence[str], day: date) -> Sequence[EntryRow]:
@@ -59,7 +63,8 @@ async def decide(connection: AsyncConnection, vpd: str, now: datetime, decision:
     params = {"vpds": [vpd], "day": now.date(), "id": decision.id, "code": decision.code}
     rows = (await connection.execute(_CHOSEN, params)).all()
     if not rows:
-        raise DecisionError("this difference does not need attention any more. Check the list again")
+        _check_code(decision.code)
+        raise DecisionError("no difference that needs attention has this ID or code. Copy it in full from the list")
     if len(rows) != decision.expected:
         raise DecisionError(f"the number of differences is not {decision.expected}. Check them again before you decide")
     if decision.decision == "accept":
@@ -78,6 +83,13 @@ async def decide(connection: AsyncConnection, vpd: str, now: datetime, decision:
 async def prune_acceptances(connection: AsyncConnection, vpd: str, day: date) -> None:
     """Forget acceptances whose entry has gone or changed, so that the same difference is reported if it recurs."""
     await connection.execute(_PRUNE, {"vpd": vpd, "vpds": [vpd], "day": day})
+
+
+def _check_code(code: str) -> None:
+    """Reject a misspelt code, because an empty list would read as all clear."""
+    known = sorted({*DifferenceCode, *ConflictCode})
+    if code and code not in known:
+        raise DecisionError(f"there is no such code. The codes are: {', '.join(known)}")
 
 
 async def _repair(connection: AsyncConnection, vpd: str, now: datetime, rows: Sequence[EntryRow]) -> int:

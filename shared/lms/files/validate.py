@@ -16,6 +16,7 @@ from shared.formats.parsing.rows import UnreadableFileError
 from shared.formats.parsing.tables import Table, open_table
 from shared.lms.files.profile import LmsProfile
 from shared.lms.files.reading import read_completions
+from shared.lms.files.subjects import SUBJECTS
 
 MAX_LISTED_ERRORS: Final = 1_000
 """The maximum number of errors that ``validate_lms_file`` lists. The rest are only counted."""
@@ -75,7 +76,9 @@ def check_lms_file(path: Path, profile: LmsProfile, *, max_faults: int = 100) ->
                         order.add(row.cells[index], (row.line, name))
             if order.location:
                 faults.add(Fault(LmsCode.L009, *order.location, LmsCode.L009.meaning))
-            warnings = tuple(Fault(code, table.line, None, text) for code, text in table.list_warnings())
+            is_own_file = profile.subject is SUBJECTS["standings"]  # nobody could act on a warning about these
+            remarks = [] if is_own_file else table.list_warnings()
+            warnings = tuple(Fault(code, table.line, None, text) for code, text in remarks)
     except UnreadableFileError as error:
         faults.add(Fault(error.file_code, error.line, None, error.sentence))
     return LmsStructure(records, tuple(faults.listed), dict(faults.counts), warnings=warnings)

@@ -67,8 +67,9 @@ class RowParser:
                     errors.append(self._field_error(LmsCode.L103, name))
         if WITHDRAWN in fields:
             self._normalise_withdrawn(fields, errors)
-        # a completion with a wrong date can be withdrawn
-        if not errors and "completed_at" in fields and WITHDRAWN not in fields:
+        # A completion with a wrong date can be withdrawn or removed, and an edit to one must not look like a removal.
+        is_change = WITHDRAWN in fields or "replaces" in fields or fields.get("status") == "removed"
+        if not errors and "completed_at" in fields and not is_change:
             errors += self._check_dates(fields)
         return fields, errors
 

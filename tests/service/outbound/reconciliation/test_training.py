@@ -277,6 +277,8 @@ async def test_conflicts_from_competency_are_listed_and_can_be_accepted_by_code(
 
     await outbound.receive(outbound.history(conflicts=conflicts("sent back")))
     assert [entry.meaning for entry in await outbound.entries()] == ["sent back"] * 2
+    with pytest.raises(RefusedError, match="no such code"):
+        await outbound.call(contract.LIST_DIFFERENCES, code="ecoed")
     with pytest.raises(RefusedError, match="is not 1"):
         await outbound.call(contract.DECIDE_DIFFERENCES, decision="accept", code="echoed")
     await outbound.call(contract.DECIDE_DIFFERENCES, decision="accept", code="echoed", expected=2)

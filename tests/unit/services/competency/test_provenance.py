@@ -147,3 +147,22 @@ def test_withdrawal_with_another_time_applies_or_needs_attention(written_as, is_
     rounds = Rounds(original)
     rounds.decide(original, withdrawal)
     assert (not rounds.for_esr, rounds.conflicts) == (is_withdrawn, [] if is_withdrawn else ["withdrawal-unmatched"])
+
+
+def test_completion_that_was_written_back_stays_the_lms_own_through_a_mistyped_year():
+    typo = date(2027, 3, 3)
+    facts = [row(FIRST, 1), row(FIRST, 2, "history", time="00:00:00", origin="bridge")]
+    rounds = Rounds(*facts[:1])
+    (key,) = rounds.for_esr
+    facts += [row(typo, 3, replaces=FIRST, origin="bridge"), row(FIRST, 4, "removed", origin="bridge")]
+    rounds.decide(*facts)
+    assert (rounds.for_esr, set(rounds.conflicts)) == ({key: str(FIRST)}, {"impossible-date"})
+    facts += [row(SECOND, 5, replaces=typo, origin="bridge"), row(typo, 6, "removed", replaces=FIRST, origin="bridge")]
+    rounds.decide(*facts)
+    assert (rounds.for_esr, rounds.counted, rounds.conflicts) == ({key: str(SECOND)}, [SECOND], [])
+
+
+def test_expiry_before_the_date_achieved_gets_one_warning():
+    rounds = Rounds(element(date_to="2025-01-01"))
+    rounds.decide(element(date_to="2025-01-01"))
+    assert [warning[:4] for warning in rounds.active["esr", "12000001"].warnings] == ["RW20"]
