@@ -47,13 +47,15 @@ class Lineage:
         """Whether the bridge wrote a completion as a copy of an ESR achievement, in any version ever written."""
         certification, day = record.certification_day
         same_day = self._by_day.get((certification, day.isoformat()), ())
-        if any(not known.is_copy for known in same_day):  # also when the bridge has put it back after a restore
+        edited = [
+            known for item in record.earlier_days for known in self._by_day.get((certification, item.isoformat()), ())
+        ]
+        # The bridge also writes the LMS's own completions, after a restore. The steps of an edit arrive in any order,
+        # so one that seemed to be a copy can turn out to descend from such a completion.
+        if any(not known.is_copy for known in (*same_day, *edited)):
             return False
-        if any(known.completion == record.completion.key for known in same_day):
+        if edited or any(known.completion == record.completion.key for known in same_day):
             return True
-        for earlier in record.earlier_days:
-            if edited := self._by_day.get((certification, earlier.isoformat())):
-                return all(known.is_copy for known in edited)
         if record.origin:
             return record.origin == "bridge"
         if any((certification, earlier.isoformat()) in self._copied_days for earlier in record.earlier_days):

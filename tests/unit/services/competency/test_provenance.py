@@ -166,3 +166,13 @@ def test_expiry_before_the_date_achieved_gets_one_warning():
     rounds = Rounds(element(date_to="2025-01-01"))
     rounds.decide(element(date_to="2025-01-01"))
     assert [warning[:4] for warning in rounds.active["esr", "12000001"].warnings] == ["RW20"]
+
+
+def test_written_back_completion_that_is_edited_twice_between_reads_is_still_the_lms_own():
+    facts = [row(FIRST, 1)]
+    rounds = Rounds(*facts)
+    facts.append(row(THIRD, 2, replaces=SECOND, origin="bridge"))
+    rounds.decide(*facts)
+    facts += [row(SECOND, 3, "removed", replaces=FIRST, origin="bridge"), row(FIRST, 4, "removed", origin="bridge")]
+    rounds.decide(*facts)
+    assert (list(rounds.for_esr.values()), rounds.counted) == ([str(THIRD)], [THIRD])
