@@ -32,9 +32,18 @@ class StoryRunner:
         lms = f"lms-{self._vpd}"
         self._stack.start(lms)
         try:
+            await self._stack.wait_until("the backoff to be reset", self._reset_backoff)
             await self._run_steps()
         finally:
             self._stack.kill(lms)
+
+    async def _reset_backoff(self) -> bool:
+        """This trust's LMS has been down since the stack started, so its backoff may exceed a step's timeout."""
+        path, reason = f"/v1/trusts/{self._vpd}/site", {"who": "test", "why": "the LMS has started"}
+        status = await self._stack.request_json("outbound", path)
+        if status and status["waits"]:
+            await self._stack.request_json("outbound", f"{path}/try", "POST", json=reason)
+        return bool(status) and not status["failures"]
 
     async def _run_steps(self) -> None:
         effects = (
