@@ -8,6 +8,8 @@ from typing import Final
 import pytest
 import structlog
 from hypothesis import settings
+from hypothesis.internal.conjecture import providers
+from hypothesis.internal.constants_ast import Constants
 
 pytest_plugins = [
     "pytester",
@@ -34,6 +36,10 @@ settings.register_profile(
     max_examples=int(os.environ.get("ESRBRIDGE_TEST_EXAMPLES", settings.default.max_examples)),  # type: ignore[union-attr]
 )
 settings.load_profile("esrbridge")
+if settings().derandomize:
+    # Hypothesis also draws literals from the modules that are loaded, so the examples of one seed would change with
+    # every edit, and with the tests that ran earlier in the process. It has no setting for this.
+    providers._get_local_constants = Constants
 
 
 DEFAULT_LOG_CONFIG: Final = structlog.get_config()

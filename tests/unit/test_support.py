@@ -1,9 +1,12 @@
 """The test set-up itself: a mistake in it would leave tests out, or let them pass, without any sign."""
 
+import importlib
 import json
 from pathlib import Path
 
 import pytest
+from hypothesis import given, settings
+from hypothesis import strategies as st
 
 from esrbridge.local.processes import free_ports
 from tests.support.tiers import TIERS
@@ -93,3 +96,22 @@ async def test_a_wait_that_times_out_fails_with_the_last_result():
         await eventually(
             lambda: "held", lambda status: status == "complete", timeout_seconds=0, explain=lambda: "the log"
         )
+
+
+def test_seeded_examples_do_not_depend_on_which_modules_are_loaded(tmp_path, monkeypatch):
+    def list_examples():
+        examples = []
+
+        @settings(derandomize=True)
+        @given(st.lists(st.integers(0, 999)))
+        def collect(numbers):
+            examples.append(numbers)
+
+        collect()
+        return examples
+
+    before = list_examples()
+    (tmp_path / "literals.py").write_text(f"NUMBERS = {list(range(1000))}")
+    monkeypatch.syspath_prepend(tmp_path)
+    importlib.import_module("literals")
+    assert list_examples() == before
