@@ -99,16 +99,24 @@ final class days {
                 $days[$day] = $added[$day] = $this->create_day($values + ['origin' => $origin]);
             }
         }
+        $missing = [];
         foreach (array_diff_key($this->stored, $observed) as $day => $old) {
-            $row = clone $old;
+            $days[$day] = $row = clone $old;
             if ($old->state === self::PRESENT) {
                 $row->state = $change && $change->day === $day ? self::WITHDRAWN : self::REMOVED;
                 $row->noticedms = clock::milliseconds();
-                if ($row->state === self::REMOVED && !$this->explain_removal($old, $added, $records)) {
-                    continue;
-                }
+                $missing += $row->state === self::REMOVED ? [$day => $old] : [];
             }
-            $days[$day] = $row;
+        }
+        $this->hasremovals = (bool) $missing;
+        $edits = $this->find_edits($missing, $added);
+        foreach ($missing as $day => $old) {
+            if (isset($edits[$day])) {
+                $edits[$day]->origin = $old->origin;
+                $edits[$day]->timereplaced = $old->timecompleted;
+            } else if ($records ? self::has_lapsed($old, end($records)) : $this->was_purged($old)) {
+                unset($days[$day]);
+            }
         }
         foreach ($days as $row) {
             if (isset($observed[clock::day($row->timereplaced)])) {
@@ -144,43 +152,43 @@ final class days {
     }
 
     /**
-     * Links a missing day to the added one that replaces it, if any. Returns false if nobody removed it.
+     * Returns the added days that are edits, by the missing day that each replaces.
+     *
+     * @param \stdClass[] $missing by day
+     * @param \stdClass[] $added by day
      */
-    private function explain_removal(\stdClass $old, array &$added, array $records): bool {
-        $this->hasremovals = true;
+    private function find_edits(array $missing, array $added): array {
+        $edits = [];
         foreach ($added as $day => $new) {
-            if ($this->is_edit($old, $new)) {
-                $new->origin = $old->origin;
-                $new->timereplaced = $old->timecompleted;
-                unset($added[$day]);
-                return true;
+            foreach ($missing as $oldday => $old) {
+                if ($old->historyid && $old->historyid == $new->historyid) {
+                    $edits[$oldday] = $new;
+                    unset($added[$day], $missing[$oldday]);
+                }
             }
         }
-        return $records ? !self::has_lapsed($old, end($records)) : !$this->was_purged($old);
+        if (!$missing || !$added) {
+            return $edits;
+        }
+        $log = new edit_log($this->userid, $this->program->id, $this->stored);
+        foreach ($added as $day => $new) {
+            $oldday = current(array_filter($log->find_earlier_days($day) ?? $this->find_by_current_id($new), function($earlier) {
+                return ($this->stored[$earlier]->state ?? '') === self::PRESENT;
+            }));
+            if ($oldday && isset($missing[$oldday])) {
+                $edits += [$oldday => $new];
+            }
+        }
+        return $edits;
     }
 
     /**
-     * Returns whether a person changed one day to the other.
-     *
-     * The editor keeps a row's id, but so does a learner's completion, and cron may since have moved the edited row to
-     * the history. Totara's completion log, which is always in English, tells these apart.
+     * Returns the stored days of a day's current row, for a change that was not logged.
      */
-    private function is_edit(\stdClass $old, \stdClass $new): bool {
-        global $DB;
-        if ($old->historyid && $old->historyid == $new->historyid) {
-            return true;
-        }
-        if (!$old->currentid) {
-            return false;
-        }
-        $entries = $DB->get_fieldset_select('prog_completion_log', 'description',
-            'programid = ? AND userid = ? AND timemodified >= ?',
-            [$this->program->id, $this->userid, intdiv($old->noticedms, 1000)]);
-        $entries = preg_grep("/<li>Completion date: [^<]*\\({$new->timecompleted}\\)/", $entries);
-        if (preg_grep('/^User certified/', $entries)) {
-            return false;
-        }
-        return $old->currentid == $new->currentid || preg_grep('/^Completion (history )?manually edited/', $entries);
+    private function find_by_current_id(\stdClass $new): array {
+        return array_keys(array_filter($this->stored, function($old) use ($new) {
+            return $new->currentid && $old->currentid == $new->currentid;
+        }));
     }
 
     /**

@@ -53,7 +53,7 @@ class TotaraCompletionEditor(TotaraCertifications):
                 certs.delete_history(db, edited)
                 db.execute("delete from certif_history where id = ?", (row["id"],))
                 state.insert(db, "certif_history", edited | {"id": row["id"], "unassigned": row["unassigned"]})
-                certs.record_event(db, self._now(), certs.EDIT_EVENT, *key, str(at))
+                self._log_edit(db, key, row["completed"], at)
 
     def remove_completion(
         self, username: str, certification: str, day: date, *, current: bool = True, history: bool = True
@@ -67,11 +67,11 @@ class TotaraCompletionEditor(TotaraCertifications):
                 return
             rows = state.find(db, "certif_history", userid=key[0], certifid=key[1])
             valid = [row for row in rows if row["expires"] > self._now() and not self._is_on(row["completed"], day)]
-            record = CertificationRecord()
             if previous := max(valid, key=lambda row: row["completed"], default=None):
                 db.execute("delete from certif_history where id = ?", (previous["id"],))
-                record = certs.read_history_row(previous, certs.CERTIFIED)
-            self._save_current(db, key, record)
+                certs.put_record(db, *key, certs.read_history_row(previous, certs.CERTIFIED), self._now())
+            else:
+                self._save_current(db, key, CertificationRecord())
 
     def remove_evidence(self, username: str, idnumber: str) -> None:
         """Delete an imported item from a user's evidence bank."""
@@ -84,8 +84,11 @@ class TotaraCompletionEditor(TotaraCertifications):
         return CertificationRecord(certs.CERTIFIED, at, opens, expires, expires, expires)
 
     def _save_current(self, db: sqlite3.Connection, key: tuple[int, int], record: CertificationRecord) -> None:
+        self._log_edit(db, key, certs.get_record(db, *key).completed, record.completed)
         certs.put_record(db, *key, record, self._now())
-        certs.record_event(db, self._now(), certs.EDIT_EVENT, *key, str(record.completed))
+
+    def _log_edit(self, db: sqlite3.Connection, key: tuple[int, int], old: int, new: int) -> None:
+        certs.record_event(db, self._now(), certs.EDIT_EVENT, *key, f"{old} {new}")
 
     def _find_history(self, db: sqlite3.Connection, key: tuple[int, int], day: date) -> list[sqlite3.Row]:
         rows = state.find(db, "certif_history", userid=key[0], certifid=key[1])

@@ -99,7 +99,7 @@ class TotaraCertifications(TotaraSite):
             terms = certs.get_terms(db, key[1], self.settings.zone)
             expires, opens = calculate_renewal(terms, now, current.expires, current.due)
             certs.put_record(db, *key, CertificationRecord(certs.CERTIFIED, now, opens, expires, expires, expires), now)
-            certs.record_event(db, now, "program_completed", *key)
+            certs.record_event(db, now, certs.COMPLETED_EVENT, *key)
         return True
 
     # The clock

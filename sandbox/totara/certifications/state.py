@@ -54,8 +54,9 @@ CERTIFIED: Final = "certified"
 WINDOW_OPEN: Final = "window open"
 EXPIRED: Final = "expired"
 
+COMPLETED_EVENT: Final = "program_completed"
 EDIT_EVENT: Final = "completion_edited"
-"""The completion editor's log entry. Its text is the new time of completion."""
+"""The completion editor's log entry. Its text is the row's old and new time of completion; 0 means none."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -71,14 +71,14 @@ class Comparison:
             days[day] = days.get(day, {}) | values | {"state": PRESENT}
         for day in added:
             days[day] |= _describe_new_day(stored.get(day), change if change and change.day == day else None)
-        for day, old in stored.items():
-            if old["state"] != PRESENT or day in observed:
-                continue
+        present = {day: old for day, old in stored.items() if old["state"] == PRESENT}
+        missing = {day: old for day, old in present.items() if day not in observed}
+        edits = self._find_edits(key, present, {day: days[day] for day in added}) if missing else {}
+        for day, old in missing.items():
             # The site's clock may be a test's fixed one, which could not order removals and cursors.
             days[day] |= {"state": WITHDRAWN if change and change.day == day else REMOVED, "noticed": time.time_ns()}
-            if successor := next((new for new in added if self._is_edit(key, old, days[new])), None):
-                added.remove(successor)
-                days[successor] |= {"origin": old["origin"], "replaces": day}
+            if day in edits:
+                days[edits[day]] |= {"origin": old["origin"], "replaces": day}
             elif days[day]["state"] == REMOVED and self._has_lapsed(old, records):
                 del days[day]
         for row in days.values():
@@ -98,11 +98,28 @@ class Comparison:
                     day["historyid"] = row["id"]
         return days
 
-    def _is_edit(self, key: Json, old: Json, new: Json) -> bool:
-        if old["historyid"] and old["historyid"] == new["historyid"]:
-            return True
-        logged = state.find(self.db, "cert_event", name=certs.EDIT_EVENT, text=str(new["completed"]), **key)
-        return bool(old["is_current"] and logged)
+    def _find_edits(self, key: Json, present: Days, added: Days) -> dict[str, str]:
+        """Return the added days that are edits, by the stored day that each had before."""
+        by_history_id = {old["historyid"]: day for day, old in present.items() if old["historyid"]}
+        edits = {
+            by_history_id[new["historyid"]]: day for day, new in added.items() if new["historyid"] in by_history_id
+        }
+        earlier_days = self._read_log(key)
+        for day in [day for day in added if day not in edits.values()]:
+            if old_day := next((earlier for earlier in earlier_days.get(day, ()) if earlier in present), ""):
+                edits.setdefault(old_day, day)
+        return edits
+
+    def _read_log(self, key: Json) -> dict[str, list[str]]:
+        """Return the days that each edited day had before, the latest first. A reset record's day is empty."""
+        earlier_days: dict[str, list[str]] = {}
+        for event in state.find(self.db, "cert_event", **key):
+            if event["name"] == certs.EDIT_EVENT:
+                old, new = (self.calendar.to_day(int(seconds)) for seconds in event["text"].split())
+                earlier_days[new] = [old, *earlier_days.get(old, ())]
+            elif event["name"] == certs.COMPLETED_EVENT:
+                earlier_days |= {"": [], self.calendar.to_day(event["time"]): []}
+        return earlier_days
 
     def _has_lapsed(self, old: Json, records: list[sqlite3.Row]) -> bool:
         """Whether expiry or a renewal overwrote the only row of a day, whose copy in the history had been deleted."""

@@ -73,6 +73,34 @@ async def test_learning_after_a_removal_is_not_an_edit(rig: PluginRig) -> None:
     assert await rig.read_feed() == {("certified", NEWEST, "lms", None), ("removed", OLD, "bridge", None)}
 
 
+@pytest.mark.parametrize("own_day", [EXPIRED, OLD], ids=["stays in the history", "becomes current"])
+async def test_edit_after_the_removal_of_another_completion_replaces_the_right_one(rig: PluginRig, own_day) -> None:
+    await rig.record(NEWEST)
+    rig.site.complete(LEARNER, "FIRE", own_day)
+    await rig.read_feed()
+    rig.site.remove(LEARNER, "FIRE", NEWEST)
+    rig.site.redate(LEARNER, "FIRE", own_day, days_ago(60))
+    rig.site.redate(LEARNER, "FIRE", days_ago(60), RECENT)
+    assert {(RECENT, "lms", own_day), (NEWEST, "bridge", None)} <= {item[1:] for item in await rig.read_feed()}
+    assert await rig.list_days() == {own_day: "removed", RECENT: "lms", NEWEST: "removed"}
+
+
+async def test_learning_that_is_edited_before_the_next_poll_does_not_replace_a_removed_copy(rig: PluginRig) -> None:
+    await rig.record(OLD)
+    rig.site.remove(LEARNER, "FIRE", OLD)
+    rig.site.complete(LEARNER, "FIRE", NEWEST)
+    rig.site.redate(LEARNER, "FIRE", NEWEST, RECENT)
+    assert await rig.read_feed() == {("certified", RECENT, "lms", None), ("removed", OLD, "bridge", None)}
+
+
+async def test_copy_that_is_renewed_and_edited_before_the_next_poll_stays_a_copy(rig: PluginRig) -> None:
+    await rig.record(OLD)
+    rig.site.complete(LEARNER, "FIRE", RECENT)
+    rig.site.redate(LEARNER, "FIRE", OLD, days_ago(20))
+    rig.site.redate(LEARNER, "FIRE", RECENT, days_ago(60))
+    assert await rig.list_days() == {OLD: "removed", days_ago(20): "bridge", days_ago(60): "lms"}
+
+
 async def test_window_expiry_unassignment_and_renewal_remove_nothing(rig: PluginRig) -> None:
     site = rig.site
     site.complete(LEARNER, "FIRE", WINDOW_OPEN)
