@@ -15,6 +15,7 @@ from services.competency.translation.acceptance import PersonState
 from services.competency.translation.achievements import Achievement, PersonContext, parse_achievement
 from services.competency.translation.catalogue import Catalogue, Definition, version_family
 from services.competency.translation.certification_status import certification_statuses
+from services.competency.translation.current_record import flag_outdated_current_records
 from services.competency.translation.decision import IGNORED_OUTCOMES, PARKED_OUTCOMES, Decision, PreviousDecisions
 from services.competency.translation.legacy import add_missing_provenance
 from services.competency.translation.lineage import Lineage
@@ -82,7 +83,8 @@ def decide(
             for record in lms.live
             for decision in decide_completion(record, context, in_esr, is_copy=record.completion.key in copies)
         ]
-        decided += deduplicate_for_esr(completions, before, catalogue)
+        completions = deduplicate_for_esr(completions, before, catalogue)
+        decided += flag_outdated_current_records(completions, lms, certifications.statuses, day)
     decided += decide_removals(lms, context, before)
     return {decision.identity: decision for decision in decided}
 

@@ -29,6 +29,7 @@ class ConflictCode(StrEnum):
 
     CHANGED_IN_ESR = "changed-in-esr"
     IMPOSSIBLE_DATE = "impossible-date"
+    NOT_CURRENT = "not-current"
     STILL_IN_ESR = "still-in-esr"
     WITHDRAWAL_UNMATCHED = "withdrawal-unmatched"
 

@@ -46,6 +46,24 @@ def test_moved_date_is_one_correction(trust, corrected_days_ago):
     assert trust.people_needing_attention() == set()
 
 
+def test_corrected_completion_that_stays_in_the_history_needs_attention_until_it_is_current(trust):
+    wrong, right = trust.ago(770), trust.ago(40)
+    person = complete_and_confirm(trust, wrong)
+    trust.lms.run_cron()
+    trust.run_nights()
+
+    trust.lms.redate(account(person), "FIRE", wrong, right)
+    trust.run_nights(2)
+
+    assert (trust.esr.days(person, FIRE), trust.lms.certified_on(account(person), "FIRE")) == ([right], None)
+    assert [entry["code"] for entry in trust.run("reconciliation list")] == ["not-current"]
+
+    trust.lms.complete(account(person), "FIRE", right)
+    trust.run_nights(2)
+
+    assert (trust.esr.days(person, FIRE), trust.people_needing_attention()) == ([right], set())
+
+
 def test_renewal_unassignment_and_expiry_withdraw_nothing(trust):
     first, renewed = trust.ago(345), trust.ago(5)
     person = complete_and_confirm(trust, first, "RESUS")

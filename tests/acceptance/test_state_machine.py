@@ -44,7 +44,6 @@ class TrainingMachine(RuleBasedStateMachine):
         self.people = [self.trust.employ() for _ in range(PEOPLE)]
         self.subjects = [(person, competence) for person in self.people for competence in COMPETENCES]
         self.backup, self.restores, self.steps_today = None, 0, 0
-        self.reordered = set()
         self.removes_copies = self.is_mapped = True
 
     @initialize(on_removal=st.sampled_from(["withdraw", "withdraw", "report"]), in_esr=CHANGES, in_lms=CHANGES)
@@ -153,7 +152,9 @@ class TrainingMachine(RuleBasedStateMachine):
             self.change_mapping()
         self.trust.run_nights(QUIET_NIGHTS)
         self.trust.lms.run_cron()
-        compliance, flagged = self.trust.compliance(), self.trust.people_needing_attention()
+        compliance, entries = self.trust.compliance(), self.trust.run("reconciliation list")
+        not_current = {(entry["person_id"], entry["reference"]) for entry in entries if entry["code"] == "not-current"}
+        flagged = {entry["person_id"] for entry in entries if entry["code"] != "not-current"}
         today = self.trust.clock.today()
         # The same loss twice in a row looks like another writer, and is reported instead of repaired.
         assert flagged <= self.oracle.contested or self.restores > 1
@@ -170,8 +171,8 @@ class TrainingMachine(RuleBasedStateMachine):
                 assert self.oracle.newest_valid(competence, set(in_esr), today) == newest
                 if person not in flagged:
                     assert self.oracle.newest_valid(competence, in_lms, today) == newest
-                    is_reordered = (person, competence) in self.reordered
-                    assert self.trust.lms.certified_on(account(person), name) == newest or is_reordered
+                    is_current = self.trust.lms.certified_on(account(person), name) == newest
+                    assert is_current == ((person, name) not in not_current)
                     assert in_lms <= days or person in self.oracle.contested
 
     def _apply_mappings(self):
@@ -179,10 +180,6 @@ class TrainingMachine(RuleBasedStateMachine):
         self.trust.apply_mappings(mappings=mappings, on_removal="withdraw" if self.removes_copies else "report")
 
     def _redate(self, training, day):
-        """Totara's editor does not change which completion is current when a date moves past another one."""
-        others = self.trust.lms.completions(*self._in_lms(training)) - {training.day}
-        if others and (max(others) < day) != (max(others) < training.day):
-            self.reordered.add((training.person, training.competence))
         self.trust.lms.redate(*self._in_lms(training), training.day, day)
 
     def _unused_day(self, person, age):

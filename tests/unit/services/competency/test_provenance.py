@@ -162,6 +162,24 @@ def test_completion_that_was_written_back_stays_the_lms_own_through_a_mistyped_y
     assert (rounds.for_esr, rounds.counted, rounds.conflicts) == ({key: str(SECOND)}, [SECOND], [])
 
 
+@pytest.mark.parametrize(
+    ("status", "is_edited", "today", "conflicts"),
+    [
+        ("certified", True, TODAY, ["not-current"]),
+        ("expired", True, TODAY, ["not-current"]),
+        ("gone", True, TODAY, []),
+        ("certified", False, TODAY, []),
+        ("certified", True, date(2028, 2, 2), []),
+    ],
+)
+def test_valid_completion_that_an_edit_leaves_in_the_history_needs_attention(status, is_edited, today, conflicts):
+    edit = {"replaces": FIRST} if is_edited else {}
+    facts = [row(SECOND, 1, "history", expires_on="2028-02-02"), row(THIRD, 2, **edit)]
+    rounds = Rounds()
+    rounds.decide(*facts, row(THIRD, 3, status), day=today)
+    assert rounds.conflicts == conflicts
+
+
 def test_expiry_before_the_date_achieved_gets_one_warning():
     rounds = Rounds(element(date_to="2025-01-01"))
     rounds.decide(element(date_to="2025-01-01"))
