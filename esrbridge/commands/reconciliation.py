@@ -21,7 +21,7 @@ MAX_ENTRIES_SHOWN: Final = 20
 app = typer.Typer(no_args_is_help=True, help="Show differences in the LMS, decide on them and approve repairs.")
 
 Expected = Annotated[int, typer.Option(min=1, help="Number of repairs you saw on hold.")]
-EntryId = Annotated[str, typer.Argument(metavar="[ID]", help="The difference's ID, as shown by 'list'.")]
+EntryId = Annotated[str, typer.Argument(metavar="[ID]", help="The difference's ID from 'list', or its start.")]
 AllWithCode = Annotated[str, typer.Option("--code", help="Decide on all differences with this code instead.")]
 ExpectedEntries = Annotated[int, typer.Option(min=1, help="Number of differences you saw with this code.")]
 
@@ -113,7 +113,8 @@ def _print_run(run: dict[str, Any], target: str) -> None:
 
 
 def _describe_entry(entry: dict[str, Any]) -> str:
-    record = " ".join(filter(None, (entry["reference"], entry["completed_on"])))
+    name = entry["name"] if entry["kind"] == "evidence" else ""  # its reference is only a number
+    record = " ".join(filter(None, (name or entry["reference"], entry["completed_on"])))
     subject = f"person {entry['person_id']}{f', {record}' if record else ''}"
     return f"{entry['state']}: {subject}: {entry['meaning']} [{entry['code']}]"
 

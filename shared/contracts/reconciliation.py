@@ -4,7 +4,7 @@ from typing import Annotated, Final, Literal, Self
 
 from pydantic import Field, model_validator
 
-from shared.contracts.accounts import StrictReason
+from shared.contracts.accounts import StoredDecision, StrictReason
 from shared.contracts.base import (
     MAX_BIGINT,
     TRUST,
@@ -48,7 +48,7 @@ class DifferenceQuery(RequestModel):
 
 
 class DifferenceDecision(StrictReason):
-    """A decision on the difference ``id``, or on all that need attention and have ``code``."""
+    """A decision on the difference whose ID starts with ``id``, or on all that need attention and have ``code``."""
 
     decision: Literal["accept", "repair"]
     id: Identifier = ""
@@ -93,11 +93,15 @@ class ReconciliationRun(ResponseModel):
 
 
 class ReconciliationStatus(ResponseModel):
-    """The latest result and any run in progress. ``held`` and ``needs_attention`` (by code) are current."""
+    """The latest result and any run in progress. ``held`` and ``needs_attention`` (by code) are current.
+
+    ``rejection`` is the decision that rejected the held repairs, if there is one.
+    """
 
     latest: ReconciliationRun | None
     running: ReconciliationRun | None
     held: int
+    rejection: StoredDecision | None
     needs_attention: Counts
 
 
@@ -117,8 +121,9 @@ class RejectedRepairs(ResponseModel):
 class DifferenceEntry(ResponseModel):
     """A difference in an account or a training record.
 
-    ``reference`` is a certification, an evidence reference, or the names of changed fields. ``lms_completed_on`` is the
-    day that someone entered in the LMS instead. ``refusal`` is the LMS's error code.
+    ``reference`` is a certification, an evidence reference, or the names of changed fields. ``name`` is the
+    competence, for training from ESR. ``lms_completed_on`` is the day that someone entered in the LMS instead.
+    ``refusal`` is the LMS's error code.
     """
 
     id: str
@@ -127,6 +132,7 @@ class DifferenceEntry(ResponseModel):
     state: str
     kind: str
     reference: str
+    name: str
     completed_on: DayOrEmpty
     lms_completed_on: DayOrEmpty
     refusal: str

@@ -64,7 +64,9 @@ async def decide(connection: AsyncConnection, vpd: str, now: datetime, decision:
     rows = (await connection.execute(_CHOSEN, params)).all()
     if not rows:
         _check_code(decision.code)
-        raise DecisionError("no difference that needs attention has this ID or code. Copy it in full from the list")
+        raise DecisionError("no difference that needs attention has this ID or code. Copy it from the list")
+    if decision.id and len(rows) > 1:
+        raise DecisionError("several differences have an ID that starts like this. Give more of it")
     if len(rows) != decision.expected:
         raise DecisionError(f"the number of differences is not {decision.expected}. Check them again before you decide")
     if decision.decision == "accept":
@@ -73,7 +75,7 @@ async def decide(connection: AsyncConnection, vpd: str, now: datetime, decision:
         run = None
     else:
         run = await _repair(connection, vpd, now, rows)
-    details = {"code": rows[0].code, "differences": len(rows), "id": decision.id}
+    details = {"code": rows[0].code, "differences": len(rows), "id": rows[0].id if decision.id else ""}
     subject = rows[0].person_id if decision.id else SUBJECT
     audited = AuditedDecision(subject, decision.decision, decision.who, decision.why, details)
     await record_decision(connection, vpd, audited, now)
@@ -124,6 +126,7 @@ def _describe(row: EntryRow) -> Json:
         meaning, advice = code.meaning, _ADVICE_BY_STATE.get(row.state, code.advice)
     names = ("id", "person_id", "code", "state", "kind", "reference", "completed_on", "lms_completed_on", "refusal")
     return {name: getattr(row, name) for name in names} | {
+        "name": row.name or "",
         "meaning": meaning,
         "advice": advice,
         "can_repair": _can_repair(row),
@@ -136,7 +139,8 @@ _OF_TRUSTS: Final = "= ANY(CAST(:vpds AS text[]))"
 _FROM_CHECKS: Final = f"""
 SELECT vpd, 'check' AS source, id, facts, person_id, code, state, change->>'kind' AS kind,
     change->>'reference' AS reference, change->>'completed_on' AS completed_on,
-    change->>'lms_completed_on' AS lms_completed_on, refusal, '' AS message, '' AS source_person_id, '' AS key
+    change->>'lms_completed_on' AS lms_completed_on, refusal, '' AS message,
+    change->>'source_person_id' AS source_person_id, change->>'source_key' AS key
 FROM outbound.differences WHERE vpd {_OF_TRUSTS} AND state NOT IN ('noted', 'ignored')
 """  # noqa: S608 - made of constants
 
@@ -195,7 +199,9 @@ _ENTRIES: Final = f"""WITH entries AS (
 )"""  # noqa: S608 - made of constants
 
 _PAGE: Final = text(f"""{_ENTRIES}
-SELECT * FROM entries WHERE view = :view AND :code IN ('', code) AND (person_id, id) > (:person_id, :id)
+SELECT e.*, (SELECT d.content->>'competence_name' FROM outbound.deliveries d
+    WHERE (d.vpd, d.person_id, d.key) = (e.vpd, e.source_person_id, e.key)) AS name
+FROM entries e WHERE view = :view AND :code IN ('', code) AND (person_id, id) > (:person_id, :id)
 ORDER BY person_id, id LIMIT :limit
 """)  # noqa: S608 - made of constants
 
@@ -205,8 +211,8 @@ SELECT vpd, code, count(*) AS number FROM entries WHERE view = 'attention'
 """)  # noqa: S608 - made of constants
 
 _CHOSEN: Final = text(f"""{_ENTRIES}
-SELECT DISTINCT ON (id) * FROM entries WHERE id = :id AND view <> 'repairs' OR code = :code AND view = 'attention'
-ORDER BY id
+SELECT DISTINCT ON (id) * FROM entries
+WHERE :id <> '' AND starts_with(id, :id) AND view <> 'repairs' OR code = :code AND view = 'attention' ORDER BY id
 """)  # noqa: S608 - made of constants
 
 _PRUNE: Final = text(f"""{_ENTRIES}

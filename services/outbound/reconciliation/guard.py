@@ -9,8 +9,10 @@ from typing import Final
 from sqlalchemy import text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
+from services.outbound.accounts.commands import list_decisions
 from services.outbound.accounts.match_store import AuditedDecision, record_decision
 from services.outbound.reconciliation import runs
+from shared.common.json_types import Json
 from shared.errors import DecisionError
 
 SUBJECT: Final = "repairs"
@@ -45,6 +47,14 @@ async def reject(connection: AsyncConnection, vpd: str, now: datetime, *, expect
     """Record that the held repairs must not be made. They stay held until they are approved or no longer needed."""
     _require_expected(int(await connection.scalar(_COUNT_HELD, {"vpd": vpd}) or 0), expected)
     await record_decision(connection, vpd, AuditedDecision(SUBJECT, "reject", who, why, {"repairs": expected}), now)
+
+
+async def find_rejection(connection: AsyncConnection, vpd: str, held: int) -> Json | None:
+    """Return the latest decision if it rejected as many repairs as are on hold now."""
+    decisions = await list_decisions(connection, vpd, SUBJECT, limit=1)
+    return next(
+        (item for item in decisions if (item["decision"], item["details"]["repairs"]) == ("reject", held)), None
+    )
 
 
 def _require_expected(number: int, expected: int) -> None:

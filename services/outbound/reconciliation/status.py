@@ -7,7 +7,7 @@ from typing import Final
 from sqlalchemy import text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
-from services.outbound.reconciliation import difference_store, entries, runs
+from services.outbound.reconciliation import difference_store, entries, guard, runs
 from services.outbound.reconciliation.runs import Run, RunResult
 from services.outbound.schema import OPEN_RUN
 from shared.common.counts import format_count
@@ -25,6 +25,7 @@ async def get_status(connection: AsyncConnection, vpd: str, now: datetime) -> Js
         "latest": latest and _describe(latest, sum(attention.values())),
         "running": running and _describe(running, sum(attention.values())),
         "held": states.get("held", 0),
+        "rejection": await guard.find_rejection(connection, vpd, states.get("held", 0)),
         "needs_attention": attention,
     }
 

@@ -100,7 +100,7 @@ def test_difference_that_returned_is_accepted_then_repaired(folder: Path) -> Non
     assert "1 needs attention" in run("reconcile", folder, *EVENING, code=1)
     (entry,) = json.loads(run("reconciliation", "list", folder, *EVENING))
     assert "either the ID" in run("reconciliation", "accept", folder, *WHY, code=2)
-    assert "does not need attention" in run("reconciliation", "accept", folder, "unknown", *WHY, *EVENING, code=2)
+    assert "has this ID" in run("reconciliation", "accept", folder, "unknown", *WHY, *EVENING, code=2)
     run("reconciliation", "accept", folder, entry["id"], *WHY, *EVENING)
     run("status", folder, *EVENING)
     run("reconciliation", "repair", folder, entry["id"], *WHY, *EVENING)

@@ -14,7 +14,6 @@ from services.console.web.page_helpers import (
     form_reason,
     parse_number,
 )
-from shared.contracts import accounts
 from shared.contracts import reconciliation as contract
 from shared.contracts.operation import AnyOperation
 from shared.network.service_client import RefusedError
@@ -86,10 +85,9 @@ async def _render(context: PageRequest, status: int = 200, **extra: object) -> R
     requested = form_field(context, "view") or context.query_param("view")
     view = next((name for name in VIEWS if name == requested), next(iter(VIEWS)))
     after = form_field(context, "after").replace("\0", "")
-    current, entries, decisions = await asyncio.gather(
+    current, entries = await asyncio.gather(
         fetch_optional(context, contract.GET_RECONCILIATION.at(context.vpd)),
         fetch_optional(context, contract.LIST_DIFFERENCES.at(context.vpd), view=view, after=after, limit=PAGE_SIZE + 1),
-        fetch_optional(context, accounts.LIST_DECISIONS.at(context.vpd), subject="repairs", limit=1),
     )
     return context.page(
         "reconciliation.html",
@@ -101,7 +99,6 @@ async def _render(context: PageRequest, status: int = 200, **extra: object) -> R
         after=after,
         view=view,
         views=VIEWS,
-        last_decision=decisions[0] if decisions else None,
         **({"problem": None, "done": ""} | extra),
     )
 

@@ -165,10 +165,13 @@ async def test_new_empty_lms_is_filled_after_one_approval(start) -> None:
     for operation in (contract.APPROVE_REPAIRS, contract.REJECT_REPAIRS):
         with pytest.raises(RefusedError, match="is not 15"):
             await outbound.call(operation, expected=15)
+    assert (await outbound.call(contract.GET_RECONCILIATION)).rejection is None
     await outbound.call(contract.REJECT_REPAIRS, expected=16)
     assert (await outbound.next_night()).held == 16
+    assert (await outbound.call(contract.GET_RECONCILIATION)).rejection.who == "a.nother"
     run = await outbound.finish((await outbound.call(contract.APPROVE_REPAIRS, expected=16)).run)
     assert (run.repaired, run.held) == (16, 0)
+    assert (await outbound.call(contract.GET_RECONCILIATION)).rejection is None
     assert {site.certified_on(f"999-{key}", "FIRE") for key in STAFF} == {date(2026, 1, 5)}
     assert await outbound.issues() == set()
     decisions = await outbound.call(accounts_contract.LIST_DECISIONS, subject="repairs")

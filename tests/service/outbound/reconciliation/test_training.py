@@ -1,5 +1,6 @@
 """Reconciliation of training, judged by what the LMS holds."""
 
+from collections import Counter
 from datetime import date, timedelta
 
 import pytest
@@ -97,6 +98,28 @@ async def test_copy_that_a_person_removed_waits_for_an_operator(outbound) -> Non
     assert (entry.person_id, entry.code, entry.completed_on) == ("9000001", "copy-removed", "2026-01-05")
     await outbound.decide("repair")
     assert (days(outbound), await outbound.issues()) == ({JANUARY}, set())
+
+
+async def test_evidence_is_listed_with_its_name(outbound) -> None:
+    await outbound.receive(*(outbound.achieved(key=key, certification="", competence_name=key * 3) for key in "12"))
+    await outbound.receive(outbound.event(events.CompetenceWithdrawn, key="1"))
+    outbound.site.remove_evidence(IDNUMBER, "2")
+    await outbound.reconcile()
+    assert {(entry.code, entry.name) for entry in await outbound.entries()} == {
+        ("copy-kept", "111"),
+        ("copy-removed", "222"),
+    }
+
+
+async def test_start_of_an_id_is_enough_if_it_fits_one_difference(outbound) -> None:
+    conflicts = (events.TrainingConflict("echoed", str(key), "FIRE", "7", "2026-01-05", "") for key in range(17))
+    await outbound.receive(outbound.history(conflicts=tuple(conflicts)))
+    ids = [entry.id for entry in await outbound.entries()]
+    ((shared_start, number),) = Counter(entry_id[0] for entry_id in ids).most_common(1)
+    with pytest.raises(RefusedError, match="Give more of it"):
+        await outbound.call(contract.DECIDE_DIFFERENCES, decision="accept", id=shared_start, expected=number)
+    await outbound.call(contract.DECIDE_DIFFERENCES, decision="accept", id=ids[0][:8])
+    assert [entry.id for entry in await outbound.entries("accepted")] == ids[:1]
 
 
 async def test_accepted_difference_returns_when_its_facts_change(outbound) -> None:
