@@ -44,7 +44,7 @@ class TrainingMachine(RuleBasedStateMachine):
         self.people = [self.trust.employ() for _ in range(PEOPLE)]
         self.subjects = [(person, competence) for person in self.people for competence in COMPETENCES]
         self.backup, self.restores, self.steps_today = None, 0, 0
-        self.removes_copies = self.is_mapped = True
+        self.removes_copies = self.is_mapped = self.lms_is_up = True
 
     @initialize(on_removal=st.sampled_from(["withdraw", "withdraw", "report"]), in_esr=CHANGES, in_lms=CHANGES)
     def go_live(self, on_removal, in_esr, in_lms):
@@ -114,9 +114,9 @@ class TrainingMachine(RuleBasedStateMachine):
 
     @rule(delayed=st.sampled_from(["", "", "esr", "lms"]))
     def run_night(self, delayed):
-        self.trust.run_nights(esr_runs=delayed != "esr", lms_is_up=delayed != "lms")
-        self.steps_today = 0
-        if delayed != "lms":
+        self.steps_today, self.lms_is_up = 0, delayed != "lms"
+        self.trust.run_nights(esr_runs=delayed != "esr", lms_is_up=self.lms_is_up)
+        if self.lms_is_up:
             self.oracle.note_lms_read()
 
     @invariant()
@@ -178,6 +178,8 @@ class TrainingMachine(RuleBasedStateMachine):
     def _apply_mappings(self):
         mappings = [row for row in self.trust.settings["mappings"] if self.is_mapped or row["certification"] != "RESUS"]
         self.trust.apply_mappings(mappings=mappings, on_removal="withdraw" if self.removes_copies else "report")
+        if self.lms_is_up:  # the command runs the bridge, with last night's settings
+            self.oracle.note_lms_read()
 
     def _redate(self, training, day):
         self.trust.lms.redate(*self._in_lms(training), training.day, day)

@@ -28,8 +28,18 @@ def flag_outdated_current_records(
             results.append(decision)
             continue
         edited.remove(name)  # a completion has one decision for each of its competences
-        results.append(_flag_if_not_current(decision, status, today))
+        results.append(_flag_if_not_current(decision, status, today) if _is_in_history(decision, lms) else decision)
     return results
+
+
+def _is_in_history(decision: Decision, lms: LmsRecords) -> bool:
+    """Whether the LMS has shown it in the history. One that a restore has lost is left to reconciliation."""
+    history = (row.completion for _, row in lms.rows if row.status == "history")
+    return any(
+        (item.certification_idnumber, str(item.day)) == (decision.certification, decision.provenance.day)
+        for item in history
+        if item is not None and item.has_day
+    )
 
 
 def _flag_if_not_current(decision: Decision, status: CertificationStatus, today: date) -> Decision:

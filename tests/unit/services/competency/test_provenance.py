@@ -180,6 +180,10 @@ def test_valid_completion_that_an_edit_leaves_in_the_history_needs_attention(sta
     assert rounds.conflicts == conflicts
 
 
+def test_completion_that_a_restore_has_lost_is_not_said_to_be_in_the_history():
+    assert Rounds(row(SECOND, 1, expires_on="2028-02-02"), row(THIRD, 2, replaces=FIRST)).conflicts == []
+
+
 def test_expiry_before_the_date_achieved_gets_one_warning():
     rounds = Rounds(element(date_to="2025-01-01"))
     rounds.decide(element(date_to="2025-01-01"))
