@@ -39,6 +39,8 @@ class ReadStatus:
     """The day that the completion had before a person edited it."""
     origin: str = ""
     """Who wrote the completion: ``bridge``, ``lms``, or empty if the LMS cannot tell."""
+    is_relisted: bool = False
+    """Whether the completion was already there after the last restore, which may have brought it back."""
 
 
 @dataclass(frozen=True, slots=True)

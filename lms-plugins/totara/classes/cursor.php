@@ -17,8 +17,10 @@ final class cursor {
 
     const ALL_COMPARED = -1;
 
+    const RELISTING = -1;
+
     /** The numbers after the token. Protocol 1 issued only the first. */
-    const FIELDS = ['afterid', 'afterremovalid', 'issuedms', 'skipremovalsbeforems', 'compareduserid'];
+    const FIELDS = ['afterid', 'afterremovalid', 'issuedms', 'skipremovalsbeforems', 'compareduserid', 'relistedbeforems'];
 
     /** @var int the last row read */
     public $afterid = 0;
@@ -35,6 +37,9 @@ final class cursor {
     /** @var int the last user compared in this read, or ALL_COMPARED */
     public $compareduserid = 0;
 
+    /** @var int when the comparison after the last restart ended, or RELISTING until then */
+    public $relistedbeforems = 0;
+
     /** @var bool whether the given cursor was unknown */
     public $restarted = false;
 
@@ -44,7 +49,7 @@ final class cursor {
         if ($text === '') {
             return $cursor;
         }
-        $isvalid = preg_match('/^([0-9a-z]{1,32})((?:\.-?\d{1,18}){1,5})$/iD', $text, $parts);
+        $isvalid = preg_match('/^([0-9a-z]{1,32})((?:\.-?\d{1,18}){1,6})$/iD', $text, $parts);
         foreach ($isvalid ? explode('.', substr($parts[2], 1)) : [] as $index => $number) {
             $cursor->{self::FIELDS[$index]} = (int) $number;
         }
@@ -53,6 +58,7 @@ final class cursor {
         }
         $restart = new self();
         $restart->restarted = true;
+        $restart->relistedbeforems = self::RELISTING;
         $restart->issuedms = $restart->skipremovalsbeforems = $cursor->issuedms;
         return $restart;
     }

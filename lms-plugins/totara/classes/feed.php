@@ -34,7 +34,7 @@ final class feed {
             return self::read($input, false);
         });
         foreach ($page['items'] as &$item) {
-            unset($item['origin'], $item['replaces']);
+            unset($item['origin'], $item['replaces'], $item['relisted']);
         }
         return $page;
     }
@@ -52,7 +52,11 @@ final class feed {
         $rows = [];
         $more = true;
         if ($cursor->compareduserid === cursor::ALL_COMPARED) {
+            if ($cursor->relistedbeforems === cursor::RELISTING) {
+                $cursor->relistedbeforems = clock::milliseconds() + 1;
+            }
             $rows = self::select_rows($cursor, $prefix, $limit, $withremovals);
+            self::mark_relisted($rows, $cursor->relistedbeforems);
             $more = count($rows) === $limit;
             $cursor->advance($rows ? (int) end($rows)->id : 0, $withremovals, $more);
         }
@@ -98,6 +102,27 @@ final class feed {
         return $DB->get_records_select(statuses::TABLE, $where, $params, 'id', '*', 0, $limit);
     }
 
+    /**
+     * Marks the rows of days that were there at the last restart. Otherwise a removed completion that a restore brought
+     * back would look newly entered as soon as its window opened or it moved to the history.
+     */
+    private static function mark_relisted(array $rows, int $beforems): void {
+        global $DB;
+        if (!$rows || !$beforems) {
+            return;
+        }
+        [$in, $params] = $DB->get_in_or_equal(array_unique(array_column($rows, 'userid')));
+        $days = $DB->get_recordset_select(days::TABLE, "userid $in AND state = ? AND noticedms < ?",
+            array_merge($params, [days::PRESENT, $beforems]), '', 'userid, certifid, timecompleted');
+        $identify = function(\stdClass $row): string {
+            return "$row->userid $row->certifid " . clock::day($row->timecompleted);
+        };
+        $relisted = array_flip(array_map($identify, iterator_to_array($days, false)));
+        foreach ($rows as $row) {
+            $row->relisted = isset($relisted[$identify($row)]);
+        }
+    }
+
     private static function format_row(\stdClass $row): array {
         return [
             'sequence' => (string) $row->id,
@@ -109,6 +134,7 @@ final class feed {
             'window_opens_on' => clock::day($row->timewindowopens),
             'origin' => (string) $row->origin,
             'replaces' => clock::day($row->timereplaced),
+            'relisted' => !empty($row->relisted),
         ];
     }
 }

@@ -71,6 +71,7 @@ class Comparison:
             days[day] = days.get(day, {}) | values | {"state": PRESENT}
         for day in added:
             days[day] |= _describe_new_day(stored.get(day), change if change and change.day == day else None)
+            days[day]["noticed"] = time.time_ns()
         present = {day: old for day, old in stored.items() if old["state"] == PRESENT}
         missing = {day: old for day, old in present.items() if day not in observed}
         edits = self._find_edits(key, present, {day: days[day] for day in added}) if missing else {}

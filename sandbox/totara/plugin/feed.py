@@ -1,10 +1,12 @@
 """The plugin's change feed."""
 
+import sqlite3
 import time
 from typing import Final, NamedTuple
 
 from sandbox.totara import state
 from sandbox.totara.plugin.comparison import Comparison
+from sandbox.totara.plugin.tables import PRESENT
 from shared.common.json_types import Json
 
 MAX_ROWS_PER_PAGE: Final = 2000
@@ -20,6 +22,8 @@ class Cursor(NamedTuple):
     skip_removals_before: int = 0
     is_paging: int = 0
     """Whether this read's comparison is done."""
+    relisted_before: int = 0
+    """When the comparison after the last restart ended."""
 
 
 def read_page(comparison: Comparison, params: Json, *, with_removals: bool) -> Json:
@@ -34,6 +38,8 @@ def read_page(comparison: Comparison, params: Json, *, with_removals: bool) -> J
     if not cursor.is_paging:
         for user in state.find(db, "user"):
             comparison.compare_user(user)
+    if token and not is_known:
+        cursor = cursor._replace(relisted_before=time.time_ns())
     limit = min(params.get("limit") or MAX_ROWS_PER_PAGE, MAX_ROWS_PER_PAGE)
     rows = db.execute(
         "select * from plugin_status where id > min(:after, :removals_after) and instr(user, :prefix) = 1 and "
@@ -55,6 +61,7 @@ def read_page(comparison: Comparison, params: Json, *, with_removals: bool) -> J
                 "completed_at": calendar.to_timestamp_text(row["completed"]),
                 "expires_on": calendar.to_day(row["expires"]),
                 "window_opens_on": calendar.to_day(row["opens"]),
+                "relisted": _is_relisted(comparison, row, cursor.relisted_before),
             }
             for row in rows
         ],
@@ -62,3 +69,9 @@ def read_page(comparison: Comparison, params: Json, *, with_removals: bool) -> J
         "more": has_more,
         "restarted": bool(token) and not is_known,
     }
+
+
+def _is_relisted(comparison: Comparison, row: sqlite3.Row, before: int) -> bool:
+    key = {"userid": row["userid"], "certifid": row["certifid"], "day": comparison.calendar.to_day(row["completed"])}
+    days = state.find(comparison.db, "plugin_day", state=PRESENT, **key) if before else []
+    return any(day["noticed"] < before for day in days)

@@ -87,7 +87,7 @@ class ReportRow(msgspec.Struct, frozen=True, kw_only=True, gc=False):
     origin: Literal["bridge", "lms", ""] = ""
     """Who wrote the completion; empty if the LMS cannot tell."""
     relisted: Literal["yes", ""] = ""
-    """Whether the row is from a full listing after the LMS was restored."""
+    """Whether the completion was in the LMS when it was restored, so that the row is no news of it."""
 
     @property
     def completion(self) -> Completion | None:

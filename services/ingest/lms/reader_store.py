@@ -144,7 +144,7 @@ def _format_statuses(statuses: Sequence[ReadStatus], cursor: str, *, is_relisted
             "read": cursor,
             "replaces": status.replaces,
             "origin": status.origin,
-            "relisted": "yes" if is_relisted else "",
+            "relisted": "yes" if is_relisted or status.is_relisted else "",
         }
         for status in statuses
     ]

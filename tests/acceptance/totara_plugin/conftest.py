@@ -29,6 +29,7 @@ class PluginRig:
         self.driver = TotaraPlugin(self.client, "Europe/London")
         self.cursor = ""
         self.restarted = False
+        self.relisted_days: set[date | None] = set()
 
     async def record(self, day: date, certification: str = "FIRE", idnumber: str = LEARNER) -> str:
         (result,) = await self.driver.record_completion([Certification(idnumber, certification, str(day), "")])
@@ -46,6 +47,7 @@ class PluginRig:
             self.cursor, has_more = page["cursor"], page["more"]
             self.restarted |= page["restarted"]
             items += page["items"]
+        self.relisted_days = {_parse(item["completed_at"]) for item in items if item.get("relisted")}
         return {
             (item["status"], _parse(item["completed_at"]), item.get("origin", ""), _parse(item.get("replaces", "")))
             for item in items

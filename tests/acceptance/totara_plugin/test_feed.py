@@ -181,6 +181,21 @@ async def test_restore_restarts_the_feed_with_only_the_removals_made_since(rig: 
     assert await rig.list_days() == {WINDOW_OPEN: "removed", OLD: "removed", RECENT: "lms"}
 
 
+async def test_day_that_a_restore_brought_back_stays_marked_until_it_is_entered_again(rig: PluginRig) -> None:
+    rig.site.complete(LEARNER, "FIRE", OLD)
+    backup = rig.site.back_up()
+    await rig.read_feed()
+    assert rig.relisted_days == set()
+    rig.site.restore(backup)
+    await rig.read_feed()
+    rig.site.complete(LEARNER, "FIRE", NEWEST)
+    assert await rig.read_feed() == {("certified", NEWEST, "lms", None), ("history", OLD, "lms", None)}
+    assert rig.relisted_days == {OLD}
+    await rig.withdraw(OLD)
+    rig.site.complete(LEARNER, "FIRE", OLD)
+    assert (await rig.read_feed(), rig.relisted_days) == ({("history", OLD, "lms", None)}, set())
+
+
 async def test_old_bridge_sees_no_removals_and_gets_them_after_its_upgrade(rig: PluginRig) -> None:
     rig.site.complete(LEARNER, "FIRE", OLD)
     assert await rig.read_feed("standings") == {("certified", OLD, "", None)}

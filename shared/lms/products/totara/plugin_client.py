@@ -68,7 +68,9 @@ OPERATIONS: Final[Mapping[str, Operation]] = {
     "training_list": Operation("query", "list_input", {"records": {}, **_PAGING}),
     "standings": Operation("query", "standings_input", {"items": _STATUS, "restarted": {}, **_PAGING}),
     "changes": Operation(
-        "query", "standings_input", {"items": {**_STATUS, **_fields("origin", "replaces")}, "restarted": {}, **_PAGING}
+        "query",
+        "standings_input",
+        {"items": {**_STATUS, **_fields("origin", "replaces", "relisted")}, "restarted": {}, **_PAGING},
     ),
     "record_completions": Operation("mutation", "completions_input", _OUTCOMES),
     "withdraw_completions": Operation("mutation", "completions_input", _OUTCOMES),

@@ -70,6 +70,7 @@ def _to_status(item: Mapping[str, str]) -> ReadStatus:
         window_opens_on=item["window_opens_on"],
         replaces=item.get("replaces", ""),
         origin=item.get("origin", ""),
+        is_relisted=bool(item.get("relisted")),
     )
 
 
