@@ -10,7 +10,7 @@ from datetime import date
 from functools import partial
 from typing import Final
 
-from services.competency import esr_confirmations, queue, store
+from services.competency import esr_confirmations, queue, reinstatement, store
 from services.competency.comparison.comparer import FullFileComparer
 from services.competency.compliance import store as compliance
 from services.competency.deriver import NO_CAUSE, DecisionDeriver, Mappings
@@ -72,7 +72,7 @@ class CompetencyHandlers:
                 uow.dead_letter(message, RECORDS_QUEUE, error)
 
     async def on_events(self, messages: Sequence[Message]) -> None:
-        """Store people's states and ESR's confirmations, then process records parked for those people."""
+        """Store people's states, rejected withdrawals and ESR's confirmations, and derive the people affected."""
         people: dict[PersonKey, events.PersonEvent] = {}
         received = [events.decode(message.type, message.body) for message in messages if message.type in events.TYPES]
         if lists := [item for item in received if isinstance(item, events.CertificationsListed)]:
@@ -82,13 +82,18 @@ class CompetencyHandlers:
                 key = (event.vpd, event.person.person_id)
                 if key not in people or people[key].person.revision < event.person.revision:
                     people[key] = event
+        affected = {key: event.cause for key, event in people.items()}
+        if rejections := [item for item in received if isinstance(item, events.WithdrawalRejected)]:
+            async with self._work.engine.begin() as connection:
+                reinstated = await reinstatement.reject_removals(connection, self._facts, rejections)
+            affected = dict.fromkeys(reinstated, NO_CAUSE) | affected
         if people:
             async with self._work.engine.begin() as connection:
                 await store.upsert_people(connection, people)
                 await compliance.upsert_staff(connection, {key: event.person for key, event in people.items()})
         async with self._work.unit() as uow:
-            mappings = await self.deriver.lock_mappings(uow, {vpd for vpd, _ in people}) if people else {}
-            await self.deriver.derive_people(uow, mappings, {key: event.cause for key, event in people.items()})
+            mappings = await self.deriver.lock_mappings(uow, {vpd for vpd, _ in affected}) if affected else {}
+            await self.deriver.derive_people(uow, mappings, affected)
             await esr_confirmations.save_confirmations(
                 uow.connection, esr_confirmations.filter_confirmations(received), self._work.clock.now()
             )

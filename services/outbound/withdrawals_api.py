@@ -14,13 +14,13 @@ from shared.config import BridgeConfig, TrustConfig
 from shared.contracts import withdrawals as contract
 from shared.contracts.issues import Issue
 from shared.db.engine import TrustReader
-from shared.db.unit_of_work import UnitOfWorkFactory
+from shared.db.unit_of_work import UnitOfWork, UnitOfWorkFactory
 from shared.errors import DecisionError
 from shared.platform.service.routing import Vpd, handle
 
 _LIMITS: Final = (esr_guard.LIMIT, lms_guard.LIMIT)
 
-_ACTIONS: Final[dict[tuple[str, str], Callable[[AsyncConnection, TrustConfig], Awaitable[int]]]] = {
+_ACTIONS: Final[dict[tuple[str, str], Callable[[UnitOfWork, TrustConfig], Awaitable[int]]]] = {
     ("esr", "approve"): esr_guard.approve,
     ("esr", "reject"): esr_guard.reject,
     ("lms", "approve"): lms_guard.approve,
@@ -42,7 +42,7 @@ async def decide_withdrawals(
 ) -> int:
     """Approve or reject the withdrawals on hold. Raises DecisionError, rolling back, if their number differs."""
     async with work.unit() as uow:
-        count = await _ACTIONS[request.system, verdict](uow.connection, trust)
+        count = await _ACTIONS[request.system, verdict](uow, trust)
         if count != request.expected:
             raise DecisionError(
                 f"the number of withdrawals on hold is not {request.expected}. Check them again before you decide"

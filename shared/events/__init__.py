@@ -65,6 +65,7 @@ from shared.events.outbound import (
     PersonLinked,
     PersonMatchNeeded,
     SuspensionsHeld,
+    WithdrawalRejected,
 )
 from shared.events.people import (
     ApplicantOffered,
@@ -152,6 +153,7 @@ __all__ = [
     "TrainingConflict",
     "TrainingCopy",
     "TrainingHistoryChanged",
+    "WithdrawalRejected",
     "decode",
     "encode",
 ]

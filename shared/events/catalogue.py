@@ -52,6 +52,7 @@ from shared.events.outbound import (
     PersonLinked,
     PersonMatchNeeded,
     SuspensionsHeld,
+    WithdrawalRejected,
 )
 from shared.events.people import (
     ApplicantOffered,
@@ -121,6 +122,7 @@ _EVENTS_BY_SERVICE: Final = {
         DeliveryFailed,
         CompletionSent,
         CompletionWithheld,
+        WithdrawalRejected,
     ),
     "confirmations": (
         CompletionConfirmed,

@@ -105,6 +105,15 @@ class CompletionSent(Event, frozen=True, kw_only=True):
     """ISO timestamp at which the file was delivered."""
 
 
+class WithdrawalRejected(Event, frozen=True, kw_only=True):
+    """An operator rejected a completion's withdrawal from ESR, so the completion counts again."""
+
+    person_id: str
+    key: str
+    revision: int
+    """That of the ``CertificationWithdrawn`` that was rejected."""
+
+
 class CompletionWithheld(Event, frozen=True, kw_only=True):
     """A completion is withheld for the reason in ``code``. It may still be sent if the cause is resolved."""
 

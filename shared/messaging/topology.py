@@ -107,6 +107,7 @@ QUEUES: Final = (
             "ingest.FileCompleted",
             "ingest.CertificationsListed",
             "outbound.CertificationDelivered",
+            "outbound.WithdrawalRejected",
         ),
     ),
     Queue("confirmations.records", _bind(RECORDS, "confirmation.*", "confirmation_file.*")),

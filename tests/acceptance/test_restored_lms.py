@@ -1,5 +1,7 @@
 """An LMS that has lost data is repaired, and its loss never reaches ESR."""
 
+import pytest
+
 from tests.acceptance.trust import FIRE, RESUSCITATION, account, add_years
 
 
@@ -51,6 +53,24 @@ def test_restore_does_not_undo_corrections(trust):
     assert [trust.esr.days(person, RESUSCITATION) for person in people] == [[right], [right], []]
 
 
+def test_removed_completion_that_a_restore_brings_back_stays_removed_when_its_window_opens(trust):
+    person, day = trust.employ(), trust.ago(345)
+    trust.run_nights()
+    trust.lms.complete(account(person), "RESUS", day)
+    trust.run_nights(2)
+    backup = trust.lms.back_up()
+    trust.lms.remove(account(person), "RESUS", day)
+    trust.run_nights(2)
+
+    trust.lms.restore(backup)
+    trust.run_nights()
+    trust.lms.run_cron()
+    trust.run_nights(2)
+
+    assert trust.received_by_esr() == [("NEW", day), ("WITHDRAWAL", None)]
+    assert trust.lms.completions(account(person), "RESUS") == set()
+
+
 def test_new_empty_lms_is_filled_after_one_approval(trust):
     trust.settings["reconciliation"] = {"max_changes_always": 2}
     people, day = [trust.employ() for _ in range(3)], trust.ago(40)
@@ -76,13 +96,15 @@ def test_new_empty_lms_is_filled_after_one_approval(trust):
     assert trust.report["exit"] == 0
 
 
-def test_mass_removal_waits_and_is_undone_when_it_is_rejected(trust):
+@pytest.mark.parametrize("is_restored", [False, True], ids=["written back", "restored from a backup"])
+def test_mass_removal_waits_and_is_undone_when_it_is_rejected(trust, is_restored):
     trust.settings["reconciliation"] = {"max_changes_always": 2}
     people, day = [trust.employ() for _ in range(3)], trust.ago(40)
     trust.run_nights()
     for person in people:
         trust.lms.complete(account(person), "FIRE", day)
     trust.run_nights(2)
+    backup = trust.lms.back_up()
 
     for person in people:
         trust.lms.remove(account(person), "FIRE", day)
@@ -91,9 +113,12 @@ def test_mass_removal_waits_and_is_undone_when_it_is_rejected(trust):
     assert trust.report["exit"] == 1
     assert [trust.esr.days(person, FIRE) for person in people] == [[day]] * 3
 
+    if is_restored:
+        trust.lms.restore(backup)
     trust.run("withdrawals reject", "--from", "esr", "--expected", 3, "--why", "a script deleted them by mistake")
     trust.run_nights(3)
 
     assert [trust.lms.certified_on(account(person), "FIRE") for person in people] == [day] * 3
     assert trust.received_by_esr() == [("NEW", day)] * 3
     assert trust.compliance() == {(person, FIRE): add_years(day, 2) for person in people}
+    assert trust.report["exit"] == 0

@@ -18,6 +18,9 @@ from shared.lms.files.plausible import find_impossible_date
 CertificationDay = tuple[str, date]
 """The unit of training in an LMS. Two completions of one certification on one day are the same training."""
 
+REJECTED: Final = "rejected"
+"""The key that marks the fact of a removal or withdrawal which an operator has rejected."""
+
 _NO_ORDER: Final = (-1, -1)
 
 
@@ -71,6 +74,7 @@ def read_lms_records(facts: Iterable[Fact], today: date | None = None) -> LmsRec
         return records
     rows.sort(key=lambda pair: pair[0].version.order)
     records.rows.extend((fact.version, row) for fact, row in rows if row.status != "removed")
+    _undo_rejected_withdrawals(by_key)
     records.removed.extend(_merge_rows(by_key, rows, today))
     records.withdrawals.extend(record for record in by_key.values() if record.completion.withdrawn)
     for record in by_key.values():
@@ -81,6 +85,21 @@ def read_lms_records(facts: Iterable[Fact], today: date | None = None) -> LmsRec
         if not matches:
             records.live.append(record)
     return records
+
+
+def find_removal_facts(facts: Iterable[Fact], day: CertificationDay) -> list[Fact]:
+    """Return the facts that remove or withdraw the completions of a day."""
+    records = read_lms_records(facts)
+    return [record.fact for record in (*records.removed, *records.withdrawals) if record.certification_day == day]
+
+
+def _undo_rejected_withdrawals(by_key: dict[str, LmsRecord]) -> None:
+    """Turn a rejected withdrawal back into the completion that it overwrote, unless that had another key."""
+    for key, record in [item for item in by_key.items() if REJECTED in item[1].fact.data]:
+        del by_key[key]
+        if all(other.certification_day != record.certification_day for other in by_key.values()):
+            record.completion = msgspec.structs.replace(record.completion, withdrawn="")
+            by_key[key] = record
 
 
 def _merge_rows(
@@ -100,6 +119,8 @@ def _merge_rows(
             replaced[record.certification_day] = row.replaces
         if row.status == "removed":
             removals[record.certification_day] = record
+            if REJECTED in fact.data:
+                del removals[record.certification_day]
             continue
         _merge_record(by_key, record)
         if row.relisted:  # a restore brings back what was removed or corrected after the backup

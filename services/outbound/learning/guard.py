@@ -15,6 +15,7 @@ from services.outbound.learning import copies, store
 from services.outbound.withdrawal_limit import WithdrawalLimit
 from shared.config import TrustConfig
 from shared.contracts.issues import IssueKind
+from shared.db.unit_of_work import UnitOfWork
 
 LIMIT: Final = WithdrawalLimit(
     "lms",
@@ -41,16 +42,16 @@ async def admit_or_hold(connection: AsyncConnection, trust: TrustConfig, day: da
     await connection.execute(_APPROVE if is_admitted else _HOLD, params)
 
 
-async def approve(connection: AsyncConnection, trust: TrustConfig) -> int:
+async def approve(uow: UnitOfWork, trust: TrustConfig) -> int:
     """Approve the withdrawals on hold, and return their number."""
-    return (await connection.execute(_APPROVE, await _lock(connection, trust.vpd, LIMIT.is_held))).rowcount
+    return (await uow.connection.execute(_APPROVE, await _lock(uow.connection, trust.vpd, LIMIT.is_held))).rowcount
 
 
-async def reject(connection: AsyncConnection, trust: TrustConfig) -> int:
+async def reject(uow: UnitOfWork, trust: TrustConfig) -> int:
     """Keep the records in the LMS, as with ``on_removal: report``, and return their number."""
-    params = await _lock(connection, trust.vpd, LIMIT.is_held)
+    params = await _lock(uow.connection, trust.vpd, LIMIT.is_held)
     keys = [(trust.vpd, *key) for key in zip(params["person_id"], params["key"], strict=True)]
-    await store.change_deliveries(connection, dict.fromkeys(keys, copies.keep_copies))
+    await store.change_deliveries(uow.connection, dict.fromkeys(keys, copies.keep_copies))
     return len(keys)
 
 

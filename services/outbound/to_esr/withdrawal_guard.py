@@ -10,6 +10,7 @@ from typing import Final
 from sqlalchemy import text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
+from services.outbound.accounts.linking import NO_CAUSE
 from services.outbound.learning import store as delivery_store
 from services.outbound.learning.copies import RESTORE_KEY_PREFIX
 from services.outbound.schema import WITHDRAWAL_HELD
@@ -21,6 +22,7 @@ from services.outbound.withdrawal_limit import WithdrawalLimit
 from shared import events
 from shared.config import TrustConfig
 from shared.contracts.issues import IssueKind
+from shared.db.unit_of_work import UnitOfWork
 
 HELD_CODE: Final = "O105"
 PAGE_SIZE: Final = 1_000
@@ -69,19 +71,24 @@ async def admit_or_hold(connection: AsyncConnection, trust: TrustConfig, day: da
         await connection.execute(_ADMIT if is_admitted else _HOLD, params)
 
 
-async def approve(connection: AsyncConnection, trust: TrustConfig) -> int:
+async def approve(uow: UnitOfWork, trust: TrustConfig) -> int:
     """Let the withdrawals on hold leave with the next file, and return their number."""
-    return (await connection.execute(_APPROVE, {"vpd": trust.vpd})).rowcount
+    return (await uow.connection.execute(_APPROVE, {"vpd": trust.vpd})).rowcount
 
 
-async def reject(connection: AsyncConnection, trust: TrustConfig) -> int:
-    """Keep the completions in ESR, queue them to be written back to the LMS, and return their number."""
-    rows = (await connection.execute(_REJECT, {"vpd": trust.vpd})).all()
+async def reject(uow: UnitOfWork, trust: TrustConfig) -> int:
+    """Keep the completions in ESR, have them counted again and written back to the LMS, and return their number."""
+    rows = (await uow.connection.execute(_REJECT, {"vpd": trust.vpd})).all()
+    for row in rows:
+        rejected = events.WithdrawalRejected(
+            vpd=trust.vpd, cause=NO_CAUSE, person_id=row.person_id, key=row.key, revision=row.revision
+        )
+        uow.emit(rejected, row.person_id, row.key, row.revision)
     if trust.lms.learning_driver is not None:
         restored = [
             events.CompetenceAchieved(
                 vpd=trust.vpd,
-                cause=events.Cause("", "", 0),
+                cause=NO_CAUSE,
                 person_id=row.person_id,
                 key=f"{RESTORE_KEY_PREFIX}{row.key}",
                 revision=row.revision,
@@ -92,7 +99,7 @@ async def reject(connection: AsyncConnection, trust: TrustConfig) -> int:
             )
             for row in rows
         ]
-        await delivery_store.upsert_achievements(connection, restored)
+        await delivery_store.upsert_achievements(uow.connection, restored)
     return len(rows)
 
 

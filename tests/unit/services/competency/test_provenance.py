@@ -9,6 +9,7 @@ from msgspec.structs import replace
 from services.competency.compliance.holdings import compute_holdings
 from services.competency.domain import PersonState, decide
 from services.competency.translation.history import summarise_history
+from services.competency.translation.lms_records import REJECTED, find_removal_facts
 from shared.events import TrainingCopy
 from shared.facts import Fact, Version
 from tests.unit.services.competency.test_domain import MAPPED, MOVING_NAME, completion, element
@@ -86,6 +87,25 @@ def test_removed_completion_that_the_bridge_puts_back_keeps_its_key():
 def test_row_listed_after_a_restore_does_not_revive_a_removed_completion():
     rounds = Rounds(row(FIRST, 1), row(FIRST, 2, "removed"), row(FIRST, 3, relisted="yes"))
     assert (rounds.for_esr, rounds.counted) == ({}, [])
+
+
+@pytest.mark.parametrize(
+    ("original", "removal"),
+    [
+        ([row(FIRST, 1)], row(FIRST, 2, "removed")),
+        ([], completion(at="2026-03-03T10:15:42", withdrawn="yes")),
+        ([completion(at="2026-03-03T10:15:42")], completion(at="2026-03-03T10:15:00", withdrawn="yes")),
+    ],
+    ids=["removal", "withdrawal", "withdrawal without seconds"],
+)
+def test_rejected_removal_counts_again_under_the_same_key(original, removal):
+    removal = replace(removal, version=Version("D.csv", 9, 1))
+    rounds = Rounds(*(original or [completion(at="2026-03-03T10:15:42")]))
+    sent = rounds.for_esr
+    rounds.decide(*original, removal)
+    assert (rounds.for_esr, find_removal_facts([*original, removal], ("FIRE", FIRST))) == ({}, [removal])
+    rounds.decide(*original, replace(removal, data=removal.data | {REJECTED: "yes"}))
+    assert (rounds.for_esr, rounds.counted, rounds.conflicts) == (sent, [FIRST], [])
 
 
 def test_no_version_of_a_copy_is_sent_back_or_counted():
