@@ -109,6 +109,18 @@ async def test_lms_withdrawal_is_published_once_with_the_lms_file_as_cause(
         assert rig.published[-2].revision > event.revision
 
 
+async def test_rejection_undoes_only_the_withdrawal_that_it_names(database: str, passwords: Mapping[str, str]) -> None:
+    async with running_rig(database, passwords) as rig:
+        await rig.deliver_records(lms_completion("3"))
+        rejection = events.WithdrawalRejected(vpd=VPD, cause=NO_CAUSE, person_id="3", key=key_of(rig, "3"), revision=2)
+        for _ in range(2):
+            await rig.deliver_records(lms_completion("3", withdrawn=True))
+            await deliver_events(rig, rejection)
+        completed, withdrawn = events.CertificationCompleted, events.CertificationWithdrawn
+        published = [type(item) for item in rig.published if isinstance(item, completed | withdrawn)]
+        assert published == [completed, withdrawn, completed, withdrawn]
+
+
 async def test_newest_confirmation_wins_in_any_order(database: str, passwords: Mapping[str, str]) -> None:
     async with running_rig(database, passwords) as rig:
         await rig.deliver_records(lms_completion("3"))
