@@ -158,5 +158,6 @@ def _build_completion_event(key: PersonKey, decision: Decision, revision: int) -
         completed_at=decision.completed_at,
         method=decision.method,
         course=decision.course,
+        newer_removed=decision.provenance.newer_removed,
         reason=decision.reason,
     )

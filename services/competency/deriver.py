@@ -189,14 +189,16 @@ def _apply_decision(
     if stored is not None and before == decision:
         return []
     revision = stored.revision if stored else 0
-    if before is None or before.content != decision.content or _retires_more(decision, before):
+    if before is None or before.content != decision.content or _has_news_of_copies(decision, before):
         revision += 1
         publish_decision(uow, key, decision, before, revision, cause, withdraws)
     return [(key, StoredDecision(decision, revision))]
 
 
-def _retires_more(decision: Decision, before: Decision) -> bool:
-    return not set(decision.provenance.retired) <= set(before.provenance.retired)
+def _has_news_of_copies(decision: Decision, before: Decision) -> bool:
+    """Whether more copies must leave the LMS, or ESR may now load a completion that it turned down."""
+    new, old = decision.provenance, before.provenance
+    return not set(new.retired) <= set(old.retired) or new.newer_removed > old.newer_removed
 
 
 def _supersede_parked_line(uow: UnitOfWork, vpd: str, before: Decision) -> None:

@@ -26,6 +26,7 @@ from services.competency.translation.to_esr import (
     EsrAchievements,
     decide_completion,
     deduplicate_for_esr,
+    track_newer_records,
 )
 from services.competency.translation.to_lms import CertificationContext, decide_achievement
 from services.competency.translation.training_records import Completion, Element, ReportRow
@@ -83,7 +84,12 @@ def decide(
             for record in lms.live
             for decision in decide_completion(record, context, in_esr, is_copy=record.completion.key in copies)
         ]
-        completions = deduplicate_for_esr(completions, before, catalogue)
+        by_day = sorted(achievements, key=lambda item: item.day)
+        newest = {item.definition.competence_id: item.day.isoformat() for item in by_day}
+        completions = [
+            track_newer_records(decision, before, newest)
+            for decision in deduplicate_for_esr(completions, before, catalogue)
+        ]
         decided += flag_outdated_current_records(completions, lms, certifications.statuses, day)
     decided += decide_removals(lms, context, before)
     return {decision.identity: decision for decision in decided}

@@ -142,6 +142,8 @@ class CertificationCompleted(Event, frozen=True, kw_only=True):
     course: str = ""
     reason: str = ""
     """Explains the expiry date."""
+    newer_removed: int = 0
+    """How often a newer record has left ESR. Each allows one more attempt if ESR answered that it held a newer one."""
 
 
 class CertificationWithdrawn(Event, frozen=True, kw_only=True):

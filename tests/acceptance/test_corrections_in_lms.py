@@ -64,6 +64,18 @@ def test_corrected_completion_that_stays_in_the_history_needs_attention_until_it
     assert (trust.esr.days(person, FIRE), trust.people_needing_attention()) == ([right], set())
 
 
+def test_older_completion_reaches_esr_when_the_newer_one_is_moved_before_it(trust):
+    older, wrong, right = trust.ago(100), trust.ago(40), trust.ago(300)
+    person = complete_and_confirm(trust, wrong)
+    trust.lms.complete(account(person), "FIRE", older)
+    trust.run_nights()
+
+    trust.lms.redate(account(person), "FIRE", wrong, right)
+    trust.run_nights(4)
+
+    assert trust.esr.days(person, FIRE) == [right, older]
+
+
 def test_renewal_unassignment_and_expiry_withdraw_nothing(trust):
     first, renewed = trust.ago(345), trust.ago(5)
     person = complete_and_confirm(trust, first, "RESUS")

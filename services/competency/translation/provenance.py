@@ -56,6 +56,10 @@ class Provenance(msgspec.Struct, frozen=True, omit_defaults=True, gc=False):
     """The days under which it was sent to ESR before it was corrected."""
     seen_in_esr: bool = False
     """Whether ESR's files have shown the record that was sent for ``day``."""
+    is_outranked: bool = False
+    """Whether ESR shows a newer record and not this one. ESR then does not load it."""
+    newer_removed: int = 0
+    """How often such a newer record has gone."""
 
 
 NO_PROVENANCE: Final = Provenance()

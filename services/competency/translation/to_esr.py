@@ -15,7 +15,7 @@ from services.competency.translation.achievements import PersonContext
 from services.competency.translation.catalogue import Catalogue, Definition, version_family
 from services.competency.translation.decision import Decision, PreviousDecisions, Verdict
 from services.competency.translation.lms_records import LmsRecord
-from services.competency.translation.provenance import Provenance
+from services.competency.translation.provenance import NO_PROVENANCE, Provenance
 from services.competency.translation.validity import EARLY_RENEWAL_DAYS, find_expiry_warnings
 from shared.config.mappings import MappingRow
 from shared.events import NON_STAFF_PREFIX, ConflictCode
@@ -190,6 +190,20 @@ def _reason_not_to_send(day: date, in_esr: Sequence[EsrAchievement], catalogue: 
     if dates.when_they_differ == "esr" and newest is not None and newest.covers(day):
         return "kept_by_esr", f"ESR's achievement on {newest.day} is valid until {newest.until or 'it is ended in ESR'}"
     return "", ""
+
+
+def track_newer_records(decision: Decision, before: PreviousDecisions, newest_in_esr: Mapping[str, str]) -> Decision:
+    """Note when a newer record leaves ESR, so that a completion which ESR turned down for it is sent again.
+
+    ``newest_in_esr`` has each competence's newest ISO day, counting copies that are about to be corrected.
+    """
+    if decision.verdict != "to_esr":
+        return decision
+    earlier = before[decision.identity].provenance if decision.identity in before else NO_PROVENANCE
+    is_absent = not decision.provenance.seen_in_esr
+    is_outranked = is_absent and newest_in_esr.get(decision.competence_id, "") > decision.achieved_on
+    removed = earlier.newer_removed + (is_absent and earlier.is_outranked and not is_outranked)
+    return replace(decision, provenance=replace(decision.provenance, is_outranked=is_outranked, newer_removed=removed))
 
 
 def deduplicate_for_esr(

@@ -42,6 +42,8 @@ class DesiredCompletion:
     """ESR reported the same achievement. If nothing was sent yet, that is ESR's own record."""
     awaits_withdrawal: bool = False
     """ESR would refuse this until it withdraws another, at least as new, completion of the same competence."""
+    newer_removed: int = 0
+    """How often ESR has stopped holding a newer record of the competence."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -7,6 +7,7 @@ from typing import Final
 from services.outbound.to_esr.content import CompletionContent
 from services.outbound.to_esr.decision_types import DesiredCompletion, NextStep, PersonSummary
 from services.outbound.to_esr.esr_state import (
+    NEWER_HELD,
     CompletionItem,
     are_distinct_records,
     count_unconfirmed_sends,
@@ -38,11 +39,20 @@ def decide_next_step(
         step = _step_for_unconfirmed(desired, items[-1], send_count, policy, day)
     else:
         step = _step_towards_desired(desired, items)
-        if step.change and items and items[-1].state == "rejected" and _repeats_item(step, items[-1]):
+        if _has_newer_gone(desired, items):
+            step = step if step.change else NextStep("waiting", "new", content=desired.content)
+        elif step.change and items and items[-1].state == "rejected" and _repeats_item(step, items[-1]):
             step = _step_for_refused(desired, items[-1], person, day)
         if desired.abandoned and (step.change or step.waits_for):
             return NextStep("settled", code="O202")
     return _apply_policy(step, desired, items, person, policy, day) if step.change else step
+
+
+def _has_newer_gone(desired: DesiredCompletion, items: Sequence[CompletionItem]) -> bool:
+    """Whether ESR did not load the completion because of a newer record, which it no longer holds."""
+    if not (desired.is_active and items and items[-1].code == NEWER_HELD):
+        return False
+    return sum(item.code == NEWER_HELD for item in items) <= desired.newer_removed
 
 
 def _step_for_unconfirmed(

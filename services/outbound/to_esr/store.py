@@ -80,6 +80,7 @@ def _row_to_case(row: RowMapping) -> CompletionCase:
             resend_requested=row["asked"],
             held_by_esr=row["mirrored"],
             awaits_withdrawal=row["after_another"],
+            newer_removed=row["content"].get("newer_removed", 0),
         ),
         items=tuple(row_to_item(item) for item in row["items"] or ()),
         person=msgspec.convert(row["person"], Person) if row["person"] else None,

@@ -280,6 +280,14 @@ def test_newer_record_in_esr_confirms_without_loading() -> None:
     assert decide([item(code="B209")], DesiredCompletion(FIRE, is_active=False)) == NextStep("withdrawn")
 
 
+@pytest.mark.parametrize("state", ["confirmed", "rejected"])
+def test_completion_is_sent_once_more_each_time_that_a_newer_record_leaves_esr(state: str) -> None:
+    turned_down, desired = item(code="B209", state=state), DesiredCompletion(FIRE, newer_removed=1)
+    assert decide([turned_down], desired) == NextStep("waiting", "new", content=FIRE)
+    assert decide([turned_down, replace(turned_down, reference="R2")], desired) == NextStep(state, code="B209")
+    assert decide([turned_down, item(reference="R2")], desired) == NextStep("confirmed")
+
+
 def test_count_of_unconfirmed_sends() -> None:
     sent = item(state="sent")
     assert count_unconfirmed_sends([]) == 0
