@@ -25,7 +25,9 @@ class Oracle:
         self.contested: set[str] = set()
         """People for whom the two sides have been made to disagree, which only a person can settle."""
         self._read: list[Training] = []
-        self._backed_up: list[Training] | None = None
+        self._ever_read: set[Training] = set()
+        self._backup: list[Training] = []
+        self._is_read_since_backup = True
         self._unread_at_backup: set[Training] = set()
         self._is_restored = False
 
@@ -41,16 +43,20 @@ class Oracle:
         self.training.remove(training)
 
     def note_lms_read(self) -> None:
-        self._read, self._backed_up = self.from_origin("lms"), None
-        self._is_restored = False
+        self._read = self.from_origin("lms")
+        self._ever_read.update(self._read)
+        self._is_read_since_backup, self._is_restored = True, False
 
     def note_backup(self) -> None:
-        self._backed_up = self.from_origin("lms")
+        self._backup, self._is_read_since_backup = self.from_origin("lms"), False
         still_unread = self._unread_at_backup if self._is_restored else set()
-        self._unread_at_backup = still_unread | (set(self._backed_up) - set(self._read))
+        self._unread_at_backup = still_unread | (set(self._backup) - set(self._read))
 
     def note_restore(self) -> None:
-        self.training = self.from_origin("esr") + (self._read if self._backed_up is None else self._backed_up)
+        # What was entered before the backup and changed before the first read left no trace but in the backup.
+        never_read = [training for training in self._backup if training not in self._ever_read]
+        in_lms = self._read + never_read if self._is_read_since_backup else self._backup
+        self.training = self.from_origin("esr") + in_lms
         self._is_restored = True
 
     def looks_lost_if_changed(self, training: Training) -> bool:
