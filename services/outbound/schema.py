@@ -289,22 +289,17 @@ HIERARCHY: Final = Table(
     Index("hierarchy_refused", "vpd", "refused", postgresql_where=text("refused <> ''")),
 )
 
-MATCHES: Final = Table(
-    "matches",
+EARLIER_VALUES: Final = Table(
+    "earlier_values",
     METADATA,
     Column("vpd", Text, primary_key=True),
+    Column("cause", Text, primary_key=True, comment="link, or the stage that was applied"),
     Column("person_id", Text, primary_key=True),
-    Column("revision", BigInteger, nullable=False),
-    Column("state", Text, nullable=False, comment="asked, linked, new, returning"),
-    Column("reason", Text, nullable=False),
-    Column("candidates", JSONB, nullable=False, comment="accounts as the LMS held them when it was asked"),
-    Column("lms_id", Text, nullable=False, server_default="", comment="the account that is linked"),
-    Column("idnumber_before", Text, nullable=False, server_default="", comment="what it was called, to undo a link"),
-    Column("excluded", ARRAY(Text), nullable=False, server_default="{}", comment="accounts said not to be theirs"),
-    Column("changed_at", DateTime(timezone=True), nullable=False),
-    Index("matches_asked", "vpd", postgresql_where=text("state = 'asked'")),
-    Index("matches_linked", "vpd", "lms_id", unique=True, postgresql_where=text("lms_id <> ''")),
+    Column("kind", Text, primary_key=True, comment="account, job or training"),
+    Column("key", Text, primary_key=True),
+    Column("value", JSONB, nullable=False),
 )
+"""What the LMS held before the bridge first wrote to it, so that a link or a stage can be reverted."""
 
 DECISIONS: Final = Table(
     "decisions",

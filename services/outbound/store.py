@@ -5,6 +5,8 @@ from typing import Final
 from sqlalchemy import func, select, text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
+from services.outbound.accounts import match_schema  # noqa: F401 - adds its tables to METADATA
+from services.outbound.plan import schema as plan_schema  # noqa: F401
 from services.outbound.schema import COMPLETIONS, DELIVERIES, METADATA, SCHEMA
 
 __all__ = ["METADATA", "SCHEMA", "count_account_warnings", "count_by_state"]

@@ -2,6 +2,7 @@
 
 from typing import Final
 
+from services.outbound.accounts.match_schema import MATCHES
 from services.outbound.schema import (
     ACCEPTED_DIFFERENCES,
     ACCOUNTS,
@@ -9,8 +10,8 @@ from services.outbound.schema import (
     DECISIONS,
     DELIVERIES,
     DIFFERENCES,
+    EARLIER_VALUES,
     ITEMS,
-    MATCHES,
     MIRRORS,
     OBSERVED_ACCOUNTS,
     OBSERVED_TRAINING,
@@ -26,6 +27,9 @@ PERSONAL_DATA: Final = (
         "the person's LMS account, as it should be and as it currently is",
         KEPT_WHILE_CURRENT,
         by_person(ACCOUNTS),
+    ),
+    PersonalDataTable(
+        EARLIER_VALUES, "LMS values that the bridge overwrote", KEPT_INDEFINITELY, by_person(EARLIER_VALUES), ("value",)
     ),
     PersonalDataTable(DELIVERIES, "training sent to the LMS", KEPT_WHILE_CURRENT, by_person(DELIVERIES)),
     PersonalDataTable(

@@ -44,6 +44,21 @@ class DirectorySettings(_Section):
         return text
 
 
+Owner = Literal["auto", "bridge", "lms"]
+
+
+class FieldOwners(_Section):
+    """Who writes each part of an account. ``auto`` is the bridge, except on accounts of the trust's own HR import."""
+
+    idnumber: Owner = "auto"
+    username: Owner = "auto"
+    """With ``auto``, an account that existed before the bridge keeps its user name."""
+    names: Owner = "auto"
+    email: Owner = "auto"
+    suspended: Owner = "auto"
+    jobs: Owner = "auto"
+
+
 class AccountPolicy(_Section):
     """How accounts are created, updated and suspended."""
 
@@ -68,6 +83,7 @@ class AccountPolicy(_Section):
     max_suspensions_always: int = Field(default=5, ge=0)
     """This many suspensions a day are always allowed, however few accounts there are."""
     link: LinkSettings = LinkSettings()
+    owners: FieldOwners = FieldOwners()
     directory: DirectorySettings = DirectorySettings()
 
     @model_validator(mode="after")

@@ -61,6 +61,13 @@ class Mapping(_Section):
         return self
 
 
+class TrainingPolicy(_Section):
+    """How training from ESR is written to the LMS."""
+
+    unassigned: Literal["assign", "evidence"] = "assign"
+    """For someone who is not assigned to the certification: assign them, or keep evidence until they are assigned."""
+
+
 class CompletionPolicy(_Section):
     """When completions are sent to ESR."""
 
@@ -76,6 +83,8 @@ class CompletionPolicy(_Section):
     """Maximum records for one person and one competence in one file."""
     leavers: Literal["send", "withhold"] = "send"
     """Whether completions of people who have since left are sent to ESR."""
+    history: Literal["newest", "all"] = "newest"
+    """Which completions from before go-live are sent: each person's newest of each competence, or all."""
     answer_days: int = Field(default=1, ge=1, le=31)
     """Days after delivery until ESR's confirmation is due, by ``calendar.latest`` on a scheduled day."""
     resend_after_days: int = Field(default=3, ge=0, le=31)
@@ -121,6 +130,8 @@ class TrustConfig(_Section):
 
     vpd: Vpd
     name: str = ""
+    mode: Literal["live", "plan"] = "live"
+    """With ``plan``, nothing is written to the LMS or sent to ESR until its stage is approved."""
     profile: str = "esr-cstf"
     """A built-in profile, or the path of a profile file relative to ``bridge.yaml``."""
     esr: Connection = Connection()
@@ -129,6 +140,7 @@ class TrustConfig(_Section):
     mappings: tuple[Mapping, ...] = ()
     people: PeopleSettings = PeopleSettings()
     accounts: AccountPolicy = AccountPolicy()
+    training: TrainingPolicy = TrainingPolicy()
     completions: CompletionPolicy = CompletionPolicy()
     reconciliation: ReconciliationPolicy = ReconciliationPolicy()
     calendar: FileCalendar = FileCalendar()
@@ -139,6 +151,11 @@ class TrustConfig(_Section):
     """Tokens for posting this trust's completions and non-staff records over HTTP."""
     archive_days: int = Field(default=400, ge=1)
     """Days to retain raw files. Their names and checksums are kept indefinitely."""
+
+    @property
+    def is_planning(self) -> bool:
+        """Whether writes wait for the approval of their stage."""
+        return self.mode == "plan"
 
     def beside(self, folder: Path) -> Self:
         """Return the settings with relative paths resolved against ``folder``, not the working directory."""

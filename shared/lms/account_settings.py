@@ -71,7 +71,7 @@ class LinkSettings(Section):
     account for everyone. The other settings name the profile fields that hold these values.
     """
 
-    by: Literal["nothing", "ni_number", "employee_number", "email", "directory"] = "nothing"
+    by: Literal["nothing", "auto", "ni_number", "employee_number", "email", "directory"] = "nothing"
     ni_number_field: Shortname | None = None
     birth_date_field: Shortname | None = None
     employee_number_field: Shortname | None = None

@@ -49,6 +49,10 @@ class Account:
     fields: tuple[ProfileField, ...] = ()
     lms_id: str = field(default="", compare=False)
     """The LMS's own key for the account, if known. It finds an account whose idnumber has been changed."""
+    own_idnumber: str | None = field(default=None, compare=False)
+    """The idnumber that a linked account has kept in the LMS. None if it has ``idnumber``."""
+    is_imported: bool = field(default=False, compare=False)
+    """Whether the LMS's own HR import may update the account."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -70,6 +74,7 @@ class Candidate:
     """An existing LMS account.
 
     ``lms_id`` is its key in the LMS. ``fields`` holds profile fields by name, with dates in ISO format.
+    ``idnumber`` is the key of the person it is linked to, or else its idnumber in the LMS.
     """
 
     lms_id: str
@@ -82,6 +87,21 @@ class Candidate:
     fields: Mapping[str, str] = field(default_factory=dict)
     auth: str = ""
     """The account's authentication method, if the LMS reports it."""
+    middle_names: str | None = None
+    """None if the LMS does not report them."""
+    own_idnumber: str | None = None
+    """The idnumber that a linked account has kept in the LMS. None if it has ``idnumber``."""
+    is_imported: bool = False
+    """Whether the LMS's own HR import may update the account."""
+    last_login: str | None = None
+    """The ISO day on which the person last used the site. Empty if never, None if the LMS does not report it."""
+    learning_records: int | None = None
+    """The number of completed courses and certifications, if the LMS reports it."""
+
+    @property
+    def lms_idnumber(self) -> str:
+        """The idnumber that the LMS shows."""
+        return self.idnumber if self.own_idnumber is None else self.own_idnumber
 
 
 @dataclass(frozen=True, slots=True)

@@ -9,9 +9,10 @@ import msgspec
 from sqlalchemy import text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
+from services.outbound.accounts.match_schema import MATCHES
 from services.outbound.accounts.matching import Match
 from services.outbound.desired_state_store import REDELIVER
-from services.outbound.schema import DECISIONS, MATCHES
+from services.outbound.schema import DECISIONS
 from shared.db.bulk import build_bulk_insert
 from shared.lms.writer_port import Candidate
 

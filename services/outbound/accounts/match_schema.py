@@ -1,0 +1,25 @@
+"""The tables of account matching."""
+
+from typing import Final
+
+from sqlalchemy import BigInteger, Column, DateTime, Index, Table, Text, text
+from sqlalchemy.dialects.postgresql import ARRAY, JSONB
+
+from services.outbound.schema import METADATA
+
+MATCHES: Final = Table(
+    "matches",
+    METADATA,
+    Column("vpd", Text, primary_key=True),
+    Column("person_id", Text, primary_key=True),
+    Column("revision", BigInteger, nullable=False),
+    Column("state", Text, nullable=False, comment="asked, linked, new, returning"),
+    Column("reason", Text, nullable=False),
+    Column("candidates", JSONB, nullable=False, comment="accounts as the LMS held them when it was asked"),
+    Column("lms_id", Text, nullable=False, server_default="", comment="the account that is linked"),
+    Column("idnumber_before", Text, nullable=False, server_default="", comment="what it was called, to undo a link"),
+    Column("excluded", ARRAY(Text), nullable=False, server_default="{}", comment="accounts said not to be theirs"),
+    Column("changed_at", DateTime(timezone=True), nullable=False),
+    Index("matches_asked", "vpd", postgresql_where=text("state = 'asked'")),
+    Index("matches_linked", "vpd", "lms_id", unique=True, postgresql_where=text("lms_id <> ''")),
+)

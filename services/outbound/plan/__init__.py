@@ -1,0 +1,1 @@
+"""Plan mode: what the bridge would do is shown first, and then approved in stages."""
