@@ -3,6 +3,7 @@
 from typing import Final
 
 from services.outbound.accounts.match_schema import MATCHES
+from services.outbound.plan.schema import PLAN_ITEMS
 from services.outbound.schema import (
     ACCEPTED_DIFFERENCES,
     ACCOUNTS,
@@ -30,6 +31,9 @@ PERSONAL_DATA: Final = (
     ),
     PersonalDataTable(
         EARLIER_VALUES, "LMS values that the bridge overwrote", KEPT_INDEFINITELY, by_person(EARLIER_VALUES), ("value",)
+    ),
+    PersonalDataTable(
+        PLAN_ITEMS, "changes that the latest go-live plan lists", KEPT_WHILE_CURRENT, by_person(PLAN_ITEMS), ("before",)
     ),
     PersonalDataTable(DELIVERIES, "training sent to the LMS", KEPT_WHILE_CURRENT, by_person(DELIVERIES)),
     PersonalDataTable(

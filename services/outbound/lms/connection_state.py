@@ -14,6 +14,7 @@ from sqlalchemy import text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.outbound.lms.circuit import Circuit
+from services.outbound.plan.schema import OPEN_PLAN
 from services.outbound.schema import OPEN_RUN
 from shared.lms.writer_port import Finding
 
@@ -35,7 +36,7 @@ class LmsConnectionState:
     next_results_poll: float = 0.0
     checked_on: date | None = None
     has_open_run: bool = False
-    """Whether a reconciliation has been requested and has not finished."""
+    """Whether a reconciliation or a plan has been requested and has not finished."""
 
 
 async def load(connection: AsyncConnection, vpds: Sequence[str]) -> dict[str, LmsConnectionState]:
@@ -105,7 +106,8 @@ SELECT vpd, kept_by, COALESCE(kept_until > clock_timestamp(), false) AS kept, co
     CAST(extract(epoch FROM waits_until - clock_timestamp()) AS float8) AS waits,
     CAST(extract(epoch FROM calls_until - clock_timestamp()) AS float8) AS calls,
     CAST(COALESCE(extract(epoch FROM news_at - clock_timestamp()), 0) AS float8) AS news, looked_on,
-    COALESCE((SELECT true FROM outbound.reconciliations r WHERE r.vpd = s.vpd AND {OPEN_RUN} LIMIT 1), false)
+    COALESCE((SELECT true FROM outbound.reconciliations r WHERE r.vpd = s.vpd AND {OPEN_RUN} LIMIT 1),
+        (SELECT true FROM outbound.plans p WHERE p.vpd = s.vpd AND {OPEN_PLAN} LIMIT 1), false)
         AS has_open_run
 FROM outbound.sites s WHERE vpd = ANY(CAST(:vpds AS text[]))
 """)  # noqa: S608 - made of constants
