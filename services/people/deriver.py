@@ -147,7 +147,7 @@ class PersonDeriver:
         trust = self._config.last_said_of(vpd)
         if trust is None:
             return False
-        return trust.accounts.link.by == "ni_number" or any(
+        return trust.accounts.link.ni_number_field is not None or any(
             mapping.source == "ni_number" for mapping in trust.accounts.fields
         )
 

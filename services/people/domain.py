@@ -89,6 +89,8 @@ def _build_person(inputs: _PersonInputs, rules: DerivationRules) -> events.Perso
         last_name=current.last_name,
         preferred_name=current.preferred_name,
         email=current.office_email or current.contact_email,
+        has_home_email=bool(current.contact_email) and not current.office_email,
+        previous_last_name=current.previous_last_name,
         hire_date=current.hire_date.isoformat() if current.hire_date else "",
         termination_date=left.isoformat() if left else "",
         birth_date=current.date_of_birth.isoformat() if current.date_of_birth else "",

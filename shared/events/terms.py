@@ -79,6 +79,9 @@ class Person(msgspec.Struct, frozen=True, omit_defaults=True, gc=False):
     """Active assignments, the person's main one first. Empty for applicants."""
     projected_hire_date: str = ""
     """The day on which an applicant is expected to start, if ESR has one."""
+    previous_last_name: str = ""
+    has_home_email: bool = False
+    """Whether ``email`` is the person's own contact address, because ESR has no office address."""
 
 
 class Event(msgspec.Struct, frozen=True, kw_only=True, gc=False):

@@ -1,12 +1,12 @@
 """Matches people to pre-existing LMS accounts, and links them or refers the match to an operator."""
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Awaitable, Callable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from time import monotonic
 
 import structlog
 
-from services.outbound.accounts import match_store
+from services.outbound.accounts import match_queue, match_store
 from services.outbound.accounts.match_store import AuditedDecision, MatchAttempt, StoredMatch
 from services.outbound.accounts.matching import Match, MatchReason, match_account, match_conflict, normalise_name
 from services.outbound.accounts.pending import AccountResult, AccountRow, save_results
@@ -15,6 +15,7 @@ from services.outbound.domain import AccountStep
 from shared import events
 from shared.config import TrustConfig
 from shared.db.unit_of_work import UnitOfWork, UnitOfWorkFactory
+from shared.lms.linking_port import AccountLink, SupportsLinks
 from shared.lms.writer_port import Account, Accounts, AccountSearchCriteria, Candidate, OperationResult
 
 NOT_FOUND_CODES = frozenset({"unknown-account"})
@@ -30,6 +31,9 @@ NO_CAUSE = events.Cause("", "", 0)
 
 CONFLICT_REASONS: Mapping[str, MatchReason] = {"username-taken": "username-taken", "email-taken": "email-taken"}
 """Refusal codes meaning that an existing account may be the person's."""
+
+NamesLookup = Callable[[Sequence[AccountRow]], Awaitable[Mapping[str, str]]]
+"""Returns directory user names by person ID."""
 
 log = structlog.get_logger(__name__)
 
@@ -52,6 +56,35 @@ class AccountLinker:
         self._not_before = 0.0
         self.unlinking: frozenset[str] = frozenset()
         """People whose link was undone but not yet reverted in the LMS. They are not matched again meanwhile."""
+
+    async def run(self, names_lookup: NamesLookup) -> int:
+        """Match a batch of the people who have no account yet, and return their number. Writes only links."""
+        vpd = self._trust.vpd
+        async with self._work.reading() as connection:
+            rows = await match_queue.load_unmatched(connection, vpd, self._trust.lms.rows)
+        if not rows:
+            return 0
+        if self._trust.accounts.link.by == "nothing":
+            await self.save_matches(
+                [MatchAttempt(row.person_id, row.revision, Match("new", "no-candidate"), ()) for row in rows]
+            )
+            return len(rows)
+        verdicts = await self._match(rows, await names_lookup(rows))
+        if isinstance(self._accounts, SupportsLinks) and await self._accounts.can_link():
+            async with self._work.reading() as connection:
+                linked = [person_id for person_id, verdict in verdicts.items() if verdict == "link"]
+                stored = await match_store.load_matches(connection, vpd, linked)
+            await self._accounts.link_accounts(
+                [AccountLink(make_idnumber(vpd, match.person_id), match.lms_id) for match in stored.values()]
+            )
+        return len(rows)
+
+    async def refresh(self, names_lookup: NamesLookup) -> None:
+        """Read the site again, and match again everyone without an account whom no operator has decided."""
+        async with self._work.engine.begin() as connection:
+            await match_queue.requeue_undecided(connection, self._trust.vpd)
+        while await self.run(names_lookup):
+            pass
 
     async def classify(self, rows: Sequence[AccountRow], names: Mapping[str, str]) -> MatchGroups:
         """Match the people not yet matched, store the results, and group everyone by the action needed.

@@ -20,6 +20,18 @@ MATCHES: Final = Table(
     Column("idnumber_before", Text, nullable=False, server_default="", comment="what it was called, to undo a link"),
     Column("excluded", ARRAY(Text), nullable=False, server_default="{}", comment="accounts said not to be theirs"),
     Column("changed_at", DateTime(timezone=True), nullable=False),
+    Column("next_lms_id", Text, nullable=False, server_default="", comment="to link after an unlink"),
+    Column("evidence", JSONB, nullable=False, server_default="{}", comment="by candidate"),
     Index("matches_asked", "vpd", postgresql_where=text("state = 'asked'")),
     Index("matches_linked", "vpd", "lms_id", unique=True, postgresql_where=text("lms_id <> ''")),
+)
+"""One more state, ``chosen``, comes before ``linked``: the link is decided, but the LMS has not confirmed it."""
+
+UNMATCHED_ACCOUNTS: Final = Table(
+    "unmatched_accounts",
+    METADATA,
+    Column("vpd", Text, primary_key=True),
+    Column("lms_id", Text, primary_key=True),
+    Column("account", JSONB, nullable=False, comment="as last listed, without profile fields"),
+    Column("person_id", Text, nullable=False, comment="a leaver whose account it may be, or empty"),
 )

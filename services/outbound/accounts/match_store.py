@@ -29,6 +29,8 @@ class StoredMatch:
     lms_id: str = ""
     idnumber_before: str = ""
     excluded: tuple[str, ...] = ()
+    next_lms_id: str = ""
+    """In the state ``returning``, the account to link next."""
 
     def candidate(self, lms_id: str) -> Candidate | None:
         """Return the candidate with this LMS ID, or None."""
@@ -142,6 +144,14 @@ async def requeue_account(connection: AsyncConnection, vpd: str, person_id: str,
         await connection.execute(REDELIVER, {"vpd": vpd, "person_id": person_id})
 
 
+async def finish_unlink(connection: AsyncConnection, vpd: str, stored_match: StoredMatch, now: datetime) -> None:
+    """Forget an account that has been given back. Then link the next account, or ask which is the person's."""
+    values = {"vpd": vpd, "person_id": stored_match.person_id, "now": now}
+    state = await connection.scalar(_FINISH_UNLINK, values)
+    if state is not None:
+        await requeue_account(connection, vpd, stored_match.person_id, "asked" if state == "asked" else "", reset=True)
+
+
 def _row_to_match(row: Any) -> StoredMatch:  # noqa: ANN401 - a row
     return StoredMatch(
         person_id=row.person_id,
@@ -152,10 +162,11 @@ def _row_to_match(row: Any) -> StoredMatch:  # noqa: ANN401 - a row
         lms_id=row.lms_id,
         idnumber_before=row.idnumber_before,
         excluded=tuple(row.excluded),
+        next_lms_id=row.next_lms_id,
     )
 
 
-_COLUMNS: Final = "person_id, revision, state, reason, candidates, lms_id, idnumber_before, excluded"
+_COLUMNS: Final = "person_id, revision, state, reason, candidates, lms_id, idnumber_before, excluded, next_lms_id"
 
 _BY_PERSON: Final = text(
     f"SELECT {_COLUMNS} FROM outbound.matches WHERE vpd = :vpd AND person_id = ANY(CAST(:person_id AS text[]))"
@@ -192,3 +203,12 @@ _RESET: Final = text(
     "UPDATE outbound.accounts SET matched = :matched, seen = NULL, jobs = '{}', jobs_dirty = true, refused = '', "
     "dirty = :matched <> 'asked' WHERE vpd = :vpd AND person_id = :person_id"
 )
+
+_FINISH_UNLINK: Final = text("""
+UPDATE outbound.matches SET lms_id = next_lms_id, next_lms_id = '', idnumber_before = '', changed_at = :now,
+    state = CASE WHEN next_lms_id <> '' THEN 'chosen' WHEN reason = 'evidence-changed' THEN 'new' ELSE 'asked' END,
+    excluded = CASE WHEN lms_id IN ('', next_lms_id) OR reason = 'evidence-changed' THEN excluded
+        ELSE array_append(excluded, lms_id) END
+WHERE vpd = :vpd AND person_id = :person_id AND state = 'returning' RETURNING state
+""")
+"""Reads the next account from the row, because an operator may have chosen it while the unlink was running."""
