@@ -34,11 +34,18 @@ class TotaraSite:
         self._clock = clock
         database.create_database(path, state.SCHEMA, {"product": "Totara 17.3"})
         with database.transaction(path) as db:
+            if not db.execute("select 1 from pragma_table_info('user') where name = 'lastaccess'").fetchone():
+                db.execute("alter table user add lastaccess integer not null default 0")  # an earlier release's file
             for number, username in enumerate(BUILT_IN_USERS, start=1):
                 db.execute(
                     "insert or ignore into user (id, username, firstname, lastname) values (?, ?, ?, ?)",
                     (number, username, username.capitalize(), "Account"),
                 )
+
+    @property
+    def path(self) -> Path:
+        """The site's SQLite file."""
+        return self._path
 
     def define_field(self, name: str, kind: FieldType, options: tuple[str, ...] = (), *, unique: bool = False) -> None:
         """Add or redefine a profile field."""

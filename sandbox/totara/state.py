@@ -15,7 +15,8 @@ create table if not exists user (
     email text not null default '', firstname text not null default '', lastname text not null default '',
     middlename text not null default '', department text not null default '', auth text not null default 'manual',
     suspended integer not null default 0, deleted integer not null default 0, totarasync integer not null default 0,
-    timemodified integer not null default 0, timezone text not null default '');
+    timemodified integer not null default 0, timezone text not null default '',
+    lastaccess integer not null default 0);
 create index if not exists user_idnumber on user (idnumber);
 create index if not exists user_username on user (username);
 create index if not exists user_email on user (email);
@@ -33,6 +34,7 @@ create table if not exists item (
     id integer primary key autoincrement, kind text not null, idnumber text not null, fullname text not null,
     framework text not null, parent text not null default '', timemodified integer not null,
     unique (kind, idnumber));
+create table if not exists mail (id integer primary key autoincrement, address text not null, subject text not null);
 create table if not exists log (
     id integer primary key autoincrement, time integer not null, element text not null, logtype text not null,
     action text not null, info text not null, runid integer not null);
@@ -52,6 +54,8 @@ USER_LIMITS: Final = {
 
 #: Authentication plugins of the site, and whether each can change a password.
 AUTHS: Final = {"manual": True, "approved": True, "connect": True, "oauth2": False, "shibboleth": False, "ldap": False}
+
+PASSWORD_SUBJECT: Final = "New user account"  # noqa: S105 - the subject of an e-mail
 
 Row = Mapping[str, Any]
 
@@ -78,8 +82,8 @@ class TotaraSettings:
     plugin: bool = True
     """Whether the ESR Bridge plugin is installed. ``plugin_refused`` denies the service account access to it."""
     plugin_refused: bool = False
-    plugin_protocol: Literal[1, 2] = 2
-    """Protocol 1 has no edits, removals or listings."""
+    plugin_protocol: Literal[1, 2, 3] = 3
+    """Protocol 1 has no edits, removals or listings, and protocol 2 has no links."""
     out: bool = False
     gateway_responses: tuple[tuple[int, dict[str, str]], ...] = ()
     """Queued (status, headers) responses that a simulated gateway returns for the next API requests."""

@@ -87,6 +87,8 @@ def create_user(db: sqlite3.Connection, settings: TotaraSettings, values: Json, 
     columns = {name: values[name] for name in USER_COLUMNS if values.get(name) is not None}
     userid = state.insert(db, "user", columns | {"timemodified": now})
     _store_fields(db, settings, userid, values)
+    if values.get("generate_password"):
+        state.insert(db, "mail", {"address": values["email"], "subject": state.PASSWORD_SUBJECT})
     return state.find(db, "user", id=userid)[0]
 
 

@@ -41,6 +41,12 @@ class Capability(Flag):
     """The LMS rejects values outside ``shared.lms.account_limits``, so the bridge sends substitutes."""
     MANUAL_UPLOAD = auto()
     """Completions are uploaded manually, so the bridge checks later that they arrived."""
+    LINKS = auto()
+    """The site can store links between keys and accounts, whichever driver writes the accounts."""
+    HIERARCHIES = auto()
+    """The driver can write organisations and positions."""
+    IMPORTS = auto()
+    """The driver writes through the LMS's own HR import, which updates only accounts that are marked for it."""
 
 
 class FeedContent(Flag):

@@ -4,6 +4,8 @@ Use a site that exists only for tests, and one test process: its database is dro
 Actions go through Totara's own PHP functions (``totara_admin.php``).
 """
 
+import email
+import email.policy
 import json
 import os
 import subprocess
@@ -16,11 +18,14 @@ from urllib.parse import urlsplit
 
 from tests.acceptance.site_interface import (
     Site,
+    SiteEmail,
     SiteEvidence,
+    SiteJob,
     SiteRecord,
     build_lms_settings,
     to_account,
     to_day,
+    to_field_value,
     to_timestamp,
 )
 
@@ -36,7 +41,16 @@ VARIABLES = {
 
 ADMIN_SCRIPT = Path(__file__).with_name("totara_admin.php")
 
-_OF_PERSON = "JOIN {user} u ON u.id = c.userid AND u.idnumber = :'idnumber' AND u.deleted = 0"
+MAIL_VARIABLE = f"{PREFIX}MAIL_FOLDER"
+"""Only for tests that read e-mails: the folder where PHP's ``sendmail_path`` stores each message as a file."""
+
+CHECKED_TABLES = (
+    "user", "user_info_data", "job_assignment", "prog_assignment", "prog_user_assignment", "prog_completion",
+    "certif_completion", "certif_completion_history", "course_completions", "totara_evidence_item",
+)  # fmt: skip
+
+_IS_PERSON = "(u.idnumber = :'idnumber' OR '#' || u.id = :'idnumber') AND u.deleted = 0"
+_OF_PERSON = f"JOIN {{user}} u ON u.id = c.userid AND {_IS_PERSON}"
 _IN_CERTIFICATION = "JOIN {prog} p ON p.certifid = c.certifid AND p.idnumber = :'certification'"
 
 
@@ -50,6 +64,7 @@ class RealSite(Site):
         self._database = urlsplit(self._database_url).path.lstrip("/")
         self._backups: list[str] = []
         self._table_prefix = self.act("table_prefix")
+        self._earlier_mail = _list_mail_files() if MAIL_VARIABLE in os.environ else []
         super().__init__()
 
     def close(self) -> None:
@@ -62,14 +77,63 @@ class RealSite(Site):
         clock = ["faketime", "-f", f"{days_ahead:+d}d"] if days_ahead else []
         return _run([*clock, "php", str(ADMIN_SCRIPT), self._server, action], json.dumps(values))
 
-    def select(self, query: str, **values: str) -> list[dict[str, Any]]:
-        """Run a query with Totara's ``{table}`` names and psql's ``:'name'`` variables."""
+    def select(self, query: str, **values: str | int) -> list[dict[str, Any]]:
+        """Run a query with Totara's ``{table}`` names and psql's ``:'name'`` variables. A number is a user id."""
+        values = {name: f"#{value}" if isinstance(value, int) else value for name, value in values.items()}
         sql = query.replace("{", self._table_prefix).replace("}", "")
         return json.loads(_run_psql(self._database_url, f"SELECT coalesce(json_agg(t), '[]') FROM ({sql}) t;", values))
 
+    def accounts(self):
+        return [to_account(user) for user in self.select("SELECT * FROM {user} WHERE deleted = 0 ORDER BY id")]
+
     def account(self, idnumber):
-        users = self.select("SELECT * FROM {user} WHERE idnumber = :'idnumber' AND deleted = 0", idnumber=idnumber)
+        users = self.select(f"SELECT * FROM {{user}} u WHERE {_IS_PERSON}", idnumber=idnumber)
         return to_account(users[0]) if users else None
+
+    def define_field(self, name, kind="text"):
+        self.act("define_field", name=name, kind=kind)
+
+    def fields(self, idnumber):
+        rows = self.select(
+            f"SELECT f.shortname, f.datatype, c.data FROM {{user_info_data}} c {_OF_PERSON} "
+            "JOIN {user_info_field} f ON f.id = c.fieldid WHERE c.data <> '' AND (f.datatype, c.data) <> ('date', '0')",
+            idnumber=idnumber,
+        )
+        return {row["shortname"]: to_field_value(row["data"], row["datatype"]) for row in rows}
+
+    def add_job(self, idnumber, job):
+        values = {"idnumber": job.idnumber, "fullname": job.name, "totarasync": int(job.is_imported)}
+        values["startdate"] = job.start and to_timestamp(job.start)
+        self.act("add_job", user=idnumber, values=values, manager=job.manager)
+
+    def jobs(self, idnumber):
+        rows = self.select(
+            f"SELECT c.*, m.userid AS manager FROM {{job_assignment}} c {_OF_PERSON} "
+            "LEFT JOIN {job_assignment} m ON m.id = c.managerjaid ORDER BY c.sortorder",
+            idnumber=idnumber,
+        )
+        return [
+            SiteJob(row["idnumber"], row["fullname"], to_day(row["startdate"]), row["manager"], bool(row["totarasync"]))
+            for row in rows
+        ]
+
+    def import_files(self, folder, *, all_records=False):
+        return json.loads(self.act("import_files", folder=str(folder), all_records=all_records).splitlines()[-1])
+
+    def emails(self):
+        self.act("send_messages")
+        contents = [path.read_bytes() for path in _list_mail_files() if path not in self._earlier_mail]
+        messages = [email.message_from_bytes(content, policy=email.policy.default) for content in contents]
+        return [SiteEmail(message["To"].addresses[0].addr_spec, str(message["Subject"])) for message in messages]
+
+    def checksum(self):
+        conditions = {"user": "WHERE id NOT IN (SELECT user_id FROM {totara_api_client} WHERE user_id IS NOT NULL)"}
+        query = " UNION ALL ".join(
+            f"SELECT '{name}' AS name, md5(coalesce(string_agg(r::text, '' ORDER BY id), '')) AS digest "
+            f"FROM {{{name}}} r {conditions.get(name, '')}"
+            for name in CHECKED_TABLES
+        )
+        return {row["name"]: row["digest"] for row in self.select(query)}
 
     def delete_account(self, idnumber):
         self.act("delete_account", user=idnumber)
@@ -138,8 +202,8 @@ class RealSite(Site):
     def _add_certification(self, idnumber, years, renewal):
         self.act("add_certification", idnumber=idnumber, years=years, renewal=renewal)
 
-    def _add_account(self, values):
-        self.act("add_account", values=values)
+    def _add_accounts(self, users):
+        return json.loads(self.act("add_accounts", users=users))
 
     def _edit_account(self, idnumber, values):
         self.act("edit_account", user=idnumber, values=values)
@@ -155,7 +219,7 @@ class RealSite(Site):
         return self.select(
             f"SELECT i.id, i.name, {value % 'completiondate'} AS completed, "
             f"{value % 'certificationidnumber'} AS idnumber "
-            "FROM {totara_evidence_item} i JOIN {user} u ON u.id = i.user_id AND u.idnumber = :'idnumber'",
+            f"FROM {{totara_evidence_item}} i JOIN {{user}} u ON u.id = i.user_id AND {_IS_PERSON}",
             idnumber=idnumber,
         )
 
@@ -178,6 +242,12 @@ def open_real_site() -> Iterator[RealSite]:
         yield site
     finally:
         site.close()
+
+
+def _list_mail_files() -> list[Path]:
+    if MAIL_VARIABLE not in os.environ:
+        raise RuntimeError(f"To read a real site's e-mails, set {MAIL_VARIABLE} (see docs/lms-totara.md).")
+    return sorted(Path(os.environ[MAIL_VARIABLE]).iterdir(), key=lambda path: path.stat().st_mtime_ns)
 
 
 def _run_psql(url: str, script: str, values: Mapping[str, str]) -> str:

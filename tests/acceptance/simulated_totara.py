@@ -1,23 +1,34 @@
 """The simulated Totara, served on loopback."""
 
+import hashlib
 from collections.abc import Iterator
 from contextlib import contextmanager
 from itertools import count
 from pathlib import Path
 
+from sandbox import database
+from sandbox.totara import state
 from sandbox.totara.http import create_app
 from sandbox.totara.site import SandboxTotara
 from shared.common.clock import Clock, SystemClock
 from tests.acceptance.site_interface import (
     Site,
+    SiteEmail,
     SiteEvidence,
+    SiteJob,
     SiteRecord,
     build_lms_settings,
     to_account,
     to_day,
+    to_field_value,
     to_timestamp,
 )
 from tests.support.serving import serve_app
+
+CHECKED_TABLES = (
+    "user", "user_field", "job", "certif_assignment", "certif_completion", "prog_completion", "certif_history",
+    "cert_evidence",
+)  # fmt: skip
 
 
 class SimulatedSite(Site):
@@ -34,9 +45,59 @@ class SimulatedSite(Site):
         self.lms_settings = build_lms_settings(url, totara.settings.client_id, str(secret_file))
         super().__init__()
 
+    def accounts(self):
+        return [to_account(user) for user in self._find("user", deleted=0)]
+
     def account(self, idnumber):
-        user = self.totara.user(idnumber)
-        return to_account(user) if user else None
+        users = self._find("user", deleted=0, **{"id" if isinstance(idnumber, int) else "idnumber": idnumber})
+        return to_account(users[0]) if users else None
+
+    def define_field(self, name, kind="text"):
+        self.totara.define_field(name, kind)
+
+    def fields(self, idnumber):
+        userid = self.account(idnumber).id
+        with self._transaction() as db:
+            kinds, values = state.get_field_definitions(db), state.get_profile_fields(db, userid)
+        return {name: to_field_value(data, kinds[name]["datatype"]) for name, data in values.items() if data}
+
+    def add_job(self, idnumber, job):
+        values = {"userid": self.account(idnumber).id, "idnumber": job.idnumber, "fullname": job.name}
+        values |= {"startdate": job.start and to_timestamp(job.start), "totarasync": int(job.is_imported)}
+        values["managerjaid"] = job.manager and self._find("job", userid=job.manager)[0]["id"]
+        with self._transaction() as db:
+            state.insert(db, "job", values)
+
+    def jobs(self, idnumber):
+        return [
+            SiteJob(
+                row["idnumber"],
+                row["fullname"],
+                to_day(row["startdate"]),
+                row["managerjaid"] and self._find("job", id=row["managerjaid"])[0]["userid"],
+                bool(row["totarasync"]),
+            )
+            for row in self._find("job", userid=self.account(idnumber).id)
+        ]
+
+    def import_files(self, folder, *, all_records=False):
+        settings, lines_before = self.totara.settings, len(self.totara.log())
+        earlier, settings.all_records = settings.all_records, all_records
+        self.totara.run_hr_import(folder)
+        settings.all_records = earlier
+        errors = [line["info"] for line in self.totara.log()[lines_before:] if line["logtype"] == "error"]
+        return [error for error in errors if not error.startswith("No file to import")]
+
+    def emails(self):
+        assigned = [self._find("user", id=row["userid"])[0] for row in self.totara.events("program_assigned")]
+        sent = [SiteEmail(row["address"], row["subject"]) for row in self._find("mail")]
+        sent += [SiteEmail(user["email"], "You have been enrolled on a certification") for user in assigned]
+        return [email for email in sent if not email.address.endswith(".invalid")]
+
+    def checksum(self):
+        with self._transaction() as db:
+            rows = {name: [tuple(row) for row in db.execute(f"select * from {name}")] for name in CHECKED_TABLES}
+        return {name: hashlib.sha256(repr(content).encode()).hexdigest() for name, content in rows.items()}
 
     def delete_account(self, idnumber):
         username = self._username(idnumber)
@@ -63,18 +124,22 @@ class SimulatedSite(Site):
         self.totara.cron(int(self._clock.now().timestamp()) + days_ahead * 86_400)
 
     def record(self, idnumber, certification):
+        account = self.account(idnumber)
         for row in self.totara.completions(certification):
-            if row["user_idnumber"] == idnumber:
+            if account and row["userid"] == account.id:
                 return SiteRecord(row["state"], to_day(row["completed"]), to_day(row["expires"]), to_day(row["due"]))
         return None
 
     def completions(self, idnumber, certification):
         rows = self.totara.completions(certification) + self.totara.history(certification)
-        return {to_day(row["completed"]) for row in rows if row["user_idnumber"] == idnumber and row["completed"]}
+        account = self.account(idnumber)
+        return {
+            to_day(row["completed"]) for row in rows if account and row["userid"] == account.id and row["completed"]
+        }
 
     def evidence(self, idnumber):
-        user = self.totara.user(idnumber)
-        rows = [row for row in self.totara.evidence() if user and row["userid"] == user["id"]]
+        user = self.account(idnumber)
+        rows = [row for row in self.totara.evidence() if user and row["userid"] == user.id]
         return sorted(SiteEvidence(row["name"], to_day(row["completiondate"])) for row in rows)
 
     def back_up(self):
@@ -89,8 +154,22 @@ class SimulatedSite(Site):
     def _add_certification(self, idnumber, years, renewal):
         self.totara.add_certification(idnumber, renewal, f"{years} year", minimum="6 month" * (renewal == "fixed"))
 
-    def _add_account(self, values):
-        self.totara.add_user(**values)
+    def _add_accounts(self, users):
+        ids = []
+        with self._transaction() as db:
+            for user in users:
+                columns = {name: value for name, value in user.items() if name != "fields"}
+                ids.append(state.insert(db, "user", columns | {"timemodified": int(self._clock.now().timestamp())}))
+                for name, data in user["fields"].items():
+                    state.put_field(db, ids[-1], name, data)
+        return ids
+
+    def _transaction(self):
+        return database.transaction(self.totara.path)
+
+    def _find(self, table, **filters):
+        with self._transaction() as db:
+            return state.find(db, table, **filters)
 
     def _edit_account(self, idnumber, values):
         self.totara.edit_user(self._username(idnumber), **values)
@@ -105,7 +184,7 @@ class SimulatedSite(Site):
         elif to_day(at) not in self.completions(idnumber, certification):
             self.totara.add_completion(username, certification, at, history=True)
 
-    def _username(self, idnumber: str) -> str:
+    def _username(self, idnumber: str | int) -> str:
         account = self.account(idnumber)
         assert account, f"the site has no account {idnumber}"
         return account.username

@@ -1,17 +1,28 @@
 """What a story can do on a Totara site. It acts as a learner or an administrator, and reads the site's own database."""
 
+import csv
+import tempfile
 from abc import ABC, abstractmethod
-from collections.abc import Mapping
-from dataclasses import dataclass
-from datetime import date, datetime, time
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field
+from datetime import UTC, date, datetime, time
+from pathlib import Path
 from typing import Any, Literal
 
+from sandbox.totara.users import as_stored
 from shared.common.clock import LONDON
 
 Renewal = Literal["completion", "expiry", "fixed"]
 
+Person = str | int
+"""An account's idnumber as Totara shows it, or its user id."""
 
-COLUMNS = {"first_name": "firstname", "last_name": "lastname"}
+COLUMNS = {
+    "first_name": "firstname",
+    "last_name": "lastname",
+    "middle_names": "middlename",
+    "is_imported": "totarasync",
+}
 """Totara's names for the fields of ``SiteAccount``, where they differ."""
 
 
@@ -23,6 +34,45 @@ class SiteAccount:
     last_name: str
     email: str
     suspended: bool
+    id: int = field(default=0, compare=False)
+    middle_names: str = field(default="", compare=False)
+    auth: str = field(default="manual", compare=False)
+    is_imported: bool = field(default=False, compare=False)
+    """Whether HR Import may update it."""
+
+
+@dataclass(frozen=True)
+class NewAccount:
+    """An account to add. With a ``username``, the idnumber may be empty."""
+
+    idnumber: str
+    username: str = ""
+    first_name: str = "Sam"
+    last_name: str = "Sample"
+    email: str = ""
+    middle_names: str = ""
+    auth: str = "manual"
+    suspended: bool = False
+    is_imported: bool = False
+    last_login: date | None = None
+    fields: Mapping[str, str | date] = field(default_factory=dict)
+    """Profile fields, which ``define_field`` must have added."""
+
+
+@dataclass(frozen=True)
+class SiteJob:
+    idnumber: str
+    name: str
+    start: date | None = None
+    manager: int | None = None
+    """The manager's user id."""
+    is_imported: bool = False
+
+
+@dataclass(frozen=True, order=True)
+class SiteEmail:
+    address: str
+    subject: str
 
 
 @dataclass(frozen=True, order=True)
@@ -44,7 +94,7 @@ class SiteRecord:
 
 
 class Site(ABC):
-    """A Totara site with the plugin. People are named by their account's idnumber."""
+    """A Totara site with the plugin. People are named by their account's idnumber or user id."""
 
     is_real: bool
     lms_settings: dict[str, Any]
@@ -59,19 +109,37 @@ class Site(ABC):
         self._certifications.append((idnumber, years, renewal))
         self._add_certification(idnumber, years, renewal)
 
-    def add_account(
-        self, idnumber: str, username: str = "", first_name: str = "Sam", last_name: str = "Sample", email: str = ""
-    ) -> None:
-        """Add an account by hand. With a ``username``, the idnumber may be empty."""
-        username = username or f"user-{idnumber}".lower()
-        values = {"idnumber": idnumber, "username": username, "firstname": first_name, "lastname": last_name}
-        self._add_account(values | {"email": email or f"{username}@trust.example"})
+    def add_account(self, idnumber: str, *values: str, **details: Any) -> int:
+        """Add an account with the fields of ``NewAccount``, and return its user id."""
+        return self.add_accounts([NewAccount(idnumber, *values, **details)])[0]
 
-    def edit_account(self, idnumber: str, /, **values: str | bool) -> None:
+    def add_accounts(self, accounts: Sequence[NewAccount]) -> list[int]:
+        """Add many accounts at once, and return their user ids."""
+        return self._add_accounts([_to_user(account) for account in accounts])
+
+    def account_by_username(self, username: str) -> SiteAccount | None:
+        return next((account for account in self.accounts() if account.username == username), None)
+
+    def run_own_hr_import(self, rows: Sequence[Mapping[str, str]]) -> list[str]:
+        """Run the trust's own HR Import, which suspends every account of its own that has no row. Return its errors.
+
+        Rows have Totara's columns: ``idnumber``, ``username``, ``firstname``, ``lastname`` and ``email``, and
+        optionally others such as ``customfield_<name>``. They are always applied, unless they have a ``timemodified``.
+        """
+        with tempfile.TemporaryDirectory() as folder:
+            ready = Path(folder, "csv", "ready")
+            ready.mkdir(parents=True)
+            with (ready / "user.csv").open("w", encoding="utf-8", newline="") as file:
+                writer = csv.DictWriter(file, list({**rows[0], "timemodified": ""}))
+                writer.writeheader()
+                writer.writerows({"timemodified": "0", **row} for row in rows)
+            return self.import_files(Path(folder), all_records=True)
+
+    def edit_account(self, idnumber: Person, /, **values: str | bool) -> None:
         """Change fields of ``SiteAccount``."""
         self._edit_account(idnumber, {COLUMNS.get(name, name): value for name, value in values.items()})
 
-    def complete(self, idnumber: str, certification: str, when: date | datetime) -> None:
+    def complete(self, idnumber: Person, certification: str, when: date | datetime) -> None:
         """Let a learner complete a certification, at noon if ``when`` is a day.
 
         They are assigned if need be, and their window is opened early if they are certified. A completion that is not
@@ -79,7 +147,7 @@ class Site(ABC):
         """
         self._complete(idnumber, certification, to_timestamp(when))
 
-    def certified_on(self, idnumber: str, certification: str) -> date | None:
+    def certified_on(self, idnumber: Person, certification: str) -> date | None:
         """Return the day of the current completion. An expired or unassigned person has none."""
         record = self.record(idnumber, certification)
         return record.completed_on if record else None
@@ -91,44 +159,78 @@ class Site(ABC):
             self._add_certification(*certification)
 
     @abstractmethod
-    def account(self, idnumber: str) -> SiteAccount | None: ...
+    def accounts(self) -> list[SiteAccount]:
+        """Return all accounts that are not deleted, including the built-in ones."""
 
     @abstractmethod
-    def delete_account(self, idnumber: str) -> None: ...
+    def account(self, idnumber: Person) -> SiteAccount | None: ...
 
     @abstractmethod
-    def redate(self, idnumber: str, certification: str, old_day: date, new_day: date, rows: str = "all") -> None:
+    def define_field(self, name: str, kind: Literal["text", "date"] = "text") -> None:
+        """Add a profile field."""
+
+    @abstractmethod
+    def fields(self, idnumber: Person) -> dict[str, str | date]:
+        """Return the profile fields that have a value."""
+
+    @abstractmethod
+    def add_job(self, idnumber: Person, job: SiteJob) -> None:
+        """Add a job assignment. It reports to the first job of ``job.manager``."""
+
+    @abstractmethod
+    def jobs(self, idnumber: Person) -> list[SiteJob]: ...
+
+    @abstractmethod
+    def import_files(self, folder: Path, *, all_records: bool = False) -> list[str]:
+        """Run HR Import on ``user.csv`` and ``jobassignment.csv`` in ``csv/ready``. Return the errors that it logs.
+
+        Its delete action is to suspend. ``all_records`` is the setting "source contains all records".
+        """
+
+    @abstractmethod
+    def emails(self) -> list[SiteEmail]:
+        """Run the tasks that send messages, and return every e-mail that the site has sent."""
+
+    @abstractmethod
+    def checksum(self) -> dict[str, str]:
+        """Return a digest of each table of accounts, jobs and training, without the service account's row."""
+
+    @abstractmethod
+    def delete_account(self, idnumber: Person) -> None: ...
+
+    @abstractmethod
+    def redate(self, idnumber: Person, certification: str, old_day: date, new_day: date, rows: str = "all") -> None:
         """Move a completion to noon of another day in the completion editor, with the expiry that follows from it.
 
         ``rows`` is ``current``, ``history`` or ``all``; while the window is open, a completion has one of each.
         """
 
     @abstractmethod
-    def remove(self, idnumber: str, certification: str, day: date, rows: str = "all") -> None:
+    def remove(self, idnumber: Person, certification: str, day: date, rows: str = "all") -> None:
         """Remove a completion in the editor. If it was current, the newest unexpired one takes its place."""
 
     @abstractmethod
-    def remove_evidence(self, idnumber: str, reference: str) -> None: ...
+    def remove_evidence(self, idnumber: Person, reference: str) -> None: ...
 
     @abstractmethod
-    def assign(self, idnumber: str, certification: str) -> None: ...
+    def assign(self, idnumber: Person, certification: str) -> None: ...
 
     @abstractmethod
-    def unassign(self, idnumber: str, certification: str) -> None: ...
+    def unassign(self, idnumber: Person, certification: str) -> None: ...
 
     @abstractmethod
     def run_cron(self, days_ahead: int = 0) -> None:
         """Open windows and expire certifications. A real site needs ``faketime`` for ``days_ahead``."""
 
     @abstractmethod
-    def record(self, idnumber: str, certification: str) -> SiteRecord | None: ...
+    def record(self, idnumber: Person, certification: str) -> SiteRecord | None: ...
 
     @abstractmethod
-    def completions(self, idnumber: str, certification: str) -> set[date]:
+    def completions(self, idnumber: Person, certification: str) -> set[date]:
         """Return the days of all completions, current or history."""
 
     @abstractmethod
-    def evidence(self, idnumber: str) -> list[SiteEvidence]: ...
+    def evidence(self, idnumber: Person) -> list[SiteEvidence]: ...
 
     @abstractmethod
     def back_up(self) -> str:
@@ -141,13 +243,13 @@ class Site(ABC):
     def _add_certification(self, idnumber: str, years: int, renewal: Renewal) -> None: ...
 
     @abstractmethod
-    def _add_account(self, values: Mapping[str, str]) -> None: ...
+    def _add_accounts(self, users: Sequence[Mapping[str, Any]]) -> list[int]: ...
 
     @abstractmethod
-    def _edit_account(self, idnumber: str, values: Mapping[str, str | bool]) -> None: ...
+    def _edit_account(self, idnumber: Person, values: Mapping[str, str | bool]) -> None: ...
 
     @abstractmethod
-    def _complete(self, idnumber: str, certification: str, at: int) -> None: ...
+    def _complete(self, idnumber: Person, certification: str, at: int) -> None: ...
 
 
 def build_lms_settings(url: str, client_id: str, secret_file: str) -> dict[str, Any]:
@@ -160,7 +262,32 @@ def build_lms_settings(url: str, client_id: str, secret_file: str) -> dict[str, 
 
 def to_account(user: Mapping[str, Any]) -> SiteAccount:
     values = (user[name] for name in ("idnumber", "username", "firstname", "lastname", "email"))
-    return SiteAccount(*values, bool(user["suspended"]))
+    details = user["id"], user["middlename"] or "", user["auth"], bool(user["totarasync"])
+    return SiteAccount(*values, bool(user["suspended"]), *details)
+
+
+def to_field_value(data: str, kind: str) -> str | date:
+    return datetime.fromtimestamp(int(data), UTC).date() if kind == "date" else data
+
+
+def _to_user(account: NewAccount) -> dict[str, Any]:
+    username = account.username or f"user-{account.idnumber}".lower()
+    return {
+        "idnumber": account.idnumber,
+        "username": username,
+        "firstname": account.first_name,
+        "lastname": account.last_name,
+        "middlename": account.middle_names,
+        "email": account.email or f"{username}@trust.example",
+        "auth": account.auth,
+        "suspended": int(account.suspended),
+        "totarasync": int(account.is_imported),
+        "lastaccess": to_timestamp(account.last_login) if account.last_login else 0,
+        "fields": {
+            name: as_stored(value.isoformat()) if isinstance(value, date) else value
+            for name, value in account.fields.items()
+        },
+    }
 
 
 def to_timestamp(when: date | datetime) -> int:

@@ -7,13 +7,25 @@ from pathlib import Path
 from shared.common.clock import Clock
 from tests.acceptance.real_totara import open_real_site, wants_real_site
 from tests.acceptance.simulated_totara import open_simulated_site
-from tests.acceptance.site_interface import Renewal, Site, SiteAccount, SiteEvidence, SiteRecord
+from tests.acceptance.site_interface import (
+    NewAccount,
+    Renewal,
+    Site,
+    SiteAccount,
+    SiteEmail,
+    SiteEvidence,
+    SiteJob,
+    SiteRecord,
+)
 
 __all__ = [
+    "NewAccount",
     "Renewal",
     "Site",
     "SiteAccount",
+    "SiteEmail",
     "SiteEvidence",
+    "SiteJob",
     "SiteRecord",
     "open_simulated_site",
     "open_site",

@@ -18,7 +18,8 @@ final class admin_actions {
         global $DB;
         $this->input = $input;
         if (isset($input['user'])) {
-            $this->user = $DB->get_record('user', ['idnumber' => $input['user'], 'deleted' => 0], '*', MUST_EXIST);
+            $column = is_int($input['user']) ? 'id' : 'idnumber';
+            $this->user = $DB->get_record('user', [$column => $input['user'], 'deleted' => 0], '*', MUST_EXIST);
         }
         if (isset($input['certification'])) {
             $this->program = $DB->get_record('prog', ['idnumber' => $input['certification']], '*', MUST_EXIST);
@@ -53,10 +54,73 @@ final class admin_actions {
         ]);
     }
 
-    public function add_account() {
-        global $CFG;
-        $defaults = ['auth' => 'manual', 'confirmed' => 1, 'mnethostid' => $CFG->mnet_localhost_id ?? 1];
-        user_create_user((object) ($this->input['values'] + $defaults), false);
+    public function define_field() {
+        global $DB;
+        $categoryid = $DB->get_field_sql('SELECT MIN(id) FROM {user_info_category}')
+            ?: $DB->insert_record('user_info_category', ['name' => 'Staff', 'sortorder' => 1]);
+        $DB->insert_record('user_info_field', ['shortname' => $this->input['name'], 'name' => $this->input['name'],
+            'datatype' => $this->input['kind'], 'categoryid' => $categoryid, 'visible' => 2, 'defaultdata' => '',
+            'description' => '', 'param1' => 30, 'param2' => 255]);
+    }
+
+    public function add_accounts() {
+        global $CFG, $DB;
+        $defaults = ['confirmed' => 1, 'mnethostid' => $CFG->mnet_localhost_id ?? 1];
+        $fieldids = $DB->get_records_menu('user_info_field', null, '', 'shortname, id');
+        $ids = [];
+        foreach ($this->input['users'] as $user) {
+            $ids[] = $id = (int) user_create_user((object) (array_diff_key($user, ['fields' => 0]) + $defaults), false);
+            foreach ($user['fields'] as $name => $data) {
+                $DB->insert_record('user_info_data', ['userid' => $id, 'fieldid' => $fieldids[$name], 'data' => $data]);
+            }
+        }
+        echo json_encode($ids);
+    }
+
+    public function add_job() {
+        $manager = $this->input['manager'] ? \totara_job\job_assignment::get_first($this->input['manager'])->id : null;
+        \totara_job\job_assignment::create(['userid' => $this->user->id, 'managerjaid' => $manager] + $this->input['values']);
+    }
+
+    /** Enables the columns that each file has, imports it, and prints the errors as the last line. */
+    public function import_files() {
+        global $CFG, $DB;
+        require_once($CFG->dirroot . '/admin/tool/totara_sync/lib.php');
+        $lastid = (int) $DB->get_field_sql('SELECT MAX(id) FROM {totara_sync_log}');
+        set_config('csvdateformat', 'd/m/Y');
+        set_config('fileaccess', FILE_ACCESS_DIRECTORY, 'totara_sync');
+        set_config('filesdir', $this->input['folder'], 'totara_sync');
+        foreach (['user' => 2, 'jobassignment' => 1] as $name => $deleteaction) { // Users are suspended.
+            $path = "{$this->input['folder']}/csv/ready/$name.csv";
+            if (!file_exists($path)) {
+                continue;
+            }
+            $source = "totara_sync_source_{$name}_csv";
+            set_config("element_{$name}_enabled", 1, 'totara_sync');
+            set_config("source_$name", $source, 'totara_sync');
+            $settings = ['allow_create' => 1, 'allow_update' => 1, 'allow_delete' => $deleteaction, 'updateidnumbers' => 0,
+                'sourceallrecords' => (int) $this->input['all_records'], 'fileaccessusedefaults' => 1,
+                'csvsaveemptyfields' => 0, 'allowduplicatedemails' => 0];
+            foreach ($settings as $setting => $value) {
+                set_config($setting, $value, "totara_sync_element_$name");
+            }
+            unset_all_config_for_plugin($source);
+            set_config('delimiter', ',', $source);
+            set_config("csv{$name}encoding", 'UTF-8', $source);
+            foreach (fgetcsv(fopen($path, 'r')) as $column) {
+                set_config("import_$column", 1, $source);
+            }
+            totara_sync_get_element($name)->run_sync();
+        }
+        $errors = $DB->get_fieldset_select('totara_sync_log', 'info', "id > ? AND logtype = 'error'", [$lastid]);
+        echo "\n" . json_encode($errors);
+    }
+
+    public function send_messages() {
+        sleep(1); // The tasks leave out what happened in the current second.
+        (new \totara_program\task\send_messages_task())->execute();
+        (new \totara_notification\task\process_event_queue_task())->execute();
+        (new \totara_notification\task\process_notification_queue_task())->execute();
     }
 
     public function edit_account() {

@@ -9,7 +9,7 @@ from sandbox import database
 from sandbox.totara import state
 from sandbox.totara.certifications.rules import METHODS
 from sandbox.totara.engine import RefusedError
-from sandbox.totara.plugin import feed, listing, tables
+from sandbox.totara.plugin import feed, jobs, links, listing, tables
 from sandbox.totara.plugin.comparison import Comparison, create_token
 from sandbox.totara.plugin.writes import UserWriter, build_outcome
 from sandbox.totara.state import TotaraSettings
@@ -21,8 +21,12 @@ REFUSED: Final = (
 )
 
 _RENEWALS: Final = {number: name for name, number in METHODS.items()}
-_VERSIONS: Final = {1: "2026121800", 2: "2026122600"}
-_ADDED_IN_PROTOCOL_2: Final = frozenset({"changes", "account_list", "training_list"})
+_VERSIONS: Final = {1: "2026121800", 2: "2026122600", 3: "2026122601"}
+_FIRST_PROTOCOL: Final = {
+    **dict.fromkeys(("changes", "account_list", "training_list"), 2),
+    **dict.fromkeys(("site_accounts", "link_accounts", "unlink_accounts", "set_idnumbers", "job_list"), 3),
+    **dict.fromkeys(("adopt_jobs", "restore_jobs", "send_login_messages", "preview_completions"), 3),
+}
 
 Handler = Callable[[Comparison, Json], Json]
 
@@ -38,8 +42,10 @@ class SandboxPlugin:
         self._install()
 
     def upgrade(self) -> None:
-        """Upgrade from protocol 1. Cursors stay valid, and existing completions get an unknown origin."""
-        self._settings.plugin_protocol = 2
+        """Upgrade to the newest protocol. Cursors stay valid. From protocol 1, completions get an unknown origin."""
+        earlier_protocol, self._settings.plugin_protocol = self._settings.plugin_protocol, 3
+        if earlier_protocol > 1:
+            return
         with database.transaction(self._path) as db:
             db.execute("delete from plugin_day")
             db.execute("delete from plugin_evidence")
@@ -50,8 +56,8 @@ class SandboxPlugin:
     def reinstall(self) -> None:
         """Uninstall the plugin, which drops its tables, and install it again."""
         with database.transaction(self._path) as db:
-            for table in ("plugin_day", "plugin_evidence", "plugin_status", "plugin_token"):
-                db.execute(f"delete from {table}")  # noqa: S608
+            for table in ("day", "evidence", "status", "token", "link", "assignment"):
+                db.execute(f"delete from plugin_{table}")  # noqa: S608
         self._install()
 
     def _install(self) -> None:
@@ -66,8 +72,17 @@ class SandboxPlugin:
         handlers: Mapping[str, Handler] = {
             "site": lambda *_: self._describe_site(),
             "certifications": lambda comparison, _: _list_certifications(comparison),
-            "accounts": lambda comparison, params: listing.find_accounts(comparison.db, params),
-            "account_list": lambda comparison, params: listing.list_accounts(comparison.db, params),
+            "accounts": listing.find_accounts,
+            "account_list": listing.list_accounts,
+            "site_accounts": listing.list_site_accounts,
+            "link_accounts": links.link_accounts,
+            "unlink_accounts": links.unlink_accounts,
+            "set_idnumbers": partial(_process_rows, links.set_idnumber),
+            "job_list": jobs.list_jobs,
+            "adopt_jobs": partial(_process_rows, jobs.adopt_job),
+            "restore_jobs": partial(_process_rows, jobs.restore_job),
+            "send_login_messages": partial(_write_rows, UserWriter.send_login_message),
+            "preview_completions": _preview_completions,
             "training_list": listing.list_training,
             "standings": partial(feed.read_page, with_removals=False),
             "changes": partial(feed.read_page, with_removals=True),
@@ -81,7 +96,7 @@ class SandboxPlugin:
     def _run(self, operation: str, handler: Handler, **arguments: Json) -> Json:
         if self._settings.plugin_refused:
             raise RefusedError(REFUSED)
-        if self._settings.plugin_protocol == 1 and operation in _ADDED_IN_PROTOCOL_2:
+        if self._settings.plugin_protocol < _FIRST_PROTOCOL.get(operation, 1):
             raise RefusedError(f"There is no such operation: {operation}")
         with database.transaction(self._path) as db:
             comparison = Comparison(db, tables.SiteCalendar(self._settings.zone), self._now())
@@ -112,9 +127,28 @@ def _write_rows(write: Callable[[UserWriter, Json], Json], comparison: Compariso
     """Process each input row separately, oldest first. A row with an unknown user is refused."""
     outcomes = {}
     for index, row in sorted(enumerate(params["rows"]), key=lambda item: item[1].get("completed_on") or ""):
-        users = state.find(comparison.db, "user", idnumber=row["user"], deleted=0)
-        is_known = len(users) == 1
+        user = tables.find_user(comparison.db, row["user"])
         outcomes[index] = (
-            write(UserWriter(comparison, users[0]), row) if is_known else build_outcome("refused", "unknown-account")
+            write(UserWriter(comparison, user), row) if user else build_outcome("refused", "unknown-account")
         )
     return {"outcomes": [outcomes[index] for index in sorted(outcomes)]}
+
+
+def _process_rows(process: Handler, comparison: Comparison, params: Json) -> Json:
+    return {"outcomes": [process(comparison, row) for row in params["rows"]]}
+
+
+def _preview_completions(comparison: Comparison, params: Json) -> Json:
+    """Record the completions, on new accounts where need be, and roll everything back."""
+    db = comparison.db
+    db.execute("savepoint preview")
+    for key in {row["user"] for row in params["rows"]}:
+        if not tables.find_user(db, key):
+            state.insert(db, "user", {"idnumber": key, "username": f"preview {key}"})
+    response = _write_rows(_preview_completion, comparison, params)
+    db.execute("rollback to preview")
+    return response
+
+
+def _preview_completion(writer: UserWriter, row: Json) -> Json:
+    return writer.record_completion(row) | {"assigns": writer.has_assigned}

@@ -58,10 +58,15 @@ class Comparison:
             exists = not user["deleted"] and certifid in idnumbers
             days = self._update_days(key, records[certifid], stored[certifid], change) if exists else {}
             self._save_days(key, stored[certifid], days)
-            if exists and user["idnumber"] and idnumbers[certifid]:
-                names = key | {"user": user["idnumber"], "certification": idnumbers[certifid]}
+            if exists and user["key"] and idnumbers[certifid]:
+                names = key | {"user": user["key"], "certification": idnumbers[certifid]}
                 statuses += [names | status for status in self._list_statuses(records[certifid], days)]
-        self._update_feed(state.find(self.db, "plugin_status", **scope), statuses)
+        reported = state.find(self.db, "plugin_status", **scope)
+        if user["deleted"]:
+            self.db.execute("delete from plugin_link where userid = ?", (user["id"],))
+        else:  # removals under an earlier key stay until the user has that key again
+            reported = [row for row in reported if row["status"] != "removed" or row["user"] == user["key"]]
+        self._update_feed(reported, statuses, user["key"])
 
     def _update_days(self, key: Json, records: list[sqlite3.Row], stored: Days, change: BridgeChange | None) -> Days:
         days = {day: dict(row) for day, row in stored.items()}
@@ -153,14 +158,16 @@ class Comparison:
                 values = {name: day[name] for name in ("completed", "origin", "replaces", "noticed")}
                 yield _NO_DATES | values | {"status": "removed"}
 
-    def _update_feed(self, reported_rows: list[sqlite3.Row], statuses: list[Json]) -> None:
+    def _update_feed(self, reported_rows: list[sqlite3.Row], statuses: list[Json], key: str) -> None:
         """Give each changed row a new, higher id, and start a new token if anything changed."""
         reported = {_identify_status(dict(row)): dict(row) for row in reported_rows}
         desired = {_identify_status(status): status for status in statuses}
         changes_before = self.db.total_changes
+        for old in reported.values():
+            if old["status"] != "removed" and (old["status"] != "history" or old["user"] != key):
+                gone = {name: old[name] for name in old if name != "id"} | _NO_DATES | {"status": "gone"}
+                desired.setdefault(_identify_status(gone), gone)
         for identity, old in reported.items():
-            if identity not in desired and old["status"] not in ("history", "removed"):
-                desired[identity] = {name: old[name] for name in old if name != "id"} | _NO_DATES | {"status": "gone"}
             if identity in desired and desired[identity].items() <= old.items():
                 del desired[identity]
             else:

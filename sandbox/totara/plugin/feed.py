@@ -36,7 +36,7 @@ def read_page(comparison: Comparison, params: Json, *, with_removals: bool) -> J
     if not is_known:
         cursor = Cursor(issued=cursor.issued, skip_removals_before=cursor.issued)
     if not cursor.is_paging:
-        for user in state.find(db, "user"):
+        for user in state.find(db, "plugin_user"):
             comparison.compare_user(user)
     if token and not is_known:
         cursor = cursor._replace(relisted_before=time.time_ns())

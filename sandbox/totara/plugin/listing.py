@@ -8,7 +8,7 @@ from typing import Final
 
 from sandbox.totara import state
 from sandbox.totara.plugin.comparison import Comparison
-from sandbox.totara.plugin.tables import REMOVED, WITHDRAWN
+from sandbox.totara.plugin.tables import REMOVED, SELECT_COMPLETIONS, WITHDRAWN, is_built_in
 from shared.common.json_types import Json
 
 MAX_ACCOUNTS_PER_PAGE: Final = 1000
@@ -18,12 +18,14 @@ MIN_RECORDS_PER_PAGE: Final = 4000
 EVIDENCE_PREFIX: Final = "ESR-"
 
 _EXPIRY_IN_NAME: Final = re.compile(r" \(until (\d{4}-\d\d-\d\d)\)$")
+_SELECT_COMPLETED: Final = SELECT_COMPLETIONS.format("userid = :id and completed > 0")
 
 Record = tuple[str, str, str, str, str, bool, str]
 
 
-def find_accounts(db: sqlite3.Connection, params: Json) -> Json:
+def find_accounts(comparison: Comparison, params: Json) -> Json:
     """Return the accounts that have any of the given identifiers."""
+    db = comparison.db
     idnumbers, ids = set(params.get("idnumbers") or []), set(params.get("ids") or [])
     emails = {email.lower() for email in params.get("emails") or []}
     usernames = {username.lower() for username in params.get("usernames") or []}
@@ -33,20 +35,33 @@ def find_accounts(db: sqlite3.Connection, params: Json) -> Json:
         ids |= {str(row["userid"]) for row in rows if _normalise(row["data"]) in values}
     users = [
         user
-        for user in state.find(db, "user", deleted=0)
-        if user["idnumber"] in idnumbers
+        for user in state.find(db, "plugin_user", deleted=0)
+        if user["key"] in idnumbers
+        or user["idnumber"] in idnumbers
         or str(user["id"]) in ids
         or user["email"].lower() in emails
         or user["username"].lower() in usernames
     ]
-    return {"items": _describe_accounts(db, users)}
+    return {"items": _describe_accounts(comparison, users)}
 
 
-def list_accounts(db: sqlite3.Connection, params: Json) -> Json:
-    """Return a page of accounts."""
-    users = _select_users(db, params)[:MAX_ACCOUNTS_PER_PAGE]
-    cursor = str(users[-1]["id"]) if users else ""
-    return {"items": _describe_accounts(db, users), "cursor": cursor, "more": len(users) == MAX_ACCOUNTS_PER_PAGE}
+def list_accounts(comparison: Comparison, params: Json) -> Json:
+    """Return a page of the accounts that have a key."""
+    return _build_account_page(comparison, _select_users(comparison.db, params))
+
+
+def list_site_accounts(comparison: Comparison, params: Json) -> Json:
+    """Return a page of all accounts except the built-in ones."""
+    users = comparison.db.execute(
+        "select * from plugin_user where deleted = 0 and id > ? order by id", (int(params.get("cursor") or 0),)
+    )
+    return _build_account_page(comparison, [user for user in users if not is_built_in(user)])
+
+
+def _build_account_page(comparison: Comparison, remaining: list[sqlite3.Row]) -> Json:
+    users = remaining[:MAX_ACCOUNTS_PER_PAGE]
+    cursor, has_more = str(users[-1]["id"]) if users else "", len(users) == MAX_ACCOUNTS_PER_PAGE
+    return {"items": _describe_accounts(comparison, users), "cursor": cursor, "more": has_more}
 
 
 def list_training(comparison: Comparison, params: Json) -> Json:
@@ -55,7 +70,7 @@ def list_training(comparison: Comparison, params: Json) -> Json:
     for user in _select_users(comparison.db, params):
         comparison.compare_user(user)
         for record in (*_list_completions(comparison, user["id"]), *_list_evidence(comparison, user["id"])):
-            records.append((user["idnumber"], *record))  # noqa: PERF401
+            records.append((user["key"], *record))  # noqa: PERF401
         if len(records) >= MIN_RECORDS_PER_PAGE:
             return {"records": json.dumps(records), "cursor": str(user["id"]), "more": True}
     return {"records": json.dumps(records), "cursor": "", "more": False}
@@ -92,19 +107,24 @@ def _list_evidence(comparison: Comparison, userid: int) -> Iterator[Record]:
 
 def _select_users(db: sqlite3.Connection, params: Json) -> list[sqlite3.Row]:
     users = db.execute(
-        "select * from user where deleted = 0 and idnumber <> '' and id > ? and instr(idnumber, ?) = 1 order by id",
+        "select * from plugin_user where deleted = 0 and key <> '' and id > ? and instr(key, ?) = 1 order by id",
         (int(params.get("cursor") or 0), params.get("prefix") or ""),
     )
     idnumbers = set(params.get("idnumbers") or [])
-    return [user for user in users if not idnumbers or user["idnumber"] in idnumbers]
+    return [user for user in users if not idnumbers or user["key"] in idnumbers]
 
 
-def _describe_accounts(db: sqlite3.Connection, users: list[sqlite3.Row]) -> list[Json]:
+def _describe_accounts(comparison: Comparison, users: list[sqlite3.Row]) -> list[Json]:
+    db = comparison.db
     kinds = {name: field["datatype"] for name, field in state.get_field_definitions(db).items()}
     return [
-        {name: user[name] for name in ("idnumber", "username", "email", "firstname", "lastname", "middlename", "auth")}
+        {name: user[name] for name in ("username", "email", "firstname", "lastname", "middlename", "auth")}
         | {
             "id": str(user["id"]),
+            "idnumber": user["key"],
+            "own_idnumber": user["idnumber"],
+            "last_login": comparison.calendar.to_day(user["lastaccess"]),
+            "learning_records": len({row["certifid"] for row in db.execute(_SELECT_COMPLETED, {"id": user["id"]})}),
             "suspended": bool(user["suspended"]),
             "hr_import": bool(user["totarasync"]),
             "fields": [

@@ -6,6 +6,8 @@ from functools import lru_cache
 from typing import Final
 from zoneinfo import ZoneInfo
 
+from sandbox.totara.administration import BUILT_IN_USERS
+
 SCHEMA: Final = """
 create table if not exists plugin_day (
     id integer primary key autoincrement, userid integer not null, certifid integer not null, day text not null,
@@ -22,6 +24,16 @@ create index if not exists plugin_status_user on plugin_status (userid);
 create table if not exists plugin_evidence (
     id integer primary key autoincrement, userid integer not null, reference text not null, day text not null,
     unique (userid, reference));
+create table if not exists plugin_link (
+    id integer primary key autoincrement, userid integer not null, key text not null unique);
+create index if not exists plugin_link_user on plugin_link (userid);
+create table if not exists plugin_assignment (
+    id integer primary key autoincrement, userid integer not null, assignmentid integer not null unique,
+    noticed integer not null);
+create view if not exists plugin_user as select u.*, coalesce(
+    (select key from plugin_link where userid = u.id and not u.deleted),
+    (select '' from plugin_link l join user o on o.id = l.userid and not o.deleted where l.key = u.idnumber),
+    u.idnumber) as key from user u;
 create table if not exists plugin_token (id integer primary key autoincrement, token text not null unique)
 """
 
@@ -75,3 +87,18 @@ def record_existing_days(db: sqlite3.Connection, calendar: SiteCalendar) -> None
                 row["is_current"], 0 if row["is_current"] else row["id"],
             ),
         )  # fmt: skip
+
+
+def find_user(db: sqlite3.Connection, key: str) -> sqlite3.Row | None:
+    """Return the user with a key. A key that two users share matches neither."""
+    users = db.execute(
+        "select * from plugin_user where deleted = 0 and key = :key and key <> '' and id in "
+        "(select userid from plugin_link where key = :key union select id from user where idnumber = :key)",
+        {"key": key},
+    ).fetchall()
+    return users[0] if len(users) == 1 else None
+
+
+def is_built_in(user: sqlite3.Row) -> bool:
+    """Whether a user is the guest, the first administrator or the service account."""
+    return int(user["id"]) <= len(BUILT_IN_USERS)

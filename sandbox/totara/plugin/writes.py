@@ -1,6 +1,7 @@
 """The plugin's writes. It records completions and evidence through the site's own import, one row at a time."""
 
 import sqlite3
+import time
 
 from sandbox.totara import state
 from sandbox.totara.certifications import state as certs
@@ -10,6 +11,7 @@ from sandbox.totara.certifications.state import CertificationRecord
 from sandbox.totara.certifications.upload_file import UploadSettings
 from sandbox.totara.plugin.comparison import BridgeChange, Comparison
 from sandbox.totara.plugin.listing import EVIDENCE_PREFIX
+from sandbox.totara.plugin.tables import PRESENT
 from shared.common.json_types import Json
 
 UserCertification = tuple[int, int]
@@ -24,6 +26,7 @@ class UserWriter:
         self._calendar = comparison.calendar
         self._now = comparison.now
         self._user = user
+        self.has_assigned = False
 
     def record_completion(self, row: Json) -> Json:
         """Record a completion, unless it is there already or would do harm."""
@@ -38,6 +41,7 @@ class UserWriter:
         if current.completed < completed_at and (code := self._check_certifiable(key[1], current, completed_at, due)):
             return build_outcome("refused", code)
         self._comparison.compare_user(self._user)
+        self._assign_silently(key)
         self._import(row["certification"], day, self._calendar.to_day(due))
         self._comparison.compare_user(self._user, BridgeChange(key[1], day, current))
         stored = certs.get_record(self._db, *key)
@@ -67,7 +71,19 @@ class UserWriter:
         elif previous and any(copy["unassigned"] for copy in copies):
             state.update(self._db, "certif_history", previous["id"], {"unassigned": 1})
         self._comparison.compare_user(self._user, BridgeChange(key[1], day, current))
+        self._remove_assignment(key)
         return build_outcome("withdrawn")
+
+    def send_login_message(self, row: Json) -> Json:
+        """Send a first password or the user name."""
+        user, is_invitation = self._user, row["kind"] == "invitation"
+        if is_invitation and (user["lastaccess"] or user["auth"] != "manual"):
+            return build_outcome("skipped")
+        if user["suspended"] or not user["email"] or user["email"].endswith(".invalid"):
+            return build_outcome("refused", "not-sent")
+        subject = state.PASSWORD_SUBJECT if is_invitation else "Your user name has changed"
+        state.insert(self._db, "mail", {"address": user["email"], "subject": subject})
+        return build_outcome("sent")
 
     def add_evidence(self, row: Json) -> Json:
         """Add an item of evidence, replacing one with the same reference and other details."""
@@ -92,6 +108,23 @@ class UserWriter:
             "delete from plugin_evidence where userid = ? and reference = ?", (self._user["id"], row["reference"])
         )
         return build_outcome("withdrawn" if items else "absent")
+
+    def _assign_silently(self, key: UserCertification) -> None:
+        if certs.assign(self._db, *key, self._now):
+            self.has_assigned = True
+            self._db.execute("delete from cert_event where id = last_insert_rowid()")  # it would cause an e-mail
+            (assignment,) = state.find(self._db, "certif_assignment", userid=key[0], certifid=key[1])
+            values = {"userid": key[0], "assignmentid": assignment["id"], "noticed": time.time_ns()}
+            state.insert(self._db, "plugin_assignment", values)
+
+    def _remove_assignment(self, key: UserCertification) -> None:
+        """Remove the assignment that an import made, unless a completion from since then is left."""
+        days = state.find(self._db, "plugin_day", userid=key[0], certifid=key[1], state=PRESENT)
+        for assignment in state.find(self._db, "certif_assignment", userid=key[0], certifid=key[1]):
+            for made in state.find(self._db, "plugin_assignment", assignmentid=assignment["id"]):
+                if all(day["noticed"] < made["noticed"] for day in days):
+                    certs.unassign(self._db, *key, self._now)
+                    self._db.execute("delete from plugin_assignment where id = ?", (made["id"],))
 
     def _reinstate(self, key: UserCertification, previous: sqlite3.Row | None, written: sqlite3.Row) -> None:
         prior_state, prior_due = written["prior_state"], written["prior_due"]

@@ -8,6 +8,7 @@ import pytest
 
 from shared.common.clock import LONDON
 from shared.config.lms import LmsSettings
+from shared.lms.products.totara.graphql.writer import TotaraGraphql
 from shared.lms.products.totara.plugin_client import create_plugin_client
 from shared.lms.products.totara.plugin_writer import TotaraPlugin
 from shared.lms.writer_port import Certification
@@ -27,6 +28,7 @@ class PluginRig:
         self.secret = self.settings.plugin_secret.read_text("utf-8").strip()
         self.client = create_plugin_client(self.settings, lambda: self.secret, None)
         self.driver = TotaraPlugin(self.client, "Europe/London")
+        self.accounts = TotaraGraphql(self.settings, lambda: self.secret, plugin=self.client)
         self.cursor = ""
         self.restarted = False
         self.relisted_days: set[date | None] = set()
@@ -73,4 +75,4 @@ async def rig(tmp_path: Path) -> AsyncIterator[PluginRig]:
         site.add_account(LEARNER)
         rig = PluginRig(site)
         yield rig
-        await rig.client.close()
+        await rig.accounts.close()

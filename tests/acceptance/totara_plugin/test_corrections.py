@@ -37,6 +37,7 @@ async def test_corrected_record_equals_one_that_was_always_right(rig: PluginRig,
 
 
 async def test_wrong_date_that_has_expired_leaves_no_due_date_behind(rig: PluginRig) -> None:
+    rig.site.assign(LEARNER, "FIRE")
     await rig.record(days_ago(360))
     rig.site.run_cron(days_ahead=30)
     assert rig.site.record(LEARNER, "FIRE").state == "expired"

@@ -14,7 +14,7 @@ class FolderDriver(Driver[SiteSettings]):
     """Writes every operation to the trust's ``to-lms`` folder."""
 
     name = "files"
-    capabilities = Capability.ACCOUNTS | Capability.JOBS | Capability.LEARNING
+    capabilities = Capability.ACCOUNTS | Capability.JOBS | Capability.HIERARCHIES | Capability.LEARNING
 
     async def create_writer(self, context: "WriterContext[SiteSettings]") -> "Channel":
         from shared.lms.products.files.writer import FilesDriver

@@ -16,7 +16,9 @@ class SandboxApiDriver(Driver[SiteSettings]):
     """Sends every operation to the sandbox LMS over HTTP."""
 
     name = "sandbox"
-    capabilities = Capability.ACCOUNTS | Capability.JOBS | Capability.LEARNING | Capability.NEEDS_URL
+    capabilities = (
+        Capability.ACCOUNTS | Capability.JOBS | Capability.HIERARCHIES | Capability.LEARNING | Capability.NEEDS_URL
+    )
 
     async def create_writer(self, context: "WriterContext[SiteSettings]") -> "Channel":
         from shared.lms.products.sandbox.writer import SandboxDriver

@@ -15,12 +15,19 @@ from shared.lms.products.totara.client import LostReplyError, TotaraClient
 from shared.lms.products.totara.responses import format_selection, has_missing_fields
 from shared.lms.products.totara.settings import TotaraSiteSettings
 from shared.lms.web_services.client import MoodleClient
+from shared.lms.writer_port import ListingUnsupportedError
 
 MIN_PROTOCOL_VERSION: Final = 1
 """The oldest plugin protocol version that this bridge supports."""
 
 CORRECTIONS_PROTOCOL_VERSION: Final = 2
 """The first protocol version that reports edits and removals, and lists accounts and training."""
+
+LINKS_PROTOCOL_VERSION: Final = 3
+"""The first protocol version with links, the whole site's accounts, job adoption, login messages and previews."""
+
+MAX_LIGHT_ROWS_PER_CALL: Final = 500
+"""The plugin's own limit, for operations that import nothing."""
 
 MAX_ROWS_PER_CALL: Final = 200
 """The maximum number of rows sent in one call. The plugin accepts 500, but that can take Totara ten seconds."""
@@ -39,6 +46,8 @@ class Operation:
     kind: Literal["query", "mutation"]
     input_type: str
     selection: Mapping[str, Any]
+    name: str = ""
+    """The plugin's name for it, if this is another selection of an operation."""
 
 
 def _fields(*names: str) -> Mapping[str, Any]:
@@ -50,6 +59,11 @@ _ACCOUNT: Final = {
     **_fields("id", "idnumber", "username", "email", "firstname", "lastname", "middlename"),
     **_fields("auth", "suspended", "hr_import"),
     "fields": _fields("shortname", "data", "data_type"),
+}
+_LINKED_ACCOUNT: Final = {**_ACCOUNT, **_fields("own_idnumber", "last_login", "learning_records")}
+_JOB: Final = {
+    **_fields("id", "user", "idnumber", "name", "start", "end"),
+    **_fields("organisation", "position", "manager", "manager_job", "snapshot"),
 }
 _STATUS: Final = _fields("user", "certification", "status", "completed_at", "expires_on", "window_opens_on")
 _PAGING: Final = _fields("cursor", "more")
@@ -76,6 +90,17 @@ OPERATIONS: Final[Mapping[str, Operation]] = {
     "withdraw_completions": Operation("mutation", "completions_input", _OUTCOMES),
     "add_evidence": Operation("mutation", "evidence_input", _OUTCOMES),
     "withdraw_evidence": Operation("mutation", "evidence_input", _OUTCOMES),
+    "linked_accounts": Operation("query", "accounts_input", {"items": _LINKED_ACCOUNT}, "accounts"),
+    "linked_account_list": Operation("query", "list_input", {"items": _LINKED_ACCOUNT, **_PAGING}, "account_list"),
+    "site_accounts": Operation("query", "list_input", {"items": _LINKED_ACCOUNT, **_PAGING}),
+    "link_accounts": Operation("mutation", "links_input", _OUTCOMES),
+    "unlink_accounts": Operation("mutation", "unlink_input", _OUTCOMES),
+    "set_idnumbers": Operation("mutation", "idnumbers_input", _OUTCOMES),
+    "job_list": Operation("query", "keys_input", {"items": _JOB}),
+    "adopt_jobs": Operation("mutation", "idnumbers_input", _OUTCOMES),
+    "restore_jobs": Operation("mutation", "snapshots_input", _OUTCOMES),
+    "send_login_messages": Operation("mutation", "messages_input", _OUTCOMES),
+    "preview_completions": Operation("query", "completions_input", {"outcomes": _fields("outcome", "code", "assigns")}),
 }  # fmt: skip
 
 
@@ -98,6 +123,16 @@ class PluginClient(Protocol):
 async def fetch_protocol_version(plugin: PluginClient) -> int:
     """Return the plugin's protocol version. It is never cached, because an upgrade or a restore changes it."""
     return int((await plugin.request("site"))["protocol"])
+
+
+async def require_protocol(plugin: PluginClient, version: int, purpose: str) -> int:
+    """Return the plugin's protocol version. Raises ListingUnsupportedError if it is older than ``version``."""
+    installed = await fetch_protocol_version(plugin)
+    if installed < version:
+        raise ListingUnsupportedError(
+            f"The ESR Bridge plugin in Totara is too old to {purpose}. Install the plugin from this release."
+        )
+    return installed
 
 
 def create_plugin_client(
@@ -126,7 +161,7 @@ class GraphqlPluginClient:
         """Run an operation."""
         reply = await self._call.request(_build_document(operation, params or {}))
         if reply.data is not None:
-            return _require_complete(operation, reply.data.get(f"{NAME}_{operation}"))
+            return _require_complete(operation, reply.data.get(f"{NAME}_{_get_name(operation)}"))
         if reply.code == "busy":
             raise LmsBusyError("the plugin is busy with another request")
         if reply.code == "right-missing":
@@ -148,7 +183,7 @@ class RestPluginClient:
 
     async def request(self, operation: str, params: Mapping[str, Any] | None = None) -> PluginResponse:
         """Run an operation."""
-        form = [("operation", operation), ("input", json.dumps(dict(params or {})))]
+        form = [("operation", _get_name(operation)), ("input", json.dumps(dict(params or {})))]
         reply = await self._call.exchange(f"{NAME}_ask", form)
         if reply.verdict == "done":
             try:
@@ -164,9 +199,13 @@ class RestPluginClient:
         raise LostReplyError(f"the plugin did not respond ({reply.verdict})")
 
 
+def _get_name(operation: str) -> str:
+    return OPERATIONS[operation].name or operation
+
+
 def _build_document(operation: str, params: Mapping[str, Any]) -> Mapping[str, Any]:
     definition = OPERATIONS[operation]
-    name, selection = f"{NAME}_{operation}", format_selection(definition.selection)
+    name, selection = f"{NAME}_{_get_name(operation)}", format_selection(definition.selection)
     if not definition.input_type:
         return {"query": f"{definition.kind} {{ {name} {{ {selection} }} }}"}
     head = f"{definition.kind}($input: {NAME}_{definition.input_type}!)"

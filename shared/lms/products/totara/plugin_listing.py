@@ -1,6 +1,7 @@
 """Reads a trust's accounts and training in bulk through the Totara plugin."""
 
 from collections.abc import AsyncIterator, Mapping, Sequence
+from dataclasses import replace
 from typing import Any, Final, Literal
 from zoneinfo import ZoneInfo
 
@@ -10,12 +11,13 @@ from shared.errors import LmsUnavailableError
 from shared.lms.products.totara.graphql.index import read_user
 from shared.lms.products.totara.plugin_client import (
     CORRECTIONS_PROTOCOL_VERSION,
+    LINKS_PROTOCOL_VERSION,
     MAX_ROWS_PER_CALL,
     PluginClient,
     PluginResponse,
-    fetch_protocol_version,
+    require_protocol,
 )
-from shared.lms.writer_port import Candidate, ListingUnsupportedError, ObservedTraining
+from shared.lms.writer_port import Candidate, ObservedTraining
 
 _RECORDS_DECODER: Final = msgspec.json.Decoder(
     list[tuple[str, Literal["certification", "evidence"], str, str, str, Literal["bridge", "lms", ""], bool, str]]
@@ -25,9 +27,28 @@ _RECORDS_DECODER: Final = msgspec.json.Decoder(
 
 async def list_accounts(plugin: PluginClient, prefix: str, zone: ZoneInfo) -> AsyncIterator[Sequence[Candidate]]:
     """Yield pages of the accounts whose idnumber starts with ``prefix``. Raises ListingUnsupportedError."""
-    await _require_listing(plugin)
-    async for page in _fetch_pages(plugin, "account_list", {"prefix": prefix}):
-        yield [read_user(account, account["fields"], zone) for account in page["items"]]
+    operation = "linked_account_list" if await _require_listing(plugin) >= LINKS_PROTOCOL_VERSION else "account_list"
+    async for page in _fetch_pages(plugin, operation, {"prefix": prefix}):
+        yield [read_account(account, zone) for account in page["items"]]
+
+
+async def list_site_accounts(plugin: PluginClient, zone: ZoneInfo) -> AsyncIterator[Sequence[Candidate]]:
+    """Yield pages of all accounts except the built-in ones. Raises ListingUnsupportedError."""
+    await require_protocol(plugin, LINKS_PROTOCOL_VERSION, "list all accounts")
+    async for page in _fetch_pages(plugin, "site_accounts", {}):
+        yield [read_account(account, zone) for account in page["items"]]
+
+
+def read_account(account: Mapping[str, Any], zone: ZoneInfo) -> Candidate:
+    """Convert an account in a response of any protocol version."""
+    own_idnumber = account.get("own_idnumber")
+    return replace(
+        read_user(account, account["fields"], zone),
+        own_idnumber=None if own_idnumber == account["idnumber"] else own_idnumber,
+        is_imported=account["hr_import"],
+        last_login=account.get("last_login"),
+        learning_records=account.get("learning_records"),
+    )
 
 
 async def list_training(
@@ -48,12 +69,8 @@ async def list_training(
             yield [ObservedTraining(*record) for record in records]
 
 
-async def _require_listing(plugin: PluginClient) -> None:
-    if await fetch_protocol_version(plugin) < CORRECTIONS_PROTOCOL_VERSION:
-        raise ListingUnsupportedError(
-            "The ESR Bridge plugin in Totara is too old to list accounts and training. "
-            "Install the plugin from this release."
-        )
+async def _require_listing(plugin: PluginClient) -> int:
+    return await require_protocol(plugin, CORRECTIONS_PROTOCOL_VERSION, "list accounts and training")
 
 
 async def _fetch_pages(

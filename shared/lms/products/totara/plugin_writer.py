@@ -5,12 +5,21 @@ affects no others. Existing records are not duplicated.
 """
 
 from collections.abc import AsyncIterator, Mapping, Sequence
+from itertools import groupby
 from typing import Final
 from zoneinfo import ZoneInfo
 
 from shared.errors import LmsMisconfiguredError
+from shared.lms.linking_port import CompletionPreview
 from shared.lms.products.totara import plugin_listing
-from shared.lms.products.totara.plugin_client import MAX_ROWS_PER_CALL, MIN_PROTOCOL_VERSION, PluginClient
+from shared.lms.products.totara.plugin_client import (
+    LINKS_PROTOCOL_VERSION,
+    MAX_LIGHT_ROWS_PER_CALL,
+    MAX_ROWS_PER_CALL,
+    MIN_PROTOCOL_VERSION,
+    PluginClient,
+    require_protocol,
+)
 from shared.lms.responses import TOO_LARGE
 from shared.lms.writer_port import Candidate, Certification, Evidence, Finding, ObservedTraining, OperationResult
 
@@ -30,7 +39,7 @@ PREREQUISITE_ADVICE: Final[Mapping[str, str]] = {
 
 
 class TotaraPlugin:
-    """Implements ``Learning``, withdrawal and both listings. ``zone`` is the site's time zone from ``bridge.yaml``."""
+    """Implements ``Learning``, withdrawal, previews and both listings. ``zone`` is the site's configured time zone."""
 
     lists_lms_completions = True
 
@@ -69,6 +78,17 @@ class TotaraPlugin:
     async def record_completion(self, certifications: Sequence[Certification]) -> list[OperationResult]:
         """Record certifications as completed."""
         return await self._send_rows("record_completions", [_completion_row(item) for item in certifications])
+
+    async def preview_completions(self, certifications: Sequence[Certification]) -> list[CompletionPreview]:
+        """Return what recording these completions would do. The plugin's imports send no e-mails."""
+        await require_protocol(self._plugin, LINKS_PROTOCOL_VERSION, "preview completions")
+        previews: dict[int, CompletionPreview] = {}
+        for batch in _batch_by_person(certifications):
+            rows = [_completion_row(certifications[index]) for index in batch]
+            response = await self._plugin.request("preview_completions", {"rows": rows})
+            for index, item in zip(batch, response["outcomes"], strict=True):
+                previews[index] = CompletionPreview(item["outcome"], item["code"], item["assigns"])
+        return [previews[index] for index in range(len(certifications))]
 
     async def add_evidence(self, evidence: Sequence[Evidence]) -> list[OperationResult]:
         """Add items to people's evidence banks. An existing reference is updated rather than duplicated."""
@@ -119,6 +139,18 @@ class TotaraPlugin:
                 is_applied = item["outcome"] in _SUCCESS_OUTCOMES
                 results[index] = OperationResult("applied") if is_applied else OperationResult("rejected", item["code"])
         return [results[index] for index in range(len(rows))]
+
+
+def _batch_by_person(items: Sequence[Certification]) -> list[list[int]]:
+    """Return batches of indexes. A person's completions of a certification stay together: each affects the next."""
+    keyed = sorted((item.idnumber, item.certification, index) for index, item in enumerate(items))
+    batches: list[list[int]] = []
+    for _, group in groupby(keyed, key=lambda entry: entry[:2]):
+        indexes = [index for _, _, index in group]
+        if not batches or len(batches[-1]) + len(indexes) > MAX_LIGHT_ROWS_PER_CALL:
+            batches.append([])
+        batches[-1] += indexes
+    return batches
 
 
 def _limit_certifications(indexes: Sequence[int], rows: Sequence[Mapping[str, str]]) -> list[int]:

@@ -41,12 +41,13 @@ class HrImportDriver(Driver[TotaraSiteSettings]):
     """Writes accounts, job assignments and hierarchies as files for HR Import."""
 
     name = "totara-hr-import"
-    capabilities = _PEOPLE
+    capabilities = _PEOPLE | Capability.HIERARCHIES | Capability.IMPORTS
 
     async def create_writer(self, context: "WriterContext[TotaraSiteSettings]") -> "Channel":
         from shared.lms.products.totara.writers import create_hr_import_writer
 
-        return await create_hr_import_writer(context, context.records.driver_storage(self.name))
+        storage = context.records.driver_storage(self.name)
+        return await create_hr_import_writer(context, storage, has_plugin=PluginDriver.name in context.routing.drivers)
 
     def reports_accounts_later(self, settings: TotaraSiteSettings) -> bool:
         return bool(settings.hr_import.log)
@@ -62,7 +63,7 @@ class PluginDriver(Driver[TotaraSiteSettings]):
     """Writes completions and evidence through the ESR Bridge plugin."""
 
     name = "totara-plugin"
-    capabilities = Capability.LEARNING | _HTTPS
+    capabilities = Capability.LEARNING | Capability.LINKS | _HTTPS
     companion = GraphqlDriver.name
 
     async def create_writer(self, context: "WriterContext[TotaraSiteSettings]") -> "Channel":

@@ -49,24 +49,27 @@ def normalise_item(item: HierarchyItem) -> HierarchyItem:
     return replace(item, full_name=_normalise_text(item.full_name))
 
 
-def validate_account(account: Account) -> str:
-    """Return the code of an account's first validation error, or an empty string."""
+def validate_account(account: Account, *, is_update: bool = False) -> str:
+    """Return the code of an account's first validation error, or an empty string.
+
+    In an update, an empty e-mail address or login method means that it stays as it is.
+    """
     for value, limit, required, missing, unclean in (
         (account.idnumber, 255, True, "idnumber-invalid", "idnumber-invalid"),
         (account.username, 100, True, "username-invalid", "username-invalid"),
         (account.first_name, 100, True, "name-blank", "name-invalid"),
         (account.last_name, 100, True, "name-blank", "name-invalid"),
         (account.middle_names, 255, False, "", "name-invalid"),
-        (account.email, 100, True, "email-invalid", "email-invalid"),
-        (account.auth, 20, True, "auth-invalid", "auth-invalid"),
+        (account.email, 100, not is_update, "email-invalid", "email-invalid"),
+        (account.auth, 20, not is_update, "auth-invalid", "auth-invalid"),
     ):
         if error := validate_text(value, limit, required=required):
             return {"missing": missing, "characters": unclean}.get(error, TOO_LONG)
     if not _USERNAME.fullmatch(account.username):
         return "username-invalid"
-    if not _EMAIL.fullmatch(account.email):
+    if account.email and not _EMAIL.fullmatch(account.email):
         return "email-invalid"
-    if not _AUTH.fullmatch(account.auth):
+    if account.auth and not _AUTH.fullmatch(account.auth):
         return "auth-invalid"
     if len({profile_field.name for profile_field in account.fields}) < len(account.fields):
         return "field-twice"

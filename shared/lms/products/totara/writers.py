@@ -7,6 +7,7 @@ from shared.lms.products.totara.completion_upload.writer import CompletionUpload
 from shared.lms.products.totara.drop_folder import create_drop_folder
 from shared.lms.products.totara.graphql.writer import TotaraGraphql
 from shared.lms.products.totara.hr_import import state as import_state
+from shared.lms.products.totara.hr_import.plugin_writer import PluginHrImport
 from shared.lms.products.totara.hr_import.writer import HrImport
 from shared.lms.products.totara.plugin_client import PluginClient, create_plugin_client
 from shared.lms.products.totara.plugin_writer import TotaraPlugin
@@ -31,7 +32,9 @@ def create_plugin_writer(context: Context) -> TotaraPlugin:
     return TotaraPlugin(_create_plugin_client(context), context.settings.time_zone)
 
 
-async def create_hr_import_writer(context: Context, storage: DriverStateStorage) -> HrImport:
+async def create_hr_import_writer(
+    context: Context, storage: DriverStateStorage, *, has_plugin: bool = False
+) -> HrImport:
     """Create the HR Import writer and load its stored state."""
     folder, hr_import = context.folder / "hr-import", context.settings.hr_import
     for name in ("ready", "reports"):
@@ -42,6 +45,16 @@ async def create_hr_import_writer(context: Context, storage: DriverStateStorage)
     columns = (*hr_import.columns, *(f"customfield_{field.to}" for field in context.fields))
     settings = context.settings.model_copy(update={"hr_import": hr_import.model_copy(update={"columns": columns})})
     state = await import_state.ImportState.load(storage, folder / "memory.json")
+    if has_plugin:
+        return PluginHrImport(
+            settings,
+            drop_folder,
+            context.clock,
+            plugin=_create_plugin_client(context),
+            link=context.link,
+            state=state,
+            get_account=context.records.get_account,
+        )
     return HrImport(settings, drop_folder, context.clock, state=state, get_account=context.records.get_account)
 
 

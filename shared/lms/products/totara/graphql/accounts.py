@@ -60,8 +60,8 @@ def build_update(account: Account, current: Candidate, dates: DateCorrector) -> 
 def build_edit(current: Candidate, values: Mapping[str, Any]) -> Document:
     """Build a mutation that updates an account, provided that its ID and idnumber still match."""
     target = {"id": current.lms_id}
-    if current.idnumber:
-        target["idnumber"] = current.idnumber
+    if current.lms_idnumber:
+        target["idnumber"] = current.lms_idnumber
     return {"query": UPDATE, "variables": {"target": target, "input": dict(values)}}
 
 
@@ -82,7 +82,7 @@ def verify_account(account: Account, user: Mapping[str, Any], returned: Candidat
         (account.first_name, returned.first_name),
         (account.last_name, returned.last_name),
         (account.middle_names, user["middlename"] or ""),
-        (account.email.lower(), returned.email.lower() or account.email.lower()),
+        (account.email.lower() or returned.email.lower(), returned.email.lower() or account.email.lower()),
     )
     if any(sent != seen for sent, seen in pairs) or (account.suspended and not returned.suspended):
         return NOT_KEPT
@@ -107,7 +107,7 @@ def _core_fields(account: Account) -> dict[str, Any]:
         "firstname": account.first_name,
         "lastname": account.last_name,
         "middlename": account.middle_names,
-        "email": account.email,
+        **({"email": account.email} if account.email else {}),
     }
 
 

@@ -178,6 +178,7 @@ def read_user(user: Mapping[str, Any], custom: Sequence[Mapping[str, Any]] | Non
         suspended=bool(user["suspended"]),
         fields={item["shortname"]: parse_field_value(item["data"], item["data_type"], zone) for item in custom or ()},
         auth=user.get("auth") or "",
+        middle_names=user["middlename"] or "",
     )
 
 

@@ -1,6 +1,6 @@
 """Writes job assignments through Totara's API."""
 
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Awaitable, Callable, Collection, Mapping, Sequence
 from datetime import date, datetime, time
 from typing import Any, Final
 from zoneinfo import ZoneInfo
@@ -9,7 +9,7 @@ from shared.lms.products.totara.client import Document, TotaraClient
 from shared.lms.products.totara.graphql.accounts import failure_result
 from shared.lms.products.totara.responses import NOT_FOUND, Reply, format_selection, has_missing_fields
 from shared.lms.products.totara.rules import normalise_job, validate_job
-from shared.lms.writer_port import JobAssignment, OperationResult
+from shared.lms.writer_port import Candidate, JobAssignment, OperationResult
 
 JOB: Final[Mapping[str, Any]] = {
     "id": {}, "idnumber": {}, "fullname": {}, "startdate": {}, "enddate": {}, "managerjaid": {},
@@ -33,13 +33,17 @@ DELETE: Final = (
 JobsByIndex = dict[int, JobAssignment]
 """The jobs still to process, by their index in the batch."""
 
+FindLinkedAccounts = Callable[[Collection[str]], Awaitable[Mapping[str, Candidate]]]
+
 
 class JobAssignmentWriter:
     """Writes and removes job assignments. Dates are sent as timestamps, independent of the account's time zone."""
 
-    def __init__(self, call: TotaraClient, zone: str) -> None:
+    def __init__(self, call: TotaraClient, zone: str, find_linked: FindLinkedAccounts | None = None) -> None:
         self._call = call
         self._zone = ZoneInfo(zone)
+        self._find_linked = find_linked
+        self._linked: Mapping[str, Candidate] = {}
 
     async def put(self, jobs: Sequence[JobAssignment]) -> list[OperationResult]:
         """Update existing jobs, create the others without managers, then set the managers.
@@ -53,6 +57,7 @@ class JobAssignmentWriter:
                 results[index] = OperationResult("rejected", error)
             else:
                 desired[index] = job
+        await self._load_links(jobs)
         missing, deferred = await self._update(desired, results)
         batch = {job.idnumber for job in desired.values()}
         deferred = {index: job for index, job in deferred.items() if job.manager_job in batch}
@@ -64,7 +69,8 @@ class JobAssignmentWriter:
 
     async def remove(self, jobs: Sequence[JobAssignment]) -> list[OperationResult]:
         """Remove job assignments, treating any that do not exist as already removed."""
-        documents = [{"query": DELETE, "variables": {"target": _reference(job)}} for job in jobs]
+        await self._load_links(jobs)
+        documents = [{"query": DELETE, "variables": {"target": self._reference(job)}} for job in jobs]
         replies = await self._call.mutate(documents)
         return [
             OperationResult("applied") if reply.data is not None or reply.code == NOT_FOUND else failure_result(reply)
@@ -108,11 +114,12 @@ class JobAssignmentWriter:
         return dict(zip(desired, replies, strict=True))
 
     def _build_update(self, job: JobAssignment) -> Document:
-        manager = {"manager": _manager(job)}
-        return {"query": UPDATE, "variables": {"target": _reference(job), "input": self._values(job) | manager}}
+        manager = {"idnumber": job.manager_job, "user": self._user_reference(job.manager)} if job.manager else None
+        values = self._values(job) | {"manager": manager}
+        return {"query": UPDATE, "variables": {"target": self._reference(job), "input": values}}
 
     def _build_create(self, job: JobAssignment) -> Document:
-        identity = {"idnumber": job.idnumber, "user": {"idnumber": job.account}}
+        identity = {"idnumber": job.idnumber, "user": self._user_reference(job.account)}
         return {"query": CREATE, "variables": {"input": self._values(job) | identity}}
 
     def _values(self, job: JobAssignment) -> dict[str, Any]:
@@ -145,10 +152,12 @@ class JobAssignmentWriter:
             return OperationResult("rejected", "not-kept")
         return OperationResult("applied")
 
+    async def _load_links(self, jobs: Sequence[JobAssignment]) -> None:
+        if self._find_linked is not None:
+            self._linked = await self._find_linked({key for job in jobs for key in (job.account, job.manager)})
 
-def _reference(job: JobAssignment) -> dict[str, Any]:
-    return {"idnumber": job.idnumber, "user": {"idnumber": job.account}}
+    def _reference(self, job: JobAssignment) -> dict[str, Any]:
+        return {"idnumber": job.idnumber, "user": self._user_reference(job.account)}
 
-
-def _manager(job: JobAssignment) -> dict[str, Any] | None:
-    return {"idnumber": job.manager_job, "user": {"idnumber": job.manager}} if job.manager else None
+    def _user_reference(self, key: str) -> dict[str, str]:
+        return {"id": self._linked[key].lms_id} if key in self._linked else {"idnumber": key}

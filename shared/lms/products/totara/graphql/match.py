@@ -20,7 +20,7 @@ def match_accounts(criteria: Sequence[AccountSearchCriteria], accounts: Iterable
     by_key: AccountsByKey = defaultdict(list)
     by_value: AccountsByKey = defaultdict(list)
     for account in accounts:
-        for key in {account.idnumber, account.username.lower(), account.email.lower()} - {""}:
+        for key in {account.idnumber, account.lms_idnumber, account.username.lower(), account.email.lower()} - {""}:
             by_key[key].append(account)
         for value in {_normalise(value) for value in account.fields.values() if len(value) >= MIN_VALUE_LENGTH}:
             by_value[value].append(account)

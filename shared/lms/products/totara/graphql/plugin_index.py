@@ -1,15 +1,22 @@
 """Looks up specific accounts, including their e-mail addresses, through ESR Bridge's plugin."""
 
 from collections.abc import AsyncIterator, Collection, Mapping, Sequence
+from dataclasses import replace
 from datetime import UTC, date, datetime, time
-from typing import Any, Final
+from typing import Any, Final, Literal
 from zoneinfo import ZoneInfo
 
+from shared.errors import LmsMisconfiguredError
 from shared.lms.account_settings import LinkSettings
 from shared.lms.products.totara import plugin_listing
 from shared.lms.products.totara.graphql.index import read_user
 from shared.lms.products.totara.graphql.match import match_accounts
-from shared.lms.products.totara.plugin_client import PluginClient
+from shared.lms.products.totara.plugin_client import (
+    LINKS_PROTOCOL_VERSION,
+    MAX_LIGHT_ROWS_PER_CALL,
+    PluginClient,
+    fetch_protocol_version,
+)
 from shared.lms.writer_port import AccountSearchCriteria, Candidate
 
 MAX_PEOPLE_PER_CALL: Final = 100
@@ -24,6 +31,7 @@ class PluginAccountCache:
         self._link = link
         self._zone = ZoneInfo(zone)
         self._users: dict[str, Candidate] = {}
+        self._has_links = False
 
     def get(self, idnumber: str) -> Candidate | None:
         """Return the cached account with this idnumber, or None."""
@@ -32,6 +40,9 @@ class PluginAccountCache:
     def cache_user(self, user: Mapping[str, Any]) -> Candidate:
         """Cache a user from an API response, which may hide the e-mail address."""
         account = read_user(user, user["custom_fields"], self._zone)
+        known = self._users.get(account.lms_id)
+        if known is not None and known.own_idnumber is not None:  # the API knows nothing of links
+            account = replace(account, idnumber=known.idnumber, own_idnumber=account.idnumber)
         self._users[account.lms_id] = account
         return account
 
@@ -73,6 +84,26 @@ class PluginAccountCache:
         """Yield pages of the accounts whose idnumber starts with ``prefix``."""
         return plugin_listing.list_accounts(self._plugin, prefix, self._zone)
 
+    async def find_linked_accounts(self, keys: Collection[str]) -> dict[str, Candidate]:
+        """Return those of these accounts that have kept an idnumber of their own, by key."""
+        sought = sorted(set(keys) - {""})
+        if not sought or not await self._supports_links():
+            return {}
+        accounts = await self.fetch_accounts_by("idnumbers", sought)
+        return {item.idnumber: item for item in accounts if item.idnumber and item.own_idnumber is not None}
+
+    async def fetch_accounts_by(self, name: Literal["ids", "idnumbers"], values: Sequence[str]) -> list[Candidate]:
+        """Return the accounts with these user ids or keys, without caching them."""
+        accounts: list[Candidate] = []
+        for start in range(0, len(values), MAX_LIGHT_ROWS_PER_CALL):
+            accounts += await self._fetch_accounts({name: values[start : start + MAX_LIGHT_ROWS_PER_CALL]})
+        return accounts
+
+    async def _supports_links(self) -> bool:
+        """Ask an old plugin every time, so that an upgrade is noticed. A downgrade makes the next request fail."""
+        self._has_links = self._has_links or await fetch_protocol_version(self._plugin) >= LINKS_PROTOCOL_VERSION
+        return self._has_links
+
     def _build_query(self, sought: Sequence[AccountSearchCriteria]) -> dict[str, Any]:
         numbers = {person.employee_number for person in sought}
         fields = {
@@ -90,8 +121,14 @@ class PluginAccountCache:
         }
 
     async def _fetch_accounts(self, params: Mapping[str, Any]) -> list[Candidate]:
-        response = await self._plugin.request("accounts", params)
-        return [read_user(account, account["fields"], self._zone) for account in response["items"]]
+        try:
+            response = await self._plugin.request(
+                "linked_accounts" if await self._supports_links() else "accounts", params
+            )
+        except LmsMisconfiguredError:
+            self._has_links = False
+            raise
+        return [plugin_listing.read_account(account, self._zone) for account in response["items"]]
 
 
 def _noon_timestamp(day: str) -> str:

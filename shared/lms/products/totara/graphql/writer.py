@@ -16,6 +16,7 @@ from shared.lms.products.totara.graphql.index import AccountCache
 from shared.lms.products.totara.graphql.jobs import JobAssignmentWriter
 from shared.lms.products.totara.graphql.plugin_index import PluginAccountCache
 from shared.lms.products.totara.graphql.writes import NO_ACCOUNT, AccountWriter
+from shared.lms.products.totara.plugin_accounts import PROTECTED_USER_IDS, PluginAccountOperations
 from shared.lms.products.totara.plugin_client import PluginClient
 from shared.lms.products.totara.rules import NOT_BY_THIS_DRIVER, validate_text
 from shared.lms.products.totara.settings import TotaraSiteSettings
@@ -34,11 +35,8 @@ COMMIT_DELAY_SECONDS: Final = 60.0
 
 NO_LINKS: Final = LinkSettings()
 
-PROTECTED_USER_IDS: Final = ("1", "2")
-"""The built-in guest and administrator accounts. The API itself does not protect the administrator."""
 
-
-class TotaraGraphql:
+class TotaraGraphql(PluginAccountOperations):
     """Implements ``Accounts`` and ``Jobs``. ``secret`` reads the API client's secret whenever a token is needed.
 
     ``plugin`` is ESR Bridge's plugin, if installed, which allows exact account lookups. ``link`` configures how people
@@ -59,9 +57,10 @@ class TotaraGraphql:
         self.commit_delay_seconds = settings.timeout_seconds + COMMIT_DELAY_SECONDS
         self._call = TotaraClient(settings, secret, transport)
         zone = settings.time_zone
-        self._plugin = plugin
+        super().__init__(plugin, zone, uses_hr_import=False)
         self._index = AccountCache(self._call, zone) if plugin is None else PluginAccountCache(plugin, link, zone)
-        self._jobs = JobAssignmentWriter(self._call, zone)
+        find_linked = self._index.find_linked_accounts if isinstance(self._index, PluginAccountCache) else None
+        self._jobs = JobAssignmentWriter(self._call, zone, find_linked)
         self._writes = AccountWriter(self._call, self._index)
         self._by_email = link.by == "email" and plugin is None
 
@@ -105,6 +104,19 @@ class TotaraGraphql:
     def list_accounts(self, prefix: str) -> AsyncIterator[Sequence[Candidate]]:
         """Yield pages of a trust's accounts. Without the plugin, ``auth`` is empty, and usually ``email`` too."""
         return self._index.list_accounts(prefix)
+
+    async def list_site_accounts(self) -> AsyncIterator[Sequence[Candidate]]:
+        """Yield pages of all accounts. If the plugin cannot list them, the API does, and the plugin adds details."""
+        if await self.can_link():
+            async for page in super().list_site_accounts():
+                yield page
+            return
+        cache = self._index if isinstance(self._index, AccountCache) else AccountCache(self._call, self._zone.key)
+        async for page in cache.list_accounts(""):
+            accounts = [account for account in page if account.lms_id not in PROTECTED_USER_IDS]
+            if isinstance(self._index, PluginAccountCache):
+                accounts = await self._index.fetch_accounts_by("ids", [account.lms_id for account in accounts])
+            yield accounts
 
     async def adopt(self, lms_id: str, idnumber: str, *, instead_of: str = "") -> OperationResult:
         """Set an account's idnumber, replacing any existing value."""

@@ -49,9 +49,9 @@ class AccountWriter:
     async def put(self, accounts: Sequence[Account], *, create: bool) -> list[OperationResult]:
         """Update accounts, and create the missing ones if ``create`` is set."""
         results: ResultsByIndex = {}
-        desired = _filter_valid(accounts, results)
+        desired = _filter_valid(accounts, results, is_update=not create)
         await self._prefetch(
-            [account.idnumber for account in desired.values()], [account.email for account in desired.values()]
+            [account.idnumber for account in desired.values()], [item.email for item in desired.values() if item.email]
         )
         for _ in range(MAX_ATTEMPTS):
             if not desired:
@@ -83,7 +83,7 @@ class AccountWriter:
         (reply,) = await self._call.mutate([build_edit(Candidate(lms_id, "", ""), {"idnumber": idnumber})])
         if reply.code == NOT_FOUND:
             return NO_ACCOUNT
-        return self._verify_reply(reply, lambda returned: returned.idnumber == idnumber)
+        return self._verify_reply(reply, lambda returned: returned.lms_idnumber == idnumber)
 
     async def _attempt(self, desired: AccountsByIndex, results: ResultsByIndex, *, create: bool) -> AccountsByIndex:
         """Send each account once. Return those to retry because our cached state was wrong."""
@@ -91,9 +91,9 @@ class AccountWriter:
         cached = {index: self._index.get(account.idnumber) for index, account in desired.items()}
         for index, account in desired.items():
             current = cached[index]
-            if current is None and not create:
-                results[index] = NO_ACCOUNT
-            elif self._index.is_email_taken(account.email, account.idnumber):
+            if current is None and (not create or account.own_idnumber is not None):
+                results[index] = NO_ACCOUNT  # a lost link must not cause a second account
+            elif account.email and self._index.is_email_taken(account.email, account.idnumber):
                 results[index] = OperationResult(
                     "rejected", "email-taken"
                 )  # the API itself compares e-mail addresses case-sensitively
@@ -154,13 +154,17 @@ class AccountWriter:
         return result
 
 
-def _filter_valid(accounts: Sequence[Account], results: ResultsByIndex) -> AccountsByIndex:
+def _filter_valid(accounts: Sequence[Account], results: ResultsByIndex, *, is_update: bool) -> AccountsByIndex:
     """Return the valid accounts by index, and record rejections for the others."""
     desired: AccountsByIndex = {}
     emails: dict[str, str] = {}
     for index, account in enumerate(map(normalise_account, accounts)):
-        error = validate_account(account)
-        if not error and emails.setdefault(account.email.lower(), account.idnumber) != account.idnumber:
+        error = validate_account(account, is_update=is_update)
+        if (
+            not error
+            and account.email
+            and emails.setdefault(account.email.lower(), account.idnumber) != account.idnumber
+        ):
             error = "email-taken"
         if error:
             results[index] = OperationResult("rejected", error)

@@ -111,6 +111,17 @@ class ImportState:
         """Remove a rejected organisation or position from the state."""
         self._state.delete(f"{element}-there", key)
 
+    def get_account_key(self, idnumber: str) -> str:
+        """Return the bridge's key for the idnumber in a user's row."""
+        return str(self._state.get_namespace("user-key").get(idnumber, idnumber))
+
+    def set_account_key(self, idnumber: str, key: str) -> None:
+        """Record which account a user's row is for. A linked account's row has its own idnumber."""
+        if idnumber == key:
+            self._state.delete("user-key", idnumber)
+        else:
+            self._state.put("user-key", idnumber, key)
+
     def assign_modified_time(self, element: str, key: str, cells: Sequence[str], now: int) -> tuple[int, bool]:
         """Return a row's modification time, and whether the identical row was sent before.
 

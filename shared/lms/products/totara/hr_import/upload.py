@@ -73,9 +73,14 @@ class ImportUploader:
         self._returned_count = 0
         await self._state.flush()
 
-    async def deliver_users(self, new_rows: Iterable[Row], *, forced: bool = False) -> None:
-        """Deliver ``user.csv`` unless it is empty."""
-        file_rows = list(new_rows)
+    async def deliver_users(self, rows_by_key: Mapping[str, Row], *, forced: bool = False) -> None:
+        """Deliver ``user.csv`` unless it is empty. Results are reported by key, whatever idnumber a row has."""
+        file_rows = list(rows_by_key.values())
+        if any(self._state.get_account_key(row["idnumber"]) != key for key, row in rows_by_key.items()):
+            await self.require_no_pending_file("user")
+            await self._read_log()  # earlier results belong to the earlier keys
+            for key, row in rows_by_key.items():
+                self._state.set_account_key(row["idnumber"], key)
         await self.deliver("user", rows.user_columns(file_rows, self._settings), file_rows, forced=forced)
 
     async def deliver_jobs(self, new_rows: Iterable[Row], *, untracked: Collection[str] = ()) -> None:
@@ -146,18 +151,18 @@ class ImportUploader:
                 continue
             # Files are imported in order, so any earlier one was never delivered.
             self._state.set_pending_files(run.element, pending[index + 1 :])
-            for key, result in known.items():
-                self._record_result(run.element, key, result)
-            logged = [LoggedResult(run.element, key, result.status, result.code) for key, result in known.items()]
+            logged = [self._record_result(run.element, idnumber, result) for idnumber, result in known.items()]
             self._state.heard = [*self._state.heard, *logged]
             return
 
-    def _record_result(self, element: str, key: str, result: OperationResult) -> None:
+    def _record_result(self, element: str, idnumber: str, result: OperationResult) -> LoggedResult:
+        key = self._state.get_account_key(idnumber) if element == "user" else idnumber
         if result.code == "account-deleted":
             self._state.record_deletion()
         if result.status == "rejected":
-            self._state.drop_row(element, key)
+            self._state.drop_row(element, idnumber)
         if element != "jobassignment" and result.status == "applied":
             self._state.record_item(element, key, exists=True)
         elif element in ("org", "pos") and not self.items(element).get(key):
             self._state.drop_item(element, key)
+        return LoggedResult(element, key, result.status, result.code)

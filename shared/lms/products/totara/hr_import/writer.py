@@ -5,7 +5,7 @@ kind may be pending; the next batch of that kind waits (LmsBusyError). Files con
 row's deleted flag, so a file is never treated as a full list.
 """
 
-from collections.abc import Awaitable, Callable, Iterable, Sequence
+from collections.abc import Awaitable, Callable, Collection, Iterable, Mapping, Sequence
 from dataclasses import replace
 from typing import Final, Literal
 
@@ -102,16 +102,15 @@ class HrImport:
     async def suspend(self, idnumbers: Sequence[str]) -> list[OperationResult]:
         """Write rows that suspend accounts."""
         if self._settings.delete_mode == "suspend":
-            valid = {
-                idnumber: rows.suspended_row(idnumber)
-                for idnumber in idnumbers
-                if not validate_text(idnumber, 255, required=True)
+            linked = await self._find_linked_accounts(idnumbers)
+            errors = {
+                key: "idnumber-invalid" if validate_text(key, 255, required=True) else _check_linked(linked.get(key))
+                for key in idnumbers
             }
-            await self._uploader.deliver_users(valid.values())
-            return [
-                ACCEPTED if idnumber in valid else OperationResult("rejected", "idnumber-invalid")
-                for idnumber in idnumbers
-            ]
+            await self._uploader.deliver_users(
+                {key: rows.suspended_row(_get_idnumber(key, linked)) for key, error in errors.items() if not error}
+            )
+            return [OperationResult("rejected", errors[key]) if errors[key] else ACCEPTED for key in idnumbers]
         return await self._write_suspension_rows(idnumbers, suspended=True)
 
     async def reactivate(self, idnumbers: Sequence[str]) -> list[OperationResult]:
@@ -138,8 +137,8 @@ class HrImport:
 
     async def put_job_assignment(self, jobs: Sequence[JobAssignment]) -> list[OperationResult]:
         """Write rows that create or update job assignments."""
-        jobs = [normalise_job(job) for job in jobs]
-        errors = [validate_job(job) for job in jobs]
+        jobs, link_errors = await self._address_jobs([normalise_job(job) for job in jobs])
+        errors = [error or validate_job(job) for job, error in zip(jobs, link_errors, strict=True)]
         owners: dict[str, str] = {}
         desired: dict[str, JobAssignment] = {}
         for index, job in enumerate(jobs):
@@ -162,10 +161,26 @@ class HrImport:
 
     async def remove_job_assignment(self, jobs: Sequence[JobAssignment]) -> list[OperationResult]:
         """Write rows that remove job assignments."""
+        jobs, _ = await self._address_jobs(jobs)
         errors = [validate_job(replace(job, start="", end="", full_name="-", manager="")) for job in jobs]
         valid = {job.idnumber: job for job, error in zip(jobs, errors, strict=True) if not error}
         await self._uploader.deliver_jobs(rows.job_row(job, self._settings, removed=True) for job in valid.values())
         return [OperationResult("rejected", error) if error else ACCEPTED for error in errors]
+
+    async def _find_linked_accounts(self, keys: Collection[str]) -> Mapping[str, Candidate]:
+        """Return the accounts that have kept an idnumber of their own, by key. Without the plugin there are none."""
+        del keys
+        return {}
+
+    async def _address_jobs(self, jobs: Sequence[JobAssignment]) -> tuple[list[JobAssignment], list[str]]:
+        """Return the jobs with the idnumbers that HR Import knows people by, and an error code for each."""
+        linked = await self._find_linked_accounts({key for job in jobs for key in (job.account, job.manager)})
+        addressed = [
+            replace(job, account=_get_idnumber(job.account, linked), manager=_get_idnumber(job.manager, linked))
+            for job in jobs
+        ]
+        errors = ["manager-unknown" if job.manager and not _get_idnumber(job.manager, linked) else "" for job in jobs]
+        return addressed, errors
 
     async def _write_suspension_rows(self, idnumbers: Sequence[str], *, suspended: bool) -> list[OperationResult]:
         known = {idnumber: await self._last_sent(idnumber) for idnumber in dict.fromkeys(idnumbers)}
@@ -181,19 +196,44 @@ class HrImport:
 
     async def _write(self, accounts: Iterable[Account], *, forced: bool) -> list[OperationResult]:
         accounts = [normalise_account(account) for account in accounts]
-        errors = [self._validate(account) for account in accounts]
+        linked = await self._find_linked_accounts([account.idnumber for account in accounts])
+        accounts = [_fill_blanks(account, linked.get(account.idnumber)) for account in accounts]
+        errors = [self._validate(account, linked.get(account.idnumber)) for account in accounts]
         desired = {item.idnumber: item for item, error in zip(accounts, errors, strict=True) if not error}
         duplicates = find_duplicates(desired)
         desired = {key: account for key, account in desired.items() if key not in duplicates}
         reactivates = forced and self._settings.delete_mode == "keep"
-        file_rows = [rows.account_row(account, self._settings) for account in desired.values()]
-        file_rows = [row | {"suspended": "0"} if reactivates else row for row in file_rows]
+        overrides = {"suspended": "0"} if reactivates else {}
+        file_rows = {key: self._build_row(account, linked.get(key)) | overrides for key, account in desired.items()}
         await self._uploader.deliver_users(file_rows, forced=forced)
         self._accounts |= desired
         codes = [error or duplicates.get(account.idnumber) for account, error in zip(accounts, errors, strict=True)]
         return [OperationResult("rejected", code) if code else ACCEPTED for code in codes]
 
-    def _validate(self, account: Account) -> str:
-        if error := validate_account(account):
+    def _build_row(self, account: Account, linked: Candidate | None) -> rows.Row:
+        if linked is not None:
+            account = replace(account, idnumber=linked.lms_idnumber)
+        return rows.account_row(account, self._settings)
+
+    def _validate(self, account: Account, linked: Candidate | None) -> str:
+        if linked is None and account.own_idnumber not in (None, account.idnumber):
+            return "unknown-account"  # a lost link must not cause a second account
+        if error := validate_account(account) or _check_linked(linked):
             return error
         return "" if rows.is_encodable(rows.account_row(account, self._settings), self._settings) else "encoding"
+
+
+def _get_idnumber(key: str, linked: Mapping[str, Candidate]) -> str:
+    return linked[key].lms_idnumber if key in linked else key
+
+
+def _fill_blanks(account: Account, linked: Candidate | None) -> Account:
+    """Repeat a linked account's address and login method where they are to stay, because an empty cell may erase."""
+    if linked is None:
+        return account
+    return replace(account, email=account.email or linked.email, auth=account.auth or linked.auth)
+
+
+def _check_linked(account: Candidate | None) -> str:
+    """Return an error code if HR Import would ignore a linked account. It logs nothing for an ignored suspension."""
+    return "" if account is None or (account.is_imported and account.lms_idnumber) else "not-owned-by-import"

@@ -87,7 +87,7 @@ async def test_withdrawing_a_completion_restores_the_previous_one(site: SandboxT
         "certified", "2026-09-01",
     )  # fmt: skip
     assert await driver.withdraw_completion([completion("2026-09-01", "IG")]) == [APPLIED]
-    assert [row["state"] for row in site.completions("IG")] == ["assigned"]
+    assert site.completions("IG") == []  # the import had assigned the person
 
 
 async def test_evidence_is_there_once_and_follows_a_correction(site: SandboxTotara, driver: TotaraPlugin) -> None:

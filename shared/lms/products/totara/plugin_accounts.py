@@ -1,0 +1,127 @@
+"""The operations of ``linking_port`` that both of Totara's accounts drivers get from the plugin."""
+
+from collections.abc import AsyncIterator, Mapping, Sequence
+from typing import Any, Final
+from zoneinfo import ZoneInfo
+
+from shared.errors import LmsMisconfiguredError
+from shared.lms.linking_port import AccountLink, ExistingJob, IdnumberChange, LoginMessage
+from shared.lms.products.totara import plugin_listing
+from shared.lms.products.totara.plugin_client import (
+    LINKS_PROTOCOL_VERSION,
+    MAX_LIGHT_ROWS_PER_CALL,
+    PluginClient,
+    fetch_protocol_version,
+    require_protocol,
+)
+from shared.lms.responses import TOO_LARGE
+from shared.lms.writer_port import Candidate, JobAssignment, ListingUnsupportedError, OperationResult
+
+PROTECTED_USER_IDS: Final = ("1", "2")
+"""The built-in guest and administrator accounts. The API itself does not protect the administrator."""
+
+MAX_SLOW_ROWS_PER_CALL: Final = 50
+"""For rows that each hash a password and send an e-mail, or compare a user's training."""
+
+
+class PluginAccountOperations:
+    """Links, the site's accounts, job adoption and login messages. ``plugin`` is None if the site has none."""
+
+    def __init__(self, plugin: PluginClient | None, zone: str, *, uses_hr_import: bool) -> None:
+        self._plugin = plugin
+        self._zone = ZoneInfo(zone)
+        self._uses_hr_import = uses_hr_import
+
+    async def can_link(self) -> bool:
+        """Whether the site has a plugin that stores links."""
+        return self._plugin is not None and await fetch_protocol_version(self._plugin) >= LINKS_PROTOCOL_VERSION
+
+    async def list_site_accounts(self) -> AsyncIterator[Sequence[Candidate]]:
+        """Yield pages of all accounts except the built-in ones."""
+        async for page in plugin_listing.list_site_accounts(self._get_plugin("list all accounts"), self._zone):
+            yield page
+
+    async def link_accounts(self, links: Sequence[AccountLink]) -> list[OperationResult]:
+        """Store links. An account that is linked to another key is rejected."""
+        rows = [{"user": link.key, "id": link.lms_id} for link in links]
+        return await self._send_rows("link_accounts", rows, "link accounts")
+
+    async def unlink_accounts(self, links: Sequence[AccountLink], *, retracts_training: bool) -> list[OperationResult]:
+        """Remove links. Training cannot be retracted from an account that still has the key as its idnumber."""
+        rows = [{"user": link.key, "id": link.lms_id} for link in links]
+        return await self._send_rows(
+            "unlink_accounts", rows, "unlink accounts", size=MAX_SLOW_ROWS_PER_CALL, retract=retracts_training
+        )
+
+    async def set_idnumbers(self, changes: Sequence[IdnumberChange]) -> list[OperationResult]:
+        """Set accounts' own idnumbers, and whether HR Import may update them."""
+        rows = [{"id": item.lms_id, "idnumber": item.idnumber, "hr_import": item.is_imported} for item in changes]
+        return await self._send_rows("set_idnumbers", rows, "set idnumbers")
+
+    async def list_jobs(self, idnumbers: Sequence[str]) -> list[ExistingJob]:
+        """Return all job assignments of these accounts, each person's first job first."""
+        plugin = self._get_plugin("list job assignments")
+        await require_protocol(plugin, LINKS_PROTOCOL_VERSION, "list job assignments")
+        keys = list(dict.fromkeys(idnumbers))
+        jobs: list[ExistingJob] = []
+        for start in range(0, len(keys), MAX_LIGHT_ROWS_PER_CALL):
+            response = await plugin.request("job_list", {"idnumbers": keys[start : start + MAX_LIGHT_ROWS_PER_CALL]})
+            jobs += map(_read_job, response["items"])
+        return jobs
+
+    async def adopt_jobs(self, idnumber_by_lms_id: Sequence[tuple[str, str]]) -> list[OperationResult]:
+        """Give job assignments the bridge's idnumbers. HR Import may update them only if this driver uses it."""
+        rows = [
+            {"id": lms_id, "idnumber": idnumber, "hr_import": self._uses_hr_import}
+            for lms_id, idnumber in idnumber_by_lms_id
+        ]
+        return await self._send_rows("adopt_jobs", rows, "adopt job assignments")
+
+    async def restore_jobs(self, jobs: Sequence[ExistingJob]) -> list[OperationResult]:
+        """Write snapshots back. A job assignment that has been deleted is created again."""
+        rows = [{"id": job.lms_id, "snapshot": job.snapshot} for job in jobs]
+        return await self._send_rows("restore_jobs", rows, "restore job assignments", size=MAX_SLOW_ROWS_PER_CALL)
+
+    async def send_login_messages(self, messages: Sequence[LoginMessage]) -> list[OperationResult]:
+        """Have Totara send e-mails. Only a manual account that has never signed in gets an invitation."""
+        rows = [{"user": message.idnumber, "kind": message.kind} for message in messages]
+        return await self._send_rows("send_login_messages", rows, "send login messages", size=MAX_SLOW_ROWS_PER_CALL)
+
+    def _get_plugin(self, purpose: str) -> PluginClient:
+        if self._plugin is None:
+            raise ListingUnsupportedError(f"To {purpose}, install the ESR Bridge plugin in Totara.")
+        return self._plugin
+
+    async def _send_rows(
+        self,
+        operation: str,
+        rows: Sequence[Mapping[str, Any]],
+        purpose: str,
+        *,
+        size: int = MAX_LIGHT_ROWS_PER_CALL,
+        **options: bool,
+    ) -> list[OperationResult]:
+        if not rows:
+            return []
+        plugin = self._get_plugin(purpose)
+        await require_protocol(plugin, LINKS_PROTOCOL_VERSION, purpose)
+        results: list[OperationResult] = []
+        while batch := rows[len(results) : len(results) + size]:
+            try:
+                response = await plugin.request(operation, {"rows": batch, **options})
+            except LmsMisconfiguredError as error:
+                if error.finding != TOO_LARGE or len(batch) == 1:
+                    raise
+                size = len(batch) // 2
+                continue
+            results += [
+                OperationResult("rejected" if item["outcome"] == "refused" else "applied", item["code"])
+                for _, item in zip(batch, response["outcomes"], strict=True)
+            ]
+        return results
+
+
+def _read_job(item: Mapping[str, str]) -> ExistingJob:
+    values = {name: item[name] for name in ("start", "end", "organisation", "position", "manager", "manager_job")}
+    job = JobAssignment(item["idnumber"], item["user"], item["name"], **values)
+    return ExistingJob(item["id"], job, item["snapshot"])
