@@ -262,6 +262,11 @@ class CompletionCode(Code):
         "its withdrawal is on hold, because the number of withdrawals is over the trust's daily limit",
         "Check whether the LMS has lost data. Then approve or reject it with 'esrbridge withdrawals'.",
     )
+    O106 = (
+        "O106",
+        "it is from before go-live, and the person has a newer completion of the same competence",
+        "No action is needed. It will be sent if the newer one is withdrawn, or if 'completions.history' is 'all'.",
+    )
     O201 = (
         "O201",
         "ESR has not confirmed the completion, and the trust's limit on resends has been reached",

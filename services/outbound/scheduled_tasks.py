@@ -51,8 +51,11 @@ def build_reconciliation_task(work: UnitOfWorkFactory, trusts: Sequence[TrustCon
     It does not wait for the result, because reading an LMS can outlast a step and another replica may hold the lease.
     """
     times = {trust.vpd: trust.reconciliation.at for trust in trusts}
+    planning = {trust.vpd for trust in trusts if trust.is_planning}
 
     async def run(night: StepRun) -> dict[str, int]:
+        if night.vpd in planning:  # the LMS is meant to differ until the plan has been applied
+            return {"requested": 0}
         async with work.engine.begin() as connection:
             due_at = compute_due_at(night.day, times[night.vpd])
             if not night.is_manual and await runs.was_requested_since(connection, night.vpd, due_at):

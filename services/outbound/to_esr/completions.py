@@ -10,7 +10,7 @@ from pathlib import Path
 from typing import Final
 
 from services.outbound.locks import trust_lock
-from services.outbound.to_esr import store, withdrawal_guard
+from services.outbound.to_esr import history, stage_store, store, withdrawal_guard
 from services.outbound.to_esr.delivery import CompletionFileDelivery
 from services.outbound.to_esr.file_builder import COMPLETION_FILE_KIND, CompletionFileBuilder
 from services.outbound.to_esr.sequence_guard import WRITE_LOCK, SequenceGuard
@@ -70,8 +70,7 @@ class CompletionFileService:
         written = 0
         async with trust_lock(self._work.engine, WRITE_LOCK, vpd) as acquired:
             if acquired and not (once_on and await self.is_cut_off_done(vpd, once_on)):
-                async with self._work.engine.begin() as connection:
-                    await withdrawal_guard.admit_or_hold(connection, self._trusts[vpd], self._clock.today())
+                await self._prepare(self._trusts[vpd])
             while acquired:
                 async with self._work.unit() as uow:
                     if once_on and await store.get_counter(uow.connection, vpd, "cut_off") >= once_on:
@@ -79,6 +78,7 @@ class CompletionFileService:
                     await self.numbers.catch_up(uow.connection, vpd)
                     await self._apply_policy_change(uow, vpd)
                     file = await builder.build_next(uow, self._clock.now(), once_on)
+                    await stage_store.close_finished_rollback(uow.connection, vpd)
                     if once_on and not file.left_over:
                         await store.set_counter(uow.connection, vpd, "cut_off", once_on)
                 written += file.written
@@ -98,6 +98,15 @@ class CompletionFileService:
         """Whether the last file of a day's (yyyymmdd) cut-off has been written."""
         async with self._work.reading() as connection:
             return await store.get_counter(connection, vpd, "cut_off") >= day
+
+    async def _prepare(self, trust: TrustConfig) -> None:
+        """Settle which completions are pending. Each step that locks rows has its own transaction."""
+        today = self._clock.today()
+        async with self._work.engine.begin() as connection:
+            await history.fix_go_live_day(connection, trust, today)
+            await history.requeue_no_longer_outdated(connection, trust, today)
+        async with self._work.engine.begin() as connection:
+            await withdrawal_guard.admit_or_hold(connection, trust, today)
 
     async def _apply_policy_change(self, uow: UnitOfWork, vpd: str) -> None:
         """Requeue policy-dependent completions if the trust's policy has changed."""

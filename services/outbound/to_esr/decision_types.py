@@ -44,6 +44,8 @@ class DesiredCompletion:
     """ESR would refuse this until it withdraws another, at least as new, completion of the same competence."""
     newer_removed: int = 0
     """How often ESR has stopped holding a newer record of the competence."""
+    is_outdated_history: bool = False
+    """It is from before go-live, a newer one exists, and the trust sends only the newest of such history."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -11,7 +11,7 @@ from typing import Any, Final
 
 import msgspec
 
-from services.outbound.to_esr import outfiles, store, withdrawal_guard
+from services.outbound.to_esr import outfiles, stage_store, store, withdrawal_guard
 from services.outbound.to_esr.content import (
     LOAD,
     WITHDRAW,
@@ -93,26 +93,51 @@ class CompletionFileBuilder:
     async def _collect(self, uow: UnitOfWork, file: OutFile, draft: FileDraft, now: datetime) -> None:
         after = ("", "")
         while draft.written < self._trust.completions.rows_per_file:
-            keys = await store.lock_pending(uow.connection, self._trust.vpd, now.date(), after, PAGE_SIZE)
+            keys = await store.lock_pending(uow.connection, self._trust, now.date(), after, PAGE_SIZE)
             if not keys:
                 return
-            cases = await store.load_cases(uow.connection, self._trust.vpd, keys)
+            cases = await store.load_cases(uow.connection, self._trust, now.date(), keys)
             first = draft.written + 1
             decided = self._decide_all(uow, cases, draft, now)
             await store.save_decisions(uow.connection, self._trust.vpd, [(case, step) for case, step, _ in decided])
             records = [record for _, _, record in decided if record is not None]
             await outfiles.add_records(uow.connection, file, first, records, now)
+            if self._trust.is_planning:
+                await self._track_stage(uow, decided)
             after = keys[-1]
         draft.left_over = True
+
+    async def _track_stage(
+        self, uow: UnitOfWork, decided: Sequence[tuple[CompletionCase, NextStep, NewRecord | None]]
+    ) -> None:
+        """Record what the completions stage has added to ESR, and what its rollback has removed again."""
+        added = [(case.person_id, case.key) for case, step, _ in decided if step.change == "new"]
+        await stage_store.record_sent(uow.connection, self._trust.vpd, added)
+        removed = [
+            (case.person_id, case.key)
+            for case, step, _ in decided
+            if case.is_rolling_back and not (step.change or step.waits_for)
+        ]
+        await stage_store.finish_rollback_of(uow.connection, self._trust.vpd, removed)
+
+    def preview(self, case: CompletionCase, today: date) -> NextStep:
+        """Return the step that a file would take for a completion, if it had room and no guard held it."""
+        next_step = self._decide(case, today)
+        return (
+            self._add_record(case, next_step, next_step.change, FileDraft(), today)[1]
+            if next_step.change
+            else next_step
+        )
+
+    def _decide(self, case: CompletionCase, today: date) -> NextStep:
+        return decide_next_step(case.desired, case.items, case.person_summary, self._trust.completions, today)
 
     def _decide_all(
         self, uow: UnitOfWork, cases: Sequence[CompletionCase], draft: FileDraft, now: datetime
     ) -> list[tuple[CompletionCase, NextStep, NewRecord | None]]:
         decided: list[tuple[CompletionCase, NextStep, NewRecord | None]] = []
         for case in cases:
-            next_step = decide_next_step(
-                case.desired, case.items, case.person_summary, self._trust.completions, now.date()
-            )
+            next_step = self._decide(case, now.date())
             record = None
             if withdrawal_guard.needs_approval(case, next_step):
                 if case.code != withdrawal_guard.HELD_CODE:

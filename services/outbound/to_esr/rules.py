@@ -45,7 +45,14 @@ def decide_next_step(
             step = _step_for_refused(desired, items[-1], person, day)
         if desired.abandoned and (step.change or step.waits_for):
             return NextStep("settled", code="O202")
+    if step.change == "new" and desired.is_outdated_history and not _is_known_to_esr(desired, items):
+        return NextStep("withheld", code="O106")
     return _apply_policy(step, desired, items, person, policy, day) if step.change else step
+
+
+def _is_known_to_esr(desired: DesiredCompletion, items: Sequence[CompletionItem]) -> bool:
+    """Whether the completion was sent and not withdrawn since, or ESR has it from another source."""
+    return items[-1].is_load if items else desired.held_by_esr
 
 
 def _has_newer_gone(desired: DesiredCompletion, items: Sequence[CompletionItem]) -> bool:

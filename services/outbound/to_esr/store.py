@@ -11,10 +11,13 @@ from sqlalchemy.dialects.postgresql import insert
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.outbound.schema import COUNTERS
+from services.outbound.to_esr import history
 from services.outbound.to_esr.content import CompletionContent, parse_content, person_columns
 from services.outbound.to_esr.decision_types import DesiredCompletion, NextStep, PersonSummary
 from services.outbound.to_esr.esr_state import CompletionItem
+from services.outbound.to_esr.stage_store import IS_ROLLING_BACK, MAY_BE_SENT
 from shared.common.clock import LONDON
+from shared.config import TrustConfig
 from shared.events import Person
 
 IMMEDIATELY: Final = date.min
@@ -40,6 +43,8 @@ class CompletionCase:
     """Whether the withdrawal of this revision has passed the guard."""
     state: str
     code: str
+    is_rolling_back: bool = False
+    """Whether it must leave ESR because the completions stage is being rolled back."""
 
     @property
     def person_summary(self) -> PersonSummary | None:
@@ -50,20 +55,40 @@ class CompletionCase:
 
 
 async def lock_pending(
-    connection: AsyncConnection, vpd: str, day: date, after: CompletionKey, rows: int, *, only_withdrawn: bool = False
+    connection: AsyncConnection,
+    trust: TrustConfig,
+    day: date,
+    after: CompletionKey,
+    rows: int,
+    *,
+    only_withdrawn: bool = False,
 ) -> list[CompletionKey]:
-    """Lock and return the next completions awaiting a decision, in key order.
+    """Lock and return the next completions awaiting a decision, in key order, unless plan mode holds them back.
 
     A separate statement loads them, so that it sees everything committed before the lock was acquired.
     """
-    params = {"vpd": vpd, "day": day, "person_id": after[0], "key": after[1], "rows": rows}
-    locked = await connection.execute(_LOCK_PENDING, params | {"only_withdrawn": only_withdrawn})
-    return [(row.person_id, row.key) for row in locked]
+    params = {"vpd": trust.vpd, "day": day, "person_id": after[0], "key": after[1], "rows": rows}
+    flags = {"only_withdrawn": only_withdrawn, "is_planning": trust.is_planning}
+    return [(row.person_id, row.key) for row in await connection.execute(_LOCK_PENDING, params | flags)]
 
 
-async def load_cases(connection: AsyncConnection, vpd: str, keys: Sequence[CompletionKey]) -> list[CompletionCase]:
+async def list_undecided(connection: AsyncConnection, vpd: str, after: CompletionKey, rows: int) -> list[CompletionKey]:
+    """Return the next completions that are pending or that depend on the trust's policy, without locking them."""
+    params = {"vpd": vpd, "person_id": after[0], "key": after[1], "rows": rows}
+    return [(row.person_id, row.key) for row in await connection.execute(_UNDECIDED, params)]
+
+
+async def load_cases(
+    connection: AsyncConnection, trust: TrustConfig, day: date, keys: Sequence[CompletionKey]
+) -> list[CompletionCase]:
     """Load the given completions, ordered by key."""
-    params = {"vpd": vpd, "person_id": [part for part, _ in keys], "key": [part for _, part in keys]}
+    params = {
+        "vpd": trust.vpd,
+        "is_planning": trust.is_planning,
+        "person_id": [part for part, _ in keys],
+        "key": [part for _, part in keys],
+        **await history.build_parameters(connection, trust, day),
+    }
     return [_row_to_case(row) for row in (await connection.execute(_CASES, params)).mappings()]
 
 
@@ -75,12 +100,13 @@ def _row_to_case(row: RowMapping) -> CompletionCase:
         event_data=row["content"],
         desired=DesiredCompletion(
             parse_content(row["content"]),
-            is_active=not (row["withdrawn"] or row["barred"]),
+            is_active=not (row["withdrawn"] or row["barred"] or row["is_rolling_back"]),
             abandoned=row["given_up"] == row["revision"],
             resend_requested=row["asked"],
             held_by_esr=row["mirrored"],
             awaits_withdrawal=row["after_another"],
             newer_removed=row["content"].get("newer_removed", 0),
+            is_outdated_history=bool(row["is_outdated_history"]),
         ),
         items=tuple(row_to_item(item) for item in row["items"] or ()),
         person=msgspec.convert(row["person"], Person) if row["person"] else None,
@@ -88,6 +114,7 @@ def _row_to_case(row: RowMapping) -> CompletionCase:
         is_approved=row["approved_revision"] >= row["revision"],
         state=row["state"],
         code=row["code"],
+        is_rolling_back=row["is_rolling_back"],
     )
 
 
@@ -151,13 +178,20 @@ _LOCK_PENDING: Final = text(
     "SELECT c.person_id, c.key FROM outbound.completions c WHERE c.vpd = :vpd AND c.look_on <= :day "
     "AND (c.person_id, c.key) > (:person_id, :key) AND c.file_no <= "
     "COALESCE((SELECT g.upto FROM outbound.gates g WHERE g.vpd = c.vpd AND g.stream = 'lms'), 0) "
-    "AND (c.withdrawn OR NOT :only_withdrawn) ORDER BY c.person_id, c.key LIMIT :rows FOR UPDATE OF c"
+    f"AND (c.withdrawn OR NOT :only_withdrawn) AND {MAY_BE_SENT} "
+    "ORDER BY c.person_id, c.key LIMIT :rows FOR UPDATE OF c"
+)
+
+_UNDECIDED: Final = text(
+    "SELECT person_id, key FROM outbound.completions WHERE vpd = :vpd AND (person_id, key) > (:person_id, :key) "
+    "AND (look_on IS NOT NULL OR state IN ('waiting', 'withheld')) ORDER BY person_id, key LIMIT :rows"
 )
 
 # OFFSET 0 forces a lookup by key for each row, even before the table has statistics.
-_CASES: Final = text("""
+_CASES: Final = text(f"""
 SELECT c.person_id, c.key, c.revision, c.content, c.withdrawn, c.barred, c.given_up, c.asked, c.state, c.code,
-    c.approved_revision, a.person,
+    c.approved_revision, a.person, {IS_ROLLING_BACK} AS is_rolling_back,
+    {history.IS_OUTDATED_HISTORY} AS is_outdated_history,
     EXISTS (SELECT FROM outbound.mirrors m WHERE (m.vpd, m.person_id, m.competence_id, m.completed_on) =
         (c.vpd, c.person_id, c.content->>'competence_id', c.content->>'achieved_on') AND NOT m.ended) AS mirrored,
     EXISTS (SELECT FROM outbound.completions o CROSS JOIN LATERAL (

@@ -41,11 +41,11 @@ HOLD: Final = NextStep("waiting", code=HELD_CODE, waits_for="approval")
 def needs_approval(case: CompletionCase, step: NextStep) -> bool:
     """Whether the step withdraws a completion that the LMS removed, and has not passed the guard.
 
-    An operator's own withdrawal and the resend of a withdrawal need no approval.
+    An operator's own withdrawal, a rollback and the resend of a withdrawal need no approval.
     """
     if step.change != "withdrawal" or case.desired.is_active or case.barred or case.is_approved:
         return False
-    return case.items[-1].is_load
+    return case.items[-1].is_load and not case.is_rolling_back
 
 
 async def admit_or_hold(connection: AsyncConnection, trust: TrustConfig, day: date) -> None:
@@ -55,10 +55,10 @@ async def admit_or_hold(connection: AsyncConnection, trust: TrustConfig, day: da
     """
     new: list[CompletionKey] = []
     after = ("", "")
-    while keys := await store.lock_pending(connection, trust.vpd, day, after, PAGE_SIZE, only_withdrawn=True):
+    while keys := await store.lock_pending(connection, trust, day, after, PAGE_SIZE, only_withdrawn=True):
         new += [
             (case.person_id, case.key)
-            for case in await store.load_cases(connection, trust.vpd, keys)
+            for case in await store.load_cases(connection, trust, day, keys)
             if case.code != HELD_CODE
             and needs_approval(
                 case, decide_next_step(case.desired, case.items, case.person_summary, trust.completions, day)

@@ -55,6 +55,7 @@ NAMES: Final = {
     "300": "NHS|CSTF|Moving and Handling - Level 1 - 1 Year|",
 }
 POLICY: Final = CompletionPolicy(hold_days=1)
+TRUST = TrustConfig(vpd=VPD, completions=POLICY)
 """Holds for a day, because a person may train in both systems on one day and reports arrive before ESR's file."""
 WINDOW: Final = "2 months"
 MINIMUM: Final = "6 months"
@@ -227,8 +228,8 @@ class Simulation:
     async def _send_to_esr(self, day: date) -> None:
         """Load sendable completions into ESR, which calculates the expiry if none is given."""
         async with self.engine.begin() as connection:
-            keys = await store.lock_pending(connection, VPD, day, ("", ""), 10_000)
-            for row in await store.load_cases(connection, VPD, keys):
+            keys = await store.lock_pending(connection, TRUST, day, ("", ""), 10_000)
+            for row in await store.load_cases(connection, TRUST, day, keys):
                 next_step = decide_next_step(row.desired, row.items, row.person_summary, POLICY, day)
                 if next_step.change is None or row.state != "waiting":
                     continue

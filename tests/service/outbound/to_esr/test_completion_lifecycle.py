@@ -295,7 +295,7 @@ async def test_rows_over_the_limit_go_into_more_files_at_the_cut_off(open_bench:
 
 
 async def test_rows_per_person_and_competence_in_a_file_are_limited(open_bench: BenchFactory) -> None:
-    async with open_bench(completions={"rows_per_achievement": 1}) as bench:
+    async with open_bench(completions={"rows_per_achievement": 1, "history": "all"}) as bench:
         await bench.send_person()
         await bench.send_person(ROWAN)
         for day in (1, 2, 3):
