@@ -155,7 +155,7 @@ class LmsCode(Code):
 
 
 class AccountCode(Code):
-    """Warnings that an invalid value was replaced so that the LMS would still accept the account."""
+    """Warnings about accounts that the LMS accepted: a value was replaced, or the person may be unable to sign in."""
 
     A101 = (
         "A101",
@@ -185,6 +185,16 @@ class AccountCode(Code):
         "A104",
         "an LMS would reject the e-mail address, so the account uses a placeholder that cannot receive e-mail",
         "Correct the e-mail address in the source system. The account will update automatically.",
+    )
+    A105 = (
+        "A105",
+        "the account has no working e-mail address, so the person has not been sent a password and cannot sign in",
+        "Add an address of their own in the source system, or set a password in the LMS and give it to them.",
+    )
+    A106 = (
+        "A106",
+        "the person has a new username or a first e-mail address, and the LMS could not tell them how to sign in",
+        "Tell the person their username. They can set a password on the LMS's sign-in page.",
     )
 
 

@@ -1,7 +1,6 @@
 """Computes the desired LMS accounts, job assignments and hierarchy items, without performing I/O."""
 
 from collections.abc import Mapping
-from dataclasses import replace
 from datetime import date, timedelta
 from typing import Final
 
@@ -25,6 +24,16 @@ def make_idnumber(vpd: str, key: str) -> str:
     It includes the VPD because ESR IDs are not unique across trusts, and several trusts may share a site.
     """
     return f"{vpd}-{key}"
+
+
+def make_stand_in_address(idnumber: str) -> str:
+    """Return the e-mail address of an account whose owner has none that the LMS would accept."""
+    return f"{idnumber}@{NO_MAIL_DOMAIN}"
+
+
+def is_stand_in_address(email: str) -> bool:
+    """Whether an e-mail address is one of the bridge's stand-ins."""
+    return email.lower().endswith(f"@{NO_MAIL_DOMAIN}")
 
 
 def suspension_date(person: Person, policy: AccountPolicy) -> date | None:
@@ -56,7 +65,8 @@ def desired_account(vpd: str, person: Person, policy: AccountPolicy, day: date, 
         first_name=person.first_name,
         middle_names=person.middle_names,
         last_name=person.last_name,
-        email=person.email or f"{key}@{NO_MAIL_DOMAIN}",
+        email=person.email or make_stand_in_address(key),
+        has_work_email=bool(person.email) and not person.has_home_email,
         auth=(policy.applicant_auth or policy.auth) if temporary else policy.auth,
         account_type="TEMP" if temporary else "PERM",
         suspended=suspend_on is not None and suspend_on <= day,
@@ -68,24 +78,11 @@ def desired_account(vpd: str, person: Person, policy: AccountPolicy, day: date, 
     )
 
 
-def preserve_ownership(desired: Account, current: Account | None, matched: str) -> Account:
-    """Adjust the desired account for an existing account's login, or for a clash with another account.
-
-    A pre-existing account keeps its user name and authentication method, or its owner would be locked out. ``matched``
-    is ``own`` if an operator decided that the account with this name or e-mail address is someone else's; the person
-    then gets generated ones.
-    """
-    if matched in ("linked", "asked") and current is not None:
-        return replace(desired, username=current.username, auth=current.auth)
-    if matched == "own":
-        key = desired.idnumber
-        return replace(desired, username=key.lower(), email=f"{key}@{NO_MAIL_DOMAIN}")
-    return desired
-
-
 def needs_directory_lookup(person: Person, policy: AccountPolicy) -> bool:
     """Return whether the person's username must be looked up in the trust's directory."""
-    uses_directory = policy.username == "directory" or policy.link.by == "directory"
+    uses_directory = "directory" in (policy.username, policy.link.by) or (
+        policy.link.by == "auto" and bool(policy.directory.url)
+    )
     return uses_directory and person.state in ("employee", "leaver") and bool(person.employee_number)
 
 

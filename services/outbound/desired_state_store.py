@@ -136,7 +136,8 @@ ON CONFLICT (vpd, person_id) DO UPDATE SET revision = excluded.revision, file_no
     released = held.released AND excluded.closes_on IS NOT NULL,
     directory_name = CASE WHEN held.person->>'employee_number' IS DISTINCT FROM excluded.person->>'employee_number'
         THEN '' ELSE held.directory_name END,
-    matched = CASE WHEN held.matched = 'asked' THEN '' ELSE held.matched END
+    matched = CASE WHEN held.matched = 'asked' OR held.matched = 'new' AND held.seen IS NULL AND held.not_before IS NULL
+        THEN '' ELSE held.matched END
 WHERE held.revision < excluded.revision
 """)
 

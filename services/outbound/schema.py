@@ -70,6 +70,9 @@ ACCOUNTS: Final = Table(
     Column(
         "uncleared", JSONB, nullable=False, server_default="{}", comment="values that ESR cleared and the LMS still has"
     ),
+    Column("taken", JSONB, nullable=False, server_default="{}", comment="values that another account holds"),
+    Column("lms_suspends", Boolean, nullable=False, server_default=false(), comment="the LMS owns its suspension"),
+    Column("login_messages", Text, nullable=False, server_default="", comment="kinds still to send, blank-separated"),
     Index("accounts_uncleared", "vpd", "person_id", postgresql_where=text("uncleared <> '{}'")),
     Index("accounts_dirty", "vpd", "file_no", postgresql_where=text("dirty")),
     Index("accounts_look_on", "look_on", postgresql_where=text("look_on IS NOT NULL")),

@@ -10,6 +10,7 @@ import structlog
 
 from services.outbound.accounts import policy_change
 from services.outbound.accounts.directory import Directory
+from services.outbound.accounts.login_messages import LoginMessenger
 from services.outbound.accounts.missing import check_for_missing
 from services.outbound.accounts.pending import WorkQuery
 from services.outbound.accounts.sync import AccountSync
@@ -21,7 +22,9 @@ from services.outbound.lms.connection_state import LmsConnectionState
 from services.outbound.lms.credentials import CredentialFingerprint, hash_credentials, verify_credentials
 from services.outbound.lms.deferred_results import DeferredResultHandler
 from services.outbound.lms.drivers import LmsDrivers
+from services.outbound.plan.planner import Planner
 from services.outbound.reconciliation.checker import LmsChecker
+from services.outbound.reverting.reverter import Reverter
 from shared.common.transient_errors import get_error_code, is_database_error, is_transient, safe_log_message
 from shared.config import TrustConfig
 from shared.db.unit_of_work import UnitOfWorkFactory
@@ -47,6 +50,7 @@ class LmsSession:
     training: TrainingSync | None
     deferred_results: DeferredResultHandler
     checker: LmsChecker
+    planner: Planner
     credentials: bytes
     policy_applied: bool = False
     """Whether the trust's current account policy has been applied."""
@@ -83,7 +87,8 @@ class TrustReconciler:
 
     def work_query(self, today: date) -> WorkQuery:
         """Return the parameters that determine whether the trust has pending work."""
-        return WorkQuery(self.syncs_jobs, held=self._session is not None and self._session.accounts.held_on == today)
+        held = self._session is not None and self._session.accounts.held_on == today
+        return WorkQuery(self.syncs_jobs, held, self.trust.is_planning)
 
     def is_poll_due(self, state: LmsConnectionState, today: date) -> bool:
         """Whether to poll an LMS with no pending work: unchecked, checked long ago, or import results expected."""
@@ -179,15 +184,16 @@ class TrustReconciler:
             state.checked_on, session.idle_until = today, 0.0
         if due or done or check or monotonic() >= session.idle_until:
             session.idle_until = 0.0
-            done += await self._run_parts(session)
-            if check and not done:
-                done = await session.checker.run_next(is_dry_run=False)
+            done += await self._run_parts(session, check=check and not done)
             session.idle_until = 0.0 if done else monotonic() + IDLE_INTERVAL_SECONDS
         state.circuit = state.circuit.after_success()
         return done
 
-    async def _run_parts(self, session: LmsSession) -> int:
-        """Run each part in turn. One that must wait, such as for a file to be collected, does not block the rest."""
+    async def _run_parts(self, session: LmsSession, *, check: bool) -> int:
+        """Run each part in turn. One that must wait, such as for a file to be collected, does not block the rest.
+
+        With ``check``, a requested plan or reconciliation follows if there was nothing to do.
+        """
         done = 0
         busy: LmsBusyError | None = None
         for part in session.parts:
@@ -199,8 +205,12 @@ class TrustReconciler:
                 busy = error
         if not done and session.training is not None:
             done = await session.training.run()
+        if check and not done:
+            done = await session.planner.run_next()
         if busy is not None and not done:
             raise busy
+        if check and not done:
+            done = await session.checker.run_next(is_dry_run=False)
         return done
 
     async def _open_session(self, state: LmsConnectionState, credentials: bytes) -> LmsSession:
@@ -209,9 +219,10 @@ class TrustReconciler:
         if site.transport is not None:
             site.transport.inherit_backlog(None if state.calls_until is None else state.calls_until - monotonic())
         accounts = AccountSync(self._work, self.trust, site.accounts, directory)
-        parts = [accounts.run]
+        parts = [accounts.run, LoginMessenger(self._work, self.trust, site.accounts).run]
         if site.jobs is not None and self.syncs_jobs:
             parts.insert(0, JobSync(self._work, self.trust, site.jobs).run)
+        parts.insert(0, Reverter(self._work, self.trust, site).run)
         learning = TrainingSync(self._work, self.trust, site.learning) if site.learning is not None else None
         return LmsSession(
             site,
@@ -220,6 +231,7 @@ class TrustReconciler:
             learning,
             DeferredResultHandler(self._work, self.trust.vpd, site.channels),
             LmsChecker(self._work, self.trust, site),
+            Planner(self._work, self.trust, site, accounts.refresh_matches),
             credentials,
         )
 

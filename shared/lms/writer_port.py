@@ -53,6 +53,8 @@ class Account:
     """The idnumber that a linked account has kept in the LMS. None if it has ``idnumber``."""
     is_imported: bool = field(default=False, compare=False)
     """Whether the LMS's own HR import may update the account."""
+    has_work_email: bool = field(default=False, compare=False)
+    """Whether ``email`` is ESR's office address or was entered in the LMS, so that a home address is worse."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -5,7 +5,7 @@ outcome can be looked up.
 """
 
 from collections.abc import Collection, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from datetime import date, datetime
 from typing import Any, Final
 
@@ -15,12 +15,14 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.outbound.barriers import ACCOUNT_BARRIER, FILE_BARRIER
 from services.outbound.learning.pending import IS_AWAITING_HISTORY, IS_DUE
+from services.outbound.plan.stages import build_stage_condition, build_trust_condition, build_write_condition
+from shared.config import TrustConfig
 from shared.events import Person
 from shared.lms.writer_port import Account
 
 UNRELEASED_SUSPENSION: Final = (
     "{row}.closes_on <= :day AND {row}.seen IS NOT NULL AND NOT (CAST({row}.seen->>'suspended' AS boolean)) "
-    "AND NOT {row}.released"
+    "AND NOT {row}.released AND NOT {row}.lms_suspends"
 )
 """SQL condition: the account is due to be suspended and that has not been released."""
 
@@ -43,6 +45,15 @@ class AccountRow:
     stream: str = ""
     file_no: int = 0
     """With ``stream``, the file that the person's latest event came from."""
+    taken: Mapping[str, str] = field(default_factory=dict)
+    """See ``taken_values``."""
+    is_refreshed: bool = False
+    """Whether ``seen`` has values from the LMS that are not stored yet."""
+
+    @property
+    def is_linked(self) -> bool:
+        """Whether the account existed before the bridge."""
+        return self.matched in ("linked", "asked")
 
     @property
     def is_suspended_externally(self) -> bool:
@@ -71,6 +82,9 @@ class AccountResult:
     directory_name: str | None = None
     released: bool = False
     warnings: str | None = None
+    taken: Mapping[str, str] | None = None
+    lms_suspends: bool | None = None
+    login_messages: Sequence[str] = ()
 
 
 @dataclass(frozen=True, slots=True)
@@ -82,35 +96,56 @@ class WorkQuery:
 
     jobs: bool
     held: bool = False
+    is_planning: bool = False
 
 
 async def find_trusts_with_work(
     connection: AsyncConnection, queries: Mapping[str, WorkQuery], day: date, now: datetime
 ) -> set[str]:
     """Return the trusts whose LMS may have pending work."""
-    params = {"jobs": [query.jobs for query in queries.values()], "held": [query.held for query in queries.values()]}
+    params = {name: [getattr(query, name) for query in queries.values()] for name in ("jobs", "held", "is_planning")}
     return set(await connection.scalars(_TRUSTS, {"vpds": list(queries), "day": day, "now": now} | params))
 
 
 async def load_pending_accounts(
-    connection: AsyncConnection, vpd: str, day: date, now: datetime, rows: int, *, suspensions_held: bool
+    connection: AsyncConnection, trust: TrustConfig, day: date, now: datetime, *, suspensions_held: bool
 ) -> list[AccountRow]:
     """Return accounts that may be out of date, excluding suspensions while the guard holds them."""
-    pending_rows = await connection.execute(
-        _DIRTY, {"vpd": vpd, "day": day, "now": now, "rows": rows, "held": suspensions_held}
-    )
-    return [_to_account_row(row) for row in pending_rows]
+    params = _build_params(trust, now) | {"day": day, "rows": trust.lms.rows, "held": suspensions_held}
+    return [_to_account_row(row) for row in await connection.execute(_DIRTY, params)]
+
+
+async def load_untouched_links(connection: AsyncConnection, trust: TrustConfig, now: datetime) -> list[AccountRow]:
+    """Return people who have been linked to an account that the bridge has not taken over yet."""
+    params = _build_params(trust, now) | {"rows": trust.lms.rows}
+    return [_to_account_row(row) for row in await connection.execute(_UNTOUCHED_LINKS, params)]
+
+
+async def load_page(connection: AsyncConnection, vpd: str, after: str, limit: int) -> list[AccountRow]:
+    """Return the next accounts in order of person ID, whether or not they are pending."""
+    params = {"vpd": vpd, "after": after, "rows": limit}
+    return [_to_account_row(row) for row in await connection.execute(_PAGE, params)]
+
+
+async def load_accounts(connection: AsyncConnection, vpd: str, people: Collection[str]) -> list[AccountRow]:
+    """Return these people's accounts."""
+    params = {"vpd": vpd, "people": sorted(people)}
+    return [_to_account_row(row) for row in await connection.execute(_BY_PERSON, params)]
+
+
+def _build_params(trust: TrustConfig, now: datetime) -> dict[str, object]:
+    return {"vpd": trust.vpd, "now": now, "is_planning": trust.is_planning}
 
 
 async def load_holders(
-    connection: AsyncConnection, vpd: str, now: datetime, values: Collection[tuple[str, str]]
+    connection: AsyncConnection, trust: TrustConfig, now: datetime, values: Collection[tuple[str, str]]
 ) -> tuple[list[AccountRow], set[str]]:
     """Return the accounts with an unapplied change that have one of these user names or e-mail addresses.
 
     Also return the IDs of those whose change was refused because of another account, and is not due for a retry.
     """
-    params = {name: [value for field, value in values if field == name] for name in ("username", "email")}
-    rows = (await connection.execute(_HOLDERS, params | {"vpd": vpd, "now": now})).all()
+    params = {name: [value for kind, value in values if kind == name] for name in ("username", "email")}
+    rows = (await connection.execute(_HOLDERS, params | _build_params(trust, now))).all()
     return [_to_account_row(row) for row in rows], {row.person_id for row in rows if not row.dirty}
 
 
@@ -132,6 +167,7 @@ def _to_account_row(row: Row[Any]) -> AccountRow:
         row.refused,
         row.stream,
         row.file_no,
+        row.taken,
     )
 
 
@@ -162,6 +198,11 @@ async def save_results(connection: AsyncConnection, vpd: str, results: Sequence[
             "directory_name": [result.directory_name for result in ordered],
             "warnings": [result.warnings for result in ordered],
             "released": [result.released for result in ordered],
+            "taken": [
+                None if result.taken is None else msgspec.json.encode(result.taken).decode() for result in ordered
+            ],
+            "lms_suspends": [result.lms_suspends for result in ordered],
+            "login_messages": [" ".join(result.login_messages) for result in ordered],
         },
     )
 
@@ -187,14 +228,28 @@ _IS_READY: Final = f"(a.not_before IS NULL OR a.not_before <= :now) AND {ACCOUNT
 
 _SELECT_ACCOUNTS: Final = (
     "SELECT a.person_id, a.revision, a.person, a.seen, a.matched, a.directory_name, a.closes_on, a.closed_on, "
-    "a.refused, a.stream, a.file_no, a.dirty FROM outbound.accounts a"
+    "a.refused, a.stream, a.file_no, a.taken, a.dirty FROM outbound.accounts a"
+)
+
+_IS_OPEN: Final = build_write_condition("accounts", "a")
+
+_PAGE: Final = text(f"{_SELECT_ACCOUNTS} WHERE a.vpd = :vpd AND a.person_id > :after ORDER BY a.person_id LIMIT :rows")
+
+_BY_PERSON: Final = text(
+    f"{_SELECT_ACCOUNTS} WHERE a.vpd = :vpd AND a.person_id = ANY(CAST(:people AS text[])) ORDER BY a.person_id"
+)
+
+_UNTOUCHED_LINKS: Final = text(
+    f"{_SELECT_ACCOUNTS} WHERE a.vpd = :vpd AND a.dirty AND a.seen IS NULL AND a.matched = 'linked' "
+    f"AND {_IS_READY} AND {_IS_OPEN} ORDER BY a.person_id LIMIT :rows"
 )
 
 _HOLDERS: Final = text(f"""
 {_SELECT_ACCOUNTS}
 WHERE a.vpd = :vpd AND (a.dirty OR a.refused <> '' AND a.refused IN ('username-taken', 'email-taken'))
     AND (lower(a.seen->>'username') = ANY(CAST(:username AS text[]))
-        OR lower(a.seen->>'email') = ANY(CAST(:email AS text[]))) AND {_IS_READY} ORDER BY a.person_id
+        OR lower(a.seen->>'email') = ANY(CAST(:email AS text[]))) AND {_IS_READY} AND {_IS_OPEN}
+ORDER BY a.person_id
 """)
 
 _MARK_DIRTY: Final = text(
@@ -203,7 +258,8 @@ _MARK_DIRTY: Final = text(
 
 _DIRTY: Final = text(
     f"{_SELECT_ACCOUNTS} "
-    f"WHERE a.vpd = :vpd AND (a.dirty OR a.look_on <= :day) AND {_IS_READY} "
+    f"WHERE a.vpd = :vpd AND (a.dirty OR a.look_on <= :day) AND {_IS_READY} AND {_IS_OPEN} "
+    "AND (a.seen IS NOT NULL OR NOT a.dirty OR a.matched NOT IN ('', 'linked')) "
     f"AND NOT (CAST(:held AS boolean) AND COALESCE({UNRELEASED_SUSPENSION.format(row='a')}, false)) "
     "ORDER BY a.person_id LIMIT :rows"
 )
@@ -212,24 +268,32 @@ _NOT_HELD: Final = f"NOT (t.held AND COALESCE({UNRELEASED_SUSPENSION.format(row=
 
 _NEWEST_BARRIER: Final = "(SELECT COALESCE(max(g.upto), 0) FROM outbound.gates g WHERE g.vpd = t.vpd)"
 
+_MAY_WRITE_ACCOUNT: Final = build_stage_condition("accounts", "a", "t.is_planning")
+
 _TRUSTS: Final = text(f"""
 SELECT t.vpd
-FROM unnest(CAST(:vpds AS text[]), CAST(:jobs AS boolean[]), CAST(:held AS boolean[])) AS t(vpd, jobs, held) WHERE
+FROM unnest(CAST(:vpds AS text[]), CAST(:jobs AS boolean[]), CAST(:held AS boolean[]), CAST(:is_planning AS boolean[]))
+    AS t(vpd, jobs, held, is_planning) WHERE
 COALESCE((SELECT min(a.file_no) FROM outbound.accounts a WHERE a.vpd = t.vpd AND a.dirty) <= {_NEWEST_BARRIER}, false)
     AND (SELECT true FROM outbound.accounts a WHERE a.vpd = t.vpd AND a.dirty AND {_IS_READY}
-        AND {_NOT_HELD} ORDER BY a.file_no LIMIT 1)
+        AND {_NOT_HELD} AND (a.seen IS NULL AND a.matched = '' OR {_MAY_WRITE_ACCOUNT}) ORDER BY a.file_no LIMIT 1)
 OR (SELECT true FROM outbound.accounts a WHERE a.vpd = t.vpd AND a.look_on <= :day AND {_IS_READY}
-        AND {_NOT_HELD} LIMIT 1)
+        AND {_NOT_HELD} AND {_MAY_WRITE_ACCOUNT} LIMIT 1)
 OR t.jobs AND (SELECT true FROM outbound.accounts a
-    WHERE a.vpd = t.vpd AND a.jobs_dirty AND a.seen IS NOT NULL AND {ACCOUNT_BARRIER} ORDER BY a.file_no LIMIT 1)
-OR t.jobs AND (SELECT true FROM outbound.hierarchy h WHERE h.vpd = t.vpd AND h.dirty AND
+    WHERE a.vpd = t.vpd AND a.jobs_dirty AND a.seen IS NOT NULL AND {ACCOUNT_BARRIER} AND {_MAY_WRITE_ACCOUNT}
+    ORDER BY a.file_no LIMIT 1)
+OR t.jobs AND {build_trust_condition("accounts", "t.vpd", "t.is_planning")}
+    AND (SELECT true FROM outbound.hierarchy h WHERE h.vpd = t.vpd AND h.dirty AND
     {FILE_BARRIER.format(row="h")} LIMIT 1)
 OR (SELECT true FROM outbound.matches m WHERE m.vpd = t.vpd AND m.state = 'returning' LIMIT 1)
-OR COALESCE((SELECT min(d.file_no) FROM outbound.deliveries d
+OR t.is_planning AND (SELECT true FROM outbound.stages s
+    WHERE s.vpd = t.vpd AND s.state = 'rolling-back' AND s.stage <> 'completions' LIMIT 1)
+OR {build_trust_condition("training", "t.vpd", "t.is_planning")}
+    AND COALESCE((SELECT min(d.file_no) FROM outbound.deliveries d
         WHERE d.vpd = t.vpd AND d.state IN ('wanted', 'withdrawing')) <= {_NEWEST_BARRIER}, false)
     AND (SELECT true FROM outbound.deliveries d JOIN outbound.accounts a USING (vpd, person_id)
         WHERE d.vpd = t.vpd AND {IS_DUE.format(day="to_char(CAST(:day AS date), 'YYYY-MM-DD')")}
-        AND NOT {IS_AWAITING_HISTORY.format(row="a")}
+        AND NOT {IS_AWAITING_HISTORY.format(row="a")} AND {build_stage_condition("training", "a", "t.is_planning")}
         AND (a.seen IS NOT NULL OR a.person->>'same_as' <> '') AND {FILE_BARRIER.format(row="d")} ORDER BY d.file_no
             LIMIT 1)
 """)
@@ -250,7 +314,9 @@ UPDATE outbound.accounts a SET seen = COALESCE(CAST(t.seen AS jsonb) || CASE
     refused = CASE WHEN a.revision = t.revision THEN t.refused ELSE a.refused END,
     dirty = a.dirty AND NOT (a.revision = t.revision AND t.done),
     closed_on = COALESCE(t.closed_on, a.closed_on), matched = COALESCE(t.matched, a.matched),
-    warnings = COALESCE(t.warnings, a.warnings),
+    warnings = COALESCE(t.warnings, a.warnings), taken = COALESCE(CAST(t.taken AS jsonb), a.taken),
+    lms_suspends = COALESCE(t.lms_suspends, a.lms_suspends),
+    login_messages = trim(a.login_messages || ' ' || t.login_messages),
     not_before = t.not_before, directory_name = COALESCE(t.directory_name, a.directory_name),
     look_on = CASE WHEN a.revision = t.revision AND t.done THEN t.look_on ELSE a.look_on END,
     released = a.released OR a.revision = t.revision AND t.released, jobs_dirty = a.jobs_dirty OR t.seen IS NOT NULL
@@ -258,9 +324,10 @@ UPDATE outbound.accounts a SET seen = COALESCE(CAST(t.seen AS jsonb) || CASE
 FROM unnest(CAST(:person_id AS text[]), CAST(:revision AS bigint[]), CAST(:seen AS text[]), CAST(:refused AS text[]),
     CAST(:done AS boolean[]), CAST(:closed_on AS date[]), CAST(:matched AS text[]),
     CAST(:not_before AS timestamptz[]), CAST(:look_on AS date[]), CAST(:directory_name AS text[]),
-    CAST(:released AS boolean[]), CAST(:warnings AS text[]))
+    CAST(:released AS boolean[]), CAST(:warnings AS text[]), CAST(:taken AS text[]),
+    CAST(:lms_suspends AS boolean[]), CAST(:login_messages AS text[]))
     AS t(person_id, revision, seen, refused, done, closed_on, matched, not_before, look_on, directory_name, released,
-        warnings)
+        warnings, taken, lms_suspends, login_messages)
 WHERE a.vpd = :vpd AND a.person_id = t.person_id
 """)
 """``previous`` keeps a changed user name and e-mail address, for an import that later rejects the change."""

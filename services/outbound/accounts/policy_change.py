@@ -12,11 +12,13 @@ from sqlalchemy import select, text
 from sqlalchemy.dialects.postgresql import insert
 from sqlalchemy.ext.asyncio import AsyncConnection, AsyncEngine
 
+from services.outbound.accounts.ownership import list_lms_owned
 from services.outbound.desired_state import suspension_date
 from services.outbound.schema import ACCOUNTS, POLICIES
 from shared.config import TrustConfig
 from shared.config.accounts import AccountPolicy
 from shared.events import Person
+from shared.lms.writer_port import Account
 
 _PAGE_SIZE: Final = 5_000
 
@@ -44,7 +46,7 @@ def _fingerprint(trust: TrustConfig) -> str:
 async def _requeue_page(connection: AsyncConnection, trust: TrustConfig, after: str) -> str | None:
     """Requeue a page of accounts in key order. Return the last key, or None when there are no more."""
     query = (
-        select(ACCOUNTS.c.person_id, ACCOUNTS.c.person)
+        select(ACCOUNTS.c.person_id, ACCOUNTS.c.person, ACCOUNTS.c.seen)
         .where(ACCOUNTS.c.vpd == trust.vpd, ACCOUNTS.c.person_id > after)
         .order_by(ACCOUNTS.c.person_id)
         .limit(_PAGE_SIZE)
@@ -55,7 +57,8 @@ async def _requeue_page(connection: AsyncConnection, trust: TrustConfig, after: 
         return None
     days = [_suspension_day(row.person, trust.accounts) for row in rows]
     values = {"vpd": trust.vpd, "person_id": [row.person_id for row in rows], "closes_on": days}
-    await connection.execute(_REQUEUE, values)
+    owned = [list_lms_owned(trust, msgspec.convert(row.seen, Account | None), is_linked=False) for row in rows]
+    await connection.execute(_REQUEUE, values | {"lms_suspends": ["suspended" in parts for parts in owned]})
     return str(rows[-1].person_id)
 
 
@@ -65,8 +68,11 @@ def _suspension_day(person: dict[str, object], policy: AccountPolicy) -> object:
 
 _REQUEUE: Final = text(
     "UPDATE outbound.accounts a SET closes_on = t.closes_on, look_on = t.closes_on, dirty = true, jobs_dirty = true, "
-    "refused = '', released = a.released AND t.closes_on IS NOT NULL, directory_name = '', "
-    "matched = CASE WHEN a.matched = 'asked' THEN '' ELSE a.matched END "
-    "FROM unnest(CAST(:person_id AS text[]), CAST(:closes_on AS date[])) AS t(person_id, closes_on) "
+    "lms_suspends = t.lms_suspends, refused = '', released = a.released AND t.closes_on IS NOT NULL, "
+    "directory_name = '', "
+    "matched = CASE WHEN a.matched = 'asked' OR a.matched = 'new' AND a.seen IS NULL AND a.not_before IS NULL "
+    "THEN '' ELSE a.matched END "
+    "FROM unnest(CAST(:person_id AS text[]), CAST(:closes_on AS date[]), CAST(:lms_suspends AS boolean[])) "
+    "AS t(person_id, closes_on, lms_suspends) "
     "WHERE a.vpd = :vpd AND a.person_id = t.person_id"
 )

@@ -7,7 +7,7 @@ import re
 from dataclasses import replace
 from typing import Final
 
-from services.outbound.desired_state import NO_MAIL_DOMAIN
+from services.outbound.desired_state import make_stand_in_address
 from shared.codes import AccountCode
 from shared.formats.parsing.transliteration import transliterate
 from shared.lms.account_limits import MAX_FIELD_LENGTHS, PROTECTED_USERNAMES, is_email
@@ -67,4 +67,4 @@ def _clean_email(account: Account) -> str:
     address = account.email.strip()
     if is_email(address) and len(address) <= MAX_FIELD_LENGTHS["email"]:
         return account.email
-    return f"{account.idnumber}@{NO_MAIL_DOMAIN}"
+    return make_stand_in_address(account.idnumber)

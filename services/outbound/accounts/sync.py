@@ -1,23 +1,34 @@
 """One sync pass over a trust's accounts: each out-of-date account takes its next step."""
 
 import time
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from datetime import date, timedelta
 from itertools import groupby
 from typing import Final
 
-from services.outbound.accounts import guard, pending, swaps, uncleared
+from services.outbound.accounts import guard, pending, swaps, taken_values, uncleared
 from services.outbound.accounts.directory import Directory
+from services.outbound.accounts.driver_calls import call_driver
 from services.outbound.accounts.linking import CONFLICT_REASONS, NO_CAUSE, NOT_FOUND_CODES, AccountLinker
+from services.outbound.accounts.login_messages import get_message_driver
 from services.outbound.accounts.pending import AccountResult, AccountRow
-from services.outbound.accounts.substitutes import substitute_refused_values
+from services.outbound.accounts.reader import AccountReader
+from services.outbound.accounts.steps import (
+    build_desired_account,
+    choose_step,
+    is_suspended_by_lms,
+    list_lms_owned,
+    list_login_messages,
+)
 from services.outbound.accounts.swaps import PlannedStep
-from services.outbound.desired_state import desired_account, needs_directory_lookup, preserve_ownership
-from services.outbound.domain import AccountStep, next_step
+from services.outbound.accounts.takeover import AccountTakeover, Outcome
+from services.outbound.desired_state import needs_directory_lookup
+from services.outbound.domain import AccountStep
 from services.outbound.learning import pending as due_learning
 from services.outbound.lms import refusals
 from shared import events
+from shared.codes import AccountCode
 from shared.config import TrustConfig
 from shared.db.unit_of_work import UnitOfWork, UnitOfWorkFactory
 from shared.lms.product import Capability
@@ -36,16 +47,46 @@ class AccountSync:
         self._work = work
         self._trust = trust
         self._accounts = accounts
-        self._directory = directory
+        self._reader = AccountReader(work, trust, accounts, directory)
         self._linker = AccountLinker(work, trust, accounts)
+        self._takeover = AccountTakeover(work, trust, accounts)
         self._followers = refusals.RefusalRetrier(trust.vpd, "accounts", accounts)
         self.held_on: date | None = None
         """The day on which the guard held suspensions, as of the last check."""
 
     async def run(self) -> int:
-        """Process one batch. Return the amount done, or zero if nothing is pending."""
-        unlinked = await self._linker.process_unlinks()
-        day, now = self._work.clock.today(), self._work.clock.now()
+        """Process one batch. Return the amount done, or zero if nothing is pending.
+
+        All existing accounts are matched and taken over first, so that the guard knows how many accounts there are.
+        """
+        if done := await self._linker.run(self._reader.look_up_usernames) or await self._take_over_links():
+            return done
+        day = self._work.clock.today()
+        rows = await self._load_pending(day)
+        names = await self._reader.look_up_usernames(rows)
+        refreshed = await self._write_idnumbers(await self._reader.refresh(rows, names, day))
+        steps, up_to_date = self._plan_steps(refreshed, names, day)
+        if up_to_date:
+            async with self._work.engine.begin() as connection:
+                await pending.save_results(connection, self._trust.vpd, up_to_date)
+        steps = await self._free_unique_values(steps, names, day)
+        await self._takeover.record_for_rollback({row.person_id: row.seen for row, _ in steps})
+        steps.sort(key=lambda planned: (planned[1].operation, planned[0].person_id))
+        for operation, group in groupby(steps, key=lambda planned: planned[1].operation):
+            members = list(group)
+            started = time.time_ns()
+            results = await call_driver(self._accounts, operation, [step.account for _, step in members])
+            traces = (TRACER.for_person(self._trust.vpd, row.stream, row.file_no, row.person_id) for row, _ in members)
+            TRACER.record_operation(operation, traces, started)
+            await self._record_results(members, results, names, day)
+        return len(rows)
+
+    async def refresh_matches(self) -> None:
+        """Read the site and the directory again, so that a plan shows the matches and user names of today."""
+        await self._reader.look_up_all_usernames()
+        await self._linker.refresh(self._reader.look_up_usernames)
+
+    async def _load_pending(self, day: date) -> list[AccountRow]:
         vpd = self._trust.vpd
         async with self._work.engine.connect() as connection:
             # Count and select from one snapshot, so that a file completing in between cannot bypass the guard.
@@ -53,80 +94,67 @@ class AccountSync:
             suspensions = await guard.count_suspensions(connection, vpd, day)
             held = guard.should_hold(suspensions, self._trust.accounts)
             self.held_on = day if held else None
-            rows = await pending.load_pending_accounts(
-                connection, vpd, day, now, self._trust.lms.rows, suspensions_held=held
-            )
+            now = self._work.clock.now()
+            rows = await pending.load_pending_accounts(connection, self._trust, day, now, suspensions_held=held)
         if held:
             async with self._work.unit() as uow:
                 await guard.hold(uow, vpd, day)
-        rows = await self._refresh_external_suspensions(
-            [row for row in rows if row.person_id not in self._linker.unlinking]
-        )
-        names = await self._look_up_usernames(rows, day)
-        steps, up_to_date = self._plan_steps(rows, names, day)
-        if up_to_date:
-            async with self._work.engine.begin() as connection:
-                await pending.save_results(connection, self._trust.vpd, up_to_date)
-        steps = await self._link_existing(await self._free_unique_values(steps, names, day), names)
-        steps.sort(key=lambda planned: (planned[1].operation, planned[0].person_id))
-        for operation, group in groupby(steps, key=lambda planned: planned[1].operation):
-            members = list(group)
-            started = time.time_ns()
-            results = await self._call_lms(operation, [step.account for _, step in members])
-            traces = (TRACER.for_person(self._trust.vpd, row.stream, row.file_no, row.person_id) for row, _ in members)
-            TRACER.record_operation(operation, traces, started)
-            await self._record_results(members, results, names, day)
-        return unlinked + len(rows)
+        return rows
 
-    async def _refresh_external_suspensions(self, rows: Sequence[AccountRow]) -> list[AccountRow]:
-        """Check whether externally suspended accounts are active again. The bridge never reactivates them."""
-        refreshed = []
-        for row in rows:
-            if row.seen is not None and row.is_suspended_externally:
-                current = await self._accounts.find_account(row.seen.idnumber)
-                if current is not None and not current.suspended:
-                    row = replace(row, seen=replace(row.seen, suspended=False))  # noqa: PLW2901
-            refreshed.append(row)
-        return refreshed
+    async def _take_over_links(self) -> int:
+        async with self._work.reading() as connection:
+            rows = await pending.load_untouched_links(connection, self._trust, self._work.clock.now())
+        if rows:
+            await self._save_outcomes(rows, await self._takeover.take_over(rows))
+        return len(rows)
 
-    async def _look_up_usernames(self, rows: Sequence[AccountRow], day: date) -> dict[str, str]:
-        """Return directory user names by person ID. A name that was found is not looked up again."""
-        needing_lookup = [row for row in rows if needs_directory_lookup(row.person, self._trust.accounts)]
-        names = {row.person_id: row.directory_name for row in needing_lookup if row.directory_name}
-        missing = [row for row in needing_lookup if not row.directory_name]
-        if missing and self._directory is not None:
-            usernames = await self._directory.find_usernames([row.person.employee_number for row in missing])
-            new_names = {row.person_id: usernames[row.person.employee_number] for row in missing
-                     if row.person.employee_number in usernames}  # fmt: skip
-            updates = [
-                AccountResult(row.person_id, row.revision, done=False, directory_name=new_names[row.person_id])
-                for row in missing
-                if row.person_id in new_names
+    async def _write_idnumbers(self, rows: Sequence[AccountRow]) -> list[AccountRow]:
+        """Give linked accounts the idnumber that they should have, and return the rows that can go on."""
+        outcomes = await self._takeover.write_idnumbers({row.person_id: row.seen for row in rows if row.seen})
+        if outcomes:
+            await self._save_outcomes([row for row in rows if row.person_id in outcomes], outcomes)
+        return [
+            replace(row, seen=outcome)
+            for row in rows
+            if not isinstance(outcome := outcomes.get(row.person_id, row.seen), OperationResult)
+        ]
+
+    async def _save_outcomes(self, rows: Sequence[AccountRow], outcomes: Mapping[str, Outcome]) -> None:
+        async with self._work.unit() as uow:
+            results = [
+                self._handle_refused(uow, row, None, outcome, None)
+                if isinstance(outcome := outcomes[row.person_id], OperationResult)
+                else self._build_result(row, outcome, done=False)
+                for row in rows
             ]
-            async with self._work.engine.begin() as connection:
-                await pending.save_results(connection, self._trust.vpd, updates)
-            names |= new_names
-        return names
+            await pending.save_results(uow.connection, self._trust.vpd, results)
+
+    def _build_result(self, row: AccountRow, account: Account | None, *, done: bool) -> AccountResult:
+        lms_suspends = "suspended" in list_lms_owned(self._trust, replace(row, seen=account or row.seen))
+        return AccountResult(
+            row.person_id, row.revision, account, done=done, taken=row.taken, lms_suspends=lms_suspends
+        )
 
     def _plan_steps(
         self, rows: Sequence[AccountRow], names: dict[str, str], day: date
     ) -> tuple[list[PlannedStep], list[AccountResult]]:
-        policy = self._trust.accounts
         steps: list[PlannedStep] = []
         up_to_date: list[AccountResult] = []
         for row in rows:
             name = names.get(row.person_id, "")
             desired, warnings = build_desired_account(self._trust, row, name, day)
-            reactivates = policy.reactivate_on_rehire and not row.is_suspended_externally
-            step = next_step(desired, row.seen, reactivates=reactivates)
-            if step is None and row.refused in NOT_FOUND_CODES and row.seen is not None and not row.seen.suspended:
-                step = AccountStep("update_account", desired)  # another operation could not find it, so search for it
-            if step is None or (step.operation == "ensure_account" and row.matched == "asked"):
-                closed_on = day if desired.suspended and row.is_suspended_externally else None
-                look_on = self._next_check_day(row, name, day)
-                up_to_date.append(
-                    AccountResult(row.person_id, row.revision, look_on=look_on, closed_on=closed_on, warnings=warnings)
+            step = choose_step(self._trust, row, desired)
+            if step is None and row.refused in NOT_FOUND_CODES and row.seen is not None and not desired.suspended:
+                # Another operation could not find it, so search for it.
+                step = None if row.seen.suspended else AccountStep("update_account", desired)
+            if step is None or (step.operation == "ensure_account" and row.matched not in ("new", "own")):
+                result = replace(
+                    self._build_result(row, row.seen if row.is_refreshed else None, done=True),
+                    look_on=self._next_check_day(row, name, day),
+                    closed_on=day if desired.suspended and row.is_suspended_externally else None,
+                    warnings=warnings,
                 )
+                up_to_date.append(result)
             else:
                 steps.append((row, step))
         return steps, up_to_date
@@ -156,41 +184,19 @@ class AccountSync:
         if not claims:
             return [], set()
         async with self._work.reading() as connection:
-            rows, refused = await pending.load_holders(connection, self._trust.vpd, self._work.clock.now(), claims)
-        rows = [row for row in rows if row.person_id not in self._linker.unlinking]
-        names |= await self._look_up_usernames(rows, day)
-        planned, _ = self._plan_steps(rows, names, day)
+            rows, refused = await pending.load_holders(connection, self._trust, self._work.clock.now(), claims)
+        names |= await self._reader.look_up_usernames(rows)
+        planned, _ = self._plan_steps(await self._reader.refresh(rows, names, day), names, day)
         return [item for item in planned if swaps.list_releases([item]) & claims], refused
 
     def _next_check_day(self, row: AccountRow, name: str, day: date) -> date | None:
         """Return the next day on which the account may need to change without any new event."""
-        if (needs_directory_lookup(row.person, self._trust.accounts) and not name) or row.is_suspended_externally:
+        is_leaver = row.closes_on is not None and row.closes_on <= day
+        awaits_directory = needs_directory_lookup(row.person, self._trust.accounts) and not name
+        awaits_reactivation = is_suspended_by_lms(self._trust, row) and not is_leaver
+        if awaits_directory or awaits_reactivation or (row.taken and not is_leaver):
             return day + timedelta(days=1)
-        return row.closes_on if row.closes_on is not None and row.closes_on > day else None
-
-    async def _link_existing(self, steps: list[PlannedStep], names: dict[str, str]) -> list[PlannedStep]:
-        """Before creating accounts, search for existing ones and adopt those that match."""
-        no_account = [row for row, _ in steps if row.seen is None]
-        if not no_account:
-            return steps
-        groups = await self._linker.classify(no_account, names)
-        for row, match_record in groups.linked:
-            result, updates = await self._linker.adopt(row, match_record)
-            async with self._work.unit() as uow:
-                look_on = self._next_check_day(row, names.get(row.person_id, ""), self._work.clock.today())
-                outcome = self._handle_refused(uow, row, None, result, look_on) if updates is None else updates
-                await pending.save_results(uow.connection, self._trust.vpd, [outcome])
-        new = {row.person_id for row in groups.new}
-        return [(row, step) for row, step in steps if row.seen is not None or row.person_id in new]
-
-    async def _call_lms(self, operation: str, accounts: Sequence[Account]) -> list[OperationResult]:
-        if operation == "suspend":
-            return await self._accounts.suspend([account.idnumber for account in accounts])
-        if operation == "reactivate":
-            return await self._accounts.reactivate([account.idnumber for account in accounts])
-        if operation == "ensure_account":
-            return await self._accounts.ensure_account(accounts)
-        return await self._accounts.update_account(accounts)
+        return None if is_leaver else row.closes_on
 
     async def _record_results(
         self, members: Sequence[PlannedStep], results: Sequence[OperationResult], names: dict[str, str], day: date
@@ -208,10 +214,14 @@ class AccountSync:
         ]
         updates = await self._linker.recover_missing(lost) if lost else []
         referred |= {row.person_id for row, _ in lost}
+        can_send = await get_message_driver(self._accounts) is not None
         async with self._work.unit() as uow:
             for (row, step), result in zip(members, results, strict=True):
                 if result.is_successful:
-                    updates.append(self._handle_accepted(uow, row, step, result, names, day))
+                    accepted = self._handle_accepted(uow, row, step, result, names, day)
+                    updates.append(self._add_login_messages(accepted, row, step, can_send=can_send))
+                elif taken_values.can_replace(row, result.code):
+                    updates.append(replace(self._build_result(row, None, done=False), refused=result.code))
                 elif row.person_id not in referred:
                     look_on = self._next_check_day(row, names.get(row.person_id, ""), day)
                     updates.append(self._handle_refused(uow, row, step, result, look_on))
@@ -248,16 +258,23 @@ class AccountSync:
     ) -> AccountResult:
         _publish_change(uow, self._trust.vpd, row, step)
         lms_id = result.lms_id or (row.seen.lms_id if row.seen else "")
-        return AccountResult(
-            row.person_id,
-            row.revision,
-            replace(step.account, lms_id=lms_id),
-            done=step.is_final,
+        return replace(
+            self._build_result(row, replace(step.account, lms_id=lms_id), done=step.is_final),
             closed_on=day if step.operation == "suspend" else None,
-            matched="new" if row.seen is None and row.matched != "own" else None,
             look_on=self._next_check_day(row, names.get(row.person_id, ""), day) if step.is_final else None,
             warnings=build_desired_account(self._trust, row, names.get(row.person_id, ""), day)[1],
         )
+
+    def _add_login_messages(
+        self, result: AccountResult, row: AccountRow, step: AccountStep, *, can_send: bool
+    ) -> AccountResult:
+        """Queue the messages that a change calls for, or list the person if the LMS cannot send them."""
+        messages = [] if step.is_temporary else list_login_messages(row.seen, step.account)
+        if can_send:
+            return replace(result, login_messages=messages)
+        if messages and Capability.VALIDATES_ACCOUNTS in self._trust.lms.accounts_capabilities:
+            return replace(result, warnings=f"{result.warnings} {AccountCode.A106}".strip())
+        return result
 
     def _handle_refused(
         self, uow: UnitOfWork, row: AccountRow, step: AccountStep | None, result: OperationResult, look_on: date | None
@@ -276,22 +293,13 @@ class AccountSync:
         refusals.publish_refusal(uow, self._trust.vpd, row.person_id, row.revision, code, row.refused)
         created = None
         if step and result.account_exists and row.seen is None:
-            created = replace(step.account, email="", fields=(), lms_id=result.lms_id)
+            created = replace(step.account, email="", has_work_email=False, fields=(), lms_id=result.lms_id)
         is_suspension = step is not None and step.operation == "suspend"
         if is_suspension:
             look_on = self._work.clock.today() + timedelta(days=1)
         return AccountResult(
             row.person_id, row.revision, created, refused=code, look_on=look_on, released=is_suspension
         )
-
-
-def build_desired_account(trust: TrustConfig, row: AccountRow, directory_name: str, day: date) -> tuple[Account, str]:
-    """Return the desired account and its warning codes."""
-    desired = desired_account(trust.vpd, row.person, trust.accounts, day, directory_name)
-    owned = preserve_ownership(desired, row.seen, row.matched)
-    capabilities = trust.lms.accounts_capabilities
-    account, warnings = substitute_refused_values(owned, row.seen, row.person.preferred_name, capabilities)
-    return account, " ".join(warnings)
 
 
 def _publish_change(uow: UnitOfWork, vpd: str, row: AccountRow, step: AccountStep) -> None:

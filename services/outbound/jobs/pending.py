@@ -5,12 +5,15 @@ from dataclasses import dataclass
 from typing import Any, Final
 
 import msgspec
-from sqlalchemy import text
+from sqlalchemy import Row, text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
+from services.outbound.accounts.ownership import list_lms_owned
 from services.outbound.barriers import ACCOUNT_BARRIER, FILE_BARRIER
+from services.outbound.plan.stages import build_trust_condition, build_write_condition
+from shared.config import TrustConfig
 from shared.events import HierarchyChanged, Person
-from shared.lms.writer_port import HierarchyItem, JobAssignment
+from shared.lms.writer_port import Account, HierarchyItem, JobAssignment
 
 
 @dataclass(frozen=True, slots=True)
@@ -41,6 +44,9 @@ class JobsRow:
     jobs: dict[str, JobAssignment]
     refused: str = ""
     """The error code of the most recent rejection."""
+    is_linked: bool = False
+    is_lms_owned: bool = False
+    """Whether the LMS owns the account's jobs, so that the bridge leaves them alone."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -71,14 +77,9 @@ class JobHolder:
     claimed_by: int | None
 
 
-async def load_pending_items(connection: AsyncConnection, vpd: str, rows: int) -> list[HierarchyRow]:
+async def load_pending_items(connection: AsyncConnection, trust: TrustConfig) -> list[HierarchyRow]:
     """Return hierarchy items that may be out of date, organisations first."""
-    return [
-        HierarchyRow(
-            msgspec.convert(row.said, HierarchyChanged), msgspec.convert(row.seen, HierarchyItem | None), row.refused
-        )
-        for row in await connection.execute(_ITEMS, {"vpd": vpd, "rows": rows})
-    ]
+    return [_to_hierarchy_row(row) for row in await connection.execute(_ITEMS, _build_params(trust))]
 
 
 async def find_existing_items(
@@ -119,23 +120,47 @@ async def save_item_results(
         await connection.execute(_REQUEUE_ORPHANS, {"vpd": vpd, "keys": ended_keys})
 
 
-async def load_pending_people(connection: AsyncConnection, vpd: str, rows: int) -> list[JobsRow]:
+async def load_pending_people(connection: AsyncConnection, trust: TrustConfig) -> list[JobsRow]:
     """Return people with an account whose jobs may be out of date."""
-    return [
-        JobsRow(
-            row.person_id,
-            row.revision,
-            row.file_no,
-            msgspec.convert(row.person, Person),
-            row.closed,
-            {
-                key: msgspec.convert(job, UnverifiedJob if "is_unverified" in job else JobAssignment)
-                for key, job in row.jobs.items()
-            },
-            row.jobs_refused,
-        )
-        for row in await connection.execute(_PEOPLE, {"vpd": vpd, "rows": rows})
-    ]
+    return [_to_jobs_row(trust, row) for row in await connection.execute(_PEOPLE, _build_params(trust))]
+
+
+async def load_people(connection: AsyncConnection, trust: TrustConfig, people: Sequence[str]) -> list[JobsRow]:
+    """Return these people's jobs, whether or not they have an account."""
+    rows = await connection.execute(_BY_PERSON, {"vpd": trust.vpd, "people": people})
+    return [_to_jobs_row(trust, row) for row in rows]
+
+
+async def load_all_items(connection: AsyncConnection, vpd: str) -> list[HierarchyRow]:
+    """Return all of a trust's hierarchy items."""
+    return [_to_hierarchy_row(row) for row in await connection.execute(_ALL_ITEMS, {"vpd": vpd})]
+
+
+def _build_params(trust: TrustConfig) -> dict[str, object]:
+    return {"vpd": trust.vpd, "rows": trust.lms.rows, "is_planning": trust.is_planning}
+
+
+def _to_hierarchy_row(row: Row[Any]) -> HierarchyRow:
+    seen = msgspec.convert(row.seen, HierarchyItem | None)
+    return HierarchyRow(msgspec.convert(row.said, HierarchyChanged), seen, row.refused)
+
+
+def _to_jobs_row(trust: TrustConfig, row: Row[Any]) -> JobsRow:
+    account, is_linked = msgspec.convert(row.seen, Account | None), row.matched == "linked"
+    return JobsRow(
+        row.person_id,
+        row.revision,
+        row.file_no,
+        msgspec.convert(row.person, Person),
+        account is not None and account.suspended,
+        {
+            key: msgspec.convert(job, UnverifiedJob if "is_unverified" in job else JobAssignment)
+            for key, job in row.jobs.items()
+        },
+        row.jobs_refused,
+        is_linked,
+        "jobs" in list_lms_owned(trust, account, is_linked=is_linked),
+    )
 
 
 async def load_active_jobs(connection: AsyncConnection, vpd: str, people: Sequence[str]) -> dict[str, list[str]]:
@@ -203,6 +228,7 @@ async def requeue_dependents(connection: AsyncConnection, vpd: str, names: Seque
 _ITEMS: Final = text(
     "SELECT h.said, h.seen, h.refused FROM outbound.hierarchy h "
     f"WHERE h.vpd = :vpd AND h.dirty AND {FILE_BARRIER.format(row='h')} "
+    f"AND {build_trust_condition('accounts', ':vpd')} "
     "ORDER BY h.kind, h.key LIMIT :rows"
 )
 
@@ -231,12 +257,19 @@ _REQUEUE_CHILDREN: Final = text(
     "AND h.said->>'parent' = ANY(CAST(:keys AS text[])) AND h.seen->>'parent' = ''"
 )
 
-_PEOPLE: Final = text(
-    "SELECT a.person_id, a.revision, a.file_no, a.person, CAST(a.seen->>'suspended' AS boolean) AS closed, a.jobs, "
-    "a.jobs_refused FROM outbound.accounts a "
-    f"WHERE a.vpd = :vpd AND a.jobs_dirty AND a.seen IS NOT NULL AND {ACCOUNT_BARRIER} "
-    "ORDER BY a.person_id LIMIT :rows"
+_SELECT_PEOPLE: Final = (
+    "SELECT a.person_id, a.revision, a.file_no, a.person, a.seen, a.matched, a.jobs, a.jobs_refused "
+    "FROM outbound.accounts a WHERE a.vpd = :vpd"
 )
+
+_PEOPLE: Final = text(
+    f"{_SELECT_PEOPLE} AND a.jobs_dirty AND a.seen IS NOT NULL AND {ACCOUNT_BARRIER} "
+    f"AND {build_write_condition('accounts', 'a')} ORDER BY a.person_id LIMIT :rows"
+)
+
+_BY_PERSON: Final = text(f"{_SELECT_PEOPLE} AND a.person_id = ANY(CAST(:people AS text[])) ORDER BY a.person_id")
+
+_ALL_ITEMS: Final = text("SELECT said, seen, refused FROM outbound.hierarchy WHERE vpd = :vpd ORDER BY kind, key")
 
 _ACTIVE_JOBS: Final = text(
     "SELECT a.person_id, a.person, COALESCE(CAST(a.seen->>'suspended' AS boolean), true) AS closed, "

@@ -11,12 +11,14 @@ from typing import Final
 from services.outbound.accounts import uncleared
 from services.outbound.desired_state import desired_hierarchy_item, desired_jobs, ended_jobs
 from services.outbound.jobs import pending as due_jobs
+from services.outbound.jobs.existing import AdoptableJobs, find_adoptable_jobs, record_earlier_jobs
 from services.outbound.jobs.pending import HierarchyRow, JobHolder, JobsResult, JobsRow
 from services.outbound.lms import refusals
 from shared import events
 from shared.config import TrustConfig
 from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.errors import LmsBusyError
+from shared.lms.linking_port import SupportsJobAdoption
 from shared.lms.writer_port import HierarchyItem, JobAssignment, Jobs, OperationResult
 
 NO_CAUSE: Final = events.Cause("", "", 0)
@@ -35,10 +37,9 @@ class JobSync:
 
     async def run(self) -> int:
         """Sync a batch of hierarchy items, or of people if no items are pending, and return the count."""
-        vpd, rows = self._trust.vpd, self._trust.lms.rows
         async with self._work.reading() as connection:
-            items = await due_jobs.load_pending_items(connection, vpd, rows)
-            people = [] if items else await due_jobs.load_pending_people(connection, vpd, rows)
+            items = await due_jobs.load_pending_items(connection, self._trust)
+            people = [] if items else await due_jobs.load_pending_people(connection, self._trust)
         if items:
             await self._sync_items(items)
         if people:
@@ -79,10 +80,10 @@ class JobSync:
         ]
 
     async def _sync_people(self, rows: Sequence[JobsRow]) -> None:
-        desired = {row.person_id: self._desired_jobs(row) for row in rows}
+        desired = {row.person_id: list_desired_jobs(self._trust, row) for row in rows}
         existing = await self._load_references([job for jobs in desired.values() for job in jobs.values()])
         to_put, to_remove = [], []
-        for row in rows:
+        for row in (row for row in rows if not row.is_lms_owned):
             sendable = {key: _without_missing_references(job, existing) for key, job in desired[row.person_id].items()}
             to_put += [(row, job) for key, job in sendable.items() if row.jobs.get(key) != job]
             to_remove += [(row, job) for key, job in row.jobs.items() if key not in sendable]
@@ -94,6 +95,10 @@ class JobSync:
         held_keys = {holder.job.idnumber for holder in others}
         contested = held_keys | {job.idnumber for row, job in to_put if claims[job.idnumber] is not row}
         to_put = [(row, job) for row, job in to_put if claims[job.idnumber] is row and job.idnumber not in held_keys]
+        adoptable = await find_adoptable_jobs(self._jobs, self._trust.vpd, rows, desired, self._work.clock.today())
+        await record_earlier_jobs(self._work, self._trust, [*to_put, *to_remove], adoptable)
+        sending = {(row.person_id, job.idnumber) for row, job in to_put}
+        await self._adopt_jobs({key: existing for key, existing in adoptable.items() if key in sending})
         put = await self._call_lms(to_put, put=True)
         await self._record_uncleared(to_put, put, desired)
         leaving = {row.person_id for row, _ in to_remove}
@@ -181,10 +186,11 @@ class JobSync:
             return []
         return await (self._jobs.put_job_assignment(jobs) if put else self._jobs.remove_job_assignment(jobs))
 
-    def _desired_jobs(self, row: JobsRow) -> Mapping[str, JobAssignment]:
-        if row.closed or row.person.state in _ENDED_STATES:
-            return ended_jobs(row.jobs, row.person)
-        return desired_jobs(self._trust.vpd, row.person, self._trust.accounts)
+    async def _adopt_jobs(self, adoptable: AdoptableJobs) -> None:
+        """Give existing jobs the bridge's idnumbers. One that is refused has gone, so the desired job is added."""
+        if adoptable and isinstance(self._jobs, SupportsJobAdoption):
+            renames = [(existing.lms_id, key) for (_, key), existing in adoptable.items()]
+            _raise_if_unknown(await self._jobs.adopt_jobs(renames))
 
     async def _load_references(self, jobs: Sequence[JobAssignment]) -> "_ExistingReferences":
         vpd, prefix_length = self._trust.vpd, len(self._trust.vpd) + 1
@@ -214,6 +220,15 @@ class JobSync:
             await due_jobs.save_job_results(uow.connection, self._trust.vpd, updates)
             previous_codes = [update.reported_refusal for update in updates if update.moved and not update.refused]
             await self._followers.retry_resolved(uow.connection, previous_codes, self._work.clock.today())
+
+
+def list_desired_jobs(trust: TrustConfig, row: JobsRow) -> Mapping[str, JobAssignment]:
+    """Return the jobs that a person's account should have, by idnumber."""
+    if row.is_lms_owned:
+        return row.jobs
+    if row.closed or row.person.state in _ENDED_STATES:
+        return ended_jobs(row.jobs, row.person)
+    return desired_jobs(trust.vpd, row.person, trust.accounts)
 
 
 class _ExistingReferences:

@@ -49,6 +49,11 @@ def make_copy(kind: str, certification: str, day: str) -> TrainingCopy:
     return TrainingCopy(certification if kind == "certification" else "", day)
 
 
+def list_days(copies: Copies, certification: str) -> tuple[str, ...]:
+    """Return the days of the copies in one certification, or of the evidence if it is empty."""
+    return tuple(sorted(copy.completed_on for copy in copies if copy.certification == certification))
+
+
 def upgrade_delivery(delivery: Delivery, copy: TrainingCopy, *, is_in_lms: bool) -> Delivery:
     """Fill in the copies of a row that an earlier release stored. ``copy`` is that of the row's content."""
     if delivery.state in ("withdrawing", "held") and not delivery.withdrawals:
@@ -123,6 +128,14 @@ def record_duplicate(delivery: Delivery, revision: int) -> Delivery:
     if revision != delivery.revision:
         return delivery
     return _update_state(replace(delivery, ended="superseded", code=CANNOT_WITHDRAW if delivery.wrong_copies else ""))
+
+
+def record_reversal(delivery: Delivery, withdrawn: Copies) -> Delivery:
+    """Return the delivery after its copies were taken back although they are right, so that it is pending again."""
+    delivery = replace(
+        delivery, written=delivery.written - withdrawn, withdrawals=delivery.withdrawals - withdrawn, code=""
+    )
+    return _update_state(delivery) if delivery.ended else replace(delivery, state="wanted")
 
 
 def is_needed(copy: TrainingCopy, delivery: Delivery, needed: Collection[TrainingCopy]) -> bool:

@@ -1,7 +1,7 @@
 """Queries for achievements waiting to be delivered to, or withdrawn from, the LMS."""
 
 from collections import defaultdict
-from collections.abc import Collection, Sequence
+from collections.abc import Collection, Sequence, Set
 from dataclasses import dataclass
 from datetime import datetime
 from typing import Any, Final
@@ -10,10 +10,14 @@ from sqlalchemy import text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.outbound.barriers import FILE_BARRIER
-from services.outbound.learning.copies import Delivery, Kind, make_copy
+from services.outbound.desired_state import make_idnumber
+from services.outbound.learning.copies import Delivery, Kind, list_days, make_copy
 from services.outbound.learning.guard import NEEDS_APPROVAL
 from services.outbound.learning.store import STATE_COLUMNS, parse_copies, parse_delivery
+from services.outbound.plan.stages import build_trust_condition, build_write_condition
+from shared.config import TrustConfig
 from shared.events import TrainingCopy
+from shared.lms.writer_port import Certification
 
 IS_DUE: Final = (
     "d.state IN ('wanted', 'withdrawing') AND d.content <> '{{}}' "
@@ -49,21 +53,56 @@ class DeliveryRow:
     """Whether it is a withdrawal that has not passed the guard."""
     is_account_read: bool = True
 
+    def to_certification(self, vpd: str, needed: Set[TrainingCopy]) -> Certification:
+        """Return the completion to send. ``needed`` holds the certifications that the account should have."""
+        content = self.content
+        return Certification(
+            make_idnumber(vpd, self.owner),
+            content["certification"],
+            content["achieved_on"],
+            content.get("expires_on", ""),
+            content.get("due_on", ""),
+            list_days(self.delivery.retired - needed, content["certification"]),
+            is_repeat=self.get_copy("certification") in self.delivery.written,
+        )
+
+    def has_certification_in_lms(self, lms_completions: Set[TrainingCopy]) -> bool:
+        """Whether evidence would only duplicate a certification of the same day."""
+        valid = self.delivery.written - self.delivery.retired
+        return bool(self.content.get("certification")) and self.get_copy("certification") in valid | lms_completions
+
     def get_copy(self, kind: Kind) -> TrainingCopy:
         """Return the copy that the content becomes when it is written as ``kind``."""
         return make_copy(kind, self.content.get("certification", ""), self.content["achieved_on"])
 
 
-async def load_pending_deliveries(connection: AsyncConnection, vpd: str, now: datetime, rows: int) -> list[DeliveryRow]:
+async def load_pending_deliveries(connection: AsyncConnection, trust: TrustConfig, now: datetime) -> list[DeliveryRow]:
     """Return pending achievements of people with an account: each person's withdrawals, then their oldest training.
 
     They are read person by person, so that a trust's first night does not scan all pending rows for each batch.
     """
-    params = {"vpd": vpd, "day": now.date().isoformat(), "now": now, "rows": rows}
+    params = {"vpd": trust.vpd, "day": now.date().isoformat(), "now": now, "rows": trust.lms.learning_rows}
+    params["is_planning"] = trust.is_planning
     return [
         DeliveryRow(row.person_id, row.owner, row.key, row.content, parse_delivery(row), row.is_guarded, row.is_read)
         for row in await connection.execute(_PENDING, params)
     ]
+
+
+async def load_written_deliveries(connection: AsyncConnection, vpd: str, owners: Collection[str]) -> list[DeliveryRow]:
+    """Return the achievements that have a copy in these accounts."""
+    return [row for row in await _load_for_accounts(connection, vpd, owners) if row.delivery.written]
+
+
+async def load_due_deliveries(connection: AsyncConnection, vpd: str, owners: Collection[str]) -> list[DeliveryRow]:
+    """Return the achievements that wait to be written to these accounts or withdrawn from them, oldest first."""
+    rows = await _load_for_accounts(connection, vpd, owners)
+    return [row for row in rows if row.delivery.state in ("wanted", "withdrawing", "held")]
+
+
+async def _load_for_accounts(connection: AsyncConnection, vpd: str, owners: Collection[str]) -> list[DeliveryRow]:
+    rows = await connection.execute(_FOR_ACCOUNTS, {"vpd": vpd, "owners": sorted(owners)})
+    return [DeliveryRow(row.person_id, row.owner, row.key, row.content, parse_delivery(row)) for row in rows]
 
 
 async def load_lms_completions(
@@ -107,8 +146,9 @@ _PENDING: Final = text(
     "WHERE (a.vpd, a.person_id) = (d.vpd, d.person_id) LIMIT 1) a CROSS JOIN LATERAL ("
     f"SELECT o.person_id, {IS_READ} AS is_read FROM outbound.accounts o "
     "WHERE (o.vpd, o.person_id) = (d.vpd, a.person_id) AND o.seen IS NOT NULL "
-    f"AND NOT {IS_AWAITING_HISTORY.format(row='o')} LIMIT 1) o "
-    f"WHERE d.vpd = :vpd AND {IS_DUE.format(day=':day')} AND {FILE_BARRIER.format(row='d')} "
+    f"AND NOT {IS_AWAITING_HISTORY.format(row='o')} AND {build_write_condition('training', 'o')} LIMIT 1) o "
+    f"WHERE {build_trust_condition('training', ':vpd')} "
+    f"AND d.vpd = :vpd AND {IS_DUE.format(day=':day')} AND {FILE_BARRIER.format(row='d')} "
     "ORDER BY d.person_id, d.state DESC, d.withdrawals = '[]', d.kind, d.content->>'achieved_on', d.key LIMIT :rows"
 )
 
@@ -126,6 +166,13 @@ _ACCOUNT_DELIVERIES: Final = text(f"""
 SELECT o.owner, d.* FROM {ACCOUNT_PEOPLE} CROSS JOIN LATERAL (
     SELECT {STATE_COLUMNS.format(row="d")} FROM outbound.deliveries d
     WHERE (d.vpd, d.person_id) = (:vpd, p.person_id) OFFSET 0) d
+""")
+
+_FOR_ACCOUNTS: Final = text(f"""
+SELECT o.owner, d.* FROM {ACCOUNT_PEOPLE} CROSS JOIN LATERAL (
+    SELECT d.person_id, d.key, d.content, {STATE_COLUMNS.format(row="d")} FROM outbound.deliveries d
+    WHERE (d.vpd, d.person_id) = (:vpd, p.person_id) AND d.content <> '{{}}' OFFSET 0) d
+ORDER BY o.owner, d.achieved_on, d.key
 """)
 
 _REQUEUE: Final = text(

@@ -15,6 +15,8 @@ from services.outbound.learning import pending as due_learning
 from services.outbound.learning.copies import Delivery, Kind
 from services.outbound.learning.pending import DeliveryRow
 from services.outbound.lms import refusals
+from services.outbound.reverting import earlier_store
+from services.outbound.reverting.earlier_store import EarlierValue
 from shared import events
 from shared.config import TrustConfig
 from shared.db.unit_of_work import UnitOfWork, UnitOfWorkFactory
@@ -59,9 +61,7 @@ class TrainingSync:
         """Process one batch and return the number of achievements handled."""
         day = self._work.clock.today()
         async with self._work.reading() as connection:
-            rows = await due_learning.load_pending_deliveries(
-                connection, self._trust.vpd, self._work.clock.now(), self._trust.lms.learning_rows
-            )
+            rows = await due_learning.load_pending_deliveries(connection, self._trust, self._work.clock.now())
         if await self._prepare(rows):
             return await self.run()
         async with self._work.reading() as connection:
@@ -75,6 +75,7 @@ class TrainingSync:
             and row.owner not in unsettled_owners
             and row.content["achieved_on"] <= day.isoformat()
         ]
+        await self._record_for_rollback(wanted)
         certifications = [row for row in wanted if row.delivery.kind == "certification"]
         writes = await self._write_certifications(certifications, needed)
         await self._save_writes(writes)
@@ -97,6 +98,17 @@ class TrainingSync:
                 await guard.admit_or_hold(connection, self._trust, self._work.clock.today())
             return True
         return False
+
+    async def _record_for_rollback(self, rows: Sequence[DeliveryRow]) -> None:
+        if self._trust.is_planning:
+            values = [
+                EarlierValue(
+                    row.owner, "training", row.key, record_id=row.person_id, copies=tuple(row.delivery.written)
+                )
+                for row in rows
+            ]
+            async with self._work.engine.begin() as connection:
+                await earlier_store.record(connection, self._trust.vpd, "training", values)
 
     async def _withdraw(self, rows: Sequence[DeliveryRow], needed: CopiesByOwner) -> set[str]:
         """Withdraw the rows' retired copies. Return the accounts with a withdrawal whose outcome is unknown."""
@@ -163,7 +175,7 @@ class TrainingSync:
             return []
         started = time.time_ns()
         results = await self._learning.record_completion(
-            [self._to_certification(row, needed[row.owner]) for row in rows]
+            [row.to_certification(self._trust.vpd, needed[row.owner]) for row in rows]
         )
         TRACER.record_operation("deliver certification", map(self._trace, rows), started)
         writes = [Write(row, "certification", result) for row, result in zip(rows, results, strict=True)]
@@ -193,7 +205,7 @@ class TrainingSync:
             changes: dict[store.DeliveryKey, store.Change] = {
                 self._get_key(row): partial(copies.record_duplicate, revision=row.delivery.revision)
                 for row in mapped
-                if row.get_copy("certification") in own[row.owner] | (row.delivery.written - row.delivery.retired)
+                if row.has_certification_in_lms(own[row.owner])
             }
             await store.change_deliveries(connection, changes)
         return [row for row in rows if self._get_key(row) not in changes]
@@ -241,18 +253,6 @@ class TrainingSync:
     def _get_account(self, row: DeliveryRow) -> str:
         return make_idnumber(self._trust.vpd, row.owner)
 
-    def _to_certification(self, row: DeliveryRow, needed: set[TrainingCopy]) -> Certification:
-        content = row.content
-        return Certification(
-            self._get_account(row),
-            content["certification"],
-            content["achieved_on"],
-            content.get("expires_on", ""),
-            content.get("due_on", ""),
-            _list_days(row.delivery.retired - needed, content["certification"]),
-            is_repeat=row.get_copy("certification") in row.delivery.written,
-        )
-
     def _to_evidence(self, row: DeliveryRow) -> Evidence:
         content = row.content
         return Evidence(
@@ -261,12 +261,8 @@ class TrainingSync:
             content["competence_name"],
             content["achieved_on"],
             content.get("expires_on", ""),
-            _list_days(row.delivery.retired, ""),
+            copies.list_days(row.delivery.retired, ""),
         )
-
-
-def _list_days(retired: copies.Copies, certification: str) -> tuple[str, ...]:
-    return tuple(sorted(copy.completed_on for copy in retired if copy.certification == certification))
 
 
 def _record_result(write: Write, delivery: Delivery) -> Delivery:

@@ -80,6 +80,7 @@ UPDATE outbound.accounts SET refused = :code, seen = CASE WHEN CAST(seen->>'susp
     THEN jsonb_set(seen, '{last_name}', to_jsonb(seen->>'last_name' || ' '))
         || COALESCE(CASE WHEN :code IN ('username-taken', 'email-taken') THEN seen->'previous' END, '{}') END,
     look_on = CASE WHEN CAST(seen->>'suspended' AS boolean) THEN CAST(:tomorrow AS date) ELSE look_on END,
+    dirty = dirty OR matched = 'own' AND :code IN ('username-taken', 'email-taken'),
     released = released OR COALESCE(CAST(seen->>'suspended' AS boolean), false)
 WHERE vpd = :vpd AND person_id = :key AND refused = '' AND CAST(:idnumber AS text) <> '' RETURNING revision
 """)
@@ -87,7 +88,7 @@ WHERE vpd = :vpd AND person_id = :key AND refused = '' AND CAST(:idnumber AS tex
 
 A failed creation means no account. A failed suspension means it is active, and is retried the next day. After a failed
 update, a trailing space that no real row has makes it differ, so it is sent again next time. If its new user
-name or e-mail address was taken, it still has the previous ones.
+name or e-mail address was taken, it still has the previous ones, and ``taken_values`` may replace them.
 """
 
 _JOB: Final = text("""

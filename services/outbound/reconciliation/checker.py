@@ -10,7 +10,7 @@ from typing import Final
 import msgspec
 import structlog
 
-from services.outbound.accounts.sync import build_desired_account
+from services.outbound.accounts.steps import build_desired_account, list_lms_owned
 from services.outbound.desired_state import make_idnumber
 from services.outbound.lms.drivers import LmsDrivers
 from services.outbound.reconciliation import (
@@ -82,7 +82,7 @@ class LmsChecker:
     async def _run_round(self, run: Run, active_run: int) -> None:
         read = RunResult(accounts_reason=await self._read_accounts(), training_reason=await self._read_training())
         result = await self._compare_all(read, active_run)
-        started = 0 if run.is_dry_run else await self._repair(run, result)
+        started = 0 if run.is_dry_run or self._trust.is_planning else await self._repair(run, result)
         async with self._work.engine.begin() as connection:
             await entries.prune_acceptances(connection, self._vpd, self._work.clock.today())
             states, codes = await difference_store.count(connection, self._vpd, run.number)
@@ -192,9 +192,12 @@ class LmsChecker:
     def _compare(self, records: PersonRecords, blank: ObservedState, search: SearchResult) -> list[Change]:
         row = records.row
         account, _ = build_desired_account(self._trust, row, row.directory_name, self._work.clock.today())
+        lms_owned = set(list_lms_owned(self._trust, row))
+        if not row.person.email or row.person.has_home_email or account.email != row.person.email:
+            lms_owned.add("email")  # whatever an administrator enters may be better than what ESR has
         return compare(
             DesiredState(row.person_id, account, records.deliveries, records.completions, records.removed),
-            WrittenState(row.seen, row.matched in ("linked", "asked"), row.closed_on is not None, records.is_disputed),
+            WrittenState(row.seen, lms_owned, row.closed_on is not None, records.is_disputed),
             ObservedState(
                 blank.has_accounts,
                 records.observed_account if blank.has_accounts else None,

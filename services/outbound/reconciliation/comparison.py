@@ -1,17 +1,18 @@
 """Compares a person's desired, last written and observed state, and returns the changes. No I/O.
 
-The bridge owns an account's names, e-mail address, mapped profile fields and the suspension of leavers, and its own
-copies of training. Everything else belongs to the LMS's administrators and is never a difference.
+The bridge owns the parts of an account that ``accounts.ownership`` gives it, mapped profile fields, and its own copies
+of training. Everything else belongs to the LMS's administrators and is never a difference.
 """
 
 import unicodedata
-from collections.abc import Iterator, Sequence
+from collections.abc import Collection, Iterator, Sequence
 from dataclasses import dataclass, replace
 from typing import Literal
 
 import msgspec
 
-from services.outbound.desired_state import NO_MAIL_DOMAIN
+from services.outbound.accounts.ownership import Part
+from services.outbound.desired_state import is_stand_in_address
 from services.outbound.domain import next_step
 from services.outbound.reconciliation.changes import Change, DifferenceCode
 from shared.events import LmsCompletion, TrainingCopy
@@ -70,8 +71,8 @@ class WrittenState:
     """The account as the LMS last accepted it. Each delivery carries its own written state."""
 
     account: Account | None
-    is_linked: bool = False
-    """Whether the account existed before the bridge, so that its login is not ours."""
+    lms_owned: Collection[Part] = ()
+    """The parts of the account that the bridge leaves to the LMS."""
     was_suspended: bool = False
     """Whether the bridge has ever suspended it."""
     is_disputed: bool = False
@@ -118,22 +119,36 @@ def compare(desired: DesiredState, written: WrittenState, observed: ObservedStat
 
 def _compare_account(desired: DesiredState, written: WrittenState, observed: ObservedState) -> Iterator[Change]:
     person_id, last, current = desired.person_id, written.account, observed.account
+    lms_suspends = last is not None and "suspended" in written.lms_owned
     step = next_step(desired.account, last)
+    if lms_suspends and step is not None and step.operation != "update_account":
+        step = None
     if step is not None:
         yield Change(person_id, DifferenceCode.ACCOUNT_PENDING)
     if last is None or written.is_disputed or not observed.has_accounts:
         return
     if current is None:
         yield from _explain_absence(desired, last, observed)
-    elif last.suspended:
-        if desired.account.suspended and not current.suspended:
-            yield Change(person_id, DifferenceCode.ACCOUNT_OPEN)
-    elif current.suspended:
-        # A suspension by hand looks the same, so this is never repaired without an operator.
-        if written.was_suspended and not desired.account.suspended:
-            yield Change(person_id, DifferenceCode.REHIRE_SUSPENDED)
-    elif step is None and (names := _list_changed_fields(last, current, is_linked=written.is_linked)):
+    elif last.suspended or current.suspended:
+        if not lms_suspends:
+            yield from _compare_suspension(desired, written, last, current)
+    elif (
+        step is None
+        and not desired.account.suspended
+        and (names := _list_changed_fields(last, current, written.lms_owned))
+    ):
         yield Change(person_id, DifferenceCode.ACCOUNT_CHANGED, reference=", ".join(names))
+
+
+def _compare_suspension(
+    desired: DesiredState, written: WrittenState, last: Account, current: Candidate
+) -> Iterator[Change]:
+    if last.suspended:
+        if desired.account.suspended and not current.suspended:
+            yield Change(desired.person_id, DifferenceCode.ACCOUNT_OPEN)
+    elif written.was_suspended and not desired.account.suspended:
+        # A suspension by hand looks the same, so this is never repaired without an operator.
+        yield Change(desired.person_id, DifferenceCode.REHIRE_SUSPENDED)
 
 
 def _explain_absence(desired: DesiredState, last: Account, observed: ObservedState) -> Iterator[Change]:
@@ -147,13 +162,13 @@ def _explain_absence(desired: DesiredState, last: Account, observed: ObservedSta
         yield Change(person_id, DifferenceCode.ACCOUNT_UNNEEDED)
 
 
-def _list_changed_fields(last: Account, current: Candidate, *, is_linked: bool) -> list[str]:
+def _list_changed_fields(last: Account, current: Candidate, lms_owned: Collection[Part]) -> list[str]:
     # Some sites hide e-mail addresses, and a real address is better than the bridge's stand-in.
-    owns_email = bool(current.email) and not last.email.endswith(f"@{NO_MAIL_DOMAIN}")
+    owns_email = bool(current.email) and not is_stand_in_address(last.email) and "email" not in lms_owned
     is_changed = {
-        "username": not is_linked and _differs(last.username.lower(), current.username.lower()),
-        "first_name": _differs(last.first_name, current.first_name),
-        "last_name": _differs(last.last_name, current.last_name),
+        "username": "username" not in lms_owned and _differs(last.username.lower(), current.username.lower()),
+        "first_name": "names" not in lms_owned and _differs(last.first_name, current.first_name),
+        "last_name": "names" not in lms_owned and _differs(last.last_name, current.last_name),
         "email": owns_email and _differs(last.email.lower(), current.email.lower()),
     }
     names = [name for name, changed in is_changed.items() if changed]

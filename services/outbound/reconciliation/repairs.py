@@ -8,6 +8,7 @@ from collections.abc import AsyncIterator, Sequence
 from dataclasses import replace
 from typing import Final
 
+from services.outbound.accounts.driver_calls import reattach
 from services.outbound.accounts.linking import AccountLinker
 from services.outbound.accounts.match_store import MatchAttempt
 from services.outbound.accounts.matching import Match
@@ -112,10 +113,13 @@ class Repairer:
             page = [difference for difference in page if not difference.change.lms_id]
         results = [_APPLIED] * len(page)
         if code is DifferenceCode.IDNUMBER_CHANGED:
-            results = [
-                await self._site.accounts.adopt(item.change.lms_id, self._idnumber(item.change)) for item in page
-            ]
+            results = [await self._reattach(difference.change) for difference in page]
         await self._record(page, results, requeue=code)
+
+    async def _reattach(self, change: Change) -> OperationResult:
+        async with self._work.reading() as connection:
+            account = await load_last_accepted(connection, self._vpd, self._idnumber(change))
+        return _APPLIED if account is None else await reattach(self._site.accounts, account, change.lms_id)
 
     async def _refer_lookalikes(self, page: Sequence[Difference]) -> None:
         """Ask an operator whether a similar account is the missing one, instead of creating a second."""

@@ -25,6 +25,7 @@ class _StoredPerson(msgspec.Struct, array_like=True, gc=False):
     matched: str
     directory_name: str
     closed_on: date | None
+    taken: dict[str, str]
     is_disputed: bool
     deliveries: list[Delivery] | None
     completions: list[LmsCompletion] | None
@@ -77,6 +78,7 @@ def _to_records(stored: _StoredPerson) -> PersonRecords:
         stored.matched,
         stored.directory_name,
         closed_on=stored.closed_on,
+        taken=stored.taken,
     )
     return PersonRecords(
         row,
@@ -103,6 +105,7 @@ _OBSERVED_TRAINING: Final = text(
 
 _PAGE: Final = text(f"""
 SELECT CAST(json_build_array(a.person_id, a.revision, a.person, a.seen, a.matched, a.directory_name, a.closed_on,
+    a.taken,
     COALESCE((SELECT m.state = 'returning' OR m.state = 'asked' AND (m.reason <> 'account-gone' OR m.candidates <> '[]')
         AND a.matched = 'asked' FROM outbound.matches m WHERE (m.vpd, m.person_id) = (a.vpd, a.person_id)), false),
     (SELECT json_agg(json_build_array(d.person_id, d.key, d.kind, COALESCE(d.content->>'certification', ''),

@@ -13,6 +13,13 @@ SCHEMA = "outbound"
 
 
 def upgrade() -> None:
+    for name, kind, default, comment in (
+        ("taken", postgresql.JSONB, "{}", "values that another account holds"),
+        ("lms_suspends", sa.Boolean, sa.false(), "the LMS owns its suspension"),
+        ("login_messages", sa.Text, "", "kinds still to send, blank-separated"),
+    ):
+        column = sa.Column(name, kind, nullable=False, server_default=default, comment=comment)
+        op.add_column("accounts", column, schema=SCHEMA)
     op.create_table(
         "stages",
         sa.Column("vpd", sa.Text, primary_key=True),
@@ -37,3 +44,5 @@ def upgrade() -> None:
 def downgrade() -> None:
     op.drop_table("earlier_values", schema=SCHEMA)
     op.drop_table("stages", schema=SCHEMA)
+    for name in ("login_messages", "lms_suspends", "taken"):
+        op.drop_column("accounts", name, schema=SCHEMA)

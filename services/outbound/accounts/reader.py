@@ -1,0 +1,94 @@
+"""Reads what an account's desired state depends on besides ESR: the directory, and values that the LMS owns."""
+
+from collections.abc import Mapping, Sequence
+from dataclasses import replace
+from datetime import date
+from typing import Final
+
+from services.outbound.accounts import pending
+from services.outbound.accounts.directory import Directory
+from services.outbound.accounts.driver_calls import read_accounts
+from services.outbound.accounts.ownership import refresh_lms_values
+from services.outbound.accounts.pending import AccountResult, AccountRow
+from services.outbound.accounts.steps import build_desired_account, is_suspended_by_lms, list_lms_owned
+from services.outbound.accounts.taken_values import find_taken_values
+from services.outbound.desired_state import is_stand_in_address, needs_directory_lookup
+from shared.config import TrustConfig
+from shared.db.unit_of_work import UnitOfWorkFactory
+from shared.lms.writer_port import Accounts, Candidate
+
+PAGE_SIZE: Final = 1_000
+
+
+class AccountReader:
+    """Brings account rows up to date before their next step is chosen. It writes nothing to the LMS."""
+
+    def __init__(
+        self, work: UnitOfWorkFactory, trust: TrustConfig, accounts: Accounts, directory: Directory | None = None
+    ) -> None:
+        self._work = work
+        self._trust = trust
+        self._accounts = accounts
+        self._directory = directory
+
+    async def look_up_usernames(self, rows: Sequence[AccountRow]) -> dict[str, str]:
+        """Return directory user names by person ID. A name that was found is not looked up again."""
+        needing_lookup = [row for row in rows if needs_directory_lookup(row.person, self._trust.accounts)]
+        names = {row.person_id: row.directory_name for row in needing_lookup if row.directory_name}
+        missing = [row for row in needing_lookup if not row.directory_name]
+        if missing and self._directory is not None:
+            usernames = await self._directory.find_usernames([row.person.employee_number for row in missing])
+            updates = [
+                AccountResult(row.person_id, row.revision, done=False, directory_name=name)
+                for row in missing
+                if (name := usernames.get(row.person.employee_number))
+            ]
+            async with self._work.engine.begin() as connection:
+                await pending.save_results(connection, self._trust.vpd, updates)
+            names |= {update.person_id: update.directory_name or "" for update in updates}
+        return names
+
+    async def look_up_all_usernames(self) -> None:
+        """Store the directory user name of everyone who lacks one."""
+        after = ""
+        while self._directory is not None:
+            async with self._work.reading() as connection:
+                rows = await pending.load_page(connection, self._trust.vpd, after, PAGE_SIZE)
+            if not rows:
+                return
+            await self.look_up_usernames(rows)
+            after = rows[-1].person_id
+
+    async def refresh(self, rows: Sequence[AccountRow], names: Mapping[str, str], day: date) -> list[AccountRow]:
+        """Return the rows with the LMS's current values, where those decide what is written.
+
+        An update sends every value, so a stale copy of one that the LMS owns would overwrite it.
+        """
+        own = [
+            (row, build_desired_account(self._trust, replace(row, taken={}), names.get(row.person_id, ""), day)[0])
+            for row in rows
+            if row.matched == "own"
+        ]
+        taken = await find_taken_values(self._accounts, own, day)
+        rows = [replace(row, taken=taken.get(row.person_id, {})) if row.taken or taken else row for row in rows]
+        keys = [
+            row.seen.idnumber for row in rows if row.seen and self._needs_read(row, names.get(row.person_id, ""), day)
+        ]
+        observed = await read_accounts(self._accounts, keys)
+        return [self._apply(row, observed.get(row.seen.idnumber)) if row.seen else row for row in rows]
+
+    def _needs_read(self, row: AccountRow, directory_name: str, day: date) -> bool:
+        desired, _ = build_desired_account(self._trust, row, directory_name, day)
+        if desired.suspended:
+            return False
+        has_work_email = bool(row.person.email) and not row.person.has_home_email
+        keeps_values = list_lms_owned(self._trust, row) or is_stand_in_address(desired.email) or not has_work_email
+        return is_suspended_by_lms(self._trust, row) or (bool(keeps_values) and desired != row.seen)
+
+    def _apply(self, row: AccountRow, observed: Candidate | None) -> AccountRow:
+        if row.seen is None or observed is None:
+            return row
+        seen = refresh_lms_values(row.seen, observed, list_lms_owned(self._trust, row))
+        if is_suspended_by_lms(self._trust, row):
+            seen = replace(seen, suspended=observed.suspended)
+        return replace(row, seen=seen, is_refreshed=True)

@@ -1,0 +1,97 @@
+"""Works out an account's desired values and its next step, for the sync pass and for plans. No I/O."""
+
+from collections.abc import Mapping, Sequence
+from dataclasses import replace
+from datetime import date
+
+from services.outbound.accounts import ownership
+from services.outbound.accounts.pending import AccountRow
+from services.outbound.accounts.substitutes import substitute_refused_values
+from services.outbound.desired_state import desired_account, is_stand_in_address, make_stand_in_address
+from services.outbound.domain import AccountStep, next_step
+from shared.codes import AccountCode
+from shared.config import TrustConfig
+from shared.lms.product import Capability
+from shared.lms.writer_port import Account, Candidate
+
+
+def list_lms_owned(trust: TrustConfig, row: AccountRow) -> frozenset[ownership.Part]:
+    """Return the parts of a person's account that the LMS owns."""
+    return ownership.list_lms_owned(trust, row.seen, is_linked=row.is_linked)
+
+
+def build_desired_account(trust: TrustConfig, row: AccountRow, directory_name: str, day: date) -> tuple[Account, str]:
+    """Return the desired account and its warning codes."""
+    source = desired_account(trust.vpd, row.person, trust.accounts, day, directory_name)
+    capabilities = trust.lms.accounts_capabilities
+    source, warnings = substitute_refused_values(source, row.seen, row.person.preferred_name, capabilities)
+    desired = _replace_taken_values(source, row.taken)
+    if row.seen is not None:
+        desired = ownership.keep_lms_values(desired, row.seen, list_lms_owned(trust, row), is_linked=row.is_linked)
+    warnings = _drop_unused(warnings, source, desired)
+    has_no_password = desired.auth == "manual" and is_stand_in_address(desired.email) and not row.is_linked
+    if has_no_password and Capability.VALIDATES_ACCOUNTS in capabilities and AccountCode.A104 not in warnings:
+        warnings.append(AccountCode.A105)
+    return desired, " ".join(warnings)
+
+
+def choose_step(trust: TrustConfig, row: AccountRow, desired: Account) -> AccountStep | None:
+    """Return the step that brings the account to ``desired``, or None."""
+    lms_suspends = "suspended" in list_lms_owned(trust, row)
+    reactivates = trust.accounts.reactivate_on_rehire and not is_suspended_by_lms(trust, row)
+    step = next_step(desired, row.seen, reactivates=reactivates)
+    return None if step is not None and step.operation == "suspend" and lms_suspends else step
+
+
+def is_suspended_by_lms(trust: TrustConfig, row: AccountRow) -> bool:
+    """Whether the account is suspended, and only the LMS may reactivate it."""
+    is_suspended = row.seen is not None and row.seen.suspended
+    return is_suspended and (row.is_suspended_externally or "suspended" in list_lms_owned(trust, row))
+
+
+def build_linked_account(trust: TrustConfig, row: AccountRow, candidate: Candidate, day: date) -> Account:
+    """Return an existing account as it is, in the form that is compared with the desired one."""
+    desired = desired_account(trust.vpd, row.person, trust.accounts, day)
+    return replace(
+        desired,
+        username=candidate.username,
+        first_name=candidate.first_name,
+        middle_names=candidate.middle_names or "",
+        last_name=candidate.last_name.rstrip(),
+        email=candidate.email,
+        has_work_email=True,
+        suspended=candidate.suspended,
+        auth=candidate.auth,
+        fields=tuple(replace(field, value=candidate.fields.get(field.name, "")) for field in desired.fields),
+        lms_id=candidate.lms_id,
+        own_idnumber=None if candidate.lms_idnumber == desired.idnumber else candidate.lms_idnumber,
+        is_imported=candidate.is_imported,
+    )
+
+
+def list_login_messages(before: Account | None, after: Account) -> list[str]:
+    """Return the kinds of message that a person needs after a change, to be able to sign in with a password."""
+    if before is None or after.auth != "manual" or after.suspended or is_stand_in_address(after.email):
+        return []
+    was_unreachable = before.email.casefold() == make_stand_in_address(before.idnumber).casefold()
+    is_due = {"invitation": was_unreachable, "username": before.username != after.username}
+    return [kind for kind, due in is_due.items() if due]
+
+
+def _replace_taken_values(desired: Account, taken: Mapping[str, str]) -> Account:
+    """Replace a user name or e-mail address that is known to belong to someone else's account."""
+    if taken.get("username") == desired.username:
+        desired = replace(desired, username=desired.idnumber.lower())
+    if taken.get("email") == desired.email:
+        desired = replace(desired, email=make_stand_in_address(desired.idnumber))
+    return desired
+
+
+def _drop_unused(warnings: Sequence[AccountCode], source: Account, desired: Account) -> list[AccountCode]:
+    """Drop the warnings about substitutes that the account does not get, because it keeps its own values."""
+    is_used = {
+        AccountCode.A101: desired.first_name == source.first_name,
+        AccountCode.A102: desired.username == source.username,
+        AccountCode.A104: desired.email == source.email,
+    }
+    return [code for code in warnings if is_used.get(code, True)]
