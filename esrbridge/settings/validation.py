@@ -8,6 +8,7 @@ from services.console.web.access.guard import load_api_clients
 from services.console.web.app import create_identity_provider
 from shared.config import BridgeConfig
 from shared.config.loading import LoadedSettings, TrustSection, read_settings
+from shared.config.unsupported import find_unsupported_settings
 from shared.config.validation_errors import SettingsError
 from shared.errors import ConfigurationError
 from shared.settings.parts import split_config
@@ -24,6 +25,7 @@ def validate_settings(path: Path, *, secrets: bool) -> tuple[list[str], list[Set
         reading = replace(reading, sections=check_secrets(reading.sections, path.parent))
     errors += _check_console_notifications(reading, secrets=secrets)
     errors += [fault for section in reading.sections for fault in _check_notify(section, reading, secrets=secrets)]
+    errors += [error for section in reading.sections for error in _check_drivers(section)]
     parts = split_config(reading)
     errors += [*parts.faults, *(fault for part in parts.parts for fault in part.faults)]
     vpds = sorted({section.vpd for section in reading.sections if section.vpd})
@@ -43,6 +45,13 @@ def _check_console_secrets(reading: LoadedSettings) -> list[SettingsError]:
                 SettingsError(str(reading.path), 0, "console", error.sentence, "Save the secret in that file.")
             )
     return errors
+
+
+def _check_drivers(section: TrustSection) -> list[SettingsError]:
+    checked = section
+    for setting in find_unsupported_settings(section.trust) if section.trust else ():
+        checked = checked.with_error(setting.message, setting.advice, setting.key)
+    return list(checked.faults[len(section.faults) :])
 
 
 def _check_notify(section: TrustSection, reading: LoadedSettings, *, secrets: bool) -> list[SettingsError]:

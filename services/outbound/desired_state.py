@@ -90,7 +90,7 @@ def desired_jobs(vpd: str, person: Person, policy: AccountPolicy) -> dict[str, J
     """Return a person's desired job assignments, keyed by idnumber."""
     if not policy.jobs or person.same_as:
         return {}
-    return {job.idnumber: job for job in (_job_assignment(vpd, person, assignment) for assignment in person.jobs)}
+    return {job.idnumber: job for job in (_job_assignment(vpd, person, item, policy) for item in person.jobs)}
 
 
 def ended_jobs(current: Mapping[str, JobAssignment], person: Person) -> dict[str, JobAssignment]:
@@ -131,7 +131,7 @@ def position_title(position_name: str) -> str:
     return parts[1].strip() or position_name if len(parts) >= _POSITION_NAME_PARTS else position_name
 
 
-def _job_assignment(vpd: str, person: Person, job: Job) -> JobAssignment:
+def _job_assignment(vpd: str, person: Person, job: Job, policy: AccountPolicy) -> JobAssignment:
     has_manager = job.manager_person_id and job.manager_person_id != person.person_id
     return JobAssignment(
         idnumber=make_idnumber(vpd, job.assignment_id),
@@ -139,8 +139,8 @@ def _job_assignment(vpd: str, person: Person, job: Job) -> JobAssignment:
         full_name=position_title(job.position_name) or job.assignment_number or job.assignment_id,
         start=job.start,
         end=job.end,
-        organisation=make_idnumber(vpd, job.organisation_id) if job.organisation_id else "",
-        position=make_idnumber(vpd, job.position_id) if job.position_id else "",
+        organisation=make_idnumber(vpd, job.organisation_id) if job.organisation_id and policy.hierarchies else "",
+        position=make_idnumber(vpd, job.position_id) if job.position_id and policy.hierarchies else "",
         manager=make_idnumber(vpd, job.manager_person_id) if has_manager else "",
         manager_job=make_idnumber(vpd, job.manager_assignment_id) if has_manager and job.manager_assignment_id else "",
     )

@@ -80,15 +80,10 @@ class TrustReconciler:
         self._credentials = CredentialFingerprint(trust)
         self._session: LmsSession | None = None
 
-    @property
-    def syncs_jobs(self) -> bool:
-        """Whether job assignments are sent to the LMS."""
-        return self.trust.lms.jobs_driver is not None and bool(self.trust.accounts.hierarchies)
-
     def work_query(self, today: date) -> WorkQuery:
         """Return the parameters that determine whether the trust has pending work."""
         held = self._session is not None and self._session.accounts.held_on == today
-        return WorkQuery(self.syncs_jobs, held, self.trust.is_planning)
+        return WorkQuery(self.trust.syncs_jobs, held, self.trust.is_planning)
 
     def is_poll_due(self, state: LmsConnectionState, today: date) -> bool:
         """Whether to poll an LMS with no pending work: unchecked, checked long ago, or import results expected."""
@@ -220,7 +215,7 @@ class TrustReconciler:
             site.transport.inherit_backlog(None if state.calls_until is None else state.calls_until - monotonic())
         accounts = AccountSync(self._work, self.trust, site.accounts, directory)
         parts = [accounts.run, LoginMessenger(self._work, self.trust, site.accounts).run]
-        if site.jobs is not None and self.syncs_jobs:
+        if site.jobs is not None and self.trust.syncs_jobs:
             parts.insert(0, JobSync(self._work, self.trust, site.jobs).run)
         parts.insert(0, Reverter(self._work, self.trust, site).run)
         learning = TrainingSync(self._work, self.trust, site.learning) if site.learning is not None else None

@@ -70,7 +70,7 @@ class AccountPolicy(_Section):
     """The authentication method for applicants, who are not yet in the trust's directory. Defaults to ``auth``."""
     fields: tuple[FieldMapping, ...] = ()
     jobs: bool = False
-    """Whether to sync job assignments and managers from ESR."""
+    """Whether to sync job assignments and managers from ESR. Without ``hierarchies``, they name no organisation."""
     hierarchies: bool = False
     """Whether to sync organisations and positions from ESR."""
     suspend_on_termination: bool = True
@@ -95,8 +95,6 @@ class AccountPolicy(_Section):
         duplicates = sorted({name for name in names if names.count(name) > 1})
         if duplicates:
             raise ValueError(f"profile field {duplicates[0]} is mapped more than once")
-        if self.hierarchies < self.jobs:
-            raise ValueError("'jobs' needs 'hierarchies', because each job refers to an organisation and a position")
         return self
 
     def resolve_paths(self, folder: Path) -> Self:

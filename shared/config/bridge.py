@@ -61,13 +61,6 @@ class Mapping(_Section):
         return self
 
 
-class TrainingPolicy(_Section):
-    """How training from ESR is written to the LMS."""
-
-    unassigned: Literal["assign", "evidence"] = "assign"
-    """For someone who is not assigned to the certification: assign them, or keep evidence until they are assigned."""
-
-
 class CompletionPolicy(_Section):
     """When completions are sent to ESR."""
 
@@ -140,7 +133,6 @@ class TrustConfig(_Section):
     mappings: tuple[Mapping, ...] = ()
     people: PeopleSettings = PeopleSettings()
     accounts: AccountPolicy = AccountPolicy()
-    training: TrainingPolicy = TrainingPolicy()
     completions: CompletionPolicy = CompletionPolicy()
     reconciliation: ReconciliationPolicy = ReconciliationPolicy()
     calendar: FileCalendar = FileCalendar()
@@ -156,6 +148,11 @@ class TrustConfig(_Section):
     def is_planning(self) -> bool:
         """Whether writes wait for the approval of their stage."""
         return self.mode == "plan"
+
+    @property
+    def syncs_jobs(self) -> bool:
+        """Whether job assignments or hierarchies are sent to the LMS."""
+        return self.lms.jobs_driver is not None and (self.accounts.jobs or self.accounts.hierarchies)
 
     def beside(self, folder: Path) -> Self:
         """Return the settings with relative paths resolved against ``folder``, not the working directory."""

@@ -152,6 +152,8 @@ class MappingSet(_Section):
     """How the LMS renews certifications. Dates are predicted only for those listed."""
     on_removal: Literal["report", "withdraw"] = "report"
     """Whether an achievement that ESR deletes stays in the LMS and is reported, or is withdrawn."""
+    unassigned: Literal["assign", "evidence"] = "assign"
+    """For someone who is not assigned to the certification: assign them, or keep evidence until they are assigned."""
 
     @model_validator(mode="after")
     def _check_unique_renewals(self) -> Self:
@@ -163,7 +165,7 @@ class MappingSet(_Section):
     @property
     def rules(self) -> tuple[Any, ...]:
         """The rules that affect everyone, whatever is mapped."""
-        return (self.accept, self.for_esr, self.dates, self.renewals)
+        return (self.accept, self.for_esr, self.dates, self.renewals, self.unassigned)
 
 
 class MappingCode(Code):

@@ -78,6 +78,10 @@ class Driver(ABC, Generic[SettingsT]):
         """Return whether this driver handles completions by default, without an explicit route."""
         return Capability.LEARNING in self.capabilities
 
+    def can_write_hierarchies(self, settings: SettingsT) -> bool:
+        """Return whether organisations or positions reach the LMS with these settings."""
+        return Capability.HIERARCHIES in self.capabilities
+
     def reports_accounts_later(self, settings: SettingsT) -> bool:
         """Return whether accounts are created asynchronously and reported later by the writer."""
         return False

@@ -51,6 +51,11 @@ class CertificationStatus:
         """Whether the LMS shows a current completion."""
         return self.row is not None and self.row.status in ("certified", "window-open")
 
+    @property
+    def is_assigned(self) -> bool:
+        """Whether the LMS has assigned the certification to the person."""
+        return self.row is not None and self.row.status in _STATES
+
     def is_certified_without(self, day: date) -> bool:
         """Whether the LMS shows a current completion other than the one on ``day``."""
         completion = self.row.completion if self.row is not None and self.certified else None

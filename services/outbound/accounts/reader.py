@@ -71,11 +71,22 @@ class AccountReader:
         ]
         taken = await find_taken_values(self._accounts, own, day)
         rows = [replace(row, taken=taken.get(row.person_id, {})) if row.taken or taken else row for row in rows]
+        rows = [await self._check_suspension(row, day) for row in rows]
         keys = [
             row.seen.idnumber for row in rows if row.seen and self._needs_read(row, names.get(row.person_id, ""), day)
         ]
         observed = await read_accounts(self._accounts, keys)
         return [self._apply(row, observed.get(row.seen.idnumber)) if row.seen else row for row in rows]
+
+    async def _check_suspension(self, row: AccountRow, day: date) -> AccountRow:
+        """Notice that the LMS has reactivated an account which only it may reactivate."""
+        is_leaver = row.closes_on is not None and row.closes_on <= day
+        if row.seen is None or is_leaver or not is_suspended_by_lms(self._trust, row):
+            return row
+        current = await self._accounts.find_account(row.seen.idnumber)
+        if current is None or current.suspended:
+            return row
+        return replace(row, seen=replace(row.seen, suspended=False), is_refreshed=True)
 
     def _needs_read(self, row: AccountRow, directory_name: str, day: date) -> bool:
         desired, _ = build_desired_account(self._trust, row, directory_name, day)
@@ -83,12 +94,12 @@ class AccountReader:
             return False
         has_work_email = bool(row.person.email) and not row.person.has_home_email
         keeps_values = list_lms_owned(self._trust, row) or is_stand_in_address(desired.email) or not has_work_email
-        return is_suspended_by_lms(self._trust, row) or (bool(keeps_values) and desired != row.seen)
+        return bool(keeps_values) and desired != row.seen
 
     def _apply(self, row: AccountRow, observed: Candidate | None) -> AccountRow:
         if row.seen is None or observed is None:
             return row
         seen = refresh_lms_values(row.seen, observed, list_lms_owned(self._trust, row))
-        if is_suspended_by_lms(self._trust, row):
+        if "suspended" in list_lms_owned(self._trust, row):
             seen = replace(seen, suspended=observed.suspended)
         return replace(row, seen=seen, is_refreshed=True)

@@ -50,8 +50,8 @@ async def preview_accounts(
     work: UnitOfWorkFactory, trust: TrustConfig, site: LmsDrivers
 ) -> AsyncIterator[list[PlannedChange]]:
     """Yield pages of the changes to hierarchies, accounts and jobs, and of the e-mails that they cause."""
-    jobs = site.jobs if trust.accounts.hierarchies else None
-    if jobs is not None:
+    jobs = site.jobs if trust.syncs_jobs else None
+    if jobs is not None and trust.accounts.hierarchies:
         yield await _preview_hierarchy(work, trust)
     async for forecasts in _forecast_pages(work, trust, site, reads_lms=True):
         items = {person_id: list(forecast.items) for person_id, forecast in forecasts.items()}

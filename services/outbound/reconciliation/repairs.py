@@ -95,7 +95,7 @@ class Repairer:
 
     async def _resend_jobs(self, page: Sequence[Difference]) -> None:
         """Send job assignments again. They cannot be listed, so they are presumed lost with everything else."""
-        if self._trust.lms.jobs_driver is None or not self._trust.accounts.hierarchies:
+        if not self._trust.syncs_jobs:
             return
         drift = [item.change for item in page if item.state == "found" and item.change.code.treatment != "ask"]
         # Administrators edit accounts every day. Any other drift may come from a restore.

@@ -6,7 +6,7 @@ from time import monotonic
 from typing import Final
 
 from services.outbound.accounts import match_store, pending
-from services.outbound.accounts.driver_calls import get_link_driver
+from services.outbound.accounts.driver_calls import get_link_driver, read_accounts
 from services.outbound.accounts.match_store import StoredMatch
 from services.outbound.accounts.pending import AccountRow
 from services.outbound.accounts.steps import build_linked_account
@@ -61,6 +61,7 @@ class Reverter:
         async with self._work.reading() as connection:
             rows = await pending.load_accounts(connection, self._vpd, by_person)
             earlier = await earlier_store.load(connection, self._vpd, "link", by_person)
+        rows = await self._find_unrecorded_takeovers(rows)
         reversals = [
             AccountReversal(row, row.seen, self._find_original(row, by_person[row.person_id], earlier), is_unlink=True)
             for row in rows
@@ -78,7 +79,21 @@ class Reverter:
             people = [match.person_id for match in finished]
             await state_store.forget_account_history(connection, self._vpd, people)
             await earlier_store.delete(connection, self._vpd, ("link", "accounts", "training"), people)
-        return len(matches)
+        return len(finished)
+
+    async def _find_unrecorded_takeovers(self, rows: Sequence[AccountRow]) -> list[AccountRow]:
+        """Add the accounts that have a person's key as their idnumber although no write is recorded.
+
+        An earlier release forgot the account as soon as a link was undone, and a process may have died after a write.
+        """
+        keys = {row.person_id: make_idnumber(self._vpd, row.person_id) for row in rows if row.seen is None}
+        observed = await read_accounts(self._site.accounts, list(keys.values()))
+        return [
+            replace(row, seen=build_linked_account(self._trust, row, account, self._work.clock.today()))
+            if (account := observed.get(keys.get(row.person_id, ""))) and account.own_idnumber is None
+            else row
+            for row in rows
+        ]
 
     def _find_original(self, row: AccountRow, match: StoredMatch, earlier: EarlierByPerson) -> Account | None:
         """Return the account as it was before the link, or None if the bridge created it."""

@@ -150,6 +150,7 @@ async def test_rows_behind_a_barrier_are_not_read_even_with_stale_stats(outbound
         "vpds": ["991", "992"],
         "jobs": [True] * 2,
         "held": [False] * 2,
+        "is_planning": [False] * 2,
         "day": DAY,
         "now": NOW,
     }

@@ -8,6 +8,7 @@ from sqlalchemy import text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.outbound.learning import pending
+from shared.config import TrustConfig
 from shared.db.engine import make_engine
 from tests.service.query_plans import disable_autovacuum, max_rows_read
 
@@ -45,10 +46,10 @@ async def outbound(database: str) -> AsyncIterator[AsyncConnection]:
 async def test_batch_does_not_read_all_pending_rows(outbound: AsyncConnection, known: bool) -> None:
     if known:
         await outbound.execute(text("ANALYZE outbound.accounts, outbound.deliveries"))
-    params = {"vpd": "999", "day": "2026-03-03", "now": NOW, "rows": ROWS}
+    params = {"vpd": "999", "day": "2026-03-03", "now": NOW, "rows": ROWS, "is_planning": False}
     assert await max_rows_read(outbound, pending._PENDING, params) <= 2 * ROWS
 
 
 async def test_batch_takes_people_in_turn_with_withdrawals_first(outbound: AsyncConnection) -> None:
-    rows = await pending.load_pending_deliveries(outbound, "999", NOW, 5)
+    rows = await pending.load_pending_deliveries(outbound, TrustConfig(vpd="999", lms={"batch": 5}), NOW)
     assert [(row.person_id, row.key) for row in rows] == [("1", "2"), ("1", "3"), ("1", "1"), ("10", "2"), ("10", "3")]

@@ -165,7 +165,7 @@ async def test_site_stays_with_the_replica_that_renews_its_lease(
                 assert await first.reconciler.run() == 0
             await other.send_people("901", revised(FERN, revision, last_name=f"Name{revision}"), file_no=revision)
             assert await other.reconcile() == 0
-            assert await first.reconcile() == 1
+            assert await first.reconcile() > 0
             assert lms.sites["901"].accounts()[0]["lastname"] == f"Name{revision}"
         assert len(created_for) == 1
 

@@ -123,6 +123,8 @@ class SandboxDriver:
                 response = await self._send("GET", "/api/accounts", params=params)
                 with _parsing_response():
                     accounts = [_parse_candidate(account) for account in response.json()["accounts"]]
+            elif by_key := await self.find_account(person.idnumber):
+                accounts = [by_key]
             matches.append(accounts)
         return matches
 

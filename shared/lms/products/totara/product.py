@@ -49,6 +49,9 @@ class HrImportDriver(Driver[TotaraSiteSettings]):
         storage = context.records.driver_storage(self.name)
         return await create_hr_import_writer(context, storage, has_plugin=PluginDriver.name in context.routing.drivers)
 
+    def can_write_hierarchies(self, settings: TotaraSiteSettings) -> bool:
+        return bool(settings.hr_import.organisation_framework or settings.hr_import.position_framework)
+
     def reports_accounts_later(self, settings: TotaraSiteSettings) -> bool:
         return bool(settings.hr_import.log)
 

@@ -108,7 +108,6 @@ def test_only_staff_get_their_username_from_the_directory() -> None:
         {"fields": [{"from": "grade", "to": "band"}, {"from": "payroll", "to": "band"}]},
         {"username": "directory"},
         {"link": {"by": "ni_number"}},
-        {"jobs": True},
         {"auth": "Not A Method"},
     ],
 )
