@@ -26,6 +26,9 @@ COMMANDS: Final = {
     "serve": "running",
     "compliance": "compliance",
     "reconcile": "reconciliation",
+    "plan": "plan",
+    "apply": "plan",
+    "rollback": "plan",
     "resync": "resync",
     "tell-again": "resync",
 }

@@ -53,6 +53,9 @@ LMS_PAUSE: Final = 0.3
 
 LMS_MAX_PAUSE_SECONDS: Final = 2.4
 
+SINGLE_STEP_JOBS: Final = ("split", "check-lms")
+"""Jobs that give way to the others after each step. A plan needs the LMS's feed to be read between its steps."""
+
 OnProgress = Callable[[list[tuple[str, str, int, int]]], None]
 """Called periodically with (trust, file, records accounted for, records) for each file."""
 
@@ -182,7 +185,7 @@ class Bridge:
                 ):
                     attempts += 1
                     await asyncio.sleep(compute_backoff(attempts, LMS_PAUSE, LMS_MAX_PAUSE_SECONDS))
-                elif not done or job.name == "split":
+                elif not done or job.name in SINGLE_STEP_JOBS:
                     break
         return total
 

@@ -87,6 +87,7 @@ async def _trust_report(
             late_steps += await history.list_late(connection, vpd)
     return {
         "name": trust.name,
+        "mode": trust.mode,
         "files": files,
         "absent": absent,
         "alarms": alarms,
@@ -127,7 +128,7 @@ def needs_attention(trust: dict[str, Any]) -> bool:
     statuses = {file["status"] for file in trust["files"]}
     unfinished = (
         (
-            trust["accounts"].get("waiting"),
+            trust["accounts"].get("waiting") and trust.get("mode") != "plan",
             {IssueKind.LMS_WAITS, IssueKind.ACCOUNTS_MISSING, IssueKind.MATCHES, IssueKind.SUSPENSIONS},
         ),
         (trust["dead_letters"], {IssueKind.DEAD_LETTERS}),

@@ -34,6 +34,9 @@ def print_report(report: dict[str, Any], screen: Console, target: str) -> None:
                 screen.print(f"  {file['name']}: {file['status']}, {file['code']}: {file['reason']}", style="yellow")
             for reason, number in file["reasons"].items():
                 screen.print(f"  {file['name']}: {number} {reason}", style="cyan")
+        if trust.get("mode") == "plan":
+            screen.print("  Plan mode: nothing is written to the LMS or sent to ESR until you apply its stage.")
+            _print_next_step(f"esrbridge plan {shlex.quote(target)} --trust {vpd}", screen)
         _print_issues(vpd, trust, screen, target)
         _print_warnings(trust, screen)
         letters = trust["dead_letter_list"]

@@ -11,6 +11,7 @@ from services.outbound.accounts.commands import count_pending_decisions
 from services.outbound.accounts.uncleared import find_uncleared_values
 from services.outbound.barriers import ACCOUNT_BARRIER
 from services.outbound.lms import connection_state
+from services.outbound.plan.stages import build_stage_condition
 from services.outbound.reconciliation import status as reconciliation
 from services.outbound.schema import COMPLETION_CASES, REFUSED_LEARNING
 from services.outbound.withdrawals_api import find_held_withdrawals
@@ -43,6 +44,7 @@ async def find_issues(connection: AsyncConnection, trusts: Sequence[TrustConfig]
     issues += await reconciliation.find_issues(connection, [trust.vpd for trust in trusts], now)
     before = int((now - FILE_ARRIVAL_WINDOW).strftime("%Y%m%d")) * SEQUENCE_SPAN
     params = {"vpd": [trust.vpd for trust in trusts], "day": now.date(), "before": before}
+    params["planning"] = [trust.vpd for trust in trusts if trust.is_planning]
     rows = await connection.execute(_DELIVERY_ISSUES, params)
     return issues + [Issue(row.vpd, IssueKind(row.what), row.number, row.code) for row in rows]
 
@@ -58,8 +60,8 @@ SELECT t.vpd, '{IssueKind.ACCOUNTS_MISSING}' AS what, '' AS code, count(*) AS nu
 FROM unnest(CAST(:vpd AS text[])) AS t(vpd) CROSS JOIN LATERAL (
     SELECT FROM outbound.accounts a
     WHERE a.vpd = t.vpd AND a.dirty AND a.file_no < :before AND a.seen IS NULL AND a.refused = ''
-        AND a.matched <> 'asked' AND (a.closes_on IS NULL OR a.closes_on > :day) AND {ACCOUNT_BARRIER} LIMIT
-            {MAX_COUNTED}
+        AND a.matched <> 'asked' AND (a.closes_on IS NULL OR a.closes_on > :day) AND {ACCOUNT_BARRIER}
+        AND {build_stage_condition("accounts", "a", "a.vpd = ANY(CAST(:planning AS text[]))")} LIMIT {MAX_COUNTED}
 ) missing GROUP BY t.vpd
 UNION ALL
 SELECT t.vpd, '{IssueKind.ACCOUNTS_REFUSED}', refused.code, count(*)

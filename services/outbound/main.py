@@ -12,6 +12,7 @@ from services.outbound.delivery.deliverer import JOB, FileDeliverer
 from services.outbound.handlers import OutboundHandlers
 from services.outbound.lms.driver_store import DriverStore
 from services.outbound.lms.drivers import DriverFactory, create_drivers
+from services.outbound.plan.api import make_plan_router
 from services.outbound.reconcile import Reconciler
 from services.outbound.reconciliation.api import make_reconciliation_router
 from services.outbound.schema import METADATA
@@ -74,6 +75,7 @@ def build(context: Context, site: DriverFactory = create_drivers) -> Component:
         router.include_router(make_router(context.reader, context.config, completions, context.work))
         router.include_router(make_people_router(context.work, context.reader, reconciler))
         router.include_router(make_reconciliation_router(context.work, context.reader, reconciler))
+        router.include_router(make_plan_router(context.work, context.reader, trusts))
         return add_export_route(router, NAME, context.reader, PERSONAL_DATA)
 
     async def write_now() -> int:

@@ -21,6 +21,9 @@ ComplianceStatus = Literal[
 ]  # fmt: skip
 """One status or a group: ``valid`` is the first four, and ``lacking`` is ``expired`` and ``never``."""
 
+PlanStage = Literal["accounts", "training", "completions"]
+"""A stage of going live."""
+
 DEFAULT_PAGE_SIZE: Final = 100
 """Default number of rows in a list."""
 MAX_ROWS: Final = 1_000

@@ -26,6 +26,7 @@ from services.console.web.pages import (
     lms,
     matches,
     person,
+    plan,
     reconciliation,
     resync,
     runs,
@@ -103,6 +104,7 @@ _PAGES: Final[dict[tuple[str, str], Page]] = {
     **upload.PAGES,
     **lms.PAGES,
     **reconciliation.PAGES,
+    **plan.PAGES,
     **resync.PAGES,
     **mappings.PAGES,
 }

@@ -24,13 +24,16 @@ class Approval(msgspec.Struct, frozen=True):
     stage: Stage
     baseline: int
     organisation: str = ""
+    changed: tuple[str, ...] = ()
+    """The kinds of item that turned out to differ."""
 
 
-class PlanGaps(msgspec.Struct, frozen=True):
+@dataclass(frozen=True, slots=True)
+class PlanGaps:
     """What was not known when a plan was made."""
 
     awaiting_files: int = 0
-    """People whose file was still being processed, or who had not been matched yet."""
+    """People whose file was still being processed."""
     awaiting_history: int = 0
     """Linked accounts whose completions the LMS's feed had not delivered yet."""
     unreadable_history: int = 0
@@ -90,6 +93,12 @@ async def start_attempt(connection: AsyncConnection, vpd: str, number: int) -> b
 async def save(connection: AsyncConnection, vpd: str, number: int, **values: object) -> None:
     """Update columns of a plan."""
     await connection.execute(update(PLANS).where(_C.vpd == vpd, _C.number == number).values(values))
+
+
+async def lock_if_open(connection: AsyncConnection, vpd: str, number: int) -> bool:
+    """Lock a plan until the transaction ends, and return whether it is still unfinished."""
+    query = select(_C.number).where(_C.vpd == vpd, _C.number == number, _IS_OPEN).with_for_update()
+    return await connection.scalar(query) is not None
 
 
 async def cancel_approvals(connection: AsyncConnection, vpd: str, now: datetime) -> None:

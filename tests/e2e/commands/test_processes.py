@@ -29,6 +29,7 @@ CASES = [
     ("people show FOLDER 9000001", 0, '"state": "employee"'),
     ("accounts show FOLDER 9000001", 0, '"suspended": false'),
     ("reconcile FOLDER", 0, "Accounts and training records not verified"),
+    ("plan FOLDER", 2, "set 'mode: plan'"),
     ("reconciliation list FOLDER", 0, "[]"),
     ("withdrawals held FOLDER", 0, '"withdrawals": 0'),
     ("mappings show FOLDER", 0, "FIRE"),

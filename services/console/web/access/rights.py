@@ -23,7 +23,7 @@ class Right(Enum):
     REVEAL = auto()
     """Reveal one personal value at a time, with an audited reason."""
     PERSON = auto()
-    """View and export all data held about one person, with an audited reason."""
+    """View and export all data held about one person, or the values in a go-live plan, with an audited reason."""
     NAMES = auto()
     """See by name who is not compliant, with an audited reason."""
     RESOLVE = auto()
@@ -35,9 +35,9 @@ class Right(Enum):
     DISCARD = auto()
     """Discard a dead letter without replaying it, and undo that."""
     MATCH = auto()
-    """Match people to LMS accounts, and undo a match."""
+    """Match people to LMS accounts, undo a match, and make a go-live plan."""
     RELEASE = auto()
-    """Release or refuse a run that a guard is holding."""
+    """Release or refuse a run that a guard is holding, and apply or roll back a stage of a go-live plan."""
     DRAFT = auto()
     """Edit, check, preview and discard a draft of the mappings."""
     APPLY = auto()
@@ -204,6 +204,12 @@ PAGES: Final[Mapping[tuple[str, str], Right | OpenAccess]] = MappingProxyType(
         ("POST", "/trusts/{vpd}/reconciliation/run"): Right.RESOLVE,
         ("POST", "/trusts/{vpd}/reconciliation/repairs"): Right.RELEASE,
         ("POST", "/trusts/{vpd}/reconciliation/differences"): Right.RESOLVE,
+        ("GET", "/trusts/{vpd}/plan"): Right.SEE,
+        ("POST", "/trusts/{vpd}/plan/make"): Right.MATCH,
+        ("POST", "/trusts/{vpd}/plan/apply"): Right.RELEASE,
+        ("POST", "/trusts/{vpd}/plan/rollback"): Right.RELEASE,
+        ("GET", "/trusts/{vpd}/plan/download"): Right.SEE,
+        ("POST", "/trusts/{vpd}/plan/download"): Right.PERSON,
         ("GET", "/trusts/{vpd}/retelling"): Right.SEE,
         ("POST", "/trusts/{vpd}/retelling"): Right.RESOLVE,
         ("GET", "/trusts/{vpd}/matches"): Right.SEE,

@@ -1,0 +1,69 @@
+"""``esrbridge plan``, ``apply`` and ``rollback``: see what going live would do, and approve it in stages."""
+
+from pathlib import Path
+from typing import Annotated
+
+import typer
+
+from esrbridge.commands.accounts import TargetArgument
+from esrbridge.commands.options import JsonOption, Now, Trust, Why, create_target, run_async
+from shared.contracts.choices import PlanStage
+
+StageOption = Annotated[PlanStage, typer.Option("--stage", help="The stage.")]
+Organisation = Annotated[
+    str, typer.Option("--organisation", metavar="ID", help="Only this ESR organisation and those beneath it.")
+]
+Wait = Annotated[int, typer.Option(min=0, help="Seconds to wait for a running service to finish.")]
+
+
+def plan(
+    target: TargetArgument,
+    json_: JsonOption = False,
+    xlsx: Annotated[Path | None, typer.Option(metavar="FILE", dir_okay=False, help="Also write a workbook.")] = None,
+    organisation: Organisation = "",
+    reveal: Annotated[bool, typer.Option("--reveal", help="Show personal values. This is audited.")] = False,
+    wait: Wait = 1800,
+    trust: Trust = "",
+    now: Now = None,
+) -> None:
+    """Show what the bridge would write to the LMS and send to ESR, for a trust in plan mode."""
+    from esrbridge.go_live import GoLive
+
+    go_live = GoLive(create_target(target, trust, now), target, organisation, wait, as_json=json_)
+    raise typer.Exit(run_async(go_live.plan(xlsx, reveal=reveal)))
+
+
+def apply(
+    target: TargetArgument,
+    stage: StageOption,
+    why: Why,
+    organisation: Organisation = "",
+    number: Annotated[
+        int | None, typer.Option("--plan", metavar="N", min=1, help="The plan you reviewed. Default: the latest.")
+    ] = None,
+    json_: JsonOption = False,
+    wait: Wait = 1800,
+    trust: Trust = "",
+    now: Now = None,
+) -> None:
+    """Approve a stage of the plan and carry it out. If the stage has changed, show the new plan instead."""
+    from esrbridge.go_live import GoLive
+
+    go_live = GoLive(create_target(target, trust, now), target, organisation, wait, as_json=json_)
+    raise typer.Exit(run_async(go_live.apply(stage, number, why)))
+
+
+def rollback(
+    target: TargetArgument,
+    stage: StageOption,
+    why: Why,
+    json_: JsonOption = False,
+    wait: Wait = 1800,
+    trust: Trust = "",
+    now: Now = None,
+) -> None:
+    """Reverse what was written under a stage. New accounts are suspended, not deleted."""
+    from esrbridge.go_live import GoLive
+
+    go_live = GoLive(create_target(target, trust, now), target, "", wait, as_json=json_)
+    raise typer.Exit(run_async(go_live.roll_back(stage, why)))

@@ -1,0 +1,208 @@
+"""Carries out ``plan``, ``apply`` and ``rollback``: makes the request, waits for it, and returns the exit code."""
+
+import asyncio
+import json
+import shlex
+from collections.abc import Awaitable, Callable
+from dataclasses import dataclass
+from pathlib import Path
+from time import monotonic
+from typing import Final
+
+import typer
+
+from esrbridge.commands.options import print_json
+from esrbridge.exit_codes import ATTENTION, FAILED, SUCCESS
+from esrbridge.reports import plan as report
+from esrbridge.targets.session import Session
+from esrbridge.targets.target import Target
+from shared.common.atomic_files import create_private_file
+from shared.contracts import plan as contract
+from shared.contracts.choices import PlanStage
+from shared.contracts.outbound import WRITE_COMPLETION_FILE
+from shared.contracts.plan import Plan, PlanItem, PlanStatus
+from shared.errors import LmsBusyError
+from shared.platform.plan_workbook import FetchPage, build_workbook, iterate_items
+
+POLL_INTERVAL_SECONDS: Final = 2.0
+
+_PASSING_ERRORS: Final = ("", LmsBusyError.code)
+
+
+@dataclass(frozen=True, slots=True)
+class GoLive:
+    """One command's target and options."""
+
+    target: Target
+    address: str
+    organisation: str
+    wait_seconds: float
+    as_json: bool
+
+    async def plan(self, workbook: Path | None, *, reveal: bool) -> int:
+        """Make a plan and print it."""
+
+        async def work(session: Session) -> int:
+            if (await self._get_status(session)).mode == "plan":
+                await session.wait_until_idle()  # files that are waiting belong in the plan
+            why = "requested on the command line"
+            requested = await session.call(contract.REQUEST_PLAN, who=self.target.who, why=why)
+            plan = await self._wait_for_plan(session, requested.number)
+            if plan.state != "ready":
+                typer.echo(report.describe_unfinished(plan), err=True)
+                return FAILED
+
+            async def fetch_page(after: int) -> list[PlanItem]:
+                items = contract.LIST_PLAN_ITEMS.at(plan.number)
+                return await session.call(items, organisation=self.organisation, reveal=reveal, after=after)
+
+            if workbook is not None:
+                await asyncio.to_thread(_write_file, workbook, await build_workbook(plan, fetch_page))
+            status = await self._get_status(session)
+            if self.as_json:
+                await _print_json_with_items({"vpd": session.vpd, **status.to_json()}, fetch_page)
+            else:
+                await self._print_plan(session, plan, reveal=reveal)
+                typer.echo(f"All items: {workbook or 'add --xlsx FILE or --json'}")
+                self._print_status(session, status)
+            return SUCCESS
+
+        return await self.target.run_actions(work)
+
+    async def apply(self, stage: PlanStage, number: int | None, why: str) -> int:
+        """Approve a stage unless it has changed, and follow its progress."""
+
+        async def work(session: Session) -> int:
+            approval = await session.call(
+                contract.APPROVE_STAGE,
+                who=self.target.who,
+                why=why,
+                stage=stage,
+                organisation=self.organisation,
+                plan=number,
+            )
+            if approval.plan is not None:
+                plan = await self._wait_for_plan(session, approval.plan, stage)
+                if plan.state != "approved":
+                    return await self._report_not_approved(session, plan, stage)
+            status = await self._follow(session, stage, why)
+            progress = report.get_stage(status, stage)
+            has_open_items = status.questions or status.held_suspensions or progress.refused
+            return ATTENTION if progress.remaining or has_open_items else SUCCESS
+
+        return await self.target.run_actions(work)
+
+    async def roll_back(self, stage: PlanStage, why: str) -> int:
+        """Roll a stage back, and follow its progress."""
+
+        async def work(session: Session) -> int:
+            await session.call(contract.ROLL_BACK_STAGE, who=self.target.who, why=why, stage=stage)
+            status = await self._follow(session, stage, why)
+            return SUCCESS if report.get_stage(status, stage).state == "not-approved" else ATTENTION
+
+        return await self.target.run_actions(work)
+
+    async def _get_status(self, session: Session) -> PlanStatus:
+        return await session.call(contract.GET_PLAN_STATUS, organisation=self.organisation)
+
+    async def _wait_for_plan(self, session: Session, number: int, stage: PlanStage | None = None) -> Plan:
+        """Wait until a plan has finished, the time is up, or the LMS needs more than a pause."""
+
+        async def get_plan() -> Plan:
+            return await session.call(contract.GET_PLAN.at(number), organisation=self.organisation)
+
+        async def is_over() -> bool:
+            plan = await get_plan()
+            if stage is not None and plan.state == "approved":  # a folder goes straight on to do the work
+                await self._show_progress(session, stage)
+            return plan.finished_at is not None or plan.error not in _PASSING_ERRORS
+
+        await self._wait(session, is_over)
+        return await get_plan()
+
+    async def _follow(self, session: Session, stage: PlanStage, why: str) -> PlanStatus:
+        """Show a stage's progress until it is done, and print the result."""
+        if stage == "completions" and self.target.is_remote:  # or they would wait for the cut-off
+            await session.call(WRITE_COMPLETION_FILE, who=self.target.who, why=why)
+        await self._wait(session, lambda: self._show_progress(session, stage))
+        status = await self._get_status(session)
+        if self.as_json:
+            print_json({"vpd": session.vpd, **status.to_json()})
+        else:
+            self._print_status(session, status)
+        return status
+
+    async def _show_progress(self, session: Session, stage: PlanStage) -> bool:
+        """Print how much of a stage remains. Return whether there is no point in waiting any longer."""
+        status = await self._get_status(session)
+        progress = report.get_stage(status, stage)
+        if progress.remaining:
+            typer.echo(f"{contract.STAGE_LABELS[stage]}: {progress.remaining:,} to go", err=True)
+        is_done = not progress.remaining and progress.state != "rolling-back"
+        return is_done or stage == "completions" or status.lms_error not in _PASSING_ERRORS
+
+    async def _wait(self, session: Session, is_over: Callable[[], Awaitable[bool]]) -> None:
+        """Poll a service until ``is_over``, or a folder until its bridge is idle."""
+        if self.target.is_remote:
+            deadline = monotonic() + self.wait_seconds
+            while not await is_over() and monotonic() < deadline:  # noqa: ASYNC110 - the work is in another process
+                await asyncio.sleep(POLL_INTERVAL_SECONDS)
+            return
+        bridge = asyncio.create_task(session.wait_until_idle())
+        try:
+            while not (await asyncio.wait([bridge], timeout=POLL_INTERVAL_SECONDS))[0]:
+                await is_over()
+            bridge.result()
+        finally:
+            bridge.cancel()
+            await asyncio.gather(bridge, return_exceptions=True)
+
+    async def _report_not_approved(self, session: Session, plan: Plan, stage: PlanStage) -> int:
+        if plan.state not in ("stale", "incomplete"):
+            typer.echo(report.describe_unfinished(plan), err=True)
+            return FAILED
+        typer.echo(report.describe_refusal(plan, stage), err=True)
+        status = await self._get_status(session)
+        if self.as_json:
+            print_json({"vpd": session.vpd, **status.to_json()})
+        else:
+            await self._print_plan(session, plan, reveal=False)
+            self._print_status(session, status)
+        return ATTENTION
+
+    async def _print_plan(self, session: Session, plan: Plan, *, reveal: bool) -> None:
+        examples = [
+            item
+            for stage in contract.STAGE_LABELS
+            for kind in plan.counts[stage]
+            for item in await session.call(
+                contract.LIST_PLAN_ITEMS.at(plan.number),
+                stage=stage,
+                kind=kind,
+                organisation=self.organisation,
+                reveal=reveal,
+                limit=report.MAX_EXAMPLES,
+            )
+        ]
+        typer.echo("\n".join(report.describe_plan(plan, examples)))
+
+    def _print_status(self, session: Session, status: PlanStatus) -> None:
+        location = f"{shlex.quote(self.address)} --trust {session.vpd}"
+        typer.echo("\n".join(report.describe_status(status, location, self.organisation)))
+
+
+async def _print_json_with_items(summary: dict[str, object], fetch_page: FetchPage) -> None:
+    """Print one JSON object, without holding its ``items`` in memory."""
+    typer.echo(json.dumps(summary, indent=2).removesuffix("\n}") + ',\n  "items": [', nl=False)
+    separator = ""
+    async for item in iterate_items(fetch_page):
+        typer.echo(f"{separator}\n    {item.model_dump_json()}", nl=False)
+        separator = ","
+    typer.echo("\n  ]\n}")
+
+
+def _write_file(path: Path, content: bytes) -> None:
+    part = path.with_name(f".{path.name}.part")
+    with create_private_file(part) as file:
+        file.write(content)
+    part.replace(path)

@@ -1,0 +1,88 @@
+"""The text of a go-live plan and of the stages' progress, with the commands to run next. No I/O."""
+
+import shlex
+from collections.abc import Iterator, Sequence
+from typing import Final
+
+from shared.common.counts import format_count
+from shared.contracts.choices import PlanStage
+from shared.contracts.plan import KIND_LABELS, STAGE_LABELS, Plan, PlanItem, PlanStatus, StageStatus
+
+MAX_EXAMPLES: Final = 3
+
+
+def get_stage(status: PlanStatus, stage: PlanStage) -> StageStatus:
+    """Return the status of one stage."""
+    return next(candidate for candidate in status.stages if candidate.stage == stage)
+
+
+def describe_plan(plan: Plan, examples: Sequence[PlanItem]) -> Iterator[str]:
+    """Yield the lines of a plan: each stage's counts, with the first items of each kind."""
+    yield f"Plan {plan.number}"
+    for stage, label in STAGE_LABELS.items():
+        yield f"\n{label}{'' if plan.counts[stage] else ': nothing to do'}"
+        for kind, number in plan.counts[stage].items():
+            yield f"{number:>9,}  {KIND_LABELS.get(kind, kind)}"
+            yield from (
+                f"{'':13}{_describe_item(item)}" for item in examples if (item.stage, item.kind) == (stage, kind)
+            )
+    yield ""
+    yield from plan.notes
+
+
+def describe_unfinished(plan: Plan) -> str:
+    """Return why a plan has no result."""
+    cause = f" ({plan.error})" if plan.error else ""
+    outlook = "It has been abandoned" if plan.state == "failed" else "It continues when the bridge can reach the LMS"
+    return f"Plan {plan.number} has not finished{cause}. {outlook}. Run the command again."
+
+
+def describe_refusal(plan: Plan, stage: PlanStage) -> str:
+    """Return why a plan approved nothing."""
+    if plan.state == "incomplete":
+        return f"Nothing was approved, because the plan is not complete. {' '.join(plan.notes)}"
+    kinds = ", ".join(KIND_LABELS.get(kind, kind) for kind in plan.changed)
+    return f"Nothing was approved, because the {stage} stage has changed: {kinds}. Review plan {plan.number} first."
+
+
+def describe_status(status: PlanStatus, location: str, organisation: str) -> Iterator[str]:
+    """Yield the lines that say how far each stage is, and what to do next."""
+    yield from (f"{STAGE_LABELS[stage.stage]}: {_describe_stage(stage)}" for stage in status.stages)
+    if status.lms_error:
+        yield f"The bridge is waiting for the LMS ({status.lms_error}). The work continues by itself."
+    if status.questions:
+        people = format_count(status.questions, "person waits", "people wait")
+        yield f"{people} for a decision on their account.\n  next: esrbridge accounts matches {location}"
+    if status.held_suspensions:
+        suspensions = format_count(status.held_suspensions, "suspension is", "suspensions are")
+        yield f"{suspensions} on hold.\n  next: esrbridge accounts held {location}"
+    if any(stage.refused for stage in status.stages):
+        yield "Some records were refused. 'esrbridge status' shows why."
+    if status.is_fully_approved:
+        yield "Every stage is approved. Set 'mode: live' for the trust in bridge.yaml."
+    elif all(stage.state != "rolling-back" for stage in status.stages):
+        upcoming = next((stage for stage in status.stages if not _covers(stage, organisation)), None)
+        scope = f" --organisation {shlex.quote(organisation)}" if upcoming and organisation else ""
+        upcoming = upcoming or next(stage for stage in status.stages if not _covers(stage, ""))
+        yield f"next: esrbridge apply {location} --stage {upcoming.stage}{scope} --why REASON"
+
+
+def _covers(stage: StageStatus, organisation: str) -> bool:
+    return stage.organisations is None or organisation in stage.organisations
+
+
+def _describe_stage(stage: StageStatus) -> str:
+    if stage.state == "not-approved":
+        return "not approved"
+    if stage.state == "rolling-back":
+        waiting = "to be confirmed as withdrawn by ESR" if stage.stage == "completions" else "to restore"
+        return f"rolling back, {stage.remaining:,} {waiting}"
+    scope = "everyone" if stage.organisations is None else format_count(len(stage.organisations), "organisation")
+    progress = f"{stage.remaining:,} to go" if stage.remaining else "done"
+    return f"approved for {scope}, {progress}{f', {stage.refused:,} refused' if stage.refused else ''}"
+
+
+def _describe_item(item: PlanItem) -> str:
+    change = f"{item.before} -> {item.after or '(empty)'}" if item.before else item.after
+    line = ": ".join(filter(None, (item.person_id and f"person {item.person_id}", item.subject, change)))
+    return "".join(character if character.isprintable() else " " for character in line)

@@ -1,0 +1,185 @@
+"""HTTP contract of ``outbound`` for plan mode: plans, their items, and the approval and rollback of stages."""
+
+from collections.abc import Mapping
+from typing import Annotated, Final, Literal
+
+from pydantic import Field
+
+from shared.contracts.accounts import StrictReason
+from shared.contracts.base import (
+    MAX_BIGINT,
+    TRUST,
+    Counts,
+    Identifier,
+    Limit,
+    RequestModel,
+    ResponseModel,
+    RevealQuery,
+    Timestamp,
+)
+from shared.contracts.choices import MAX_ROWS, PlanStage
+from shared.contracts.operation import Audit, Operation
+
+MAX_POSITION: Final = 2**31 - 1
+
+PlanNumber = Annotated[int, Field(ge=1, le=MAX_BIGINT)]
+
+PlanState = Literal["requested", "matched", "ready", "approved", "stale", "incomplete", "failed"]
+"""A plan made for an approval ends as ``approved``, or as ``stale`` or ``incomplete`` if it approved nothing."""
+
+STAGE_LABELS: Final[Mapping[PlanStage, str]] = {
+    "accounts": "Accounts",
+    "training": "Training to the LMS",
+    "completions": "Completions to ESR",
+}
+"""The stages, in the order in which they are approved."""
+
+KIND_LABELS: Final[Mapping[str, str]] = {
+    "link": "Links to existing accounts",
+    "question": "Questions to answer",
+    "unmatched-account": "Accounts that match nobody",
+    "new-account": "New accounts",
+    "value": "Changed values",
+    "suspension": "Suspensions",
+    "reactivation": "Reactivations",
+    "left-open": "Leavers' accounts left open",
+    "cannot-log-in": "People who cannot log in",
+    "hierarchy": "Organisations and positions",
+    "job": "Job assignments",
+    "certification": "Certifications",
+    "evidence": "Evidence",
+    "assignment": "Assignments to certifications",
+    "withdrawal": "Withdrawals",
+    "refused": "Would be refused",
+    "email": "E-mails from the LMS",
+    "esr-row": "Rows for ESR",
+    "esr-withdrawal": "Withdrawals from ESR",
+    "esr-waiting": "Waiting to be sent",
+    "esr-withheld": "Withheld",
+}
+"""The kinds of item, in the order in which they are shown."""
+
+
+class StageApproval(StrictReason):
+    """A request to approve a stage, for everyone or for an organisation and those beneath it."""
+
+    stage: PlanStage
+    organisation: Identifier = ""
+    plan: PlanNumber | None = Field(default=None, description="The plan that was reviewed. Default: the latest.")
+
+
+class StageRollback(StrictReason):
+    """A request to reverse what was written under a stage."""
+
+    stage: PlanStage
+
+
+class PlanQuery(RequestModel):
+    """Limits the counts to an organisation and those beneath it."""
+
+    organisation: Identifier = ""
+
+
+class PlanItemQuery(RevealQuery):
+    """Query parameters for a page of items. ``after`` is the last item's ``position``."""
+
+    stage: PlanStage | None = None
+    kind: Identifier = ""
+    organisation: Identifier = ""
+    after: int = Field(default=0, ge=0, le=MAX_POSITION)
+    limit: Limit = MAX_ROWS
+
+
+class Plan(ResponseModel):
+    """What the bridge would do. ``counts`` are by stage and kind, and ``notes`` say what the plan could not know.
+
+    ``changed`` lists the kinds of item in which a stale plan differs from the one that was reviewed.
+    """
+
+    number: int
+    state: PlanState
+    requested_at: Timestamp
+    finished_at: Timestamp | None
+    error: str
+    counts: dict[str, Counts]
+    digests: dict[str, str]
+    notes: list[str]
+    changed: list[str]
+
+
+class PlanItem(ResponseModel):
+    """One thing that the bridge would do. An account's values are masked unless they were revealed."""
+
+    position: int
+    stage: PlanStage
+    kind: str
+    person_id: str
+    organisation_id: str
+    subject: str
+    before: str
+    after: str
+
+
+class StageStatus(ResponseModel):
+    """A stage's approval and progress. ``organisations`` is null if it is approved for everyone.
+
+    ``remaining`` counts the records still to write, or to restore during a rollback.
+    """
+
+    stage: PlanStage
+    state: Literal["not-approved", "approved", "rolling-back"]
+    organisations: list[str] | None
+    remaining: int
+    refused: int
+
+
+class PlanStatus(ResponseModel):
+    """The latest plan, any later request that has not produced one, the stages, and what waits for an operator."""
+
+    mode: Literal["live", "plan"]
+    plan: Plan | None
+    request: Plan | None
+    stages: list[StageStatus]
+    is_fully_approved: bool
+    questions: int
+    held_suspensions: int
+    lms_error: str
+
+
+class ApprovalResult(ResponseModel):
+    """The plan that is being made to check the approval, or null if the stage was approved already."""
+
+    plan: int | None
+
+
+_PLANS: Final = f"{TRUST}/plans"
+
+GET_PLAN_STATUS: Final = Operation("outbound", "GET", f"{TRUST}/plan", PlanQuery, PlanStatus, slow=True)
+REQUEST_PLAN: Final = Operation("outbound", "POST", _PLANS, StrictReason, Plan, Audit("plan: make", "plan"), status=202)
+GET_PLAN: Final = Operation("outbound", "GET", f"{_PLANS}/{{number}}", PlanQuery, Plan)
+LIST_PLAN_ITEMS: Final = Operation(
+    "outbound",
+    "GET",
+    f"{_PLANS}/{{number}}/items",
+    PlanItemQuery,
+    list[PlanItem],
+    Audit("plan: reveal", "{number}", only_if="reveal"),
+)
+APPROVE_STAGE: Final = Operation(
+    "outbound",
+    "POST",
+    f"{TRUST}/plan/approval",
+    StageApproval,
+    ApprovalResult,
+    Audit("plan: apply", "{stage}"),
+    status=202,
+)
+ROLL_BACK_STAGE: Final = Operation(
+    "outbound",
+    "POST",
+    f"{TRUST}/plan/rollback",
+    StageRollback,
+    PlanStatus,
+    Audit("plan: roll back", "{stage}"),
+    status=202,
+)

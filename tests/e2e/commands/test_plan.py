@@ -1,0 +1,98 @@
+"""``esrbridge plan``, ``apply`` and ``rollback`` as users run them, on a folder and on a running service."""
+
+import json
+from datetime import date
+
+import openpyxl
+import pytest
+import yaml
+
+from esrbridge.lms import IN_PROCESS
+from sandbox.lms.site import SandboxLms
+from shared.config import BridgeConfig, TrustConfig
+from tests.e2e import feed, story
+from tests.e2e.commands.test_files import run
+from tests.service.harness import listening, running
+from tests.support.embedded import keep_database_running
+
+VPD = "999"
+ORGANISATIONS = {9_000_001: "10", 9_000_002: "11", 9_000_003: "20"}
+"""Organisation 11 is beneath 10."""
+NOW = ("--now", "2026-03-04T18:30")
+WHY = ("--why", "agreed", *NOW)
+
+
+def make_person(person_id, **columns):
+    return feed.person(person_id, date_of_birth=f"198{person_id % 10}-01-01", **columns)
+
+
+def make_organisation(key, parent=""):
+    names = {"organisation_id": key, "organisation_name": f"Ward {key}", "parent_organisation_id": parent}
+    return "ORA", names | {"effective_from": "2020-01-01"}
+
+
+def list_accounts(folder):
+    accounts = SandboxLms(folder / "lms.sqlite", VPD).accounts()
+    return {account["idnumber"][-1]: "suspended" if account["suspended"] else "open" for account in accounts}
+
+
+@pytest.fixture
+def folder(tmp_path):
+    trust = story.trust(VPD, {"driver": "sandbox", "url": IN_PROCESS + "lms.sqlite"}) | {"mode": "plan"}
+    (tmp_path / "bridge.yaml").write_text(yaml.safe_dump({"trusts": [trust]}), "utf-8")
+    records = [make_organisation("10"), make_organisation("11", "10"), make_organisation("20")]
+    records += [make_person(person) for person in ORGANISATIONS]
+    records += [feed.assignment(person, organisation_id=key) for person, key in ORGANISATIONS.items()]
+    day = date(2026, 3, 3)
+    story.put(tmp_path, VPD, feed.name(VPD, day, 1, full=True), feed.feed(VPD, day, 1, records, full=True))
+    with keep_database_running(tmp_path):
+        yield tmp_path
+
+
+def test_stage_is_applied_for_one_organisation_shown_again_when_stale_widened_and_rolled_back(folder):
+    def apply(stage, *options, code=0):
+        return run("apply", folder, "--stage", stage, *options, *WHY, code=code)
+
+    assert "Plan mode" in run("once", folder, *NOW)  # accounts that wait for a day need no attention
+    assert "there is no plan yet" in apply("accounts", code=2)
+    output = run("plan", folder, "--xlsx", folder / "plan.xlsx", *NOW)
+    assert "3  New accounts" in output
+    assert "Invented" not in output
+    assert openpyxl.load_workbook(folder / "plan.xlsx")["New accounts"].max_row == 4
+    assert list_accounts(folder) == {}
+    assert "apply the accounts stage for everyone first" in apply("training", code=2)
+    assert "no organisation with this ID" in apply("accounts", "--organisation", "12", code=2)
+
+    day = date(2026, 3, 4)
+    renamed = [make_person(9_000_003, last_name="Renamed", last_update="2026-03-04")]
+    story.put(folder, VPD, feed.name(VPD, day, 2), feed.feed(VPD, day, 2, renamed))
+    assert "--stage training --organisation 10" in apply("accounts", "--organisation", "10")
+    assert list_accounts(folder) == {"1": "open", "2": "open"}
+
+    stale = json.loads(apply("accounts", "--json", code=1))["plan"]
+    assert (stale["state"], stale["changed"]) == ("stale", ["new-account"])
+    assert list_accounts(folder) == {"1": "open", "2": "open"}
+    assert "Accounts: approved for everyone, done" in apply("accounts", "--plan", stale["number"])
+    apply("training")
+    assert "Set 'mode: live'" in apply("completions")
+    assert list_accounts(folder) == dict.fromkeys("123", "open")
+
+    assert "roll back the completions stage first" in run("rollback", folder, "--stage", "accounts", *WHY, code=2)
+    for stage in ("completions", "training", "accounts"):
+        run("rollback", folder, "--stage", stage, *WHY)
+    assert list_accounts(folder) == dict.fromkeys("123", "suspended")
+    assert "3  Reactivations" in apply("accounts", code=1)
+    apply("accounts")
+    assert list_accounts(folder) == dict.fromkeys("123", "open")
+
+
+async def test_commands_wait_for_a_running_service(database, passwords, rabbitmq_url, tmp_path):
+    config = BridgeConfig(trusts=(TrustConfig(vpd=VPD, mode="plan"),))
+    options = {"database": database, "password": passwords["outbound"], "broker": rabbitmq_url, "files": tmp_path}
+    async with running("outbound", config=config, **options) as service, listening(service) as address:
+        result = json.loads(await address.run("plan", "--trust", VPD, "--json"))
+        assert (result["plan"]["state"], result["items"]) == ("ready", [])
+        stage = ("--trust", VPD, "--stage", "accounts", "--why", "agreed")
+        assert "Accounts: approved for everyone, done" in await address.run("apply", *stage)
+        assert "Accounts: not approved" in await address.run("rollback", *stage)
+        assert (await service.client.get(f"/v1/trusts/{VPD}/plans/999/items")).status_code == 404
