@@ -4,7 +4,7 @@ import asyncio
 import json
 import shlex
 from collections.abc import Awaitable, Callable
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from pathlib import Path
 from time import monotonic
 from typing import Final
@@ -38,6 +38,7 @@ class GoLive:
     organisation: str
     wait_seconds: float
     as_json: bool
+    _last_remaining: dict[PlanStage, int] = field(default_factory=dict)
 
     async def plan(self, workbook: Path | None, *, reveal: bool) -> int:
         """Make a plan and print it."""
@@ -98,6 +99,8 @@ class GoLive:
         async def work(session: Session) -> int:
             await session.call(contract.ROLL_BACK_STAGE, who=self.target.who, why=why, stage=stage)
             status = await self._follow(session, stage, why)
+            if stage == "training" and status.plan and not status.plan.can_withdraw_training:
+                typer.echo(contract.CANNOT_WITHDRAW_NOTE, err=True)
             return SUCCESS if report.get_stage(status, stage).state == "not-approved" else ATTENTION
 
         return await self.target.run_actions(work)
@@ -136,7 +139,8 @@ class GoLive:
         """Print how much of a stage remains. Return whether there is no point in waiting any longer."""
         status = await self._get_status(session)
         progress = report.get_stage(status, stage)
-        if progress.remaining:
+        if progress.remaining not in (0, self._last_remaining.get(stage)):
+            self._last_remaining[stage] = progress.remaining
             typer.echo(f"{contract.STAGE_LABELS[stage]}: {progress.remaining:,} to go", err=True)
         is_done = not progress.remaining and progress.state != "rolling-back"
         return is_done or stage == "completions" or status.lms_error not in _PASSING_ERRORS

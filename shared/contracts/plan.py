@@ -59,6 +59,8 @@ KIND_LABELS: Final[Mapping[str, str]] = {
 }
 """The kinds of item, in the order in which they are shown."""
 
+CANNOT_WITHDRAW_NOTE: Final = "This LMS's driver cannot withdraw training, so a rollback leaves training in the LMS."
+
 
 class StageApproval(StrictReason):
     """A request to approve a stage, for everyone or for an organisation and those beneath it."""
@@ -91,7 +93,7 @@ class PlanItemQuery(RevealQuery):
 
 
 class Plan(ResponseModel):
-    """What the bridge would do. ``counts`` are by stage and kind, and ``notes`` say what the plan could not know.
+    """What the bridge would do. ``counts`` are by stage and kind, and ``notes`` name the limits of the plan.
 
     ``changed`` lists the kinds of item in which a stale plan differs from the one that was reviewed.
     """
@@ -104,6 +106,7 @@ class Plan(ResponseModel):
     counts: dict[str, Counts]
     digests: dict[str, str]
     notes: list[str]
+    can_withdraw_training: bool
     changed: list[str]
 
 

@@ -20,7 +20,7 @@ from services.outbound.plan.plan_store import PlanGaps
 from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.events import TrainingCopy
 from shared.lms.linking_port import SupportsLinks
-from shared.lms.writer_port import ListingUnsupportedError, SupportsTrainingListing
+from shared.lms.writer_port import ListingUnsupportedError, SupportsTrainingListing, SupportsWithdrawal
 
 
 async def await_linked_history(work: UnitOfWorkFactory, vpd: str, site: LmsDrivers) -> None:
@@ -46,7 +46,8 @@ async def find_gaps(work: UnitOfWorkFactory, vpd: str, site: LmsDrivers) -> Plan
     can_link = await _can_link(site)
     async with work.reading() as connection:
         row = (await connection.execute(_GAPS, {"vpd": vpd, "now": work.clock.now()})).one()
-    return PlanGaps(row.awaiting_files, row.awaiting_history, 0 if can_link else row.linked)
+    can_withdraw = site.learning is None or isinstance(site.learning, SupportsWithdrawal)
+    return PlanGaps(row.awaiting_files, row.awaiting_history, 0 if can_link else row.linked, can_withdraw)
 
 
 async def _can_link(site: LmsDrivers) -> bool:

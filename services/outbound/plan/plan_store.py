@@ -30,7 +30,7 @@ class Approval(msgspec.Struct, frozen=True):
 
 @dataclass(frozen=True, slots=True)
 class PlanGaps:
-    """What was not known when a plan was made."""
+    """What was not known when a plan was made, and what the LMS cannot do."""
 
     awaiting_files: int = 0
     """People whose file was still being processed."""
@@ -38,6 +38,8 @@ class PlanGaps:
     """Linked accounts whose completions the LMS's feed had not delivered yet."""
     unreadable_history: int = 0
     """Matched accounts whose training cannot be read until the accounts stage has given them an idnumber."""
+    can_withdraw_training: bool = True
+    """Whether the learning driver could reverse the training stage."""
 
 
 @dataclass(frozen=True, slots=True)

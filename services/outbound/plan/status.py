@@ -16,7 +16,7 @@ from services.outbound.plan.stages import Stage
 from shared.common.counts import format_count
 from shared.common.json_types import Json
 from shared.config import TrustConfig
-from shared.contracts.plan import KIND_LABELS, STAGE_LABELS, PlanItemQuery
+from shared.contracts.plan import CANNOT_WITHDRAW_NOTE, KIND_LABELS, STAGE_LABELS, PlanItemQuery
 from shared.errors import DecisionError
 
 MASK: Final = "***"
@@ -68,6 +68,7 @@ async def describe_plan(connection: AsyncConnection, vpd: str, plan: StoredPlan,
         },
         "digests": {stage: digest.hexdigest()[:16] for stage, digest in digests.items()},
         "notes": _describe_gaps(plan.gaps),
+        "can_withdraw_training": plan.gaps.can_withdraw_training,
         "changed": list(plan.approval.changed) if plan.approval else [],
     }
 
@@ -126,4 +127,6 @@ def _describe_gaps(gaps: PlanGaps) -> list[str]:
             f"This LMS cannot store links, so the training in {accounts} is known only after the accounts stage. "
             "Plan again then."
         )
+    if not gaps.can_withdraw_training:
+        notes.append(CANNOT_WITHDRAW_NOTE)
     return notes
