@@ -12,17 +12,17 @@ final class accounts {
 
     const MAX_ACCOUNTS = 1000;
 
-    const COLUMNS = 'id, idnumber, username, email, firstname, lastname, middlename, auth, suspended, totarasync';
+    const COLUMNS = 'id, idnumber, username, email, firstname, lastname, middlename, auth, suspended, totarasync, lastaccess';
 
     /**
      * Returns each account that has any of the given keys, without duplicates.
      *
-     * @param array $input lists ids, idnumbers, usernames, emails, and fields: [{shortname, values}]
+     * @param array $input lists ids, idnumbers (keys or own ID numbers), usernames, emails, and fields: [{shortname, values}]
      */
     public static function find(array $input): array {
         global $DB;
         $users = self::select_by('id', array_map('intval', $input['ids'] ?? []), false)
-            + self::select_by('idnumber', $input['idnumbers'] ?? [], false)
+            + self::select_by_key($input['idnumbers'] ?? [])
             + self::select_by('username', $input['usernames'] ?? [], true)
             + self::select_by('email', $input['emails'] ?? [], true);
         foreach ($input['fields'] ?? [] as $field) {
@@ -36,15 +36,19 @@ final class accounts {
     /**
      * Returns users as the bridge expects them, with their profile fields.
      *
-     * @param \stdClass[] $users COLUMNS, by id
+     * @param \stdClass[] $users COLUMNS and personkey, by id
      */
     public static function describe(array $users): array {
         $fields = self::load_fields(array_keys($users));
+        $counts = self::count_learning(array_keys($users));
         $items = [];
         foreach ($users as $user) {
             $items[] = [
                 'id' => (string) $user->id,
-                'idnumber' => (string) $user->idnumber,
+                'idnumber' => $user->personkey,
+                'own_idnumber' => (string) $user->idnumber,
+                'last_login' => clock::day((int) $user->lastaccess),
+                'learning_records' => (int) ($counts[$user->id] ?? 0),
                 'username' => $user->username,
                 'email' => $user->email,
                 'firstname' => $user->firstname,
@@ -72,7 +76,38 @@ final class accounts {
             $column = "LOWER($column)";
         }
         [$in, $params] = $DB->get_in_or_equal(array_values(array_unique($values)));
-        return $DB->get_records_select('user', "deleted = 0 AND $column $in", $params, 'id', self::COLUMNS, 0, self::MAX_ACCOUNTS);
+        return people::select("deleted = 0 AND $column $in", $params, self::COLUMNS, self::MAX_ACCOUNTS);
+    }
+
+    private static function select_by_key(array $keys): array {
+        $keys = array_diff(array_map('strval', $keys), ['']);
+        if (!$keys) {
+            return [];
+        }
+        [$haskey, $params] = people::key_condition($keys);
+        $users = people::select("deleted = 0 AND $haskey", $params, self::COLUMNS, self::MAX_ACCOUNTS);
+        return array_filter($users, function($user) use ($keys) {
+            return in_array($user->personkey, $keys, true) || in_array($user->idnumber, $keys, true);
+        });
+    }
+
+    /**
+     * Returns the number of courses and certifications that each user has ever completed, by user id.
+     */
+    private static function count_learning(array $userids): array {
+        global $DB;
+        if (!$userids) {
+            return [];
+        }
+        [$in, $params] = $DB->get_in_or_equal($userids);
+        $completed = "WHERE userid $in AND timecompleted > 0";
+        $sql = "SELECT userid, COUNT(*) AS total
+                  FROM (SELECT userid, certifid, 0 AS courseid FROM {certif_completion} $completed
+                         UNION SELECT userid, certifid, 0 FROM {certif_completion_history} $completed
+                         UNION SELECT userid, 0, course FROM {course_completions} $completed
+                         UNION SELECT userid, 0, courseid FROM {course_completion_history} $completed) learning
+              GROUP BY userid";
+        return $DB->get_records_sql_menu($sql, array_merge($params, $params, $params, $params));
     }
 
     /**

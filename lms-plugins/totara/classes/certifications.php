@@ -17,15 +17,16 @@ final class certifications {
      */
     public static function all(array $input): array {
         global $DB;
+        $visible = tenant::program_condition('p.id');
         $sql = "SELECT p.id, p.idnumber, p.fullname, c.recertifydatetype, c.activeperiod, c.minimumactiveperiod, c.windowperiod
                   FROM {prog} p JOIN {certif} c ON c.id = p.certifid
-                 WHERE p.idnumber <> ''
+                 WHERE p.idnumber <> '' AND $visible
               ORDER BY p.idnumber, p.id";
         $items = [];
         foreach ($DB->get_records_sql($sql) as $row) {
             $items[] = [
                 'idnumber' => $row->idnumber,
-                'name' => format_string($row->fullname),
+                'name' => self::to_plain_text($row->fullname),
                 'renewal' => self::RENEWALS[$row->recertifydatetype] ?? '',
                 'active_period' => (string) $row->activeperiod,
                 'minimum_active_period' => (string) $row->minimumactiveperiod,
@@ -33,5 +34,13 @@ final class certifications {
             ];
         }
         return ['items' => $items];
+    }
+
+    /**
+     * Returns a name as it reads on a page: in the site's language, without tags or HTML entities.
+     */
+    public static function to_plain_text(string $name): string {
+        $html = format_string($name, true, ['context' => \context_system::instance()]);
+        return html_entity_decode($html, ENT_QUOTES | ENT_HTML5, 'UTF-8');
     }
 }

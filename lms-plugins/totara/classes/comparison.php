@@ -34,7 +34,10 @@ final class comparison {
         if (!$userids) {
             return [];
         }
-        $users = $DB->get_records_list('user', 'id', array_unique($userids), 'id', 'id, idnumber, deleted');
+        [$in, $params] = $DB->get_in_or_equal(array_values(array_unique($userids)));
+        if (!$users = people::select("u.id $in", $params, 'id, idnumber, deleted')) {
+            return [];
+        }
         $programs = $DB->get_records_select('prog', 'certifid > 0', [], 'id DESC', 'id, certifid, idnumber');
         $programs = array_column($programs, null, 'certifid');
         $stored = self::group($DB->get_recordset_list(days::TABLE, 'userid', array_keys($users), 'id'));
@@ -49,7 +52,9 @@ final class comparison {
         $transaction = $DB->start_delegated_transaction();
         self::save_days($stored, $days);
         if ($deletedids = array_keys(array_filter(array_column($users, 'deleted', 'id')))) {
-            $DB->delete_records_list(evidence::TABLE, 'userid', $deletedids);
+            foreach ([evidence::TABLE, links::TABLE, assignments::TABLE] as $table) {
+                $DB->delete_records_list($table, 'userid', $deletedids);
+            }
         }
         statuses::update($users, $programs, $records, $days);
         $transaction->allow_commit();

@@ -17,7 +17,7 @@ final class completions {
     /**
      * Records completions. Several for the same user and certification are imported oldest first.
      *
-     * @param array $input rows: [{user, certification, completed_on}], by ID numbers
+     * @param array $input rows: [{user, certification, completed_on}], by key and ID number
      * @return array outcomes in the order of the rows: [{outcome, code, expires_on}]; the outcome is certified, history
      *     (stored as an earlier completion), held (already recorded) or refused
      */
@@ -26,10 +26,7 @@ final class completions {
         $rows = operations::rows($input, ['user', 'certification', 'completed_on']);
         return operations::run_locked(function() use ($rows) {
             $outcomes = [];
-            $pending = self::resolve($rows, $outcomes);
-            uasort($pending, function($first, $second) {
-                return $first->time <=> $second->time;
-            });
+            $pending = self::sort_by_time(self::resolve($rows, $outcomes));
             // Compare first, so that a person's earlier change is not taken for the bridge's.
             self::compare_users($pending);
             while ($pending) {
@@ -44,6 +41,27 @@ final class completions {
             ksort($outcomes);
             return ['outcomes' => array_values($outcomes)];
         });
+    }
+
+    /**
+     * Returns what record() would do, without writing. An unknown user counts as a new one.
+     *
+     * @param array $input as for record
+     * @return array outcomes as for record, each with assigns: whether the import would assign the user
+     */
+    public static function preview(array $input): array {
+        self::load_libraries();
+        $rows = operations::rows($input, ['user', 'certification', 'completed_on']);
+        $newusers = $outcomes = [];
+        foreach ($rows as $index => $row) {
+            $newusers[$row['user']] = (object) ['id' => -1 - $index];
+        }
+        $resolved = self::resolve($rows, $outcomes, $newusers);
+        $outcomes += preview::run(self::sort_by_time($resolved));
+        ksort($outcomes);
+        return ['outcomes' => array_map(function($outcome) {
+            return $outcome + ['assigns' => false];
+        }, array_values($outcomes))];
     }
 
     /**
@@ -71,13 +89,20 @@ final class completions {
         require_once($CFG->dirroot . '/totara/program/lib.php');
     }
 
+    private static function sort_by_time(array $rows): array {
+        uasort($rows, function($first, $second) {
+            return $first->time <=> $second->time;
+        });
+        return $rows;
+    }
+
     /**
      * Looks up users and certifications, and sets the outcome of rows that name an unknown one.
      *
      * @return \stdClass[] user, program, time and day, by row index
      */
-    private static function resolve(array $rows, array &$outcomes): array {
-        $users = people::by_idnumber(array_column($rows, 'user'));
+    private static function resolve(array $rows, array &$outcomes, array $fallbackusers = []): array {
+        $users = people::by_key(array_column($rows, 'user')) + $fallbackusers;
         $programs = self::load_programs(array_column($rows, 'certification'));
         $resolved = [];
         foreach ($rows as $index => $row) {
@@ -102,9 +127,10 @@ final class completions {
             return [];
         }
         [$in, $params] = $DB->get_in_or_equal(array_unique($idnumbers));
+        $visible = tenant::program_condition('p.id');
         $sql = "SELECT p.id, p.idnumber, p.certifid, c.recertifydatetype, c.activeperiod, c.minimumactiveperiod,
                        c.windowperiod
-                  FROM {prog} p JOIN {certif} c ON c.id = p.certifid WHERE p.idnumber $in ORDER BY p.id DESC";
+                  FROM {prog} p JOIN {certif} c ON c.id = p.certifid WHERE p.idnumber $in AND $visible ORDER BY p.id DESC";
         return array_column($DB->get_records_sql($sql, $params), null, 'idnumber');
     }
 
@@ -115,7 +141,7 @@ final class completions {
         $outcomes = $batch = $changes = [];
         foreach ($rows as $index => $row) {
             [$current, $progress] = certif_load_completion($row->program->id, $row->user->id, false);
-            [$outcome, $due] = self::check_row($row, $current ?: null, $progress ?: null);
+            [$outcome, $due] = self::check_row($row, $current ?: null, $progress ?: null, (bool) self::find_history($row));
             if ($outcome) {
                 $outcomes[$index] = $outcome;
                 continue;
@@ -135,7 +161,9 @@ final class completions {
                 'duedate' => $due,
             ];
         }
-        $recordorigin = function(array $indexes) use ($rows, $changes) {
+        $assignments = new assignments(array_intersect_key($rows, $batch));
+        $recordorigin = function(array $indexes) use ($rows, $changes, $assignments) {
+            $assignments->record($indexes);
             $imported = array_flip($indexes);
             self::compare_users(array_intersect_key($rows, $imported), array_intersect_key($changes, $imported));
         };
@@ -157,9 +185,8 @@ final class completions {
      *
      * @return array the outcome (null if the row should be imported) and the due date to import it with
      */
-    private static function check_row(\stdClass $row, ?\stdClass $current, ?\stdClass $progress): array {
-        $terms = $row->program;
-        if (self::find_history($row)) {
+    public static function check_row(\stdClass $row, ?\stdClass $current, ?\stdClass $progress, bool $isinhistory): array {
+        if ($isinhistory) {
             return [operations::outcome('held'), ''];
         }
         $state = $current ? certif_get_completion_state($current) : 0;
@@ -173,10 +200,7 @@ final class completions {
         // For an expired certification this is the only record of the last expiry, which the next one counts from.
         $due = $state == CERTIFCOMPLETIONSTATE_EXPIRED && $progress && $progress->timedue > 0 ? $progress->timedue : 0;
         try {
-            $base = get_certiftimebase($terms->recertifydatetype, $iscertified ? $current->baselinetimeexpires : 0, $row->time,
-                $due, $terms->activeperiod, $terms->minimumactiveperiod, $terms->windowperiod);
-            $expires = get_timeexpires($base, $terms->activeperiod);
-            $opens = get_timewindowopens($expires, $terms->windowperiod);
+            [$expires, $opens] = self::calculate_dates($row, $iscertified ? (int) $current->baselinetimeexpires : 0, $due);
         } catch (\Throwable $error) {
             return [operations::outcome('refused', 'certification-unusable'), ''];
         }
@@ -187,6 +211,17 @@ final class completions {
             return [operations::outcome('refused', 'window-passed', $expires), '']; // Cron would reset the learner's progress.
         }
         return [null, clock::day($due)];
+    }
+
+    /**
+     * Returns when a row's completion would expire, and when its window would open.
+     */
+    public static function calculate_dates(\stdClass $row, int $baseline, int $due): array {
+        $terms = $row->program;
+        $base = get_certiftimebase($terms->recertifydatetype, $baseline, $row->time, $due, $terms->activeperiod,
+            $terms->minimumactiveperiod, $terms->windowperiod);
+        $expires = get_timeexpires($base, $terms->activeperiod);
+        return [$expires, get_timewindowopens($expires, $terms->windowperiod)];
     }
 
     /**

@@ -82,7 +82,7 @@ final class evidence {
     /**
      * Returns the listing's records for the bridge's evidence, with a marker for each item that a person deleted.
      *
-     * @param \stdClass[] $users id and idnumber, by id
+     * @param \stdClass[] $users id and personkey, by id
      */
     public static function list_records(array $users): array {
         global $DB;
@@ -93,7 +93,7 @@ final class evidence {
             $item = $items[$row->userid][$row->idnumber][0] ?? null;
             $expires = $item && preg_match('/ \(until (\d{4}-\d\d-\d\d)\)$/', $item->shortname, $parts) ? $parts[1] : '';
             $records[] = [
-                $users[$row->userid]->idnumber, 'evidence', (string) substr($row->idnumber, strlen(self::PREFIX)),
+                $users[$row->userid]->personkey, 'evidence', (string) substr($row->idnumber, strlen(self::PREFIX)),
                 clock::day((int) ($item ?? $row)->timecompleted), $expires, 'bridge', !$item, '',
             ];
         }
@@ -106,7 +106,7 @@ final class evidence {
     private static function process_rows(array $input, callable $callback): array {
         $rows = operations::rows($input, ['user', 'reference', 'name', 'completed_on', 'expires_on']);
         return operations::run_locked(function() use ($rows, $callback) {
-            $people = people::by_idnumber(array_column($rows, 'user'));
+            $people = people::by_key(array_column($rows, 'user'));
             $users = $outcomes = [];
             foreach ($rows as $index => $row) {
                 if (isset($people[$row['user']])) {

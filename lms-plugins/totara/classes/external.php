@@ -22,7 +22,7 @@ final class external extends \external_api {
 
     public static function ask($operation, $input) {
         $given = self::validate_parameters(self::ask_parameters(), ['operation' => $operation, 'input' => $input]);
-        self::validate_context(\context_system::instance());
+        self::validate_context(tenant::context());
         $params = json_decode($given['input'], true);
         if (!is_array($params)) {
             throw new \moodle_exception('inputinvalid', 'local_esrbridge', '', 'JSON');

@@ -17,7 +17,7 @@ final class feed {
     /**
      * Returns the next changes, including removals.
      *
-     * @param array $input cursor (empty on the first call), prefix of users' ID numbers, limit
+     * @param array $input cursor (empty on the first call), prefix of users' keys, limit
      * @return array items, cursor for the next call, more, and restarted: the cursor was unknown or has expired
      */
     public static function read_changes(array $input): array {
@@ -73,19 +73,20 @@ final class feed {
      */
     private static function select_users(string $prefix, int $afteruserid): array {
         global $DB;
-        $pattern = $DB->sql_like_escape($prefix) . '%';
-        $hasprefix = $DB->sql_like('u.idnumber', '?');
+        [$hasprefix, $params] = people::prefix_condition($prefix);
         $hadprefix = $DB->sql_like('s.useridnumber', '?');
+        $hasdata = implode(' OR ', array_map(function($table) {
+            return 'EXISTS (SELECT 1 FROM {' . $table . '} t WHERE t.userid = u.id)';
+        }, [days::TABLE, evidence::TABLE, links::TABLE, assignments::TABLE]));
         $sql = "SELECT u.id
                   FROM {user} u
-                 WHERE u.id > ?
-                       AND ((u.idnumber <> '' AND $hasprefix)
-                            OR (SELECT MAX(s.id) FROM {local_esrbridge_standing} s WHERE s.userid = u.id AND $hadprefix) > 0
-                            OR (u.deleted = 1
-                                AND (EXISTS (SELECT 1 FROM {local_esrbridge_day} d WHERE d.userid = u.id)
-                                     OR EXISTS (SELECT 1 FROM {local_esrbridge_evidence} e WHERE e.userid = u.id))))
+                 WHERE ($hasprefix
+                        OR (SELECT MAX(s.id) FROM {local_esrbridge_standing} s WHERE s.userid = u.id AND $hadprefix) > 0
+                        OR (u.deleted = 1 AND ($hasdata)))
+                       AND u.id > ? AND " . tenant::user_condition('u.id') . "
               ORDER BY u.id";
-        return array_keys($DB->get_records_sql($sql, [$afteruserid, $pattern, $pattern], 0, comparison::USERS_PER_BATCH));
+        array_push($params, $DB->sql_like_escape($prefix) . '%', $afteruserid);
+        return array_keys($DB->get_records_sql($sql, $params, 0, comparison::USERS_PER_BATCH));
     }
 
     private static function select_rows(cursor $cursor, string $prefix, int $limit, bool $withremovals): array {
@@ -98,6 +99,7 @@ final class feed {
             $params += ['afterremovalid' => $cursor->afterremovalid, 'skipbefore' => $cursor->skipremovalsbeforems];
         }
         $where = "id > :firstid AND ($unread) AND " . $DB->sql_like('useridnumber', ':pattern');
+        $where .= ' AND ' . tenant::user_condition('userid');
         $params['pattern'] = $DB->sql_like_escape($prefix) . '%';
         return $DB->get_records_select(statuses::TABLE, $where, $params, 'id', '*', 0, $limit);
     }

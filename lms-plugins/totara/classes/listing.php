@@ -16,15 +16,21 @@ final class listing {
     /**
      * Returns a page of accounts.
      *
-     * @param array $input cursor, and a prefix of ID numbers or a list of idnumbers
+     * @param array $input cursor, and a prefix of keys or a list of keys (idnumbers)
      */
     public static function list_accounts(array $input): array {
-        $users = self::select_users($input, (int) ($input['cursor'] ?? 0), accounts::COLUMNS, accounts::MAX_ACCOUNTS);
-        return [
-            'items' => accounts::describe($users),
-            'cursor' => $users ? (string) end($users)->id : '',
-            'more' => count($users) === accounts::MAX_ACCOUNTS,
-        ];
+        $page = self::select_users($input, (int) ($input['cursor'] ?? 0), accounts::COLUMNS, accounts::MAX_ACCOUNTS);
+        return self::describe_page($page, self::filter_by_key($page, $input));
+    }
+
+    /**
+     * Returns a page of all accounts except the built-in ones.
+     *
+     * @param array $input cursor
+     */
+    public static function list_site_accounts(array $input): array {
+        $page = people::select('id > ? AND deleted = 0', [(int) ($input['cursor'] ?? 0)], accounts::COLUMNS, accounts::MAX_ACCOUNTS);
+        return self::describe_page($page, array_diff_key($page, array_flip(people::built_in_ids())));
     }
 
     /**
@@ -39,12 +45,12 @@ final class listing {
             $lastuserid = (int) ($input['cursor'] ?? 0);
             $records = [];
             do {
-                $users = self::select_users($input, $lastuserid, 'id, idnumber', comparison::USERS_PER_BATCH);
-                if ($users) {
+                $page = self::select_users($input, $lastuserid, 'id, idnumber', comparison::USERS_PER_BATCH);
+                if ($users = self::filter_by_key($page, $input)) {
                     $records = array_merge($records, self::list_completions($users), evidence::list_records($users));
-                    $lastuserid = (int) end($users)->id;
                 }
-                $more = count($users) === comparison::USERS_PER_BATCH;
+                $lastuserid = $page ? (int) end($page)->id : $lastuserid;
+                $more = count($page) === comparison::USERS_PER_BATCH;
             } while ($more && count($records) < self::RECORDS_PER_PAGE && microtime(true) < $deadline);
             return ['records' => json_encode($records), 'cursor' => (string) $lastuserid, 'more' => $more];
         });
@@ -62,7 +68,7 @@ final class listing {
                     }
                     $isremoved = $row->state === days::REMOVED;
                     $records[] = [
-                        $users[$userid]->idnumber, 'certification', $idnumbers[$certifid], $day,
+                        $users[$userid]->personkey, 'certification', $idnumbers[$certifid], $day,
                         $isremoved ? '' : clock::day($row->timeexpires), (string) $row->origin, $isremoved,
                         clock::day($row->timereplaced),
                     ];
@@ -72,19 +78,29 @@ final class listing {
         return $records;
     }
 
+    private static function describe_page(array $page, array $users): array {
+        return [
+            'items' => accounts::describe($users),
+            'cursor' => $page ? (string) end($page)->id : '',
+            'more' => count($page) === accounts::MAX_ACCOUNTS,
+        ];
+    }
+
+    /**
+     * Returns the next users whose link or ID number fits the input. Only filter_by_key() knows which of the two counts.
+     */
     private static function select_users(array $input, int $afteruserid, string $columns, int $limit): array {
-        global $DB;
-        $where = "id > ? AND deleted = 0 AND idnumber <> '' AND " . $DB->sql_like('idnumber', '?');
-        $params = [$afteruserid, $DB->sql_like_escape((string) ($input['prefix'] ?? '')) . '%'];
-        $idnumbers = $input['idnumbers'] ?? [];
-        if (!is_array($idnumbers) || count($idnumbers) > operations::MAX_ROWS) {
-            throw new \moodle_exception('inputinvalid', 'local_esrbridge', '', 'idnumbers');
-        }
-        if ($idnumbers) {
-            [$in, $inparams] = $DB->get_in_or_equal(array_map('strval', array_values($idnumbers)));
-            $where .= " AND idnumber $in";
-            $params = array_merge($params, $inparams);
-        }
-        return $DB->get_records_select('user', $where, $params, 'id', $columns, 0, $limit);
+        $keys = operations::keys($input);
+        [$where, $params] = $keys ? people::key_condition($keys) : people::prefix_condition((string) ($input['prefix'] ?? ''));
+        return people::select("$where AND deleted = 0 AND id > ?", array_merge($params, [$afteruserid]), $columns, $limit);
+    }
+
+    private static function filter_by_key(array $users, array $input): array {
+        $keys = operations::keys($input);
+        $prefix = (string) ($input['prefix'] ?? '');
+        return array_filter($users, function($user) use ($keys, $prefix) {
+            $hasprefix = $user->personkey !== '' && strncmp($user->personkey, $prefix, strlen($prefix)) === 0;
+            return $hasprefix && (!$keys || in_array($user->personkey, $keys, true));
+        });
     }
 }

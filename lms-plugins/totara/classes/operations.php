@@ -11,7 +11,7 @@ defined('MOODLE_INTERNAL') || die();
 final class operations {
 
     /** The version of the requests and responses. The bridge rejects a version older than it needs. */
-    const PROTOCOL = 2;
+    const PROTOCOL = 3;
 
     const CAPABILITY = 'local/esrbridge:exchange';
 
@@ -31,6 +31,15 @@ final class operations {
         'withdraw_completions' => [completions::class, 'withdraw'],
         'add_evidence' => [evidence::class, 'add'],
         'withdraw_evidence' => [evidence::class, 'withdraw'],
+        'site_accounts' => [listing::class, 'list_site_accounts'],
+        'link_accounts' => [links::class, 'link'],
+        'unlink_accounts' => [links::class, 'unlink'],
+        'set_idnumbers' => [links::class, 'set_idnumbers'],
+        'job_list' => [jobs::class, 'list_jobs'],
+        'adopt_jobs' => [jobs::class, 'adopt'],
+        'restore_jobs' => [jobs::class, 'restore'],
+        'send_login_messages' => [login_messages::class, 'send'],
+        'preview_completions' => [completions::class, 'preview'],
     ];
 
     /**
@@ -44,7 +53,7 @@ final class operations {
         if (!isset(self::ALL[$name])) {
             throw new \moodle_exception('operationunknown', 'local_esrbridge', '', $name);
         }
-        require_capability(self::CAPABILITY, \context_system::instance());
+        require_capability(self::CAPABILITY, tenant::context());
         \core_php_time_limit::raise(300);
         return call_user_func(self::ALL[$name], $input);
     }
@@ -64,6 +73,21 @@ final class operations {
             }
             return $values;
         }, array_values($rows));
+    }
+
+    /**
+     * Returns an input's list of keys, which may be empty.
+     */
+    public static function keys(array $input): array {
+        $keys = $input['idnumbers'] ?? [];
+        if (!is_array($keys) || count($keys) > self::MAX_ROWS) {
+            throw new \moodle_exception('inputinvalid', 'local_esrbridge', '', 'idnumbers');
+        }
+        return array_map('strval', array_values($keys));
+    }
+
+    public static function is_id($value): bool {
+        return (bool) preg_match('/^[1-9]\d{0,17}$/D', (string) $value);
     }
 
     /**

@@ -33,7 +33,7 @@ final class site {
         if ($enabled && !$enabled('evidence')) {
             $lacks[] = 'evidence-off';
         }
-        if (!has_capability('totara/evidence:manageanyevidenceonothers', \context_system::instance())) {
+        if (!has_capability('totara/evidence:manageanyevidenceonothers', tenant::context())) {
             $lacks[] = 'evidence-refused';
         }
         return $lacks;

@@ -31,7 +31,7 @@ final class statuses {
             foreach ($certifications as $certifid => $certificationdays) {
                 $names = [
                     'userid' => $userid, 'certifid' => $certifid,
-                    'useridnumber' => (string) $users[$userid]->idnumber,
+                    'useridnumber' => $users[$userid]->personkey,
                     'certifidnumber' => (string) $programs[$certifid]->idnumber,
                 ];
                 if ($names['useridnumber'] === '' || $names['certifidnumber'] === '') {
@@ -47,9 +47,14 @@ final class statuses {
         foreach ($DB->get_recordset_list(self::TABLE, 'userid', array_keys($users)) as $old) {
             $old = (array) $old;
             $key = self::identify($old);
-            if (!isset($desired[$key]) && !self::is_dated($old)) {
-                $names = array_diff_key($old, self::EMPTY_VALUES, ['id' => 0]);
-                $desired[$key] = $names + self::EMPTY_VALUES;
+            $user = $users[$old['userid']];
+            $haslostkey = $old['useridnumber'] !== $user->personkey;
+            if ($old['status'] === 'removed' && $haslostkey && !$user->deleted) {
+                continue; // A removal under an earlier key stays until the user has that key again.
+            }
+            if (!self::is_dated($old) || ($old['status'] === 'history' && $haslostkey)) {
+                $gone = array_diff_key($old, self::EMPTY_VALUES, ['id' => 0]) + self::EMPTY_VALUES;
+                $desired += [self::identify($gone) => $gone];
             }
             if (isset($desired[$key]) && !array_diff_assoc($desired[$key], $old)) {
                 $unchanged[$key] = true;
@@ -60,6 +65,35 @@ final class statuses {
         $newrows = array_diff_key($desired, $unchanged);
         if ($oldids || $newrows) {
             comparison::replace_rows(self::TABLE, $oldids, $newrows);
+            cursor::create_token();
+        }
+    }
+
+    /**
+     * Reports a user's days as removed for a key that they had, except those that the key's present user has too.
+     *
+     * @param array $days the user's days, by certification id and day
+     */
+    public static function retract(int $userid, string $key, array $days): void {
+        global $DB;
+        $owner = people::by_key([$key])[$key] ?? null;
+        $owned = $owner ? comparison::run([$owner->id])[$owner->id] ?? [] : [];
+        $reported = $newrows = [];
+        foreach ($DB->get_records(self::TABLE, ['userid' => $userid, 'useridnumber' => $key]) as $row) {
+            $reported[self::identify((array) $row)] = (array) $row;
+        }
+        foreach ($reported as $gone) {
+            foreach ($gone['status'] === 'gone' ? $days[$gone['certifid']] ?? [] : [] as $date => $day) {
+                $row = array_merge(array_diff_key($gone, ['id' => 0]), self::describe_removal($day));
+                $row['noticedms'] = clock::milliseconds();
+                $isowned = ($owned[$gone['certifid']][$date]->state ?? '') === days::PRESENT;
+                if (!$isowned && !isset($reported[self::identify($row)])) {
+                    $newrows[] = $row;
+                }
+            }
+        }
+        if ($newrows) {
+            comparison::replace_rows(self::TABLE, [], $newrows);
             cursor::create_token();
         }
     }
@@ -81,15 +115,19 @@ final class statuses {
         }
         foreach ($days as $day) {
             if ($day->state !== days::PRESENT) {
-                yield [
-                    'status' => 'removed',
-                    'timecompleted' => $day->timecompleted,
-                    'origin' => $day->origin,
-                    'timereplaced' => $day->timereplaced,
-                    'noticedms' => $day->noticedms,
-                ];
+                yield self::describe_removal($day);
             }
         }
+    }
+
+    private static function describe_removal(\stdClass $day): array {
+        return [
+            'status' => 'removed',
+            'timecompleted' => $day->timecompleted,
+            'origin' => $day->origin,
+            'timereplaced' => $day->timereplaced,
+            'noticedms' => $day->noticedms,
+        ];
     }
 
     private static function name_status(\stdClass $current): string {

@@ -24,14 +24,17 @@ final class withdrawal {
     public static function run(\stdClass $row): array {
         global $DB;
         $key = ['userid' => $row->user->id, 'certifid' => $row->program->certifid];
-        $stored = comparison::run([$key['userid']])[$key['userid']][$key['certifid']][$row->day] ?? null;
+        $days = comparison::run([$key['userid']])[$key['userid']][$key['certifid']] ?? [];
+        $stored = $days[$row->day] ?? null;
         if (!$stored || $stored->state !== days::PRESENT) {
+            assignments::remove_if_unused($row, $days); // An earlier call may have been interrupted.
             return operations::outcome('absent');
         }
         $transaction = $DB->start_delegated_transaction();
         $iswritten = self::delete($row, $stored);
-        comparison::run([$key['userid']], [(object) ($key + ['day' => $row->day])]);
+        $days = comparison::run([$key['userid']], [(object) ($key + ['day' => $row->day])]);
         $transaction->allow_commit();
+        assignments::remove_if_unused($row, $days[$key['userid']][$key['certifid']]);
         return $iswritten ? operations::outcome('withdrawn') : operations::outcome('refused', 'not-kept');
     }
 

@@ -29,5 +29,14 @@ function xmldb_local_esrbridge_upgrade($oldversion) {
         upgrade_plugin_savepoint(true, 2026122600, 'local', 'esrbridge');
     }
 
+    if ($oldversion < 2026122601) {
+        foreach (['local_esrbridge_link', 'local_esrbridge_assignment'] as $name) {
+            if (!$manager->table_exists($name)) {
+                $manager->install_one_table_from_xmldb_file(__DIR__ . '/install.xml', $name);
+            }
+        }
+        upgrade_plugin_savepoint(true, 2026122601, 'local', 'esrbridge');
+    }
+
     return true;
 }

@@ -8,3 +8,9 @@ $string['esrbridge:exchange'] = 'Exchange training records with ESR Bridge';
 $string['inputinvalid'] = 'The input of this operation is not valid: {$a}';
 $string['operationunknown'] = 'There is no such operation: {$a}';
 $string['pluginname'] = 'ESR Bridge';
+$string['usernamesubject'] = '{$a->sitename}: Your user name has changed';
+$string['usernametext'] = 'Hello {$a->firstname},
+
+Your user name on {$a->sitename} is now: {$a->username}
+
+Your password and your training record have not changed. Sign in at {$a->link}';

@@ -1,0 +1,146 @@
+<?php
+// Part of ESR Bridge for Totara, free software under the GNU GPL, version 3 or later. See the file LICENSE.
+
+namespace local_esrbridge;
+
+defined('MOODLE_INTERNAL') || die();
+
+/**
+ * The individual assignments that Totara's import makes for the bridge's completions.
+ *
+ * The person has already done the training, so neither making nor removing such an assignment sends an e-mail.
+ */
+final class assignments {
+
+    const TABLE = 'local_esrbridge_assignment';
+
+    const NOTIFICATION_QUEUE = 'notifiable_event_queue';
+
+    /** @var \stdClass[] user and program of each row whose user is not yet assigned */
+    private $unassigned = [];
+
+    /** @var int|null the newest queued notification before the change; null on a site without that queue */
+    private $lasteventid = null;
+
+    /**
+     * Notes the state before an import.
+     *
+     * @param \stdClass[] $rows user and program
+     */
+    public function __construct(array $rows) {
+        global $DB;
+        $assigned = self::find_assigned(array_column(array_column($rows, 'user'), 'id'));
+        $this->unassigned = array_filter($rows, function($row) use ($assigned) {
+            return !isset($assigned[$row->user->id][$row->program->id]);
+        });
+        if ($DB->get_manager()->table_exists(self::NOTIFICATION_QUEUE)) {
+            $this->lasteventid = (int) $DB->get_field_sql('SELECT MAX(id) FROM {notifiable_event_queue}');
+        }
+    }
+
+    /**
+     * Returns the assignments that Totara's import looks for, by user id and program id.
+     */
+    public static function find_assigned(array $userids): array {
+        global $DB;
+        $assigned = [];
+        foreach (['prog_user_assignment', 'prog_future_user_assignment'] as $table) {
+            foreach ($DB->get_recordset_list($table, 'userid', array_unique($userids), '', 'userid, programid') as $row) {
+                $assigned[$row->userid][$row->programid] = true;
+            }
+        }
+        return $assigned;
+    }
+
+    /**
+     * Stores the assignments that the import made, and cancels their messages. Call it in the import's transaction.
+     *
+     * @param array $indexes the keys of the imported rows
+     */
+    public function record(array $indexes): void {
+        global $DB;
+        $rows = array_intersect_key($this->unassigned, array_flip($indexes));
+        foreach ($rows as $row) {
+            $key = ['userid' => $row->user->id, 'programid' => $row->program->id];
+            $ids = $DB->get_fieldset_select('prog_assignment', 'id', 'programid = ? AND assignmenttype = ? AND assignmenttypeid = ?',
+                [$row->program->id, ASSIGNTYPE_INDIVIDUAL, $row->user->id]);
+            $DB->delete_records(self::TABLE, $key);
+            if ($ids) {
+                $DB->insert_record(self::TABLE, $key + ['assignmentid' => max($ids), 'noticedms' => clock::milliseconds()]);
+            }
+            // Cron sends a certification's own enrolment messages to everyone who is not in their log.
+            $messages = $DB->get_records('prog_message', ['programid' => $row->program->id, 'messagetype' => MESSAGETYPE_ENROLMENT]);
+            foreach ($messages as $message) {
+                $DB->insert_record('prog_messagelog',
+                    ['messageid' => $message->id, 'userid' => $row->user->id, 'coursesetid' => 0, 'timeissued' => time()]);
+            }
+        }
+        $this->cancel_notifications($rows, 'assigned');
+    }
+
+    /**
+     * Removes the assignment that an import made, unless a completion from since then is left or it has got a due date.
+     *
+     * @param \stdClass $row user and program
+     * @param \stdClass[] $days the user's days in the certification
+     */
+    public static function remove_if_unused(\stdClass $row, array $days): void {
+        global $CFG, $DB;
+        $made = $DB->get_record(self::TABLE, ['userid' => $row->user->id, 'programid' => $row->program->id]);
+        if (!$made) {
+            return;
+        }
+        foreach ($days as $day) {
+            if ($day->state === days::PRESENT && $day->noticedms >= $made->noticedms) {
+                return;
+            }
+        }
+        $assignment = $DB->get_record('prog_assignment', ['id' => $made->assignmentid]);
+        $hasduedate = $assignment && ($assignment->completiontime > 0 || $assignment->completionevent);
+        $noemailever = $CFG->noemailever ?? false;
+        $CFG->noemailever = true; // A certification's own un-enrolment message is sent at once.
+        try {
+            $transaction = $DB->start_delegated_transaction();
+            $DB->delete_records(self::TABLE, ['id' => $made->id]);
+            if ($assignment && !$hasduedate) {
+                (new self([]))->unassign($row, $assignment->id);
+            }
+            $transaction->allow_commit();
+        } finally {
+            $CFG->noemailever = $noemailever;
+        }
+    }
+
+    /**
+     * Does what Totara's assignment::remove() does, which needs a capability to manage every assignment.
+     */
+    private function unassign(\stdClass $row, int $assignmentid): void {
+        global $DB;
+        $DB->delete_records('prog_user_assignment', ['assignmentid' => $assignmentid, 'userid' => $row->user->id]);
+        $DB->delete_records('prog_assignment', ['id' => $assignmentid]);
+        if (!isset(self::find_assigned([$row->user->id])[$row->user->id][$row->program->id])) {
+            (new \program($row->program->id))->unassign_learners([$row->user->id]);
+            $this->cancel_notifications([$row], 'unassigned');
+        }
+    }
+
+    private function cancel_notifications(array $rows, string $event): void {
+        global $DB;
+        if (!$rows || $this->lasteventid === null) {
+            return;
+        }
+        $affected = $ids = [];
+        foreach ($rows as $row) {
+            $affected[$row->user->id][$row->program->id] = true;
+        }
+        $queued = $DB->get_records_select_menu(self::NOTIFICATION_QUEUE, 'id > ? AND resolver_class_name = ?',
+            [$this->lasteventid, "totara_certification\\totara_notification\\resolver\\$event"], '', 'id, event_data');
+        foreach ($queued as $id => $json) {
+            $data = json_decode($json);
+            if (isset($affected[$data->user_id][$data->program_id])) {
+                $ids[] = $id;
+            }
+        }
+        comparison::replace_rows(self::NOTIFICATION_QUEUE, $ids, []);
+    }
+}
