@@ -2,7 +2,7 @@
 
 from typing import Final
 
-from services.outbound.accounts.match_schema import MATCHES
+from services.outbound.accounts.match_schema import MATCHES, UNMATCHED_ACCOUNTS
 from services.outbound.plan.schema import PLAN_ITEMS
 from services.outbound.schema import (
     ACCEPTED_DIFFERENCES,
@@ -71,7 +71,14 @@ PERSONAL_DATA: Final = (
         "how the person's account was matched",
         KEPT_INDEFINITELY,
         by_person(MATCHES),
-        ("candidates", "excluded"),
+        ("candidates", "evidence", "excluded"),
+    ),
+    PersonalDataTable(
+        UNMATCHED_ACCOUNTS,
+        "LMS accounts that may have been the person's",
+        KEPT_WHILE_CURRENT,
+        by_person(UNMATCHED_ACCOUNTS),
+        ("account",),
     ),
     PersonalDataTable(
         DECISIONS,

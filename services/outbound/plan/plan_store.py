@@ -10,6 +10,7 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.outbound.plan.schema import PLANS
 from services.outbound.plan.stages import Stage
+from shared.db.locks import lock_for_transaction, make_outbound_key
 
 MAX_FAILURES: Final = 10
 """A plan is abandoned after this many interrupted attempts, so that an unreadable site is not read all day."""
@@ -111,7 +112,7 @@ async def cancel_approvals(connection: AsyncConnection, vpd: str, now: datetime)
 
 async def lock_trust(connection: AsyncConnection, vpd: str) -> None:
     """Serialise a trust's approvals and rollbacks until the transaction ends."""
-    await connection.execute(text("SELECT pg_advisory_xact_lock(hashtext('plan'), hashtext(:vpd))"), {"vpd": vpd})
+    await lock_for_transaction(connection, make_outbound_key("plan", vpd))
 
 
 async def _find(

@@ -40,7 +40,7 @@ IMPERSONAL_TABLES: Final = {
     },
     "outbound": {
         "gates", "waiting", "heard", "outfiles", "counters", "delivered", "hierarchy", "guards", "policies", "sites",
-        "reconciliations", "observed_pages",
+        "reconciliations", "observed_pages", "stages", "plans", "plan_totals",
     },
     "confirmations": {"sent_files", "file_answers", "cmc_files"},
     "ingest": {
@@ -75,6 +75,7 @@ def row_about(table: Table, person: str) -> dict[str, Any]:
     }
     identifiers |= {"person_id": person, "owner": person, "human": person, "user_idnumber": f"991-{person}"}
     identifiers |= {"key": f"user/991-{person}"} if table.name == "site_memory" else {}
+    identifiers |= {"position": len(person) + ord(person[0])} if table.name == "plan_items" else {}
     subject = f"0 {person}" if table.name == "actions" else person
     values = sample_row(table, "991") | {name: value for name, value in identifiers.items() if name in table.c}
     return values | ({"subject": subject} if "subject" in table.c else {})
