@@ -246,7 +246,7 @@ def open_real_site() -> Iterator[RealSite]:
 
 def _list_mail_files() -> list[Path]:
     if MAIL_VARIABLE not in os.environ:
-        raise RuntimeError(f"To read a real site's e-mails, set {MAIL_VARIABLE} (see docs/lms-totara.md).")
+        raise RuntimeError(f"To read a real site's e-mails, set {MAIL_VARIABLE} (see docs/tests.md).")
     return sorted(Path(os.environ[MAIL_VARIABLE]).iterdir(), key=lambda path: path.stat().st_mtime_ns)
 
 

@@ -12,6 +12,9 @@ from sandbox.totara.schema import PLUGIN, SDL
 from sandbox.totara.site import SandboxTotara
 from shared.common.clock import LONDON, FixedClock
 from shared.lms.account_settings import LinkSettings
+from shared.lms.linking_port import AccountLink
+from shared.lms.products.totara.hr_import.plugin_writer import PluginHrImport
+from shared.lms.products.totara.hr_import.state import ImportState
 from shared.lms.products.totara.plugin_client import OPERATIONS, _build_document
 from shared.lms.products.totara.plugin_writer import TotaraPlugin
 from shared.lms.writer_port import (
@@ -21,7 +24,7 @@ from shared.lms.writer_port import (
     ListingUnsupportedError,
     OperationResult,
 )
-from tests.unit.shared.lms.conformance.rig_totara import new_graphql, new_plugin, new_site
+from tests.unit.shared.lms.conformance.rig_totara import IMPORT, ImportSite, new_graphql, new_plugin, new_site
 from tests.unit.shared.lms.products.totara.graphql.conftest import APPLIED, TOM, ZOE, rejected
 
 CLOCK = FixedClock(datetime(2026, 11, 22, 6, tzinfo=LONDON))
@@ -118,6 +121,40 @@ async def test_old_plugin_still_records_but_cannot_list(site: SandboxTotara, dri
     for listing in (driver.list_training("999-"), new_graphql(site, plugin=new_plugin(site)).list_accounts("999-")):
         with pytest.raises(ListingUnsupportedError, match="Install the plugin"):
             await anext(listing)
+
+
+@pytest.mark.parametrize("has_plugin", [True, False])
+async def test_site_is_listed_without_links(site: SandboxTotara, *, has_plugin: bool) -> None:
+    site.settings.plugin_protocol = 2
+    site.add_user(username="old", email="old@trust.example")
+    plugin = Mock(wraps=new_plugin(site))
+    accounts = new_graphql(site, plugin=plugin if has_plugin else None)
+    listed = {account.username: account.email async for page in accounts.list_site_accounts() for account in page}
+    assert listed.keys() - {"apiservice"} == {"zoe", "tom", "old"}
+    assert listed["old"] == ("old@trust.example" if has_plugin else "")
+    assert await accounts.update_account([ZOE]) == [APPLIED]
+    assert not await accounts.can_link()
+    with pytest.raises(ListingUnsupportedError, match="nstall the"):
+        await accounts.link_accounts([AccountLink("999-3", "6")])
+    assert {call.args[0] for call in plugin.request.call_args_list} <= {"site", "accounts"}
+
+
+async def test_hr_import_reports_a_linked_account_by_its_key_after_a_restart(tmp_path: Path) -> None:
+    rig = ImportSite(tmp_path / "import")
+    userid = rig.site.add_user(idnumber="HR1", username="old", totarasync=1, timemodified=1)
+
+    async def start() -> PluginHrImport:
+        state = await ImportState.load(rig.storage, tmp_path / "none")
+        plugin = new_plugin(rig.site)
+        return PluginHrImport(IMPORT, rig.drop_folder, rig.clock, plugin=plugin, link=LinkSettings(), state=state)
+
+    driver = await start()
+    await driver.link_accounts([AccountLink(ZOE.idnumber, str(userid))])
+    await driver.ensure_account([ZOE, TOM])
+    rig.run()
+    results = await (await start()).fetch_deferred_results()
+    assert {item.key: item.result for item in results} == {ZOE.idnumber: APPLIED, TOM.idnumber: APPLIED}
+    assert [(user["idnumber"], user["username"]) for user in rig.site.users()] == [("HR1", "zoe"), ("999-2", "tom")]
 
 
 async def test_listings_are_paged_and_have_profile_fields(
