@@ -22,6 +22,28 @@ from shared.contracts.base import (
 from shared.contracts.choices import MAX_ROWS
 from shared.contracts.operation import Audit, Operation
 
+MAX_DECISIONS: Final = 2_000
+
+MATCH_REASONS: Final = {
+    "ni-number-agrees-alone": "The NI number matches, but the date of birth or last name is different or missing.",
+    "ni-number-differs": (
+        "Other details match, but the NI number does not. This could be a typing error or 2 different people."
+    ),
+    "ni-number-missing": "The LMS has no NI number. The other details suggest this may be the same person.",
+    "name-differs": "An identifier or the date of birth matches, but a name does not.",
+    "several-candidates": "More than one account may belong to this person.",
+    "several-claimants": "The account may belong to more than one person.",
+    "details-differ": "The account may belong to this person, but some details contradict that.",
+    "likely-account": "The account may belong to this person, but the evidence is not enough to link it automatically.",
+    "account-not-found": "The LMS has no account with the ID that was chosen.",
+    "link-refused": "The LMS refused to link the account.",
+    "belongs-to-another": "The account is already linked to someone else.",
+    "account-gone": "The account can no longer be found. It has been deleted or its ID number has changed.",
+    "username-taken": "A new account could not be created because the username is already in use.",
+    "email-taken": "A new account could not be created because the e-mail address is already in use.",
+    "undone": "A previous link was undone.",
+}
+
 
 class StrictReason(Reason):
     """The actor and reason for an action. Unknown keys are rejected."""
@@ -33,7 +55,30 @@ class MatchDecision(StrictReason):
     """A decision to link the account ``lms_id``, create a new account or undo a link."""
 
     decision: Literal["link", "new", "undo"]
-    lms_id: str = ""
+    lms_id: Identifier = ""
+
+
+class PersonDecision(RequestModel):
+    """One of several decisions: link the account ``lms_id`` to this person, or create a new account."""
+
+    model_config = ConfigDict(extra="forbid")
+
+    person_id: Identifier
+    decision: Literal["link", "new"]
+    lms_id: Identifier = ""
+
+
+class MatchDecisions(StrictReason):
+    """Decisions about people who have no account yet. All are stored, or none."""
+
+    decisions: list[PersonDecision] = Field(min_length=1, max_length=MAX_DECISIONS)
+
+
+class UnmatchedQuery(RevealQuery):
+    """Query parameters for a page of unmatched accounts. The cursor is the last ``lms_id`` on the previous page."""
+
+    after: Identifier = ""
+    limit: Limit = MAX_ROWS
 
 
 class SuspensionDecision(StrictReason):
@@ -72,14 +117,30 @@ class AccountQuery(RequestModel):
     warnings: bool = False
 
 
-class CandidateAccount(ResponseModel):
-    """An LMS account that may belong to the person. ``account`` holds its standard and custom fields."""
+class ExistingAccount(ResponseModel):
+    """An account in the LMS. ``account`` holds its standard and custom fields."""
 
     lms_id: str
     idnumber: str
     suspended: bool
-    agrees: list[str]
     account: dict[str, str]
+    last_login: str | None = None
+    """An ISO date. Empty if the account was never used, null if the LMS does not report it."""
+    learning_records: int | None = None
+
+
+class CandidateAccount(ExistingAccount):
+    """An LMS account that may belong to the person, with the names of the details that speak for and against."""
+
+    agrees: list[str]
+    similar: list[str] = Field(default_factory=list)
+    differs: list[str] = Field(default_factory=list)
+
+
+class UnmatchedAccount(ExistingAccount):
+    """An LMS account that matches nobody. ``possible_leaver`` is the ID of a leaver whose it may be, or empty."""
+
+    possible_leaver: str
 
 
 class OpenMatch(ResponseModel):
@@ -215,6 +276,22 @@ DECIDE_MATCH: Final = Operation(
     MatchDecision,
     MatchResult,
     Audit("matches: {decision}", people=("person_id",)),
+)
+DECIDE_MATCHES: Final = Operation(
+    "outbound",
+    "POST",
+    f"{TRUST}/matches/decisions",
+    MatchDecisions,
+    list[MatchResult],
+    Audit("matches: decide", "matches"),
+)
+LIST_UNMATCHED_ACCOUNTS: Final = Operation(
+    "outbound",
+    "GET",
+    f"{TRUST}/unmatched-accounts",
+    UnmatchedQuery,
+    list[UnmatchedAccount],
+    Audit("revealed unmatched accounts", "matches", only_if="reveal"),
 )
 LIST_DECISIONS: Final = Operation("outbound", "GET", f"{TRUST}/decisions", DecisionQuery, list[StoredDecision])
 LIST_GUARD_DAYS: Final = Operation("outbound", "GET", f"{TRUST}/guards", NoParameters, list[GuardDay])

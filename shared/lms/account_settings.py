@@ -66,16 +66,17 @@ class FieldMapping(Section):
 class LinkSettings(Section):
     """How existing LMS accounts are matched to people.
 
-    ``by`` selects the identifier. ``ni_number`` also requires the birth date and last name to match.
-    ``employee_number``, ``email`` and ``directory`` also require the last name to match. ``nothing`` creates a new
-    account for everyone. The other settings name the profile fields that hold these values.
+    ``by`` selects the evidence that may link an account without asking. ``auto`` weighs all of it. ``ni_number`` also
+    requires the birth date and last name to match. ``employee_number``, ``email`` and ``directory`` also require the
+    last name to match. ``nothing`` never links. In every mode, a likely account raises a question instead of a second
+    account. The other settings name the profile fields that hold these values.
     """
 
     by: Literal["nothing", "auto", "ni_number", "employee_number", "email", "directory"] = "nothing"
     ni_number_field: Shortname | None = None
     birth_date_field: Shortname | None = None
     employee_number_field: Shortname | None = None
-    """If unset, the account's idnumber is used as the employee number."""
+    """Where employee numbers are kept, if not in the idnumber. Those of eight digits are found in any field."""
 
     @model_validator(mode="after")
     def _validate_required_fields(self) -> Self:

@@ -4,8 +4,9 @@ from time import monotonic
 
 from fastapi import APIRouter, HTTPException
 
-from services.outbound.accounts import commands, guard
+from services.outbound.accounts import commands, guard, match_views
 from services.outbound.accounts.commands import AccountCommands
+from services.outbound.accounts.match_decisions import MatchDecision
 from services.outbound.lms import connection_state, refusals
 from services.outbound.reconcile import Reconciler
 from shared.common.json_types import Json
@@ -30,12 +31,26 @@ def _add_accounts(router: APIRouter, work: UnitOfWorkFactory, reader: TrustReade
     async def list_matches(vpd: Vpd, query: RevealQuery) -> list[Json]:
         """List people with uncertain matches and their candidate accounts. Set ``reveal`` to see personal values."""
         async with reader.trust(vpd) as connection:
-            return await commands.list_open_matches(connection, vpd, reveal=query.reveal)
+            return await match_views.list_open_matches(connection, vpd, reveal=query.reveal, limit=commands.MAX_LISTED)
 
     @handle(router, contract.DECIDE_MATCH, refusal_code=False)
     async def decide_match(vpd: Vpd, person_id: str, body: contract.MatchDecision) -> Json:
         """Link an account, create a new one or undo a link. Returns 409 if the match's state does not allow it."""
         return await AccountCommands(work, body.who).decide_match(vpd, person_id, body.decision, body.why, body.lms_id)
+
+    @handle(router, contract.DECIDE_MATCHES, refusal_code=False)
+    async def decide_matches(vpd: Vpd, body: contract.MatchDecisions) -> list[Json]:
+        """Decide several matches. Returns 409, and stores nothing, if any decision is not possible."""
+        decisions = [MatchDecision(item.person_id, item.decision, item.lms_id) for item in body.decisions]
+        return await AccountCommands(work, body.who).decide_matches(vpd, decisions, body.why)
+
+    @handle(router, contract.LIST_UNMATCHED_ACCOUNTS)
+    async def list_unmatched_accounts(vpd: Vpd, query: contract.UnmatchedQuery) -> list[Json]:
+        """List the LMS accounts that matched nobody. To get the next page, set ``after`` to the last LMS ID."""
+        async with reader.trust(vpd) as connection:
+            return await match_views.list_unmatched_accounts(
+                connection, vpd, reveal=query.reveal, after=query.after, limit=query.limit
+            )
 
     @handle(router, contract.LIST_DECISIONS)
     async def list_decisions(vpd: Vpd, query: contract.DecisionQuery) -> list[Json]:

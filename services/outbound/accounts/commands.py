@@ -1,28 +1,22 @@
 """Operator commands for accounts: decide matches, and release or refuse held suspensions."""
 
-from dataclasses import replace
-from typing import Any, Final, Literal, get_args
+from collections.abc import Sequence
+from typing import Any, Final, get_args
 
 from sqlalchemy import RowMapping, and_, exists, select, text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
-from services.outbound.accounts import guard, match_store
-from services.outbound.accounts.linking import CONFLICT_REASONS, NO_CAUSE
-from services.outbound.accounts.match_store import AuditedDecision, StoredMatch
-from services.outbound.accounts.matching import normalise_name
-from services.outbound.schema import ACCOUNTS, DECISIONS, GUARDS
+from services.outbound.accounts import guard
+from services.outbound.accounts.match_decisions import MatchDecision, MatchVerdict, decide_matches
+from services.outbound.accounts.match_views import list_open_matches as list_open_matches  # noqa: PLC0414
+from services.outbound.schema import DECISIONS, GUARDS
 from shared.common.credentials import describe_credential
 from shared.contracts.choices import MAX_ROWS
 from shared.db.unit_of_work import UnitOfWorkFactory
-from shared.errors import DecisionError
-from shared.events import PersonLinked
-from shared.lms.writer_port import Candidate
 
-MatchVerdict = Literal["link", "new", "undo"]
 VERDICTS: Final[tuple[MatchVerdict, ...]] = get_args(MatchVerdict)
 
 MAX_LISTED: Final = MAX_ROWS
-_HIDDEN: Final = "***"
 
 
 class AccountCommands:
@@ -35,36 +29,13 @@ class AccountCommands:
     async def decide_match(
         self, vpd: str, person_id: str, verdict: MatchVerdict, why: str, lms_id: str = ""
     ) -> dict[str, Any]:
-        """Decide which account belongs to a person.
+        """Decide which account belongs to a person. Raises DecisionError if the decision is not possible."""
+        (result,) = await decide_matches(self._work, vpd, [MatchDecision(person_id, verdict, lms_id)], self._who, why)
+        return result
 
-        ``link``: the candidate ``lms_id`` is theirs. ``new``: none is, so they get a new one. ``undo``: the linked
-        account is not theirs, so it gets its former idnumber back and the match is reopened. Raises DecisionError if
-        the decision is not possible.
-        """
-        async with self._work.unit() as uow:
-            stored = (await match_store.load_matches(uow.connection, vpd, [person_id])).get(person_id)
-            if stored is None:
-                raise DecisionError("this person has no account match to decide")
-            changed = _apply_verdict(stored, verdict, lms_id)
-            if changed.lms_id and changed.lms_id != stored.lms_id:
-                owner = (await match_store.find_owners(uow.connection, vpd, [lms_id])).get(lms_id)
-                if owner not in (None, person_id):
-                    raise DecisionError(f"this account is linked to person {owner}. Undo that link first")
-            now = self._work.clock.now()
-            await match_store.update_match(uow.connection, vpd, changed, now)
-            state = "asked" if verdict == "undo" else changed.state
-            if verdict == "new" and stored.reason in CONFLICT_REASONS.values():
-                state = "own"  # the desired user name or e-mail address belongs to someone else
-            reset = verdict == "undo" or stored.reason == "account-gone"
-            await match_store.requeue_account(uow.connection, vpd, person_id, state, reset=reset)
-            decision = AuditedDecision(person_id, verdict, self._who, why, {"lms_id": lms_id or stored.lms_id})
-            await match_store.record_decision(uow.connection, vpd, decision, now)
-            if verdict == "link":
-                linked = PersonLinked(
-                    vpd=vpd, cause=NO_CAUSE, person_id=person_id, revision=stored.revision, decided_by="operator"
-                )
-                uow.emit(linked, person_id, stored.revision, lms_id)
-        return {"person_id": person_id, "decision": verdict, "state": changed.state}
+    async def decide_matches(self, vpd: str, decisions: Sequence[MatchDecision], why: str) -> list[dict[str, Any]]:
+        """Store all the decisions, or raise DecisionError and store none."""
+        return await decide_matches(self._work, vpd, decisions, self._who, why, is_bulk=True)
 
     async def release_suspensions(self, vpd: str, expected: int, why: str) -> dict[str, Any]:
         """Release the held suspensions. Raises DecisionError if their number is no longer ``expected``."""
@@ -79,47 +50,6 @@ class AccountCommands:
             day = self._work.clock.today()
             await guard.refuse(uow, vpd, day, expected=expected, who=self._who, why=why)
         return {"refused": expected}
-
-
-def _apply_verdict(row: StoredMatch, verdict: MatchVerdict, lms_id: str) -> StoredMatch:
-    if verdict == "undo":
-        if row.state != "linked":
-            raise DecisionError("no account is linked to this person")
-        return replace(row, state="returning", reason="undone")
-    if row.state != "asked":
-        raise DecisionError(f"this match has already been decided ({row.state}). Undo the decision first")
-    if verdict == "new":
-        others = tuple({*row.excluded, *(option.lms_id for option in row.candidates)})
-        return replace(row, state="new", reason="decided", excluded=others)
-    candidate = row.candidate(lms_id)
-    if candidate is None:
-        raise DecisionError("this account is not one of the candidates")
-    return replace(row, state="linked", reason="decided", lms_id=lms_id, idnumber_before=candidate.idnumber)
-
-
-async def list_open_matches(connection: AsyncConnection, vpd: str, *, reveal: bool) -> list[dict[str, Any]]:
-    """Return the matches waiting for an operator, each with its candidate accounts.
-
-    Personal values are masked unless ``reveal``. Whether they agree with the person's is always shown.
-    """
-    pending = await match_store.list_by_state(connection, vpd, "asked", MAX_LISTED)
-    query = select(ACCOUNTS.c.person_id, ACCOUNTS.c.person).where(
-        ACCOUNTS.c.vpd == vpd, ACCOUNTS.c.person_id.in_([match.person_id for match in pending])
-    )
-    people = {row.person_id: dict(row.person) for row in await connection.execute(query)}
-    return [
-        {
-            "person_id": match.person_id,
-            "reason": match.reason,
-            "person": _person_json(people.get(match.person_id, {}), reveal=reveal),
-            "candidates": [
-                _candidate_json(candidate, people.get(match.person_id, {}), reveal=reveal)
-                for candidate in match.candidates
-            ],
-            "excluded": list(match.excluded),
-        }
-        for match in pending
-    ]
 
 
 async def count_pending_decisions(connection: AsyncConnection, vpd: str) -> dict[str, int]:
@@ -208,33 +138,6 @@ async def list_pending_accounts(
 
 def _status_json(row: RowMapping) -> dict[str, Any]:
     return {**row, "closes_on": row["closes_on"].isoformat() if row["closes_on"] else None}
-
-
-def _person_json(person: dict[str, Any], *, reveal: bool) -> dict[str, str]:
-    names = ("first_name", "last_name", "birth_date", "email", "employee_number")
-    return {name: person.get(name, "") if reveal else _mask(person.get(name, "")) for name in names}
-
-
-def _candidate_json(candidate: Candidate, person: dict[str, Any], *, reveal: bool) -> dict[str, Any]:
-    values = {
-        "first_name": candidate.first_name,
-        "last_name": candidate.last_name,
-        "email": candidate.email,
-        "username": candidate.username,
-        **candidate.fields,
-    }
-    return {
-        "lms_id": candidate.lms_id,
-        "idnumber": candidate.idnumber,
-        "suspended": candidate.suspended,
-        "agrees": [name for name in ("first_name", "last_name", "email")
-                   if normalise_name(str(person.get(name, ""))) == normalise_name(values[name]) != ""],
-        "account": {name: value if reveal else _mask(value) for name, value in values.items()},
-    }  # fmt: skip
-
-
-def _mask(value: str) -> str:
-    return _HIDDEN if value else ""
 
 
 _QUESTIONS: Final = text("SELECT count(*) FROM outbound.matches WHERE vpd = :vpd AND state = 'asked'")

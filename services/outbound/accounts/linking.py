@@ -1,20 +1,30 @@
 """Matches people to pre-existing LMS accounts, and links them or refers the match to an operator."""
 
-from collections.abc import Awaitable, Callable, Mapping, Sequence
-from dataclasses import dataclass, replace
-from time import monotonic
+from collections.abc import Mapping, Sequence
+from dataclasses import replace
 
 import structlog
 
 from services.outbound.accounts import match_queue, match_store
 from services.outbound.accounts.match_store import AuditedDecision, MatchAttempt, StoredMatch
-from services.outbound.accounts.matching import Match, MatchReason, match_account, match_conflict, normalise_name
+from services.outbound.accounts.match_survey import NamesLookup as NamesLookup  # noqa: PLC0414
+from services.outbound.accounts.match_survey import SiteSurvey, build_criteria, get_link_settings
+from services.outbound.accounts.matching import (
+    Claimant,
+    Match,
+    MatchReason,
+    explain_candidates,
+    has_bridge_idnumber,
+    match_conflict,
+    normalise_name,
+)
 from services.outbound.accounts.pending import AccountResult, AccountRow, save_results
 from services.outbound.desired_state import make_idnumber
 from services.outbound.domain import AccountStep
 from shared import events
 from shared.config import TrustConfig
 from shared.db.unit_of_work import UnitOfWork, UnitOfWorkFactory
+from shared.errors import LmsUnavailableError
 from shared.lms.linking_port import AccountLink, SupportsLinks
 from shared.lms.writer_port import Account, Accounts, AccountSearchCriteria, Candidate, OperationResult
 
@@ -24,26 +34,15 @@ NOT_FOUND_CODES = frozenset({"unknown-account"})
 IDNUMBER_RESTORED = "idnumber-changed"
 """Marks an account whose idnumber has just been restored, until its step is done."""
 
-UNLINK_RETRY_SECONDS = 60.0
-"""Time before retrying an account that could not be unlinked."""
-
 NO_CAUSE = events.Cause("", "", 0)
 
 CONFLICT_REASONS: Mapping[str, MatchReason] = {"username-taken": "username-taken", "email-taken": "email-taken"}
 """Refusal codes meaning that an existing account may be the person's."""
 
-NamesLookup = Callable[[Sequence[AccountRow]], Awaitable[Mapping[str, str]]]
-"""Returns directory user names by person ID."""
+_MATCHED_BY_STATE = {"asked": "asked", "returning": "asked", "chosen": "", "linked": "linked", "new": "new"}
+"""The value of ``accounts.matched`` for each state of a match. A chosen link stays queued until it is confirmed."""
 
 log = structlog.get_logger(__name__)
-
-
-@dataclass(frozen=True, slots=True)
-class MatchGroups:
-    """People without an account, split into those who need a new one and those with one to adopt."""
-
-    new: tuple[AccountRow, ...]
-    linked: tuple[tuple[AccountRow, StoredMatch], ...]
 
 
 class AccountLinker:
@@ -53,56 +52,55 @@ class AccountLinker:
         self._work = work
         self._trust = trust
         self._accounts = accounts
-        self._not_before = 0.0
-        self.unlinking: frozenset[str] = frozenset()
-        """People whose link was undone but not yet reverted in the LMS. They are not matched again meanwhile."""
+        self._survey: SiteSurvey | None = None
 
     async def run(self, names_lookup: NamesLookup) -> int:
         """Match a batch of the people who have no account yet, and return their number. Writes only links."""
-        vpd = self._trust.vpd
+        vpd, batch_size = self._trust.vpd, self._trust.lms.rows
+        survey, self._survey = self._survey, None
         async with self._work.reading() as connection:
-            rows = await match_queue.load_unmatched(connection, vpd, self._trust.lms.rows)
-        if not rows:
-            return 0
-        if self._trust.accounts.link.by == "nothing":
-            await self.save_matches(
-                [MatchAttempt(row.person_id, row.revision, Match("new", "no-candidate"), ()) for row in rows]
-            )
-            return len(rows)
-        verdicts = await self._match(rows, await names_lookup(rows))
-        if isinstance(self._accounts, SupportsLinks) and await self._accounts.can_link():
-            async with self._work.reading() as connection:
-                linked = [person_id for person_id, verdict in verdicts.items() if verdict == "link"]
-                stored = await match_store.load_matches(connection, vpd, linked)
-            await self._accounts.link_accounts(
-                [AccountLink(make_idnumber(vpd, match.person_id), match.lms_id) for match in stored.values()]
-            )
+            rows = await match_queue.load_unmatched(connection, vpd, batch_size)
+            if not rows:
+                return 0
+            stored = await match_store.load_matches(connection, vpd, [row.person_id for row in rows])
+        if survey is None or survey.is_expired:
+            survey = SiteSurvey(self._work, self._trust, self._accounts)
+        decided = {key: match for key, match in stored.items() if _is_decided(match)}
+        undecided = [row for row in rows if row.person_id not in decided]
+        matches = await survey.match(undecided, stored, names_lookup)
+        changes = decided | {
+            row.person_id: _to_stored_match(self._to_attempt(row, match, survey), stored.get(row.person_id))
+            for row, match in zip(undecided, matches, strict=True)
+        }
+        saved = await self._save_unless_changed(rows, stored, changes)
+        await self._confirm_links([row for row in rows if row.person_id in saved], saved, survey)
+        self._survey = survey if len(rows) == batch_size else None
         return len(rows)
 
     async def refresh(self, names_lookup: NamesLookup) -> None:
-        """Read the site again, and match again everyone without an account whom no operator has decided."""
+        """Read the site again, and match again everyone without an account whom no operator has decided.
+
+        A rule's link that no longer holds is taken back.
+        """
+        vpd = self._trust.vpd
         async with self._work.engine.begin() as connection:
-            await match_queue.requeue_undecided(connection, self._trust.vpd)
+            await match_queue.requeue_undecided(connection, vpd)
+        async with self._work.engine.begin() as connection:
+            links = {link.person_id: link for link in await match_store.list_unwritten_links(connection, vpd)}
+            rows = list((await match_queue.lock_unwritten(connection, vpd, list(links))).values())
+        by_rule = {key for key, link in links.items() if link.reason == "all-agree"}
+        survey = SiteSurvey(self._work, self._trust, self._accounts, by_rule)
+        changes = {}
+        for row, match in zip(rows, await survey.match(rows, links, names_lookup, is_forced=True), strict=True):
+            link = links[row.person_id]
+            if row.person_id in by_rule and match.lms_id != link.lms_id:
+                changes[row.person_id] = replace(link, state="returning", reason="evidence-changed")
+            elif (account := survey.accounts.get(link.lms_id)) and account != link.candidate(link.lms_id):
+                changes[row.person_id] = self._with_account(row, link, account)
+        await self._save_unless_changed([row for row in rows if row.person_id in changes], links, changes)
+        self._survey = survey
         while await self.run(names_lookup):
             pass
-
-    async def classify(self, rows: Sequence[AccountRow], names: Mapping[str, str]) -> MatchGroups:
-        """Match the people not yet matched, store the results, and group everyone by the action needed.
-
-        ``names`` holds directory user names by person ID. People referred to an operator are omitted.
-        """
-        unmatched = [row for row in rows if row.matched == ""]
-        if unmatched and self._trust.accounts.link.by != "nothing":
-            verdicts = await self._match(unmatched, names)
-        else:
-            verdicts = dict.fromkeys((row.person_id for row in unmatched), "new")
-        linked = [row for row in rows if verdicts.get(row.person_id, row.matched) in ("link", "linked")]
-        async with self._work.reading() as connection:
-            stored = await match_store.load_matches(connection, self._trust.vpd, [row.person_id for row in linked])
-        return MatchGroups(
-            tuple(row for row in rows if verdicts.get(row.person_id, row.matched) in ("new", "own")),
-            tuple((row, stored[row.person_id]) for row in linked if row.person_id in stored),
-        )
 
     async def refer_conflicts(self, refused: Sequence[tuple[AccountRow, Account, OperationResult]]) -> set[str]:
         """Refer user name and e-mail conflicts to an operator, and return the people referred.
@@ -111,7 +109,7 @@ class AccountLinker:
         """
         refused = [entry for entry in refused if entry[0].matched != "own"]
         criteria = [
-            replace(self._criteria_for(row, {}), username=desired.username, email=desired.email)
+            replace(build_criteria(self._trust.vpd, row), username=desired.username, email=desired.email)
             for row, desired, _ in refused
         ]
         candidate_lists = await self._accounts.find_candidates(criteria)
@@ -120,7 +118,7 @@ class AccountLinker:
             match = match_conflict(search, CONFLICT_REASONS[result.code], matches_found)
             # Refer even if no account is found: an LMS may hide who has the e-mail address.
             among = [candidate for candidate in matches_found if candidate.lms_id in match.among]
-            attempts.append(MatchAttempt(row.person_id, row.revision, match, among))
+            attempts.append(self._explain(row, match, among))
         await self.save_matches(attempts)
         return {attempt.person_id for attempt in attempts}
 
@@ -148,146 +146,136 @@ class AccountLinker:
                 log.warning("account idnumber was changed in LMS, restored", vpd=self._trust.vpd)
             elif similar or step.operation != "suspend":
                 match = Match("ask", "account-gone", among=tuple(candidate.lms_id for candidate in similar))
-                attempts.append(MatchAttempt(row.person_id, row.revision, match, similar))
+                attempts.append(self._explain(row, match, similar))
             else:
                 results.append(AccountResult(row.person_id, row.revision, step.account))
         await self.save_matches(attempts)
         return results
 
-    async def adopt(self, row: AccountRow, match_record: StoredMatch) -> tuple[OperationResult, AccountResult | None]:
-        """Set the person's idnumber on the linked account. Return the LMS's result and the account's new state."""
-        key = make_idnumber(self._trust.vpd, row.person_id)
-        result = await self._accounts.adopt(match_record.lms_id, key)
-        candidate = match_record.candidate(match_record.lms_id)
-        if not result.is_successful or candidate is None:
-            return result, None
-        return result, AccountResult(row.person_id, row.revision, _to_account(key, candidate), done=False)
-
-    async def process_unlinks(self) -> int:
-        """Revert the accounts whose link an operator has undone, and return their number."""
-        async with self._work.reading() as connection:
-            returning = await match_store.list_by_state(connection, self._trust.vpd, "returning", self._trust.lms.rows)
-        self.unlinking = frozenset(match_record.person_id for match_record in returning)
-        if monotonic() < self._not_before:
-            return 0
-        done = 0
-        for match_record in returning:
-            if not await self._restore(match_record):
-                self._not_before = monotonic() + UNLINK_RETRY_SECONDS
-                continue
-            reopened = replace(
-                match_record, state="asked", lms_id="", excluded=(*match_record.excluded, match_record.lms_id)
-            )
-            async with self._work.unit() as uow:
-                await match_store.update_match(uow.connection, self._trust.vpd, reopened, self._work.clock.now())
-                # Reset again: a result for the other person's account may have arrived since.
-                await match_store.requeue_account(
-                    uow.connection, self._trust.vpd, match_record.person_id, "asked", reset=True
-                )
-            self.unlinking -= {match_record.person_id}
-            done += 1
-        return done
-
-    async def _restore(self, match_record: StoredMatch) -> bool:
-        """Restore an account's known values from before it was linked, and return whether that succeeded.
-
-        The user name and e-mail address go first, because the person needs them for another account.
-        """
-        original, idnumber_key = (
-            match_record.candidate(match_record.lms_id),
-            make_idnumber(self._trust.vpd, match_record.person_id),
-        )
-        if original is not None and original.email:
-            (result,) = await self._accounts.update_account([_to_account(idnumber_key, original)])
-            if not result.is_successful and result.code not in NOT_FOUND_CODES:
-                return False
-        before = match_record.idnumber_before if match_record.idnumber_before != idnumber_key else ""
-        before = before or f"unlinked-{match_record.lms_id}"
-        return (await self._accounts.adopt(match_record.lms_id, before, instead_of=idnumber_key)).is_successful
-
-    async def _match(self, rows: Sequence[AccountRow], names: Mapping[str, str]) -> dict[str, str]:
-        criteria = [self._criteria_for(row, names) for row in rows]
-        candidates = await self._accounts.find_candidates(criteria)
-        async with self._work.reading() as connection:
-            stored = await match_store.load_matches(connection, self._trust.vpd, [row.person_id for row in rows])
-            ids = [candidate.lms_id for matches_found in candidates for candidate in matches_found]
-            taken = await match_store.find_owners(connection, self._trust.vpd, ids)
-        attempts = []
-        for row, search, matches_found in zip(rows, criteria, candidates, strict=True):
-            excluded = stored[row.person_id].excluded if row.person_id in stored else ()
-            eligible = [candidate for candidate in matches_found if candidate.lms_id not in excluded]
-            match = match_account(search, row.person.first_name, eligible, self._trust.accounts.link)
-            # Do not store the other candidates, which belong to other people.
-            eligible = [
-                candidate
-                for candidate in eligible
-                if candidate.lms_id == match.lms_id or candidate.lms_id in match.among
-            ]
-            owner = taken.get(match.lms_id, row.person_id) if match.verdict == "link" else row.person_id
-            if owner != row.person_id:
-                match = Match("ask", "belongs-to-another", among=(match.lms_id,))
-            elif match.verdict == "link":
-                taken[match.lms_id] = row.person_id
-            attempts.append(MatchAttempt(row.person_id, row.revision, match, eligible))
-        await self.save_matches(attempts)
-        return {attempt.person_id: attempt.match.verdict for attempt in attempts}
-
     async def save_matches(self, attempts: Sequence[MatchAttempt]) -> None:
-        """Store and publish the results of matching."""
-        vpd, now = self._trust.vpd, self._work.clock.now()
-        states = {"ask": "asked", "link": "linked", "new": "new"}
+        """Store and publish questions that arose while accounts were being written."""
         async with self._work.unit() as uow:
-            await match_store.save_attempts(
-                uow.connection, vpd, [attempt for attempt in attempts if attempt.match.verdict != "new"], now
-            )
-            for attempt in attempts:
-                await self._publish_match(uow, attempt)
-            results = [
-                AccountResult(attempt.person_id, attempt.revision, matched=states[verdict], done=verdict == "ask")
+            results = [AccountResult(attempt.person_id, attempt.revision, matched="asked") for attempt in attempts]
+            await save_results(uow.connection, self._trust.vpd, results)
+            people = [attempt.person_id for attempt in attempts]
+            stored = await match_store.load_matches(uow.connection, self._trust.vpd, people)
+            questions = [
+                _to_stored_match(attempt, stored.get(attempt.person_id))
                 for attempt in attempts
-                for verdict in (attempt.match.verdict,)
+                if attempt.person_id not in stored or stored[attempt.person_id].state != "returning"
             ]
-            await save_results(uow.connection, vpd, results)
+            await match_store.save_matches(uow.connection, self._trust.vpd, questions, self._work.clock.now())
+            for question in questions:
+                await self._publish_match(uow, question)
 
-    async def _publish_match(self, uow: UnitOfWork, attempt: MatchAttempt) -> None:
-        vpd, match = self._trust.vpd, attempt.match
-        if match.verdict == "ask":
+    def _to_attempt(self, row: AccountRow, match: Match, survey: SiteSurvey) -> MatchAttempt:
+        """Apply a match. Of those who should have no account, only leavers are linked, and nobody is asked about."""
+        wants_account = row.closes_on is None or row.closes_on > self._work.clock.today()
+        is_leaver = row.person.state == "leaver" and not row.person.same_as
+        if not wants_account and not (is_leaver and match.verdict == "link"):
+            match = Match("new", "no-candidate")
+        candidates = [survey.accounts[lms_id] for lms_id in (match.lms_id, *match.among) if lms_id]
+        return MatchAttempt(row.person_id, row.revision, match, candidates)
+
+    async def _confirm_links(
+        self, rows: Sequence[AccountRow], matches: Mapping[str, StoredMatch], survey: SiteSurvey
+    ) -> None:
+        """Check the chosen accounts and store their links in the LMS. A link that fails becomes a question."""
+        vpd = self._trust.vpd
+        rows = [row for row in rows if matches[row.person_id].state == "chosen"]
+        if not rows:
+            return
+        unread = [row for row in rows if matches[row.person_id].lms_id not in survey.accounts]
+        is_listed = await survey.read_accounts(unread, {row.person_id: row.directory_name for row in unread})
+        changes = {}
+        for row in rows:
+            match = matches[row.person_id]
+            account = survey.accounts.get(match.lms_id) or (None if is_listed else match.candidate(match.lms_id))
+            if account is None:
+                changes[row.person_id] = _reopen(match, "account-not-found")
+            elif has_bridge_idnumber(account) and account.idnumber != make_idnumber(vpd, row.person_id):
+                changes[row.person_id] = _reopen(self._with_account(row, match, account), "belongs-to-another")
+            else:
+                changes[row.person_id] = replace(self._with_account(row, match, account), state="linked")
+        links = [match for match in changes.values() if match.state == "linked"]
+        if links and isinstance(self._accounts, SupportsLinks) and await self._accounts.can_link():
+            results = await self._accounts.link_accounts(
+                [AccountLink(make_idnumber(vpd, link.person_id), link.lms_id) for link in links]
+            )
+            for link, result in zip(links, results, strict=True):
+                if result.status == "unknown":
+                    raise LmsUnavailableError("the LMS did not confirm a link")
+                if not result.is_successful:
+                    changes[link.person_id] = _reopen(link, "link-refused")
+                    log.warning("LMS refused a link", vpd=vpd, code=result.code)
+        await self._save_unless_changed(rows, matches, changes)
+
+    def _with_account(self, row: AccountRow, match: StoredMatch, account: Candidate) -> StoredMatch:
+        """Return the match with this account as a candidate, as it is now."""
+        if match.candidate(account.lms_id) != account:
+            others = [other for other in match.candidates if other.lms_id != account.lms_id]
+            evidence = {**match.evidence, **self._explain(row, Match("ask", ""), [account]).match.evidence}
+            match = replace(match, candidates=(account, *others), evidence=evidence)
+        return replace(match, idnumber_before=account.lms_idnumber)
+
+    def _explain(self, row: AccountRow, match: Match, candidates: Sequence[Candidate]) -> MatchAttempt:
+        claimant = Claimant(make_idnumber(self._trust.vpd, row.person_id), row.person, row.directory_name)
+        evidence = explain_candidates(claimant, candidates, get_link_settings(self._trust))
+        return MatchAttempt(row.person_id, row.revision, replace(match, evidence=evidence), candidates)
+
+    async def _save_unless_changed(
+        self, rows: Sequence[AccountRow], before: Mapping[str, StoredMatch], after: Mapping[str, StoredMatch]
+    ) -> dict[str, StoredMatch]:
+        """Store and return the people's matches. Anyone whom ESR or an operator has changed since stays queued."""
+        vpd, people = self._trust.vpd, [row.person_id for row in rows]
+        async with self._work.unit() as uow:
+            locked = await match_queue.lock_unwritten(uow.connection, vpd, people)
+            current = await match_store.load_matches(uow.connection, vpd, people)
+            owners = await match_store.find_owners(uow.connection, vpd, [match.lms_id for match in after.values()])
+            saved = {}
+            for row in rows:
+                key, match = row.person_id, after[row.person_id]
+                if key in locked and locked[key].revision == row.revision and current.get(key) == before.get(key):
+                    is_free = owners.get(match.lms_id, key) == key
+                    saved[key] = match if is_free else _reopen(match, "belongs-to-another")
+            changed = [
+                match
+                for key, match in saved.items()
+                if match != current.get(key) and (match.state != "new" or key in current)
+            ]
+            await match_store.save_matches(uow.connection, vpd, changed, self._work.clock.now())
+            for match in changed:
+                await self._publish_match(uow, match)
+            matched = {key: _MATCHED_BY_STATE[match.state] for key, match in saved.items()}
+            await match_queue.save_progress(uow.connection, vpd, matched)
+        return saved
+
+    async def _publish_match(self, uow: UnitOfWork, match: StoredMatch) -> None:
+        vpd, person_id, revision = self._trust.vpd, match.person_id, match.revision
+        if match.state == "asked":
             event: events.Event = events.PersonMatchNeeded(
                 vpd=vpd,
                 cause=NO_CAUSE,
-                person_id=attempt.person_id,
-                revision=attempt.revision,
+                person_id=person_id,
+                revision=revision,
                 reason=match.reason,
-                candidates=len(attempt.candidates),
+                candidates=len(match.candidates),
             )
-            uow.emit(event, attempt.person_id, attempt.revision, match.reason)
-        elif match.verdict == "link":
+            uow.emit(event, person_id, revision, match.reason)
+        elif match.state == "chosen":
             event = events.PersonLinked(
-                vpd=vpd, cause=NO_CAUSE, person_id=attempt.person_id, revision=attempt.revision, decided_by=match.reason
+                vpd=vpd, cause=NO_CAUSE, person_id=person_id, revision=revision, decided_by=match.reason
             )
-            uow.emit(event, attempt.person_id, attempt.revision)
-            decision = AuditedDecision(attempt.person_id, "link", "rule", match.reason, {"lms_id": match.lms_id})
+            uow.emit(event, person_id, revision)
+            decision = AuditedDecision(person_id, "link", "rule", match.reason, {"lms_id": match.lms_id})
             await match_store.record_decision(uow.connection, vpd, decision, self._work.clock.now())
 
     def _criteria_from_account(self, row: AccountRow, seen: Account) -> AccountSearchCriteria:
         """Build search criteria from the account as last seen, ignoring later changes in ESR."""
         return replace(
-            self._criteria_for(row, {}),
+            build_criteria(self._trust.vpd, row),
             username=seen.username, email=seen.email, first_name=seen.first_name, last_name=seen.last_name,
         )  # fmt: skip
-
-    def _criteria_for(self, row: AccountRow, names: Mapping[str, str]) -> AccountSearchCriteria:
-        by, person = self._trust.accounts.link.by, row.person
-        return AccountSearchCriteria(
-            idnumber=make_idnumber(self._trust.vpd, row.person_id),
-            username=names.get(row.person_id, ""),
-            email=person.email,
-            first_name=person.first_name,
-            last_name=person.last_name,
-            employee_number=person.employee_number if by == "employee_number" else "",
-            ni_number=person.ni_number if by == "ni_number" else "",
-            birth_date=person.birth_date if by == "ni_number" else "",
-        )
 
 
 def is_similar(seen: Account, candidate: Candidate) -> bool:
@@ -298,16 +286,23 @@ def is_similar(seen: Account, candidate: Candidate) -> bool:
     return names or seen.username == candidate.username or seen.email.casefold() == candidate.email.casefold() != ""
 
 
-def _to_account(key: str, candidate: Candidate) -> Account:
-    """Return the account as it is with our idnumber. The next sync applies any other differences."""
-    return Account(
-        idnumber=key,
-        username=candidate.username,
-        first_name=candidate.first_name,
-        last_name=candidate.last_name,
-        email=candidate.email,
-        account_type="PERM",
-        suspended=candidate.suspended,
-        auth=candidate.auth,
-        lms_id=candidate.lms_id,
+def _is_decided(match: StoredMatch) -> bool:
+    return match.state in ("chosen", "linked", "returning") or (match.state, match.reason) == ("new", "decided")
+
+
+def _to_stored_match(attempt: MatchAttempt, earlier: StoredMatch | None) -> StoredMatch:
+    match = attempt.match
+    return StoredMatch(
+        attempt.person_id,
+        attempt.revision,
+        {"ask": "asked", "link": "chosen", "new": "new"}[match.verdict],
+        match.reason,
+        tuple(attempt.candidates),
+        match.lms_id,
+        excluded=earlier.excluded if earlier else (),
+        evidence=match.evidence,
     )
+
+
+def _reopen(match: StoredMatch, reason: MatchReason) -> StoredMatch:
+    return replace(match, state="asked", reason=reason, lms_id="", idnumber_before="")

@@ -1,7 +1,7 @@
 """Queries for account matches, pending referrals and the decision log."""
 
-from collections.abc import Sequence
-from dataclasses import dataclass
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field
 from datetime import datetime
 from typing import Any, Final
 
@@ -9,11 +9,10 @@ import msgspec
 from sqlalchemy import text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
-from services.outbound.accounts.match_schema import MATCHES
+from services.outbound.accounts.match_evidence import Evidence
 from services.outbound.accounts.matching import Match
 from services.outbound.desired_state_store import REDELIVER
 from services.outbound.schema import DECISIONS
-from shared.db.bulk import build_bulk_insert
 from shared.lms.writer_port import Candidate
 
 
@@ -31,6 +30,8 @@ class StoredMatch:
     excluded: tuple[str, ...] = ()
     next_lms_id: str = ""
     """In the state ``returning``, the account to link next."""
+    evidence: Mapping[str, Evidence] = field(default_factory=dict)
+    """By the candidates' LMS IDs."""
 
     def candidate(self, lms_id: str) -> Candidate | None:
         """Return the candidate with this LMS ID, or None."""
@@ -45,11 +46,6 @@ class MatchAttempt:
     revision: int
     match: Match
     candidates: Sequence[Candidate]
-
-    @property
-    def linked(self) -> Candidate | None:
-        """The account that was linked, if any."""
-        return next((option for option in self.candidates if option.lms_id == self.match.lms_id), None)
 
 
 @dataclass(frozen=True, slots=True)
@@ -69,56 +65,42 @@ async def load_matches(connection: AsyncConnection, vpd: str, people: Sequence[s
     return {row.person_id: _row_to_match(row) for row in rows}
 
 
-async def list_by_state(connection: AsyncConnection, vpd: str, state: str, rows: int) -> list[StoredMatch]:
+async def list_by_state(connection: AsyncConnection, vpd: str, state: str, rows: int | None) -> list[StoredMatch]:
     """Return the matches in a state, oldest first."""
     return [
         _row_to_match(row) for row in await connection.execute(_BY_STATE, {"vpd": vpd, "state": state, "rows": rows})
     ]
 
 
+async def load_claims(connection: AsyncConnection, vpd: str) -> dict[str, StoredMatch]:
+    """Return the matches that hold or exclude an account, without their candidates."""
+    return {row.person_id: _row_to_match(row) for row in await connection.execute(_CLAIMS, {"vpd": vpd})}
+
+
+async def list_unwritten_links(connection: AsyncConnection, vpd: str) -> list[StoredMatch]:
+    """Return the links to accounts that the bridge has not written to, by person ID."""
+    return [_row_to_match(row) for row in await connection.execute(_UNWRITTEN_LINKS, {"vpd": vpd})]
+
+
 async def find_owners(connection: AsyncConnection, vpd: str, lms_ids: Sequence[str]) -> dict[str, str]:
-    """Return a mapping of LMS ID to person ID for the accounts that are already linked."""
-    rows = await connection.execute(_OWNERS, {"vpd": vpd, "lms_id": sorted(set(lms_ids))})
+    """Return a mapping of LMS ID to person ID for the accounts that are linked, or are to be linked next."""
+    if not any(lms_ids):
+        return {}
+    rows = await connection.execute(_OWNERS, {"vpd": vpd, "lms_id": sorted(set(lms_ids) - {""})})
     return {row.lms_id: row.person_id for row in rows}
 
 
-async def save_attempts(connection: AsyncConnection, vpd: str, attempts: Sequence[MatchAttempt], now: datetime) -> None:
-    """Store match results, preserving any operator exclusions."""
-    if not attempts:
-        return
-    ordered = sorted(attempts, key=lambda attempt: attempt.person_id)
-    states = {"ask": "asked", "link": "linked", "new": "new"}
-    await connection.execute(
-        _UPSERT_MATCHES,
-        {
-            "vpd": vpd,
-            "changed_at": now,
-            "person_id": [attempt.person_id for attempt in ordered],
-            "revision": [attempt.revision for attempt in ordered],
-            "state": [states[attempt.match.verdict] for attempt in ordered],
-            "reason": [attempt.match.reason for attempt in ordered],
-            "candidates": [msgspec.json.encode(list(attempt.candidates)).decode() for attempt in ordered],
-            "lms_id": [attempt.match.lms_id for attempt in ordered],
-            "idnumber_before": [attempt.linked.idnumber if attempt.linked else "" for attempt in ordered],
-        },
-    )
+async def save_matches(connection: AsyncConnection, vpd: str, matches: Sequence[StoredMatch], now: datetime) -> None:
+    """Store matches, replacing the people's earlier ones."""
+    if matches:
+        ordered = sorted(matches, key=lambda match: match.person_id)
+        values = {"vpd": vpd, "now": now, "matches": msgspec.json.encode(ordered).decode()}
+        await connection.execute(_UPSERT_MATCHES, values)
 
 
 async def update_match(connection: AsyncConnection, vpd: str, row: StoredMatch, now: datetime) -> None:
-    """Store an operator's change to a match."""
-    await connection.execute(
-        _CHANGE,
-        {
-            "vpd": vpd,
-            "person_id": row.person_id,
-            "state": row.state,
-            "reason": row.reason,
-            "lms_id": row.lms_id,
-            "before": row.idnumber_before,
-            "excluded": list(row.excluded),
-            "now": now,
-        },
-    )
+    """Store a change to one match."""
+    await save_matches(connection, vpd, [row], now)
 
 
 async def record_decision(connection: AsyncConnection, vpd: str, decision: AuditedDecision, now: datetime) -> None:
@@ -163,10 +145,13 @@ def _row_to_match(row: Any) -> StoredMatch:  # noqa: ANN401 - a row
         idnumber_before=row.idnumber_before,
         excluded=tuple(row.excluded),
         next_lms_id=row.next_lms_id,
+        evidence=msgspec.convert(row.evidence, dict[str, Evidence]),
     )
 
 
-_COLUMNS: Final = "person_id, revision, state, reason, candidates, lms_id, idnumber_before, excluded, next_lms_id"
+_COLUMNS: Final = (
+    "person_id, revision, state, reason, candidates, lms_id, idnumber_before, excluded, next_lms_id, evidence"
+)
 
 _BY_PERSON: Final = text(
     f"SELECT {_COLUMNS} FROM outbound.matches WHERE vpd = :vpd AND person_id = ANY(CAST(:person_id AS text[]))"
@@ -177,22 +162,30 @@ _BY_STATE: Final = text(
     "LIMIT :rows"
 )
 
+_CLAIMS: Final = text(
+    "SELECT person_id, revision, state, reason, CAST('[]' AS jsonb) AS candidates, lms_id, idnumber_before, excluded, "
+    "next_lms_id, CAST('{}' AS jsonb) AS evidence FROM outbound.matches "
+    "WHERE vpd = :vpd AND (lms_id <> '' OR excluded <> '{}')"
+)
+
+_UNWRITTEN_LINKS: Final = text(
+    f"SELECT {_COLUMNS} FROM outbound.matches WHERE vpd = :vpd AND state = 'linked' AND person_id IN "
+    "(SELECT person_id FROM outbound.accounts WHERE vpd = :vpd AND seen IS NULL) ORDER BY person_id"
+)
+
 _OWNERS: Final = text(
     "SELECT lms_id, person_id FROM outbound.matches "
-    "WHERE vpd = :vpd AND lms_id <> '' AND lms_id = ANY(CAST(:lms_id AS text[]))"
+    "WHERE vpd = :vpd AND lms_id <> '' AND lms_id = ANY(CAST(:lms_id AS text[])) UNION ALL "
+    "SELECT next_lms_id, person_id FROM outbound.matches "
+    "WHERE vpd = :vpd AND state = 'returning' AND next_lms_id = ANY(CAST(:lms_id AS text[]))"
 )
 
-_UPSERT_MATCHES: Final = build_bulk_insert(
-    MATCHES,
-    ("person_id", "revision", "state", "reason", "candidates", "lms_id", "idnumber_before"),
-    scalars=("vpd", "changed_at"),
-    on_conflict="update",
-)
-
-_CHANGE: Final = text(
-    "UPDATE outbound.matches SET state = :state, reason = :reason, lms_id = :lms_id, idnumber_before = :before, "
-    "excluded = CAST(:excluded AS text[]), changed_at = :now WHERE vpd = :vpd AND person_id = :person_id"
-)
+_UPSERT_MATCHES: Final = text(f"""
+INSERT INTO outbound.matches (vpd, changed_at, {_COLUMNS})
+SELECT :vpd, :now, {_COLUMNS} FROM jsonb_populate_recordset(CAST(NULL AS outbound.matches), CAST(:matches AS jsonb))
+ON CONFLICT (vpd, person_id) DO UPDATE SET (changed_at, {_COLUMNS})
+    = (excluded.changed_at, {", ".join(f"excluded.{name}" for name in _COLUMNS.split(", "))})
+""")
 
 _REQUEUE: Final = text(
     "UPDATE outbound.accounts SET matched = :matched, dirty = dirty OR :matched <> 'asked', refused = '' "

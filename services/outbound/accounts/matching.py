@@ -1,37 +1,93 @@
-"""Decides whether an existing LMS account belongs to a person. No I/O.
+"""Decides which existing LMS account, if any, belongs to each person. No I/O.
 
-An account is linked automatically only if it alone agrees on everything the trust requires. Partial matches go to an
-operator. ESR's own matching found NI number and family name the most reliable pair, and met every kind of partial match
-in real data: twins, typing errors and changed names.
+Everyone's claims on the accounts are weighed together, so the order of people makes no difference. An account is linked
+only if the evidence is sufficient, nothing contradicts it, and neither the person nor the account has a rival. Names
+alone never link: a large trust has hundreds of namesakes.
 """
 
 import re
-import unicodedata
-from collections.abc import Sequence
-from dataclasses import dataclass
+from collections import Counter, defaultdict
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field
+from datetime import date, timedelta
 from typing import Final, Literal
 
+from services.outbound.accounts.match_evidence import (
+    Details,
+    Evidence,
+    IndexKey,
+    compare,
+    describe_accounts,
+    describe_person,
+    is_comparable,
+)
+from services.outbound.accounts.match_names import normalise_name
+from shared.events import Person
 from shared.lms.account_settings import LinkSettings
 from shared.lms.writer_port import AccountSearchCriteria, Candidate
+
+__all__ = [
+    "Claimant",
+    "Match",
+    "MatchReason",
+    "explain_candidates",
+    "has_bridge_idnumber",
+    "match_conflict",
+    "match_people",
+    "normalise_name",
+]
 
 MatchReason = Literal[
     "",
     "no-candidate",
     "key",
     "all-agree",
+    "decided",
     "several-candidates",
+    "several-claimants",
     "ni-number-agrees-alone",
     "ni-number-differs",
     "ni-number-missing",
     "name-differs",
+    "details-differ",
+    "likely-account",
     "belongs-to-another",
     "username-taken",
     "email-taken",
     "account-gone",
+    "account-not-found",
+    "link-refused",
 ]
 
 _BRIDGE_IDNUMBER: Final = re.compile(r"[0-9]{3,4}-\S+")
 """Matches idnumbers assigned by the bridge (``<vpd>-<person ID>``)."""
+
+_PERMANENT_IDENTIFIERS: Final = frozenset({"employee_number", "ni_number"})
+_LASTING_DETAILS: Final = _PERMANENT_IDENTIFIERS | {"birth_date"}
+_LOGINS: Final = frozenset({"email", "directory_name"})
+"""Identifiers that may be given to a namesake later."""
+_LAST_NAMES: Final = frozenset({"last_name", "previous_last_name"})
+_NAMES: Final = _LAST_NAMES | {"first_name"}
+_REQUIRED_BY_MODE: Final = {
+    "ni_number": {"ni_number", "birth_date"},
+    "employee_number": {"employee_number"},
+    "email": {"email"},
+    "directory": {"directory_name"},
+}
+_RARE_NAME_BEARERS: Final = 0.02
+"""A full name is rare if fewer people than this are expected to bear it, judging by how common its two parts are."""
+_STALE_AFTER: Final = timedelta(days=90)
+_MAX_CANDIDATES: Final = 10
+
+
+@dataclass(frozen=True, slots=True)
+class Claimant:
+    """A person to match. ``key`` is the bridge's idnumber for them. ``excluded`` accounts are not theirs."""
+
+    key: str
+    person: Person
+    directory_name: str = ""
+    excluded: tuple[str, ...] = ()
 
 
 @dataclass(frozen=True, slots=True)
@@ -42,131 +98,63 @@ class Match:
     reason: MatchReason
     lms_id: str = ""
     among: tuple[str, ...] = ()
+    evidence: Mapping[str, Evidence] = field(default_factory=dict, compare=False)
+    """By LMS ID."""
 
 
 @dataclass(frozen=True, slots=True)
-class _Agreement:
-    """The fields on which a candidate agrees with a person. None means a value is missing."""
+class _Claim:
+    """A person's claim on an account."""
 
-    ni_number: bool | None
-    birth_date: bool | None
-    last_name: bool
-    first_name: bool
+    key: str
+    account: Candidate
+    evidence: Evidence
+    is_contradicted: bool
+    is_supported: bool
+    """Whether a name agrees, and so does something that a namesake would not share."""
+    is_sufficient: bool
+    """Whether the claim would be beyond doubt if nothing contradicted it."""
+    has_rare_name: bool
+
+    @property
+    def is_confident(self) -> bool:
+        return self.is_sufficient and not self.is_contradicted
 
 
-def match_account(
-    criteria: AccountSearchCriteria, first_name: str, candidates: Sequence[Candidate], settings: LinkSettings
-) -> Match:
-    """Decide which LMS account, if any, is the person's.
+def match_people(
+    claimants: Sequence[Claimant], accounts: Sequence[Candidate], settings: LinkSettings, holders: Mapping[str, str]
+) -> dict[str, Match]:
+    """Match all of a trust's people to a site's accounts, and return the results by key.
 
-    An account with the bridge's idnumber for another person, in any trust, is never reassigned.
+    ``holders`` has the key of the person to whom each linked account belongs, by LMS ID. Such an account, or one with
+    the bridge's idnumber for another person of any trust, is never given to anyone else.
     """
-    for candidate in candidates:
-        if candidate.idnumber == criteria.idnumber:
-            return Match("link", "key", candidate.lms_id)
-    if settings.by == "nothing":
-        return Match("new", "no-candidate")
-    unclaimed = [candidate for candidate in candidates if not has_bridge_idnumber(candidate)]
-    if settings.by == "ni_number":
-        return _match_by_ni_number(criteria, first_name, unclaimed, settings)
-    return _match_by_key(
-        criteria, [candidate for candidate in unclaimed if _has_same_key(criteria, candidate, settings)]
-    )
+    by_idnumber = {account.idnumber: account for account in reversed(accounts) if has_bridge_idnumber(account)}
+    open_accounts = [account for account in accounts if account.lms_id in holders or not has_bridge_idnumber(account)]
+    claims = _list_claims(claimants, open_accounts, settings) if open_accounts else []
+    by_account: dict[str, list[_Claim]] = defaultdict(list)
+    for claim in claims:
+        by_account[claim.account.lms_id].append(claim)
+    by_person: dict[str, list[_Claim]] = defaultdict(list)
+    for lms_id, rivals in by_account.items():
+        by_account[lms_id] = _drop_outweighed(rivals, holders.get(lms_id))
+        for claim in by_account[lms_id]:
+            by_person[claim.key].append(claim)
+    matches = {}
+    for claimant in claimants:
+        own = by_idnumber.get(claimant.key)
+        if own is None or own.lms_id in claimant.excluded:
+            matches[claimant.key] = _decide(by_person.get(claimant.key, []), by_account, settings, holders)
+        else:  # without a rule for linking, creating the account finds it by its key
+            matches[claimant.key] = (
+                Match("new", "key") if settings.by == "nothing" else Match("link", "key", own.lms_id)
+            )
+    return matches
 
 
 def has_bridge_idnumber(candidate: Candidate) -> bool:
     """Return whether the bridge gave this account its idnumber, for any trust."""
     return _BRIDGE_IDNUMBER.fullmatch(candidate.idnumber) is not None
-
-
-def normalise_name(name: str) -> str:
-    """Normalise a name for comparison: letters only, without case or accents."""
-    decomposed = unicodedata.normalize("NFKD", name.casefold())
-    return "".join(letter for letter in decomposed if letter.isalpha())
-
-
-def normalise_number(number: str) -> str:
-    """Normalise an NI number or employee number for comparison: upper case, without spaces."""
-    return re.sub(r"\s+", "", number).upper()
-
-
-def _match_by_ni_number(
-    criteria: AccountSearchCriteria, first_name: str, candidates: Sequence[Candidate], settings: LinkSettings
-) -> Match:
-    comparisons = [(candidate, _compare(criteria, first_name, candidate, settings)) for candidate in candidates]
-    full_matches = [
-        candidate
-        for candidate, agreement in comparisons
-        if agreement.ni_number and agreement.birth_date and agreement.last_name
-    ]
-    partial_matches = [
-        (candidate, reason)
-        for candidate, agreement in comparisons
-        if candidate not in full_matches and (reason := _partial_match_reason(agreement)) is not None
-    ]
-    if len(full_matches) == 1 and not partial_matches:
-        return Match("link", "all-agree", full_matches[0].lms_id)
-    among = tuple(candidate.lms_id for candidate in (*full_matches, *(candidate for candidate, _ in partial_matches)))
-    if len(among) > 1:
-        return Match("ask", "several-candidates", among=among)
-    return Match("ask", partial_matches[0][1], among=among) if partial_matches else Match("new", "no-candidate")
-
-
-def _compare(
-    criteria: AccountSearchCriteria, first_name: str, candidate: Candidate, settings: LinkSettings
-) -> _Agreement:
-    ni_number = candidate.fields.get(settings.ni_number_field or "", "")
-    birth_date = candidate.fields.get(settings.birth_date_field or "", "")
-    return _Agreement(
-        ni_number=_equal_if_known(normalise_number(criteria.ni_number), normalise_number(ni_number)),
-        birth_date=_equal_if_known(criteria.birth_date, birth_date),
-        last_name=normalise_name(criteria.last_name) == normalise_name(candidate.last_name) != "",
-        first_name=normalise_name(first_name) == normalise_name(candidate.first_name) != "",
-    )
-
-
-def _equal_if_known(ours: str, theirs: str) -> bool | None:
-    return ours == theirs if ours and theirs else None
-
-
-def _partial_match_reason(agreement: _Agreement) -> MatchReason | None:
-    """Return why a partial match may be the same person, or None if it is someone else.
-
-    Sharing a family name and birth date is common in a trust of 10,000, and twins share both. With a different first
-    name and NI number, they are different people.
-    """
-    if agreement.ni_number:
-        return "ni-number-agrees-alone"
-    if agreement.birth_date is False:
-        return None
-    if agreement.ni_number is False:
-        return "ni-number-differs" if agreement.birth_date and agreement.first_name and agreement.last_name else None
-    similar = (
-        agreement.last_name or agreement.first_name
-        if agreement.birth_date
-        else agreement.last_name and agreement.first_name
-    )
-    return "ni-number-missing" if similar else None
-
-
-def _has_same_key(criteria: AccountSearchCriteria, candidate: Candidate, settings: LinkSettings) -> bool:
-    if settings.by == "email":
-        return criteria.email.casefold() == candidate.email.casefold() != ""
-    if settings.by == "directory":
-        return criteria.username.casefold() == candidate.username.casefold() != ""
-    field = settings.employee_number_field
-    theirs = candidate.fields.get(field, "") if field else candidate.idnumber
-    return normalise_number(criteria.employee_number) == normalise_number(theirs) != ""
-
-
-def _match_by_key(criteria: AccountSearchCriteria, candidates: Sequence[Candidate]) -> Match:
-    among = tuple(candidate.lms_id for candidate in candidates)
-    if len(candidates) > 1:
-        return Match("ask", "several-candidates", among=among)
-    if not candidates:
-        return Match("new", "no-candidate")
-    same = normalise_name(criteria.last_name) == normalise_name(candidates[0].last_name) != ""
-    return Match("link", "all-agree", candidates[0].lms_id) if same else Match("ask", "name-differs", among=among)
 
 
 def match_conflict(criteria: AccountSearchCriteria, reason: MatchReason, candidates: Sequence[Candidate]) -> Match:
@@ -178,3 +166,176 @@ def match_conflict(criteria: AccountSearchCriteria, reason: MatchReason, candida
         or (criteria.email.casefold() == candidate.email.casefold() != "" and reason == "email-taken")
     )
     return Match("ask", reason, among=among or tuple(candidate.lms_id for candidate in candidates))
+
+
+def explain_candidates(
+    claimant: Claimant, candidates: Sequence[Candidate], settings: LinkSettings
+) -> dict[str, Evidence]:
+    """Return the evidence for each of these accounts by LMS ID, however little it has in common with the person."""
+    ours = describe_person(claimant.person, claimant.directory_name)
+    return {
+        account.lms_id: compare(claimant.person, ours, account, theirs)
+        for account, theirs in zip(candidates, describe_accounts(candidates, settings, ours.numbers), strict=True)
+    }
+
+
+def _list_claims(claimants: Sequence[Claimant], accounts: Sequence[Candidate], settings: LinkSettings) -> list[_Claim]:
+    people = [describe_person(claimant.person, claimant.directory_name) for claimant in claimants]
+    known_numbers = frozenset(number for details in people for number in details.numbers)
+    described = describe_accounts(accounts, settings, known_numbers)
+    index: dict[IndexKey, list[int]] = defaultdict(list)
+    for position, details in enumerate(described):
+        for key in details.list_index_keys():
+            index[key].append(position)
+    rare_names = _find_rare_names(people)
+    claims = []
+    for claimant, ours in zip(claimants, people, strict=True):
+        if claimant.person.same_as:
+            continue  # the primary record has the account
+        for position in {position for key in ours.list_index_keys() for position in index.get(key, ())}:
+            account, theirs = accounts[position], described[position]
+            if account.lms_id in claimant.excluded or not is_comparable(ours, theirs):
+                continue
+            evidence = compare(claimant.person, ours, account, theirs)
+            if _is_plausible(evidence):
+                has_other_number = bool((theirs.employee_numbers - ours.numbers) & known_numbers)
+                is_rare = ours.full_name in rare_names
+                claims.append(_weigh(claimant.key, account, evidence, is_rare, has_other_number=has_other_number))
+    return claims
+
+
+def _find_rare_names(people: Sequence[Details]) -> set[tuple[str, str]]:
+    names = Counter(details.full_name for details in people)
+    first_names = Counter(details.full_name[0] for details in people)
+    last_names = Counter(details.full_name[1] for details in people)
+    return {
+        (first, last)
+        for (first, last), count in names.items()
+        if count == 1 and first_names[first] * last_names[last] < _RARE_NAME_BEARERS * len(people)
+    }
+
+
+def _is_plausible(evidence: Evidence) -> bool:
+    """Whether the account could be the person's."""
+    agrees, differs = set(evidence.agrees), set(evidence.differs)
+    if agrees & (_PERMANENT_IDENTIFIERS | _LOGINS):
+        return True
+    if "birth_date" in differs or ("ni_number" in differs and "birth_date" not in agrees):
+        return False  # a namesake
+    if differs & _NAMES:  # a changed name, unless it is a twin or a stranger with the same birthday
+        return not differs & _PERMANENT_IDENTIFIERS
+    return bool(agrees) or set(evidence.similar) >= {"first_name", "last_name"}
+
+
+def _weigh(key: str, account: Candidate, evidence: Evidence, is_rare: bool, *, has_other_number: bool) -> _Claim:
+    agrees, similar, differs = set(evidence.agrees), set(evidence.similar), set(evidence.differs)
+    permanent = len(agrees & _PERMANENT_IDENTIFIERS)
+    identifiers = permanent + bool(agrees & _LOGINS)
+    has_birth_date = "birth_date" in agrees
+    has_first_name, has_last_name = "first_name" in agrees | similar, bool(_LAST_NAMES & (agrees | similar))
+    has_exact_names = "first_name" in agrees and bool(_LAST_NAMES & agrees)
+    contradictions = differs | (similar - _NAMES)
+    if permanent or has_birth_date:
+        contradictions.discard("last_login")  # a returner's old account
+    # People change one name. Twins share a birth date, so that cannot outweigh a different first name.
+    if has_first_name and identifiers + has_birth_date > 1:
+        contradictions.discard("last_name")
+    elif has_last_name and identifiers > 1:
+        contradictions.discard("first_name")
+    is_sufficient = (
+        (identifiers > 0 and (has_first_name or has_last_name) and (permanent > 0 or bool(agrees & _NAMES)))
+        or (has_birth_date and "first_name" in agrees and has_last_name)
+        or ("email_local_part" in agrees and has_exact_names and is_rare)
+    )
+    is_supported = (identifiers > 0 and (has_first_name or has_last_name)) or (
+        has_birth_date and has_first_name and has_last_name
+    )
+    return _Claim(
+        key, account, evidence, bool(contradictions) or has_other_number, is_supported, is_sufficient, is_rare
+    )
+
+
+def _drop_outweighed(claims: list[_Claim], holder: str | None) -> list[_Claim]:
+    """Return the claims on one account that remain once a clearly better claim is taken into account."""
+    if holder is not None:
+        return [claim for claim in claims if claim.key == holder or claim.is_confident]
+    if any(claim.is_confident for claim in claims):
+        return [claim for claim in claims if claim.is_confident or (claim.is_supported and not claim.is_contradicted)]
+    if any(claim.is_supported and not _NAMES.intersection(claim.evidence.differs) for claim in claims):
+        return [claim for claim in claims if claim.is_supported]
+    return claims
+
+
+def _decide(
+    claims: Sequence[_Claim],
+    by_account: Mapping[str, Sequence[_Claim]],
+    settings: LinkSettings,
+    holders: Mapping[str, str],
+) -> Match:
+    if not claims:
+        return Match("new", "no-candidate")
+    best, *others = sorted(claims, key=_rank)
+    if best.is_confident:
+        others = [other for other in others if _may_be_duplicate(other, best)]
+    lms_id = best.account.lms_id
+    evidence = {claim.account.lms_id: claim.evidence for claim in (best, *others)[:_MAX_CANDIDATES]}
+    reason: MatchReason
+    if others:
+        reason = "several-candidates"
+    elif holders.get(lms_id, best.key) != best.key:
+        reason = "belongs-to-another"
+    elif not (best.is_confident and _may_link(best.evidence, settings)):
+        reason = _explain_doubt(best, settings)
+    elif len(by_account[lms_id]) > 1:
+        reason = "several-claimants"
+    else:
+        return Match("link", "all-agree", lms_id, evidence=evidence)
+    return Match("ask", reason, among=tuple(evidence), evidence=evidence)
+
+
+def _rank(claim: _Claim) -> tuple[bool, bool, int, str]:
+    weight = len(claim.evidence.agrees) - len(claim.evidence.differs)
+    return not claim.is_confident, not claim.is_supported, -weight, claim.account.lms_id.zfill(20)
+
+
+def _may_be_duplicate(other: _Claim, best: _Claim) -> bool:
+    """Whether a second account may also be the person's, so that ``best`` may be the one they no longer use."""
+    has_lasting_evidence = other.is_supported and not _LASTING_DETAILS.isdisjoint(other.evidence.agrees)
+    if other.is_confident or has_lasting_evidence or _is_stale(best.account, other.account):
+        return True
+    if other.is_contradicted:
+        return False  # a namesake, who may have had the same address
+    # Only the names agree. If the person is known to use the better match, a common name is no reason to ask.
+    return other.is_supported or best.has_rare_name or not best.account.last_login
+
+
+def _is_stale(account: Candidate, other: Candidate) -> bool:
+    if account.suspended and not other.suspended:
+        return True
+    if not other.last_login:
+        return False
+    return not account.last_login or (
+        date.fromisoformat(other.last_login) - date.fromisoformat(account.last_login) > _STALE_AFTER
+    )
+
+
+def _may_link(evidence: Evidence, settings: LinkSettings) -> bool:
+    """Whether the evidence is of the kind that the trust allows to link an account."""
+    if settings.by in ("auto", "nothing"):
+        return settings.by == "auto"
+    agrees = set(evidence.agrees)
+    return _REQUIRED_BY_MODE[settings.by] <= agrees and bool(_LAST_NAMES & agrees)
+
+
+def _explain_doubt(claim: _Claim, settings: LinkSettings) -> MatchReason:
+    agrees = set(claim.evidence.agrees)
+    unequal = {*claim.evidence.differs, *claim.evidence.similar}
+    if "ni_number" in unequal:
+        return "ni-number-differs"
+    if settings.by == "ni_number" and "ni_number" not in agrees:
+        return "ni-number-missing"
+    if settings.by == "ni_number" and not _may_link(claim.evidence, settings):
+        return "ni-number-agrees-alone"
+    if _NAMES.intersection(claim.evidence.differs) or (claim.is_confident and "last_name" in unequal):
+        return "name-differs"
+    return "details-differ" if claim.is_contradicted else "likely-account"

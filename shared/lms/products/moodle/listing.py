@@ -9,6 +9,7 @@ from itertools import islice, product
 from typing import Final
 
 from shared.errors import LmsUnavailableError
+from shared.lms.account_limits import PROTECTED_USERNAMES
 from shared.lms.contexts import WriterRecords
 from shared.lms.products.moodle.accounts.rows import to_candidate
 from shared.lms.products.moodle.accounts.search import MoodleSearch
@@ -18,6 +19,9 @@ from shared.lms.products.moodle.settings import MoodleSettings
 from shared.lms.writer_port import Candidate, ListingUnsupportedError, ObservedTraining
 
 ACCOUNTS_PER_PAGE: Final = 500
+
+MAX_ID_GAP: Final = 5_000
+"""The number of consecutive unused IDs, such as those of deleted accounts, that is taken for the end of the site."""
 
 RATINGS_PER_PAGE: Final = 5_000
 """Pairs of account and competency in one call. Most have no rating, and cost Moodle no query of their own."""
@@ -41,6 +45,22 @@ class MoodleListing:
             batch = idnumbers[first : first + ACCOUNTS_PER_PAGE]
             users = await self._search.by_idnumbers(batch)
             yield [to_candidate(users[idnumber][0]) for idnumber in batch if idnumber in users]
+
+    async def list_site_accounts(self) -> AsyncIterator[Sequence[Candidate]]:
+        """Yield pages of all accounts except the site's own.
+
+        Moodle's search has no paging, so the accounts are fetched by ranges of IDs.
+        """
+        known_user, own_id = self._search.known_user, await self._search.own_id()
+        known = (await self._search.by_idnumbers([known_user]))[known_user]  # fails if accounts are hidden
+        first, highest = 1, max(own_id, *(user.id for user in known))
+        while first <= highest + MAX_ID_GAP:
+            users = await self._search.by_ids(range(first, first + ACCOUNTS_PER_PAGE))
+            highest = max([highest, *(user.id for user in users)])
+            first += ACCOUNTS_PER_PAGE
+            yield [
+                to_candidate(user) for user in users if user.id != own_id and user.username not in PROTECTED_USERNAMES
+            ]
 
     async def list_training(self, prefix: str, idnumbers: Sequence[str]) -> AsyncIterator[Sequence[ObservedTraining]]:
         """Yield pages of the ratings that the bridge wrote. Raises ListingUnsupportedError without the plugin."""

@@ -140,6 +140,10 @@ class MoodleRest:
         """Record evidence under the configured competency, or reject it with ``no-evidence`` if none is set."""
         return await self._ratings.add_evidence(evidence)
 
+    def list_site_accounts(self) -> AsyncIterator[Sequence[Candidate]]:
+        """Yield pages of all accounts except the site's own."""
+        return self._listing.list_site_accounts()
+
     def list_accounts(self, prefix: str) -> AsyncIterator[Sequence[Candidate]]:
         """Yield pages of the accounts that the bridge has created or linked, as Moodle holds them now."""
         return self._listing.list_accounts(prefix)

@@ -128,6 +128,10 @@ class SandboxDriver:
             matches.append(accounts)
         return matches
 
+    def list_site_accounts(self) -> AsyncIterator[Sequence[Candidate]]:
+        """Yield pages of all accounts."""
+        return self.list_accounts("")
+
     def list_accounts(self, prefix: str) -> AsyncIterator[Sequence[Candidate]]:
         """Yield pages of the accounts whose idnumber starts with ``prefix``."""
         return self._list("accounts", prefix, _parse_candidate)

@@ -18,7 +18,7 @@ from shared import events
 from shared.config.accounts import DirectorySettings
 from shared.errors import DecisionError, DirectoryUnavailableError
 from shared.lms.products.sandbox.writer import SandboxDriver
-from shared.lms.writer_port import AccountSearchCriteria, Candidate
+from shared.lms.writer_port import AccountSearchCriteria, Candidate, ListingUnsupportedError
 from tests.service.outbound.bench import FEED, VPD, OutboundBench, make_person, outbound_bench
 
 BenchFactory = Callable[..., AbstractAsyncContextManager[OutboundBench]]
@@ -46,6 +46,10 @@ def add_existing_account(lms: SandboxLms, key: str = "old-17", **overrides: str)
         )
     ])  # fmt: skip
     assert results[0].status == "applied"
+
+
+def refuse_listing(_: SandboxDriver) -> None:
+    raise ListingUnsupportedError("too old")
 
 
 def idnumbers(outbound: OutboundBench) -> set[str]:
@@ -112,7 +116,8 @@ async def test_uncertain_match_waits_for_an_operator(bench: BenchFactory) -> Non
         assert await outbound.reconcile() == 0
         (match,) = await open_matches(outbound)
         assert (match["person_id"], match["reason"]) == ("9000001", "ni-number-agrees-alone")
-        assert match["candidates"][0]["agrees"] == ["first_name"]
+        assert match["candidates"][0]["agrees"] == ["first_name", "ni_number", "birth_date"]
+        assert match["candidates"][0]["differs"] == ["last_name"]
 
 
 async def test_open_matches_are_masked_unless_revealed(bench: BenchFactory) -> None:
@@ -165,12 +170,12 @@ async def test_undo_unlinks_the_account_and_reopens_the_match(bench: BenchFactor
         await outbound.commands.decide_match(VPD, "9000001", "new", "it was her twin")
         await outbound.reconcile()
         assert idnumbers(outbound) == {"old-17", "999-9000001"}
-        assert {item["idnumber"] for item in outbound.lms.evidence()} == {"old-17", "999-9000001"}
+        assert {item["idnumber"] for item in outbound.lms.evidence()} == {"999-9000001"}
 
 
 async def test_failed_unlink_is_retried_later(bench: BenchFactory, monkeypatch: pytest.MonkeyPatch) -> None:
     now = 1_000.0
-    monkeypatch.setattr("services.outbound.accounts.linking.monotonic", lambda: now)
+    monkeypatch.setattr("services.outbound.reverting.reverter.monotonic", lambda: now)
     async with bench() as outbound:
         add_existing_account(outbound.lms)
         await outbound.sync_people(FERN)
@@ -207,7 +212,7 @@ async def test_late_lms_response_does_not_restore_an_undone_link(bench: BenchFac
         await outbound.sync_people(FERN)
         await outbound.commands.decide_match(VPD, "9000001", "undo", "it was her twin")
         async with outbound.work.engine.begin() as connection:  # as a late LMS response would
-            await connection.execute(text('UPDATE outbound.accounts SET seen = person || \'{"idnumber": "x"}\''))
+            await connection.execute(text("UPDATE outbound.accounts SET matched = 'linked', dirty = true"))
         await outbound.reconcile()
         async with outbound.work.engine.connect() as connection:
             assert await connection.scalar(text("SELECT seen FROM outbound.accounts")) is None
@@ -270,9 +275,7 @@ async def test_decisions_are_paginated_and_can_be_limited_to_accounts(bench: Ben
         assert not any(item["stands"] for item in all_decisions if item["decision"] == "resend")
 
 
-@pytest.mark.parametrize(
-    ("verdict", "lms_id"), [("link", "77"), ("undo", "")], ids=["an unknown account", "nothing to undo"]
-)
+@pytest.mark.parametrize(("verdict", "lms_id"), [("link", ""), ("undo", "")], ids=["no account", "nothing to undo"])
 async def test_invalid_decision_is_rejected_and_changes_nothing(bench: BenchFactory, verdict: Any, lms_id: str) -> None:
     async with bench() as outbound:
         add_existing_account(outbound.lms, last="Mockford")
@@ -289,16 +292,17 @@ async def test_two_people_never_get_one_account(bench: BenchFactory) -> None:
         add_existing_account(outbound.lms)
         twin = make_person("9000002", ni_number="QQ123456A", email="two@trust.example")
         await outbound.sync_people(FERN, twin)
-        assert idnumbers(outbound) == {"999-9000001"}
-        assert [item.reason for item in outbound.events_of(events.PersonMatchNeeded)] == ["belongs-to-another"]
+        assert idnumbers(outbound) == {"old-17"}
+        assert [item.reason for item in outbound.events_of(events.PersonMatchNeeded)] == ["several-claimants"] * 2
+        await outbound.commands.decide_match(VPD, "9000001", "link", "she has used it", "1")
         with pytest.raises(DecisionError, match="9000001"):
             await outbound.commands.decide_match(VPD, "9000002", "link", "why not", "1")
 
 
 async def test_taken_username_can_be_resolved_by_linking(bench: BenchFactory) -> None:
     async with bench(accounts={}) as outbound:
-        add_existing_account(outbound.lms, username="29000001")
-        await outbound.sync_people(FERN)
+        add_existing_account(outbound.lms, username="2901", last="Mockford")
+        await outbound.sync_people(make_person(employee_number="2901"))
         assert [item.reason for item in outbound.events_of(events.PersonMatchNeeded)] == ["username-taken"]
         await outbound.commands.decide_match(VPD, "9000001", "link", "made by hand before", "1")
         await outbound.reconcile()
@@ -312,6 +316,7 @@ async def test_taken_email_opens_a_match_even_without_candidates(
         return [[] for _ in criteria]
 
     monkeypatch.setattr(SandboxDriver, "find_candidates", find_nothing)
+    monkeypatch.setattr(SandboxDriver, "list_site_accounts", refuse_listing)
     async with bench(accounts={}) as outbound:
         add_existing_account(outbound.lms, email="Fern.Placeholder@trust.example")
         await outbound.sync_people(make_person(email="fern.placeholder@trust.example"))

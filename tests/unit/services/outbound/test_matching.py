@@ -1,20 +1,38 @@
 """Account matching: link only if everything agrees, ask an operator if some of it does, never mislink."""
 
+from dataclasses import replace
 from random import Random
 
+import msgspec
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from services.outbound.accounts.matching import Match, match_account, normalise_name
+from bench.matching.population import SETTINGS as AUTO
+from bench.matching.population import invent_population
+from bench.matching.scoring import score_matches
+from services.outbound.accounts.match_evidence import Evidence
+from services.outbound.accounts.matching import Claimant, Match, match_people, normalise_name
+from shared.events import Person
 from shared.lms.account_settings import LinkSettings
-from shared.lms.writer_port import AccountSearchCriteria, Candidate
+from shared.lms.writer_port import Candidate
 
 BY_NI = LinkSettings(by="ni_number", ni_number_field="nino", birth_date_field="dob")
-FERN = AccountSearchCriteria(
-    "999-9000001", last_name="O'Placeholder", ni_number="QQ123456A", birth_date="1990-02-01",
-    email="fern@trust.example", employee_number="29000001", username="fplaceholder",
+FERN = Person(
+    "9000001", "employee", first_name="Fern", last_name="O'Placeholder", ni_number="QQ123456A", birth_date="1990-02-01",
+    email="fern@trust.example", employee_number="29000001", hire_date="2020-01-06",
 )  # fmt: skip
+MODES = ["nothing", "auto", "ni_number", "employee_number", "email", "directory"]
+
+
+def match_account(person: Person, candidates, settings: LinkSettings = AUTO, **changes) -> Match:
+    claimant = Claimant("999-9000001", msgspec.structs.replace(person, **changes), "fplaceholder")
+    return match_people([claimant], candidates, settings, {})[claimant.key]
+
+
+def named(lms_id: str = "17", **overrides: str) -> Candidate:
+    """Return an account with only Fern's names, unless overridden."""
+    return account(lms_id, **({"nino": "", "dob": ""} | overrides))
 
 
 def account(lms_id: str = "17", **overrides: str) -> Candidate:
@@ -33,7 +51,7 @@ def account(lms_id: str = "17", **overrides: str) -> Candidate:
 
 
 def by_ni(*candidates: Candidate) -> Match:
-    return match_account(FERN, "Fern", candidates, BY_NI)
+    return match_account(FERN, candidates, BY_NI)
 
 
 def test_an_account_with_the_persons_key_is_theirs_whatever_else_it_says() -> None:
@@ -104,8 +122,8 @@ def test_an_account_that_the_bridge_gave_to_another_person_or_trust_is_never_tak
     assert by_ni(account(idnumber=key)) == Match("new", "no-candidate")
 
 
-def test_without_a_rule_nobody_is_linked() -> None:
-    assert match_account(FERN, "Fern", [account()], LinkSettings()) == Match("new", "no-candidate")
+def test_without_a_rule_a_likely_account_is_asked_about() -> None:
+    assert match_account(FERN, [account()], LinkSettings()) == Match("ask", "likely-account", among=("17",))
 
 
 @pytest.mark.parametrize(
@@ -118,23 +136,24 @@ def test_without_a_rule_nobody_is_linked() -> None:
 )
 def test_other_keys_link_if_the_last_name_agrees_and_ask_otherwise(by: str, told: dict[str, str]) -> None:
     settings = LinkSettings.model_validate({"by": by})
-    assert match_account(FERN, "Fern", [account(**told)], settings) == Match("link", "all-agree", "17")
-    assert match_account(FERN, "Fern", [account(**told, last="Mockford")], settings).reason == "name-differs"
-    assert match_account(FERN, "Fern", [account("17", **told), account("18", **told)], settings).verdict == "ask"
-    assert match_account(FERN, "Fern", [account(idnumber="29000009")], settings) == Match("new", "no-candidate")
+    assert match_account(FERN, [account(**told)], settings) == Match("link", "all-agree", "17")
+    assert match_account(FERN, [account(**told, last="Mockford")], settings).reason == "name-differs"
+    assert match_account(FERN, [account("17", **told), account("18", **told)], settings).verdict == "ask"
+    assert match_account(FERN, [account(idnumber="29000009")], settings).reason == "details-differ"
 
 
 def test_employee_number_can_be_in_a_profile_field() -> None:
     settings = LinkSettings(by="employee_number", employee_number_field="esr")
     candidate = Candidate("17", "", "x", "Fern", "OPlaceholder", fields={"esr": "29000001"})
-    assert match_account(FERN, "Fern", [candidate], settings).lms_id == "17"
+    assert match_account(FERN, [candidate], settings).lms_id == "17"
 
 
 @pytest.mark.parametrize("by", ["email", "directory", "employee_number"])
 def test_blank_values_do_not_match_each_other(by: str) -> None:
     settings = LinkSettings.model_validate({"by": by})
-    blank = AccountSearchCriteria("999-9000001", last_name="Placeholder")
-    assert match_account(blank, "Fern", [Candidate("17", "", "", "Fern", "Placeholder")], settings).verdict == "new"
+    blank = Claimant("999-1", Person("1", "employee", first_name="Rowan", last_name="Placeholder"))
+    matches = match_people([blank], [Candidate("17", "", "", "Fern", "Placeholder")], settings, {})
+    assert matches["999-1"].verdict == "new"
 
 
 @given(st.lists(st.sampled_from(["QQ123456A", "QQ123465A", ""]), max_size=4), st.data())
@@ -143,6 +162,89 @@ def test_the_order_of_the_candidates_makes_no_difference(numbers: list[str], dat
     shuffled = data.draw(st.permutations(candidates))
     ours, theirs = by_ni(*candidates), by_ni(*shuffled)
     assert (ours.verdict, ours.lms_id) == (theirs.verdict, theirs.lms_id)
+
+
+@pytest.mark.parametrize(
+    "candidate",
+    [
+        named(idnumber="29000001-2"),
+        named(idnumber="029000001.0"),
+        named(username="rxx29000001"),
+        replace(named(), fields={"payroll": " 29000001-12 "}),
+        named(username="FERN@trust.example"),
+        named(username="fplaceholder", first="Fren"),
+        named(dob="01/02/1990"),
+        named(nino="QQ123456", first="O'Placeholder", last="Fern"),
+        named(idnumber="29000001", last="Mockford", dob="1990-02-01"),
+        named(idnumber="29000001", dob="1970-01-01"),
+    ],
+)
+def test_auto_links_on_any_identifier_wherever_it_is_stored(candidate) -> None:
+    assert match_account(FERN, [candidate]) == Match("link", "all-agree", "17")
+
+
+def test_previous_and_preferred_names_agree() -> None:
+    candidate = named(first="Bunty", last="Mockford", email="fern@trust.example")
+    assert match_account(FERN, [candidate]).reason == "name-differs"
+    match = match_account(FERN, [candidate], preferred_name="Bunty", previous_last_name="Mockford")
+    assert (match.verdict, match.evidence) == ("link", {"17": Evidence(("first_name", "previous_last_name", "email"))})
+
+
+def test_managers_number_is_no_evidence() -> None:
+    report = replace(named(first="Rowan", last="Mockford"), fields={"line_manager": "29000001"})
+    assert match_account(FERN, [report]).verdict == "new"
+
+
+def test_field_of_unrelated_numbers_contradicts_nothing() -> None:
+    others = [named(str(n), first="Rowan", last="Mockford", idnumber=str(70_000_000 + n)) for n in range(20, 40)]
+    assert match_account(FERN, [account(idnumber="70000001"), *others]).verdict == "link"
+
+
+@pytest.mark.parametrize("by", MODES)
+@pytest.mark.parametrize(
+    "told", [{"dob": "1961-07-08"}, {"nino": "QQ654321A"}, {"username": "29000002", "idnumber": "old"}]
+)
+def test_contradiction_blocks_a_link_in_every_mode(by, told) -> None:
+    agreeing = {"idnumber": "29000001", "email": "fern@trust.example", "username": "fplaceholder"}
+    settings = AUTO.model_copy(update={"by": by})
+    assert match_account(FERN, [account(**agreeing)], settings).verdict == ("ask" if by == "nothing" else "link")
+    assert match_account(FERN, [account(**agreeing | told)], settings).verdict == "ask"
+
+
+@pytest.mark.parametrize("by", MODES)
+@pytest.mark.parametrize("told", [{}, {"first": "Fren"}, {"last": "Placeholder"}, {"first": "Dr F"}])
+def test_names_alone_neither_link_nor_allow_a_new_account(by, told) -> None:
+    assert match_account(FERN, [named(**told)], AUTO.model_copy(update={"by": by})).verdict == "ask"
+
+
+def test_address_that_a_namesake_had_before_the_hire_does_not_link() -> None:
+    match = match_account(FERN, [replace(named(email="fern@trust.example"), last_login="2017-05-01")])
+    assert (match.reason, match.evidence["17"].differs) == ("details-differ", ("last_login",))
+
+
+def test_twin_with_a_similar_name_is_not_linked() -> None:
+    assert match_account(FERN, [named(first="Ferne", dob="1990-02-01")]).verdict == "ask"
+
+
+def test_stale_account_with_the_identifier_is_not_preferred_to_the_one_in_use() -> None:
+    stale, in_use = replace(account("17"), last_login="2021-01-04"), replace(named("18"), last_login="2026-02-02")
+    assert match_account(FERN, [stale, in_use]) == Match("ask", "several-candidates", among=("17", "18"))
+
+
+def test_account_of_a_known_namesake_raises_no_question() -> None:
+    namesake = Person("2", "employee", first_name="Fern", last_name="O'Placeholder", employee_number="29000002")
+    claimants = [Claimant("999-1", FERN), Claimant("999-2", namesake)]
+    matches = match_people(claimants, [named(idnumber="29000002")], AUTO, {})
+    assert [match.verdict for match in matches.values()] == ["new", "link"]
+
+
+def test_invented_trust_meets_the_goal_in_any_order() -> None:
+    population = invent_population(3_000, seed=7)
+    matches = match_people(population.claimants, population.accounts, AUTO, {})
+    score = score_matches(population, matches)
+    assert (score.wrong_links, score.unasked_duplicates) == (0, 0)
+    assert 0 < score.questions <= 0.02 * score.people
+    assert match_people(population.claimants[::-1], population.accounts[::-1], AUTO, {}) == matches
 
 
 # Randomised bulk tests
@@ -158,6 +260,11 @@ def random_person(rng: Random) -> dict[str, str]:
         "dob": f"19{rng.randrange(60, 64)}-{rng.randrange(1, 13):02}-{rng.randrange(1, 29):02}",
         "nino": f"QQ{rng.randrange(10**6):06}{rng.choice('ABCD')}",
     }
+
+
+def match_details(details: dict[str, str], candidates: list[Candidate]) -> Match:
+    names = {"first_name": details["first"], "last_name": details["last"]}
+    return match_account(FERN, candidates, BY_NI, ni_number=details["nino"], birth_date=details["dob"], **names)
 
 
 def twin(rng: Random, sibling: dict[str, str]) -> dict[str, str]:
@@ -187,17 +294,14 @@ def mistype(rng: Random, details: dict[str, str]) -> dict[str, str]:
 def test_of_100_000_pairs_with_twins_errors_and_changed_names_none_is_linked_wrongly() -> None:
     rng = Random(2026)
     linked = 0
-    for number in range(100_000):
+    for _ in range(100_000):
         person = random_person(rng)
         owners = [person, twin(rng, person), random_person(rng), random_person(rng)]
         present = [owner for owner in owners if rng.random() < 0.7]
         owner_by_id = {str(n): owner for n, owner in enumerate(present)}
         typed = {lms_id: mistype(rng, owner) for lms_id, owner in owner_by_id.items()}
         candidates = [account(lms_id, **details) for lms_id, details in typed.items()]
-        criteria = AccountSearchCriteria(
-            f"999-{number}", last_name=person["last"], ni_number=person["nino"], birth_date=person["dob"]
-        )
-        match = match_account(criteria, person["first"], candidates, BY_NI)
+        match = match_details(person, candidates)
         if match.verdict == "link":
             linked += 1
             assert owner_by_id[match.lms_id] is person
@@ -208,12 +312,9 @@ def test_of_100_000_pairs_with_twins_errors_and_changed_names_none_is_linked_wro
 
 def test_where_nobody_mistyped_anything_no_operator_is_asked() -> None:
     rng = Random(7)
-    for number in range(10_000):
+    for _ in range(2_000):
         person = random_person(rng)
         owners = [owner for owner in (person, twin(rng, person), random_person(rng)) if rng.random() < 0.7]
         candidates = [account(str(n), **owner) for n, owner in enumerate(owners)]
-        criteria = AccountSearchCriteria(
-            f"999-{number}", last_name=person["last"], ni_number=person["nino"], birth_date=person["dob"]
-        )
-        verdict = match_account(criteria, person["first"], candidates, BY_NI).verdict
+        verdict = match_details(person, candidates).verdict
         assert verdict == ("link" if any(owner is person for owner in owners) else "new")

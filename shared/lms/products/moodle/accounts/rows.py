@@ -32,6 +32,8 @@ class MoodleUser:
     missing: tuple[str, ...]
     fields: Mapping[str, str]
     days: Mapping[str, datetime]
+    last_login: str | None = None
+    """The ISO day of the last access. Empty if never, None if the token may not see it."""
 
     @property
     def username(self) -> str:
@@ -74,7 +76,14 @@ def _parse_user(payload: Mapping[str, Any], zone: ZoneInfo) -> MoodleUser:
         missing=tuple(name for name in _CORE_FIELDS if name not in payload),
         fields=fields,
         days=days,
+        last_login=_format_last_access(payload.get("lastaccess"), zone),
     )
+
+
+def _format_last_access(timestamp: int | None, zone: ZoneInfo) -> str | None:
+    if timestamp is None:
+        return None
+    return datetime.fromtimestamp(timestamp, zone).date().isoformat() if timestamp else ""
 
 
 def _format_date_or_time(timestamp: datetime) -> str:
@@ -95,6 +104,7 @@ def to_candidate(row: MoodleUser) -> Candidate:
         suspended=row.suspended,
         fields={**row.fields, **days},
         auth=row.core.get("auth", ""),
+        last_login=row.last_login,
     )
 
 

@@ -81,6 +81,13 @@ class MoodleSearch:
             rows += await self.by_field("username", batch)
         return {row.username: row for row in rows}
 
+    async def by_ids(self, ids: Iterable[int]) -> list[MoodleUser]:
+        """Return the accounts with these IDs."""
+        rows: list[MoodleUser] = []
+        for batch in batch_values([str(number) for number in ids], self._call.variables, reserved=1):
+            rows += await self.by_field("id", batch)
+        return rows
+
     async def by_field(self, name: str, values: Sequence[str]) -> list[MoodleUser]:
         """Return accounts whose field exactly matches one of the values, which must fit in a single request."""
         pairs = [("field", name), *((f"values[{index}]", value) for index, value in enumerate(values))]

@@ -1,0 +1,1 @@
+"""Measures account matching on invented staff, beside Splink."""

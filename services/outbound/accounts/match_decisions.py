@@ -1,0 +1,149 @@
+"""Checks and stores an operator's decisions about which account belongs to a person."""
+
+from collections.abc import Sequence
+from dataclasses import dataclass, replace
+from typing import Any, Final, Literal
+
+from sqlalchemy import Row, text
+
+from services.outbound.accounts import match_store
+from services.outbound.accounts.linking import CONFLICT_REASONS, NO_CAUSE
+from services.outbound.accounts.match_store import AuditedDecision, StoredMatch
+from shared.common.json_types import Json
+from shared.db.unit_of_work import UnitOfWork, UnitOfWorkFactory
+from shared.errors import DecisionError
+from shared.events import PersonLinked
+
+MatchVerdict = Literal["link", "new", "undo"]
+
+_MAX_PROBLEMS_SHOWN: Final = 20
+
+
+@dataclass(frozen=True, slots=True)
+class MatchDecision:
+    """``link``: the account ``lms_id`` is the person's. ``new``: none is. ``undo``: the linked one is not."""
+
+    person_id: str
+    verdict: MatchVerdict
+    lms_id: str = ""
+
+
+async def decide_matches(
+    work: UnitOfWorkFactory, vpd: str, decisions: Sequence[MatchDecision], who: str, why: str, *, is_bulk: bool = False
+) -> list[Json]:
+    """Store all the decisions or none. Raises DecisionError, which names every decision that is not possible.
+
+    A bulk list may be old or sent twice, so it skips what is decided that way already, and never replaces an account.
+    """
+    people = [decision.person_id for decision in decisions]
+    results, problems = [], []
+    decided: set[str] = set()
+    async with work.unit() as uow:
+        accounts = {row.person_id: row for row in await uow.connection.execute(_LOCK, {"vpd": vpd, "people": people})}
+        stored = await match_store.load_matches(uow.connection, vpd, people)
+        owners = await match_store.find_owners(uow.connection, vpd, [decision.lms_id for decision in decisions])
+        for decision in decisions:
+            person_id = decision.person_id
+            try:
+                _check_subject(decision, accounts, decided, owners)
+                account = accounts[person_id]
+                before = stored.get(person_id) or StoredMatch(person_id, account.revision, "new", "", ())
+                if is_bulk and _is_in_effect(before, decision):
+                    continue
+                after = _apply_verdict(before, account, decision)
+                if is_bulk and after.state == "returning":
+                    raise DecisionError("this person has an account already. Link another one on its own")  # noqa: TRY301
+            except DecisionError as error:
+                problems.append(f"person {person_id}: {error.sentence}" if is_bulk else error.sentence)
+                continue
+            decided.add(person_id)
+            if decision.verdict == "link":
+                owners[decision.lms_id] = person_id
+            await _save(uow, work, vpd, (before, after), has_account=account.has_account)
+            details = {"lms_id": decision.lms_id or before.lms_id}
+            entry = AuditedDecision(person_id, decision.verdict, who, why, details)
+            await match_store.record_decision(uow.connection, vpd, entry, work.clock.now())
+            if decision.verdict == "link":
+                event = PersonLinked(
+                    vpd=vpd, cause=NO_CAUSE, person_id=person_id, revision=account.revision, decided_by="operator"
+                )
+                uow.emit(event, person_id, account.revision, decision.lms_id)
+            state = "linked" if after.state == "chosen" else after.state
+            results.append({"person_id": person_id, "decision": decision.verdict, "state": state})
+        if problems:
+            raise DecisionError(_join_problems(problems) if is_bulk else problems[0])
+    return results
+
+
+def _join_problems(problems: Sequence[str]) -> str:
+    more = len(problems) - _MAX_PROBLEMS_SHOWN
+    return "nothing was decided: " + "; ".join(problems[:_MAX_PROBLEMS_SHOWN]) + (f"; and {more} more" * (more > 0))
+
+
+def _check_subject(
+    decision: MatchDecision, accounts: dict[str, Row[Any]], decided: set[str], owners: dict[str, str]
+) -> None:
+    if decision.person_id not in accounts:
+        raise DecisionError("this person is not known. Use the ESR person ID")
+    if decision.person_id in decided:
+        raise DecisionError("this person has more than one decision")
+    if decision.verdict != "link":
+        return
+    if not decision.lms_id:
+        raise DecisionError("give the LMS ID of the account to link")
+    if (owner := owners.get(decision.lms_id, decision.person_id)) != decision.person_id:
+        raise DecisionError(f"this account is linked to person {owner}. Undo that link first")
+
+
+def _is_in_effect(match: StoredMatch, decision: MatchDecision) -> bool:
+    if decision.verdict == "new":
+        return (match.state, match.reason) == ("new", "decided")
+    return match.state in ("linked", "chosen") and match.lms_id == decision.lms_id
+
+
+def _apply_verdict(match: StoredMatch, account: Row[Any], decision: MatchDecision) -> StoredMatch:
+    is_linked = match.state in ("linked", "chosen")
+    if decision.verdict == "undo":
+        if not is_linked and not match.next_lms_id:
+            raise DecisionError("no account is linked to this person")
+        return replace(match, state="returning", reason="undone", next_lms_id="")
+    if decision.verdict == "new":
+        if not match.reason:
+            raise DecisionError("this person has no account match to decide")
+        if match.state != "asked":
+            state = "linked" if is_linked else match.state
+            raise DecisionError(f"this match has already been decided ({state}). Undo the decision first")
+        others = tuple(sorted({*match.excluded, *(option.lms_id for option in match.candidates)}))
+        return replace(match, state="new", reason="decided", excluded=others)
+    lms_id = decision.lms_id
+    chosen = replace(match, reason="decided", excluded=tuple(other for other in match.excluded if other != lms_id))
+    if match.state == "returning":
+        return replace(chosen, next_lms_id=lms_id)
+    has_account = account.has_account and (match.state, match.reason) != ("asked", "account-gone")
+    if not is_linked and not has_account:
+        return replace(chosen, state="chosen", lms_id=lms_id)
+    if lms_id == (match.lms_id or account.lms_id):
+        raise DecisionError("this account is already this person's")
+    return replace(chosen, state="returning", next_lms_id=lms_id)
+
+
+async def _save(
+    uow: UnitOfWork, work: UnitOfWorkFactory, vpd: str, change: tuple[StoredMatch, StoredMatch], *, has_account: bool
+) -> None:
+    before, after = change
+    await match_store.save_matches(uow.connection, vpd, [after], work.clock.now())
+    if after.state == "returning":
+        if not has_account:  # an account that was written to is needed as it is, to be reverted
+            await match_store.requeue_account(uow.connection, vpd, after.person_id, "asked", reset=False)
+        return
+    # ``own``: the desired user name or e-mail address belongs to someone else.
+    matched = "" if after.state == "chosen" else "own" if before.reason in CONFLICT_REASONS.values() else "new"
+    await match_store.requeue_account(
+        uow.connection, vpd, after.person_id, matched, reset=before.reason == "account-gone"
+    )
+
+
+_LOCK: Final = text(
+    "SELECT person_id, revision, seen IS NOT NULL AS has_account, seen->>'lms_id' AS lms_id FROM outbound.accounts "
+    "WHERE vpd = :vpd AND person_id = ANY(CAST(:people AS text[])) ORDER BY person_id FOR UPDATE"
+)

@@ -1,0 +1,99 @@
+"""Compares personal names as ESR and an LMS spell them. No I/O."""
+
+import re
+import unicodedata
+from functools import lru_cache
+from typing import Final
+
+from rapidfuzz.distance import OSA
+
+_SHORT_FORMS: Final = """
+abigail abbie abby gail|alexander sandy xander|alexandra lexi sandra|amanda mandy|andrew andy drew|angela angie
+|anthony tony|barbara babs|catherine katherine kathryn kathleen katharine kate katie kath kathy cath cathy kat
+|charles charlie|charlotte charlie lottie|christina christine chrissie tina|daniel danny|david dave dai
+|deborah debra debbie|dorothy dot|edward ed eddie ted|eleanor ellie|elizabeth liz lizzie beth betty libby
+|frances fran frankie|francis frank|gillian jill|henry harry|isabel isobel isabella izzy bella|jacob jake
+|jacqueline jackie jacqui|james jim jimmy jamie|jennifer jenny|john jack johnny|jonathan jonny|joseph joe|judith judy
+|lawrence laurence larry|margaret maggie meg peggy|michael mike mick|mohammed muhammad mohammad mohamed mo
+|nicholas nick|nicola nicky nikki|oliver ollie|patricia trish tricia|patrick paddy|rebecca becky becca
+|richard rick dick|robert bob bobby robbie|stephen steven steve|susan suzanne sue susie|theresa teresa tess terri
+|thomas tom tommy|victoria vicky vicki tori|william bill billy liam
+"""
+"""Forms of one first name that are not simply its first letters, in groups separated by ``|``."""
+
+_WORD_SEPARATORS: Final = re.compile(r"[\s,/()\-\u2010-\u2015]+")
+_NOT_NAMES: Final = frozenset({"dr", "mr", "mrs", "ms", "miss", "mx", "prof", "rev", "nee", "old", "duplicate"})
+_PLAIN_LETTERS: Final = str.maketrans(
+    {"ł": "l", "ø": "o", "đ": "d", "æ": "ae", "œ": "oe", "\u0131": "i", "þ": "th", "ð": "d"}
+)
+_MIN_TYPO_LETTERS: Final = 3
+_LONG_NAME_LETTERS: Final = 9
+_MIN_PART_LETTERS: Final = 3
+_CACHED_NAMES: Final = 32_768
+
+
+def _index_short_forms() -> dict[str, frozenset[str]]:
+    forms: dict[str, frozenset[str]] = {}
+    for group in map(str.split, _SHORT_FORMS.split("|")):
+        for name in group:
+            forms[name] = forms.get(name, frozenset()).union(group)
+    return forms
+
+
+_FORMS_BY_NAME: Final = _index_short_forms()
+
+
+def normalise_name(name: str) -> str:
+    """Normalise a name for comparison: letters only, without case or accents."""
+    folded = name.casefold()
+    if folded.isascii() and folded.isalpha():
+        return folded
+    return "".join(filter(str.isalpha, unicodedata.normalize("NFKD", folded.translate(_PLAIN_LETTERS))))
+
+
+def split_name(name: str) -> tuple[str, ...]:
+    """Return the normalised words of a name, without titles and remarks such as ``(old)``."""
+    words = tuple(filter(None, map(normalise_name, _WORD_SEPARATORS.split(name))))
+    return tuple(word for word in words if word not in _NOT_NAMES) or words
+
+
+def list_forms(first_name: str) -> frozenset[str]:
+    """Return a normalised first name and its known short and long forms."""
+    return _FORMS_BY_NAME.get(first_name) or frozenset((first_name,))
+
+
+def is_typing_error(ours: str, theirs: str) -> bool:
+    """Whether one slip, or two in a long name, turns one normalised name into the other."""
+    length = max(len(ours), len(theirs))
+    slips = 2 if length >= _LONG_NAME_LETTERS else 1
+    return length >= _MIN_TYPO_LETTERS and OSA.distance(ours, theirs, score_cutoff=slips) <= slips
+
+
+@lru_cache(maxsize=_CACHED_NAMES)
+def are_similar_first_names(ours: tuple[str, ...], theirs: tuple[str, ...]) -> bool:
+    """Whether an account's first name may be a form of one of the person's given names."""
+    if not ours or not theirs:
+        return False
+    word = theirs[0]
+    if ours[0].startswith(word):
+        return True
+    return any(
+        word in list_forms(name)
+        or name in theirs
+        or is_typing_error(name, word)
+        or (min(len(word), len(name)) >= _MIN_PART_LETTERS and (name.startswith(word) or word.startswith(name)))
+        for name in ours
+        if len(name) > 1
+    )
+
+
+def are_similar_last_names(ours: tuple[str, ...], theirs: tuple[str, ...]) -> bool:
+    """Whether two last names differ by a typing error, or one is part of the other, as in a double-barrelled name."""
+    if is_typing_error("".join(ours), "".join(theirs)):
+        return True
+    shorter, longer = (ours, theirs) if len(ours) < len(theirs) else (theirs, ours)
+    return (
+        len(longer) > 1
+        and len("".join(shorter)) >= _MIN_PART_LETTERS
+        and all(any(word == part or is_typing_error(word, part) for part in longer) for word in shorter)
+    )

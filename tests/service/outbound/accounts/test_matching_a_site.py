@@ -1,0 +1,142 @@
+"""Matching against a whole site: batches, leavers, unmatched accounts, relinking and bulk decisions."""
+
+import json
+
+import pytest
+
+from services.outbound.accounts import match_views
+from services.outbound.accounts.linking import AccountLinker
+from services.outbound.accounts.match_decisions import MatchDecision
+from shared import events
+from shared.errors import DecisionError
+from shared.lms.products.sandbox.writer import SandboxDriver
+from tests.service.outbound.accounts.test_links import add_existing_account, idnumbers, open_matches, refuse_listing
+from tests.service.outbound.bench import VPD, make_person, outbound_bench
+
+AUTO = {"link": {"by": "auto", "ni_number_field": "nino", "birth_date_field": "dob"}}
+NAMES_ONLY = {"nino": "", "dob": ""}
+STRANGER = {"last": "Mockford", "nino": "", "dob": "1961-07-08"}
+LEFT = {"state": "leaver", "termination_date": "2025-01-31"}
+
+
+@pytest.fixture
+def bench(database, passwords, tmp_path):
+    return lambda **settings: outbound_bench(database, passwords, tmp_path, **({"accounts": AUTO} | settings))
+
+
+async def list_unmatched(outbound, **options):
+    async with outbound.work.engine.connect() as connection:
+        return await match_views.list_unmatched_accounts(connection, VPD, **({"reveal": False} | options))
+
+
+async def list_reasons(outbound):
+    return {match["person_id"]: match["reason"] for match in await open_matches(outbound)}
+
+
+def open_accounts(outbound):
+    return {account["id"]: account["idnumber"] for account in outbound.lms.accounts() if not account["suspended"]}
+
+
+@pytest.mark.parametrize("is_listed", [True, False])
+async def test_claimants_in_different_batches_are_both_asked(bench, monkeypatch, is_listed):
+    if not is_listed:
+        monkeypatch.setattr(SandboxDriver, "list_site_accounts", refuse_listing)
+    async with bench(lms={"batch": 1}) as outbound:
+        add_existing_account(outbound.lms, nino="")
+        await outbound.sync_people(make_person("9000001"), make_person("9000002"))
+        assert await list_reasons(outbound) == {"9000001": "several-claimants", "9000002": "several-claimants"}
+        assert idnumbers(outbound) == {"old-17"}
+
+
+async def test_leaver_is_suspended_only_if_the_match_is_confident(bench):
+    async with bench() as outbound:
+        add_existing_account(outbound.lms, "29000001-2", **NAMES_ONLY)
+        add_existing_account(outbound.lms, "old-2", last="Sampleton", **NAMES_ONLY)
+        add_existing_account(outbound.lms, "old-3", **STRANGER)
+        await outbound.sync_people(make_person(**LEFT), make_person("9000002", last_name="Sampleton", **LEFT))
+        assert open_accounts(outbound) == {2: "old-2", 3: "old-3"}
+        assert await open_matches(outbound) == []
+        unmatched = await list_unmatched(outbound)
+        assert [(item["lms_id"], item["possible_leaver"]) for item in unmatched] == [("2", "9000002"), ("3", "")]
+        assert "Mockford" not in json.dumps(unmatched)
+        (last,) = await list_unmatched(outbound, reveal=True, after="2")
+        assert last["account"]["last_name"] == "Mockford"
+
+        await outbound.commands.decide_match(VPD, "9000002", "link", "hers", "2")
+        await outbound.reconcile()
+        assert open_accounts(outbound) == {3: "old-3"}
+        assert [item["lms_id"] for item in await list_unmatched(outbound)] == ["3"]
+
+
+async def test_rehired_leaver_is_matched_again(bench):
+    async with bench() as outbound:
+        add_existing_account(outbound.lms, **NAMES_ONLY)
+        await outbound.sync_people(make_person(**LEFT))
+        await outbound.sync_people(make_person(revision=2))
+        assert await list_reasons(outbound) == {"9000001": "likely-account"}
+        assert idnumbers(outbound) == {"old-17"}
+
+
+@pytest.mark.parametrize("has_wrong_link", [True, False], ids=["a linked account", "a created account"])
+async def test_person_with_an_account_can_be_linked_to_any_other(bench, has_wrong_link):
+    async with bench() as outbound:
+        add_existing_account(outbound.lms, "right", **STRANGER)
+        if has_wrong_link:
+            add_existing_account(outbound.lms, "wrong")
+        await outbound.sync_people(make_person())
+        assert outbound.account()["id"] == 2
+        await outbound.commands.decide_match(VPD, "9000001", "link", "her old account", "1")
+        await outbound.reconcile()
+        assert open_accounts(outbound) == {1: "999-9000001"} | ({2: "wrong"} if has_wrong_link else {})
+        assert await open_matches(outbound) == []
+
+
+@pytest.mark.parametrize(("lms_id", "reason"), [("77", "account-not-found"), ("2", "belongs-to-another")])
+async def test_link_that_cannot_be_made_comes_back_as_a_question(bench, lms_id, reason):
+    async with bench() as outbound:
+        add_existing_account(outbound.lms, **NAMES_ONLY)
+        add_existing_account(outbound.lms, "998-9000001", **STRANGER)
+        await outbound.sync_people(make_person())
+        await outbound.commands.decide_match(VPD, "9000001", "link", "a slip", lms_id)
+        await outbound.reconcile()
+        assert await list_reasons(outbound) == {"9000001": reason}
+        assert idnumbers(outbound) == {"old-17", "998-9000001"}
+
+
+async def test_bulk_decisions_are_stored_together_or_not_at_all(bench):
+    async with bench() as outbound:
+        add_existing_account(outbound.lms, **NAMES_ONLY)
+        await outbound.sync_people(make_person("9000001"), make_person("9000002"))
+        link = MatchDecision("9000001", "link", "1")
+        with pytest.raises(DecisionError, match=r"9000002: this account is linked to person 9000001.*5: .* not known"):
+            await outbound.commands.decide_matches(
+                VPD, [link, MatchDecision("9000002", "link", "1"), MatchDecision("5", "new")], "checked"
+            )
+        assert len(await open_matches(outbound)) == 2
+        decisions = [link, MatchDecision("9000002", "new")]
+        assert len(await outbound.commands.decide_matches(VPD, decisions, "checked")) == 2
+        await outbound.reconcile()
+        assert open_accounts(outbound) == {1: "999-9000001", 2: "999-9000002"}
+        assert await outbound.commands.decide_matches(VPD, decisions, "sent twice") == []
+        with pytest.raises(DecisionError, match="has an account already"):
+            await outbound.commands.decide_matches(VPD, [MatchDecision("9000001", "link", "9")], "an old sheet")
+
+
+async def test_refresh_takes_back_a_link_that_no_longer_holds(bench):
+    async def find_no_names(_):
+        return {}
+
+    async with bench() as outbound:
+        linker = AccountLinker(outbound.work, outbound.reconciler.trusts[VPD].trust, outbound.site.accounts)
+        add_existing_account(outbound.lms)
+        await outbound.send_people(make_person())
+        await linker.refresh(find_no_names)
+        await linker.refresh(find_no_names)
+        async with outbound.work.engine.connect() as connection:
+            (link,) = await match_views.list_links(connection, VPD, reveal=False)
+        assert (link["account"]["lms_id"], len(outbound.events_of(events.PersonLinked))) == ("1", 1)
+        add_existing_account(outbound.lms, "old-18")
+        await linker.refresh(find_no_names)
+        await outbound.reconcile()
+        assert await list_reasons(outbound) == {"9000001": "several-candidates"}
+        assert idnumbers(outbound) == {"old-17", "old-18"}
