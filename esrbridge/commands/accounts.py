@@ -1,10 +1,11 @@
 """``esrbridge accounts``: manage LMS accounts through a one-shot folder or the ``outbound`` service."""
 
+from pathlib import Path
 from typing import Annotated
 
 import typer
 
-from esrbridge.commands.options import Now, Trust, Why, create_target, run_and_print
+from esrbridge.commands.options import Now, Trust, Why, create_target, exit_on_error, run_and_print, run_async
 from shared.contracts.choices import MAX_ROWS
 
 app = typer.Typer(no_args_is_help=True, help="Show accounts, match them to people and approve suspensions.")
@@ -13,6 +14,7 @@ TargetArgument = Annotated[
     str, typer.Argument(metavar="TARGET", help="A one-shot folder, or the URL of the outbound service.")
 ]
 Person = Annotated[str, typer.Argument(help="ESR person ID.")]
+Reveal = Annotated[bool, typer.Option("--reveal", help="Show personal data unmasked.")]
 
 
 @app.command()
@@ -45,24 +47,70 @@ def waiting(
 def matches(
     target: TargetArgument,
     trust: Trust = "",
-    reveal: Annotated[bool, typer.Option("--reveal", help="Show personal data unmasked.")] = False,
+    reveal: Reveal = False,
+    workbook: Annotated[
+        Path | None, typer.Option("--workbook", help="Write an XLSX file to fill in for 'decide', instead of JSON.")
+    ] = None,
 ) -> None:
     """List people who may already have an account, with the candidate accounts."""
     from shared.contracts import accounts as contract
 
-    run_and_print(create_target(target, trust).read(contract.LIST_MATCHES, reveal=reveal))
+    request = create_target(target, trust).read(contract.LIST_MATCHES, reveal=reveal)
+    if workbook is None:
+        run_and_print(request)
+        return
+    from shared.contracts.match_sheet import build_sheet
+    from shared.formats.spreadsheets import write_xlsx
+
+    questions = contract.LIST_MATCHES.parse(run_async(request))
+    with exit_on_error():
+        workbook.write_bytes(write_xlsx([build_sheet(questions)]))
+    typer.echo(f"Open matches written to {workbook}: {len(questions)}")
+
+
+@app.command()
+def decide(
+    target: TargetArgument,
+    file: Annotated[Path, typer.Argument(help="An XLSX or CSV file with the columns Person ID, LMS ID and Decision.")],
+    why: Why,
+    trust: Trust = "",
+    now: Now = None,
+) -> None:
+    """Decide matches from a spreadsheet. If any row has a problem, nothing is decided."""
+    from shared.contracts import accounts as contract
+    from shared.contracts.match_sheet import read_decisions
+
+    with exit_on_error():
+        rows = read_decisions(file.read_bytes())
+    destination = create_target(target, trust, now)
+    run_and_print(destination.act(contract.DECIDE_MATCHES, who=destination.who, why=why, decisions=rows))
+
+
+@app.command()
+def unmatched(
+    target: TargetArgument,
+    trust: Trust = "",
+    reveal: Reveal = False,
+    after: Annotated[str, typer.Option("--after", help="Continue after this LMS ID.")] = "",
+    limit: Annotated[int, typer.Option("--limit", min=1, max=MAX_ROWS, help="Maximum number of rows.")] = MAX_ROWS,
+) -> None:
+    """List the accounts in the LMS that match nobody."""
+    from shared.contracts import accounts as contract
+
+    source = create_target(target, trust)
+    run_and_print(source.read(contract.LIST_UNMATCHED_ACCOUNTS, reveal=reveal, after=after, limit=limit))
 
 
 @app.command()
 def link(
     target: TargetArgument,
     person: Person,
-    lms_id: Annotated[str, typer.Argument(help="The candidate account's LMS ID, as shown by 'matches'.")],
+    lms_id: Annotated[str, typer.Argument(help="The account's LMS ID, as shown by 'matches' or 'unmatched'.")],
     why: Why,
     trust: Trust = "",
     now: Now = None,
 ) -> None:
-    """Link an existing account to this person."""
+    """Link any existing account to this person, in place of the one they have, if any."""
     from shared.contracts import accounts as contract
 
     destination = create_target(target, trust, now)
@@ -82,7 +130,7 @@ def new(target: TargetArgument, person: Person, why: Why, trust: Trust = "", now
 
 @app.command()
 def undo(target: TargetArgument, person: Person, why: Why, trust: Trust = "", now: Now = None) -> None:
-    """Undo a link. The account gets its previous idnumber back, and the match needs a decision again."""
+    """Undo a link. What it caused is reversed, and the match needs a decision again."""
     from shared.contracts import accounts as contract
 
     destination = create_target(target, trust, now)

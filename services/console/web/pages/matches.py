@@ -1,7 +1,7 @@
 """Pages for matching people to LMS accounts when the match is uncertain, and for past decisions."""
 
 from dataclasses import dataclass
-from typing import Any, Final
+from typing import Any, Final, Literal
 
 from starlette.responses import RedirectResponse, Response
 
@@ -17,38 +17,25 @@ from services.console.web.page_helpers import (
     parse_number,
 )
 from shared.contracts import accounts
-from shared.contracts.accounts import OpenMatch, StoredDecision
+from shared.contracts.accounts import MATCH_REASONS, OpenMatch, PersonDecision, StoredDecision
 from shared.contracts.people import SEARCH_PEOPLE
 from shared.network.service_client import RefusedError
 
-REASONS: Final = {
-    "ni-number-agrees-alone": "The NI number matches, but the date of birth or last name is different or missing.",
-    "ni-number-differs": (
-        "The names and date of birth match, but the NI number does not. This could be a typing error or 2 different "
-        "people."
-    ),
-    "ni-number-missing": "The LMS has no NI number. The other details suggest this may be the same person.",
-    "name-differs": "The key matches, but the last name does not.",
-    "several-candidates": "More than one account may belong to this person.",
-    "belongs-to-another": "The account is already linked to someone else.",
-    "account-gone": "The account can no longer be found. It has been deleted or its ID number has changed.",
-    "username-taken": "A new account could not be created because the username is already in use.",
-    "email-taken": "A new account could not be created because the e-mail address is already in use.",
-    "undone": "A previous link was undone.",
-}
 MASK: Final = "***"
 SUCCESS_MESSAGES: Final = {
-    "link": "The account has been linked. It will keep its learning records and get this person's key.",
+    "link": "The account has been linked. It will keep its learning records.",
+    "several": "The decisions have been saved.",
     "new": "None of the accounts were linked. A new account will be created for this person.",
     "undo": (
-        "The link has been undone. The account will get its previous key back, and the person will need to be matched "
-        "again."
+        "The link has been undone. What it caused will be reversed, and the person will need to be matched again."
     ),
 }
 PAGE_SIZE: Final = 50
 MAX_PEOPLE: Final = 5
 """The limit on people per staff number; more than one is rare."""
 MAX_DECISION_NUMBER: Final = 2**63 - 2
+_DECISION_FIELD: Final = "decision-"
+_VERDICTS: Final[dict[str, Literal["link", "new"]]] = {"link": "link", "new": "new"}
 
 
 @dataclass(frozen=True, slots=True)
@@ -103,6 +90,31 @@ async def find(context: PageRequest) -> Response:
     return await _render_list(context, decided=decided, staff=number, people_unavailable=people is None)
 
 
+async def decide_several(context: PageRequest) -> Response:
+    """Store all the decisions that were selected in the list, or none."""
+    decisions = [
+        PersonDecision(person_id=name.removeprefix(_DECISION_FIELD)[:255], decision=verdict, lms_id=lms_id[:255])
+        for name, value in context.form.items()
+        for choice, _, lms_id in (value.partition(":"),)
+        if name.startswith(_DECISION_FIELD) and (verdict := _VERDICTS.get(choice))
+    ]
+    status, why = 422, form_reason(context)
+    if not decisions:
+        problem = ("decisions", "Select a decision for at least one person")
+    elif not why:
+        problem = ("decide-why", REASON_REQUIRED_MESSAGE)
+    else:
+        try:
+            operation = accounts.DECIDE_MATCHES.at(context.vpd)
+            await call_action(context, operation, who=context.caller.who, why=why, decisions=decisions)
+            return RedirectResponse(context.path("matches", done="several"), 303)
+        except RefusedError as error:
+            status, problem = 409, ("decide-why", error.sentence)
+    return await _render_list(
+        context, status, decided=await _fetch_decisions(context, limit=PAGE_SIZE), problem=problem
+    )
+
+
 async def _render_list(context: PageRequest, status: int = 200, **extra: Any) -> Response:  # noqa: ANN401 - for the template
     variables = {"older": "", "paged": False, "staff": "", "problem": None, "people_unavailable": False} | extra
     open_matches, hash_person = (
@@ -111,7 +123,7 @@ async def _render_list(context: PageRequest, status: int = 200, **extra: Any) ->
     )
     people = [
         {"handle": hash_person(match.person_id), "person_id": match.person_id, "why": _reason_text(match)}
-        | {"accounts": len(match.candidates)}
+        | {"candidates": match.candidates}
         for match in open_matches
     ]
     return context.page(
@@ -246,7 +258,7 @@ def _person_hash(context: PageRequest) -> str:
 
 
 def _reason_text(match: OpenMatch) -> str:
-    return REASONS.get(match.reason, match.reason)
+    return MATCH_REASONS.get(match.reason, match.reason)
 
 
 def _field_names(match: OpenMatch) -> list[str]:

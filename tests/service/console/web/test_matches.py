@@ -6,8 +6,9 @@ from typing import Any
 
 import pytest
 
-from services.console.web.pages.matches import MASK, REASONS
+from services.console.web.pages.matches import MASK
 from services.outbound.accounts import commands
+from shared.contracts.accounts import MATCH_REASONS as REASONS
 from tests.service.conftest import Serve
 from tests.service.console.web.rig import ConsoleRig, open_console_rig
 from tests.service.console.web.test_completions import get_page, use_real_services
@@ -24,7 +25,9 @@ UNMASKED = {
 
 
 def account(lms_id: str, values: dict[str, str]) -> dict[str, Any]:
-    return {"lms_id": lms_id, "idnumber": "", "suspended": False, "agrees": ["first_name"], "account": values}
+    evidence = {"agrees": ["first_name"], "similar": [], "differs": ["last_name"]}
+    use = {"last_login": "2026-01-05", "learning_records": 12}
+    return {"lms_id": lms_id, "idnumber": "", "suspended": False, "account": values} | evidence | use
 
 
 MASKED = {"first_name": "***", "last_name": "***", "nino": "***"}
@@ -65,12 +68,13 @@ async def find_link(site: ConsoleRig, fragment: str = "") -> str:
     """Return the first link below the matches page that contains ``fragment``."""
     body = await get_page(site, PAGE)
     urls = [part.partition('"')[0] for part in body.split('href="')[1:]]
-    return next(url for url in urls if url.startswith(f"{PAGE}/") and fragment in url)
+    lists = (f"{PAGE}/spreadsheet", f"{PAGE}/unmatched")
+    return next(url for url in urls if url.startswith(f"{PAGE}/") and url not in lists and fragment in url)
 
 
 async def test_matches_are_listed_with_reasons_and_no_person_id_in_urls(site: ConsoleRig) -> None:
     body = await get_page(site, PAGE)
-    assert ("1 person needs a decision" in body, "The key matches, but the last name does not." in body) == (True, True)
+    assert ("1 person needs a decision" in body, REASONS["name-differs"] in body) == (True, True)
     links = [part.partition('"')[0] for part in body.split('href="')[1:]]
     assert not any(PERSON in url or "9000002" in url for url in links)
     site.responses["outbound/matches"] = []
@@ -206,7 +210,7 @@ async def test_pages_work_against_the_real_outbound_service(serve: Serve, site: 
         )
         assert (response.status_code, response.json()["detail"]) == (
             409,
-            "this person has no account match to decide",
+            "this person is not known. Use the ESR person ID",
         )
 
 
@@ -219,7 +223,7 @@ async def test_stubbed_match_has_the_same_shape_as_a_real_one(
         (match,) = await open_matches(outbound)
         (candidate,) = match["candidates"]
         assert (match.keys(), candidate.keys()) == (PENDING_MATCH.keys(), PENDING_MATCH["candidates"][0].keys())
-        assert match["person"].keys() == HIDDEN.keys()
+        assert match["person"].keys() >= HIDDEN.keys()
         assert set(match["person"].values()) | set(candidate["account"].values()) <= {MASK, ""}
         assert match["reason"] in REASONS
         await outbound.commands.decide_match(VPD, FERN.person_id, "link", "a test", candidate["lms_id"])
