@@ -57,6 +57,7 @@ def make_engine(
     migrations, which may build an index or wait for another host.
     """
     address = parse_database_url(url)
+    sessions: set[TypeCachingConnection] = set()
     engine = create_async_engine(
         address.url.set(drivername="postgresql+asyncpg"),
         pool_size=pool,
@@ -73,14 +74,19 @@ def make_engine(
                 "timezone": "UTC",
                 **address.options.get("server_settings", {}),
             },
-            "async_creator_fn": partial(_connect, _SESSION_SETTINGS + (f"; SET ROLE {role}" if role else "")),
+            "async_creator_fn": partial(_connect, sessions, _SESSION_SETTINGS + (f"; SET ROLE {role}" if role else "")),
         },
     )
     listen(engine.sync_engine, "handle_error", _disconnect_if_read_only)
+    listen(engine.sync_engine, "engine_disposed", lambda _: _terminate_all(sessions))
     return engine
 
 
-async def _connect(settings: str, **arguments: Any) -> TypeCachingConnection:  # noqa: ANN401 - passed to asyncpg
+async def _connect(
+    sessions: set[TypeCachingConnection],
+    settings: str,
+    **arguments: Any,  # noqa: ANN401 - passed to asyncpg
+) -> TypeCachingConnection:
     """Open a session. Settings that PgBouncer refuses as startup parameters are set afterwards."""
     connection: TypeCachingConnection = await asyncpg.connect(**arguments, connection_class=TypeCachingConnection)  # type: ignore[no-untyped-call]
     try:
@@ -88,7 +94,18 @@ async def _connect(settings: str, **arguments: Any) -> TypeCachingConnection:  #
     except BaseException:
         connection.terminate()  # type: ignore[no-untyped-call]
         raise
+    sessions -= {session for session in sessions if session.is_closed()}  # type: ignore[no-untyped-call]
+    sessions.add(connection)
     return connection
+
+
+def _terminate_all(sessions: set[TypeCachingConnection]) -> None:
+    """Close the sessions that were in use when the engine was disposed of.
+
+    A cancelled task returns its connection in the background, to a pool that nothing would ever close again.
+    """
+    while sessions:
+        sessions.pop().terminate()  # type: ignore[no-untyped-call]
 
 
 def _disconnect_if_read_only(failure: ExceptionContext) -> None:

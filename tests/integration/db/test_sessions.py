@@ -1,4 +1,4 @@
-"""The type introspection that a new database session performs."""
+"""Database sessions: the type introspection of a new one, and their end at shutdown."""
 
 from sqlalchemy import text
 
@@ -30,3 +30,11 @@ async def test_user_defined_type_is_introspected_in_each_session(module_database
             await connection.rollback()
         await engine.dispose()
     assert not TypeCachingConnection.type_cache
+
+
+async def test_connection_that_is_returned_after_shutdown_is_closed(module_database):
+    engine = make_engine(module_database, name="test", pool=1)
+    async with engine.connect() as connection:
+        session = (await connection.get_raw_connection()).driver_connection
+        await engine.dispose()
+    assert session.is_closed()
