@@ -64,9 +64,11 @@ class Reconciler:
 
     @property
     def waiting(self) -> Mapping[str, str]:
-        """The error code of each trust whose LMS sync is paused."""
-        now = monotonic()
-        return {vpd: state.circuit.code for vpd, state in self._states.items() if not state.circuit.allows_calls(now)}
+        """The error code of each trust whose LMS sync is paused, or has failed and not succeeded since."""
+        now, circuits = monotonic(), {vpd: state.circuit for vpd, state in self._states.items()}
+        return {
+            vpd: circuit.code for vpd, circuit in circuits.items() if circuit.failures or not circuit.allows_calls(now)
+        }
 
     async def run(self) -> int:
         """Run a sync pass for every trust with work to do, and return the number of operations.

@@ -169,3 +169,16 @@ async def test_an_outage_that_needs_a_person_is_shown_with_its_cause(particular)
     await outbound.reconcile()
     async with outbound.work.engine.connect() as connection:
         assert (await connection_state.load(connection, [VPD]))[VPD].findings == ()
+
+
+async def test_failed_lms_is_reported_until_it_succeeds_even_if_its_backoff_has_ended(bench, monkeypatch):
+    async with bench() as outbound:
+        outbound.lms.set_outage(True)
+        await outbound.sync_people(make_person())
+        with monkeypatch.context() as later:
+            later.setattr("services.outbound.reconcile.monotonic", lambda: float("inf"))
+            assert outbound.reconciler.waiting == {"999": "LMS_UNAVAILABLE"}
+        outbound.lms.set_outage(False)
+        await outbound.advance_backoff(300)
+        await outbound.reconcile()
+        assert outbound.reconciler.waiting == {}

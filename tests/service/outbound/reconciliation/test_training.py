@@ -284,7 +284,9 @@ async def test_copy_that_esr_removed_needs_attention_until(outbound, ending) -> 
 
 
 async def test_wrong_copy_is_listed_at_once_for_a_driver_that_cannot_withdraw(start, monkeypatch) -> None:
-    monkeypatch.delattr(FilesDriver, "withdraw_completion")
+    # A new class, because Python caches which protocols a class implements.
+    cannot_withdraw = type("AppendOnlyDriver", (FilesDriver,), {"withdraw_completion": None})
+    monkeypatch.setattr("shared.lms.products.files.writer.FilesDriver", cannot_withdraw)
     outbound = await start("files")
     await outbound.receive(outbound.person(), outbound.achieved("2026-02-02"))
     await outbound.receive(outbound.achieved(replaces=WRONG_COPY))
