@@ -40,6 +40,8 @@ class CertificationStatus:
     """UK dates of completions that the LMS has withdrawn."""
     own_days: frozenset[date] = field(default=frozenset())
     """The days that are not the bridge's copies."""
+    reported: str = ""
+    """The newest status that the LMS reported, even if ``row`` ignores it. Empty if it never reported one."""
 
     @property
     def newest(self) -> date | None:
@@ -54,7 +56,7 @@ class CertificationStatus:
     @property
     def is_assigned(self) -> bool:
         """Whether the LMS has assigned the certification to the person."""
-        return self.row is not None and self.row.status in _STATES
+        return self.reported in _STATES
 
     def is_certified_without(self, day: date) -> bool:
         """Whether the LMS shows a current completion other than the one on ``day``."""
@@ -122,6 +124,7 @@ def certification_statuses(
             frozenset((record.completion.completed_at, record.completion.expires_on) for record in records),
             frozenset(record.day for record in removed_by_name[name]),
             frozenset(record.day for record in own_by_name[name]),
+            newest[name][1].status if name in newest else "",
         )
     return statuses
 

@@ -121,7 +121,9 @@ def _decide_certification(
     reports_copies = context.catalogue.listed is not None and status.row is not None
     is_overtaken = reports_copies and not is_shown and why in ("kept_by_lms", "newer_in_lms")
     awaits_assignment = context.catalogue.mapping_set.unassigned == "evidence" and not (status.is_assigned or is_shown)
-    if before is not None and _is_final(before, decision, validity) and not (is_overtaken or awaits_assignment):
+    # The setting may change while a plan is reviewed. Someone who was unassigned later keeps their history.
+    is_overtaken |= awaits_assignment and not status.reported
+    if before is not None and _is_final(before, decision, validity) and not is_overtaken:
         return _repeat(before, decision, achieved.expiry, status.expiry_of(achieved.day) if is_shown else None)
     if verdict == "certification" and awaits_assignment:
         verdict, why, reason = "evidence", "not_assigned", "the person is not assigned to the certification"
