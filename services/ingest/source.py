@@ -1,7 +1,7 @@
 """The interface to a file format. One implementation reads ESR's files and another the LMS's CSV files."""
 
 from collections.abc import Iterator
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from datetime import datetime
 from pathlib import Path
 from typing import Protocol, runtime_checkable
@@ -55,6 +55,8 @@ class ReportRowKey:
     user_idnumber: str
     certification_idnumber: str
     moment: str = ""
+    is_removal: bool = field(default=False, compare=False)
+    """A removal is sent even if it repeats the last one: its day may have come back as the current status."""
 
 
 class SourceLine(msgspec.Struct, frozen=True, gc=False):

@@ -113,4 +113,5 @@ def _row_key(profile: LmsProfile, fields: Mapping[str, str]) -> ReportRowKey | N
         parts.append(f"{fields.get('completed_at', '')}/{fields.get('expires_on', '')}")
     if not (parts[0] and parts[1]) or "\0" in "".join(parts) or len("".join(parts).encode()) > MAX_KEY_BYTES:
         return None
-    return ReportRowKey(*parts)
+    is_removal = profile.subject == SUBJECTS["standings"] and fields.get("status") == REMOVED
+    return ReportRowKey(parts[0], parts[1], "".join(parts[2:]), is_removal)

@@ -57,7 +57,7 @@ class UnchangedRowFilter:
             digests = await _load_digests(connection, self._lease, self._report, [key for key, _ in rows])
         for key, message in rows:
             digest = hashlib.blake2b(message.body, digest_size=16).digest()
-            if key not in self._sent_keys and digests.get(key) == digest:
+            if not key.is_removal and key not in self._sent_keys and digests.get(key) == digest:
                 chunk.ignored.append(LineFate(message.line, Fate.UNCHANGED, 0))
                 chunk.seen.append(key)
             else:

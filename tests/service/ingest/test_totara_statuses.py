@@ -12,7 +12,7 @@ from sqlalchemy import delete, select
 from sandbox.totara.http import create_app
 from sandbox.totara.site import SandboxTotara
 from services.ingest.lms.readers import FeedPoller
-from services.ingest.schema import FILES
+from services.ingest.schema import FILES, TOTARA_READS
 from shared.common.clock import LONDON, FixedClock
 from shared.config import TrustConfig
 from shared.events import CertificationsListed, decode
@@ -120,6 +120,38 @@ async def test_history_can_be_removed_and_entered_again_repeatedly(site: TotaraR
         assert await site.poll() == [("999-1", "history", "2026-01-05")]
         site.totara.remove_completion("u1", "FIRE", date(2026, 1, 5))
         assert await site.poll() == [("999-1", "removed", "2026-01-05")]
+
+
+def change_link(site: TotaraRig, operation: str, userid: int) -> None:
+    params = {"rows": [{"user": "999-7", "id": str(userid)}], "retract": True}
+    site.totara.plugin.resolvers[f"local_esrbridge_{operation}_accounts"](input=params)
+
+
+async def test_account_can_be_linked_and_retracted_repeatedly(site: TotaraRig) -> None:
+    userid = site.totara.add_user(username="old")
+    site.totara.learner_completes("old", "FIRE")
+    for _ in range(2):
+        change_link(site, "link", userid)
+        assert await site.poll() == [("999-7", "certified", "2026-03-02")]
+        change_link(site, "unlink", userid)
+        assert await site.poll() == [("999-7", "gone", ""), ("999-7", "removed", "2026-03-02")]
+
+
+@pytest.mark.parametrize("is_read_again", [False, True])
+async def test_right_account_replaces_the_wrong_one_between_two_polls(site: TotaraRig, *, is_read_again: bool) -> None:
+    right, wrong = site.totara.add_user(username="right"), site.totara.add_user(username="wrong")
+    site.totara.learner_completes("wrong", "FIRE")
+    site.totara.learner_completes("right", "FIRE", EARLIER)
+    change_link(site, "link", wrong)
+    await site.poll()
+    change_link(site, "unlink", wrong)
+    change_link(site, "link", right)
+    if is_read_again:
+        async with site.rig.work.engine.begin() as connection:
+            await connection.execute(delete(TOTARA_READS))
+    await site.poll()
+    assert [record["status"] for record in site.records if record["status"] != "removed"] == ["gone", "certified"]
+    assert [record["completed_at"][:10] for record in site.records if record["status"] == "removed"] == ["2026-03-02"]
 
 
 async def test_old_plugin_reports_no_removals_and_leaves_origins_unknown(site: TotaraRig) -> None:
