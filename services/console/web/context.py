@@ -240,7 +240,7 @@ async def _read_form(request: Request) -> tuple[dict[str, str], dict[str, upload
     is_multipart = content_type.partition(";")[0] == "multipart/form-data"
     if not is_multipart and content_type.partition(";")[0] != "application/x-www-form-urlencoded":
         raise PageError(415, "The form was sent in a format that is not supported.")
-    is_file_upload = request.url.path.endswith(("/hand-in", "/mappings/spreadsheet"))
+    is_file_upload = request.url.path.endswith(("/hand-in", "/spreadsheet"))
     max_bytes = (
         uploads.MAX_FILE_FORM_BYTES
         if is_file_upload

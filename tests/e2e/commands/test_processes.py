@@ -28,6 +28,7 @@ CASES = [
     ("files list FOLDER", 0, "complete  19 records"),
     ("people show FOLDER 9000001", 0, '"state": "employee"'),
     ("accounts show FOLDER 9000001", 0, '"suspended": false'),
+    ("accounts unmatched FOLDER", 0, "[]"),
     ("reconcile FOLDER", 0, "Accounts and training records not verified"),
     ("plan FOLDER", 2, "set 'mode: plan'"),
     ("reconciliation list FOLDER", 0, "[]"),

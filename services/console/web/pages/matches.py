@@ -16,6 +16,7 @@ from services.console.web.page_helpers import (
     load_person_hasher,
     parse_number,
 )
+from services.console.web.pages import match_lists
 from shared.contracts import accounts
 from shared.contracts.accounts import MATCH_REASONS, OpenMatch, PersonDecision, StoredDecision
 from shared.contracts.people import SEARCH_PEOPLE
@@ -286,6 +287,8 @@ _MATCH_PATH: Final = f"{_BASE_PATH}/{{person}}"
 PAGES: Final[dict[tuple[str, str], Page]] = {
     ("GET", _BASE_PATH): list_matches,
     ("POST", _BASE_PATH): find,
+    ("POST", f"{_BASE_PATH}/decide"): decide_several,
+    **match_lists.PAGES,  # before the paths that take any word for a person
     ("GET", _MATCH_PATH): show,
     ("POST", f"{_MATCH_PATH}/reveal"): reveal,
     ("POST", f"{_MATCH_PATH}/decide"): decide,
