@@ -5,7 +5,7 @@ from typing import Final
 
 from sqlalchemy import text
 
-from services.outbound.accounts import match_store
+from services.outbound.accounts import match_store, unmatched_store
 from services.outbound.accounts.match_store import StoredMatch
 from services.outbound.plan.previews import PlannedChange
 from shared.config import TrustConfig
@@ -26,6 +26,17 @@ async def preview_matches(work: UnitOfWorkFactory, trust: TrustConfig) -> AsyncI
             break
         yield [_describe_match(matches[row.person_id], row.organisation_id, row.name) for row in people]
         after = people[-1].person_id
+    after = ""
+    while True:
+        async with work.reading() as connection:
+            accounts = await unmatched_store.load_page(connection, trust.vpd, after, PAGE_SIZE)
+        if not accounts:
+            return
+        yield [
+            PlannedChange("accounts", "", "", "unmatched-account", f"account {account.lms_id}", _describe(account))
+            for account, _ in accounts
+        ]
+        after = accounts[-1][0].lms_id
 
 
 def _describe_match(match: StoredMatch, organisation_id: str, name: str) -> PlannedChange:
