@@ -54,7 +54,7 @@ NAMES: Final = {
     "200": "NHS|CSTF|Infection Prevention and Control - Level 1 - 1 Year|",
     "300": "NHS|CSTF|Moving and Handling - Level 1 - 1 Year|",
 }
-POLICY: Final = CompletionPolicy(hold_days=1)
+POLICY: Final = CompletionPolicy(hold_days=1, history="all")  # this world writes no files, so it has no go-live day
 TRUST = TrustConfig(vpd=VPD, completions=POLICY)
 """Holds for a day, because a person may train in both systems on one day and reports arrive before ESR's file."""
 WINDOW: Final = "2 months"

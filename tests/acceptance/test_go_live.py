@@ -1,0 +1,171 @@
+"""A trust with an established LMS and its own HR Import plans, applies, runs some nights, and rolls back.
+
+``GO_LIVE_PEOPLE`` sets the number of people, and ``GO_LIVE_NIGHTS`` the nights beside HR Import (at most 10).
+"""
+
+import os
+from collections import Counter
+from dataclasses import asdict
+from datetime import date
+
+from tests.acceptance.sites import NewAccount
+from tests.acceptance.trust import FIRE, LOCAL, SAFEGUARDING
+
+PEOPLE = int(os.environ.get("GO_LIVE_PEOPLE", "30"))
+NIGHTS = int(os.environ.get("GO_LIVE_NIGHTS", "2"))
+MAX_TRAINED = 24
+WHY = ("--why", "agreed with the trust", "--json")
+VALUES = ("idnumber", "username", "first_name", "middle_names", "last_name", "email")
+
+
+def make_untidy_account(index, details):
+    """Return the account that a person had before the bridge, or None."""
+    number, first, last = details["employee_number"], details["first_name"], details["last_name"]
+    email = details.get("office_email", "")
+    variants = [
+        {"idnumber": number, "is_imported": True},
+        {"idnumber": number, "is_imported": True, "last_name": last.upper()},
+        {"idnumber": f"{number}-2", "is_imported": True, "email": f"ward{index}@trust.example"},
+        {"idnumber": f"{number}-2", "first_name": first.lower()},
+        {"idnumber": "", "email": email.upper()},
+        {"idnumber": number, "last_name": f"{last}-Former"},
+        {"idnumber": number},  # this person has left
+        None,
+        {"idnumber": number, "email": f"old{index}@trust.example"},
+        {"idnumber": f"X{index}", "first_name": "Visitor", "last_name": "Zzyzx", "email": ""},  # someone else's
+    ]
+    values = variants[index % len(variants)]
+    defaults = {"username": f"user{index}", "first_name": first, "last_name": last, "email": email}
+    return values and NewAccount(**defaults | values)
+
+
+def set_up_established_trust(trust):
+    """Return each person's user id, if they have an account, and the rows of the trust's own HR Import."""
+    people = [trust.esr.add_employee(trust.ago(90 if index % 10 == 3 else 3650)) for index in range(PEOPLE)]
+    esr = trust.esr.inspect()
+    accounts = {person: make_untidy_account(index, esr.person(person)) for index, person in enumerate(people)}
+    accounts = {person: account for person, account in accounts.items() if account}
+    user_ids = dict(zip(accounts, trust.lms.add_accounts(list(accounts.values())), strict=True))
+    for person in people[6::10]:
+        trust.esr.terminate(person, trust.ago(60))
+    for index, person in enumerate(people[:MAX_TRAINED]):
+        if index % 10 < 3:
+            for age in (1500, 800, 100):
+                trust.lms.complete(user_ids[person], "FIRE", trust.ago(age))
+        if index % 10 == 0:
+            trust.esr.add(person, FIRE, trust.ago(100))  # both systems have it
+        if index % 10 in (1, 3, 7):
+            trust.esr.add(person, SAFEGUARDING, trust.ago(500 if index % 10 == 3 else 50))
+            trust.esr.add(person, LOCAL, trust.ago(40))
+    columns = {"idnumber": "idnumber", "username": "username", "firstname": "first_name", "lastname": "last_name"}
+    rows = [
+        {column: getattr(account, name) for column, name in (columns | {"email": "email"}).items()}
+        for account in trust.lms.accounts()
+        if account.is_imported
+    ]
+    return user_ids, rows
+
+
+def read_accounts(trust):
+    return {account.id: asdict(account) for account in trust.lms.accounts()}
+
+
+def read_training(trust, user_ids):
+    """Return the certifications and the evidence in these accounts, by person."""
+    certifications = {
+        (person, name, str(day))
+        for person, user_id in user_ids.items()
+        for name in ("FIRE", "SGA")
+        for day in trust.lms.completions(user_id, name)
+    }
+    evidence = {
+        (person, str(item.completed_on)) for person, user_id in user_ids.items() for item in trust.lms.evidence(user_id)
+    }
+    return certifications, evidence
+
+
+def list_items(plan, kind, *keys):
+    return sorted(tuple(item[key] for key in keys) for item in plan["items"] if item["kind"] == kind)
+
+
+def apply(trust, stage):
+    status = trust.run("apply", "--stage", stage, *WHY, code=None)  # open questions give exit code 1
+    (progress,) = (entry for entry in status["stages"] if entry["stage"] == stage)
+    assert (progress["state"], progress["remaining"], progress["refused"]) == ("approved", 0, 0), status
+    return status
+
+
+def test_go_live_does_what_the_plan_listed_and_can_be_rolled_back(trust):
+    user_ids, import_rows = set_up_established_trust(trust)
+    assert trust.lms.run_own_hr_import(import_rows) == []
+    mappings = trust.settings.pop("mappings")
+    trust.settings |= {"mode": "plan", "accounts": {"link": {"by": "auto"}, "max_suspensions_percent": 100}}
+    original, checksum = read_accounts(trust), trust.lms.checksum()
+
+    # Mappings and acceptance rules are made after the first full file, and planning changes nothing.
+    trust.run_nights()
+    trust.settings["mappings"] = []
+    trust.apply_mappings(mappings=mappings, accept=[{"max_age_months": 12}])
+    plan = trust.run("plan", "--json", "--reveal")
+    assert (trust.lms.checksum(), trust.received_by_esr(), plan["plan"]["notes"]) == (checksum, [], [])
+    links = dict(list_items(plan, "link", "person_id", "subject"))
+    assert links == {person: f"account {user_ids[person]}" for person in links}
+    assert all(original[user_ids[person]]["last_name"] != "Zzyzx" for person in links)
+    assert len(links) >= PEOPLE * 0.7
+    assert set(list_items(plan, "certification", "subject", "after")) == {("SGA", str(trust.ago(50)))}
+    assert len(list_items(plan, "unmatched-account")) >= PEOPLE // 10
+
+    # Each stage does exactly what the plan listed.
+    emails = Counter(trust.lms.emails())
+    apply(trust, "accounts")
+    applied = read_accounts(trust)
+    changed = sorted(
+        (person, name, original[user_id][name], applied[user_id][name])
+        for person, user_id in user_ids.items()
+        for name in VALUES
+        if original[user_id][name] != applied[user_id][name]
+    )
+    planned = list_items(plan, "value", "person_id", "subject", "before", "after")
+    assert changed == [item for item in planned if item[1] in VALUES] != []
+    suspended = sorted((person,) for person, user_id in user_ids.items() if applied[user_id]["suspended"])
+    assert suspended == list_items(plan, "suspension", "person_id") != []
+    created = {account["idnumber"].partition("-")[2]: key for key, account in applied.items() if key not in original}
+    assert sorted((person,) for person in created) == list_items(plan, "new-account", "person_id") != []
+    assert all(applied[key] == account for key, account in original.items() if account["is_imported"])
+
+    watched = dict(sorted((user_ids | created).items())[: MAX_TRAINED * 2])
+    certifications, evidence = earlier_training = read_training(trust, watched)
+    apply(trust, "training")
+    new_certifications, new_evidence = read_training(trust, watched)
+    planned = list_items(plan, "certification", "person_id", "subject", "after")
+    assert sorted(new_certifications - certifications) == planned != []
+    assert sorted(new_evidence - evidence) == list_items(plan, "evidence", "person_id", "after") != []
+    assert (Counter(trust.lms.emails()) - emails).total() <= len(list_items(plan, "email"))
+    assert trust.received_by_esr() == []
+
+    assert apply(trust, "completions")["is_fully_approved"]
+    rows = [("NEW", date.fromisoformat(after[:10])) for (after,) in list_items(plan, "esr-row", "after")]
+    assert trust.received_by_esr() == rows
+    assert set(rows) == {("NEW", trust.ago(100))}
+
+    # No account flips between the bridge and the trust's own HR Import.
+    for _ in range(NIGHTS):
+        assert trust.lms.run_own_hr_import(import_rows) == []
+        assert read_accounts(trust) == applied
+        trust.settings["mode"] = "live"
+        trust.run_nights()
+        assert read_accounts(trust) == applied
+
+    # A rollback restores the earlier values. New accounts are suspended.
+    trust.settings["mode"] = "plan"
+    trust.run_nights()
+    for stage in ("completions", "training", "accounts"):
+        trust.run("rollback", "--stage", stage, *WHY, code=1 if stage == "completions" else 0)
+    trust.run_nights()
+    restored = read_accounts(trust)
+    assert {key: restored[key] for key in original} == original
+    assert all(restored[key]["suspended"] for key in created.values())
+    assert read_training(trust, watched) == earlier_training
+    assert trust.received_by_esr() == rows + [("WITHDRAWAL", None)] * len(rows)
+    for (person,) in list_items(plan, "esr-row", "person_id"):
+        assert trust.esr.days(person, FIRE) == []
