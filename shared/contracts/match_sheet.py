@@ -4,6 +4,7 @@ import io
 from collections.abc import Sequence
 from datetime import date
 from typing import Final, Literal
+from unicodedata import normalize
 
 from shared.contracts.accounts import MATCH_REASONS, MAX_DECISIONS, CandidateAccount, OpenMatch, PersonDecision
 from shared.errors import DecisionError
@@ -98,7 +99,7 @@ def _build_row(match: OpenMatch, account: CandidateAccount | None) -> list[objec
 def _parse_row(person_id: str, lms_id: str, decision: str) -> PersonDecision | None:
     if not decision.strip():
         return None
-    verdict = _VERDICTS.get(decision.strip().casefold())
+    verdict = _VERDICTS.get(normalize("NFKC", decision).strip().rstrip(".").casefold())
     if verdict is None:
         raise DecisionError(f"'{DECISION}' must be 'link', 'new' or empty")
     return PersonDecision(

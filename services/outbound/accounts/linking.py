@@ -166,7 +166,7 @@ class AccountLinker:
             ]
             await match_store.save_matches(uow.connection, self._trust.vpd, questions, self._work.clock.now())
             for question in questions:
-                await self._publish_match(uow, question)
+                self._publish_match(uow, question)
 
     def _to_attempt(self, row: AccountRow, match: Match, survey: SiteSurvey) -> MatchAttempt:
         """Apply a match. Of those who should have no account, only leavers are linked, and nobody is asked about."""
@@ -245,12 +245,18 @@ class AccountLinker:
             ]
             await match_store.save_matches(uow.connection, vpd, changed, self._work.clock.now())
             for match in changed:
-                await self._publish_match(uow, match)
+                self._publish_match(uow, match)
+            links = [
+                AuditedDecision(match.person_id, "link", "rule", match.reason, {"lms_id": match.lms_id})
+                for match in changed
+                if match.state == "chosen"
+            ]
+            await match_store.record_decisions(uow.connection, vpd, links, self._work.clock.now())
             matched = {key: _MATCHED_BY_STATE[match.state] for key, match in saved.items()}
             await match_queue.save_progress(uow.connection, vpd, matched)
         return saved
 
-    async def _publish_match(self, uow: UnitOfWork, match: StoredMatch) -> None:
+    def _publish_match(self, uow: UnitOfWork, match: StoredMatch) -> None:
         vpd, person_id, revision = self._trust.vpd, match.person_id, match.revision
         if match.state == "asked":
             event: events.Event = events.PersonMatchNeeded(
@@ -267,8 +273,6 @@ class AccountLinker:
                 vpd=vpd, cause=NO_CAUSE, person_id=person_id, revision=revision, decided_by=match.reason
             )
             uow.emit(event, person_id, revision)
-            decision = AuditedDecision(person_id, "link", "rule", match.reason, {"lms_id": match.lms_id})
-            await match_store.record_decision(uow.connection, vpd, decision, self._work.clock.now())
 
     def _criteria_from_account(self, row: AccountRow, seen: Account) -> AccountSearchCriteria:
         """Build search criteria from the account as last seen, ignoring later changes in ESR."""

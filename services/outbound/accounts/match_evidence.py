@@ -37,7 +37,7 @@ IndexKey = tuple[str, ...]
 class Evidence:
     """The names of the details that agree, are nearly the same, or differ. A missing detail is in none.
 
-    ``last_login`` differs if the account was last used outside the person's employment.
+    ``last_login`` differs if the account was last used outside the person's employment, or was closed unused.
     """
 
     agrees: tuple[str, ...] = ()
@@ -277,7 +277,7 @@ def _compare_birth_dates(ours: date | None, theirs: date | None) -> str:
 
 def _is_used_outside_employment(person: Person, account: Candidate) -> bool:
     if not account.last_login:
-        return False
+        return account.last_login == "" and account.suspended and person.state != "leaver"
     if person.state == "leaver" and person.termination_date:
         last_day = date.fromisoformat(person.termination_date)
         if date.fromisoformat(account.last_login) - last_day > _DAYS_OF_USE_AFTER_LEAVING:

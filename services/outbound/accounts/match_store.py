@@ -1,7 +1,7 @@
 """Queries for account matches, pending referrals and the decision log."""
 
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import asdict, dataclass, field
 from datetime import datetime
 from typing import Any, Final
 
@@ -98,24 +98,18 @@ async def save_matches(connection: AsyncConnection, vpd: str, matches: Sequence[
         await connection.execute(_UPSERT_MATCHES, values)
 
 
-async def update_match(connection: AsyncConnection, vpd: str, row: StoredMatch, now: datetime) -> None:
-    """Store a change to one match."""
-    await save_matches(connection, vpd, [row], now)
-
-
 async def record_decision(connection: AsyncConnection, vpd: str, decision: AuditedDecision, now: datetime) -> None:
     """Append a decision to the permanent log."""
-    await connection.execute(
-        DECISIONS.insert().values(
-            vpd=vpd,
-            subject=decision.subject,
-            decision=decision.decision,
-            who=decision.who,
-            why=decision.why,
-            decided_at=now,
-            details=decision.details,
-        )
-    )
+    await record_decisions(connection, vpd, [decision], now)
+
+
+async def record_decisions(
+    connection: AsyncConnection, vpd: str, decisions: Sequence[AuditedDecision], now: datetime
+) -> None:
+    """Append decisions to the permanent log."""
+    if decisions:
+        rows = [asdict(decision) | {"vpd": vpd, "decided_at": now} for decision in decisions]
+        await connection.execute(DECISIONS.insert(), rows)
 
 
 async def requeue_account(connection: AsyncConnection, vpd: str, person_id: str, matched: str, *, reset: bool) -> None:

@@ -77,6 +77,8 @@ _REQUIRED_BY_MODE: Final = {
 _RARE_NAME_BEARERS: Final = 0.02
 """A full name is rare if fewer people than this are expected to bear it, judging by how common its two parts are."""
 _STALE_AFTER: Final = timedelta(days=90)
+_IN_USE_FOR: Final = timedelta(days=365)
+_MAX_SHARE_UNEXPLAINED: Final = 0.005
 _MAX_CANDIDATES: Final = 10
 
 
@@ -140,6 +142,11 @@ def match_people(
         by_account[lms_id] = _drop_outweighed(rivals, holders.get(lms_id))
         for claim in by_account[lms_id]:
             by_person[claim.key].append(claim)
+    explained = by_account.keys() | holders.keys()
+    unexplained = [account for account in open_accounts if account.lms_id not in explained]
+    unplaced = [claimant for claimant in claimants if claimant.key not in by_person and not claimant.person.same_as]
+    for claim in _list_last_resorts(unplaced, unexplained, accounts, settings):
+        by_person[claim.key].append(claim)
     matches = {}
     for claimant in claimants:
         own = by_idnumber.get(claimant.key)
@@ -200,7 +207,41 @@ def _list_claims(claimants: Sequence[Claimant], accounts: Sequence[Candidate], s
             if _is_plausible(evidence):
                 has_other_number = bool((theirs.employee_numbers - ours.numbers) & known_numbers)
                 is_rare = ours.full_name in rare_names
-                claims.append(_weigh(claimant.key, account, evidence, is_rare, has_other_number=has_other_number))
+                claims.append(
+                    _weigh(claimant.key, account, evidence, is_rare=is_rare, has_other_number=has_other_number)
+                )
+    return claims
+
+
+def _list_last_resorts(
+    unplaced: Sequence[Claimant], unexplained: Sequence[Candidate], site: Sequence[Candidate], settings: LinkSettings
+) -> list[_Claim]:
+    """Return the claims of established staff without an account on accounts in use that share only one name.
+
+    They may go by a name that ESR does not know. That is worth asking only if few accounts in use are unexplained.
+    """
+    newest_login = max((account.last_login or "" for account in site), default="")
+    if not newest_login:
+        return []
+    recently = (date.fromisoformat(newest_login) - _IN_USE_FOR).isoformat()
+    in_use = [account for account in unexplained if not account.suspended and (account.last_login or "") > recently]
+    if len(in_use) > max(_MAX_CANDIDATES, len(site) * _MAX_SHARE_UNEXPLAINED):
+        return []
+    by_name: dict[str, dict[str, Candidate]] = defaultdict(dict)
+    for account in in_use:
+        for name in (account.first_name, account.last_name):
+            by_name[normalise_name(name)][account.lms_id] = account
+    claims = []
+    for claimant in unplaced:
+        person = claimant.person
+        names = set(map(normalise_name, (person.first_name, person.last_name, person.previous_last_name))) - {""}
+        found = {key: item for name in names for key, item in by_name[name].items() if key not in claimant.excluded}
+        if not found or not "" < person.hire_date < recently:
+            continue
+        for lms_id, evidence in explain_candidates(claimant, list(found.values()), settings).items():
+            has_near_birth_date = "birth_date" in evidence.similar
+            if evidence.differs == ("first_name",) or (evidence.differs == ("last_name",) and has_near_birth_date):
+                claims.append(_weigh(claimant.key, found[lms_id], evidence, is_rare=False, has_other_number=False))
     return claims
 
 

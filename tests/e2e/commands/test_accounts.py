@@ -8,6 +8,7 @@ from typing import Any
 
 import pytest
 import yaml
+from openpyxl import load_workbook
 
 from esrbridge.lms import IN_PROCESS
 from sandbox.lms.operations import EnsureAccount
@@ -81,9 +82,14 @@ def test_match_is_shown_masked_and_revealed_then_decided_and_undone(folder: Path
     (candidate,) = revealed["candidates"]
     assert candidate["account"]["last_name"] == "Before"
 
-    refused = run("accounts", "link", folder, str(MATCHED_PERSON), "77", *WHY, *LATER, code=2)
-    assert "not one of the candidates" in refused
-    accounts_json("link", folder, str(MATCHED_PERSON), candidate["lms_id"], *WHY, *LATER)
+    accounts_json("link", folder, str(MATCHED_PERSON), "77", *WHY, *LATER)
+    workbook = folder / "matches.xlsx"
+    run("accounts", "matches", folder, "--workbook", workbook)
+    book = load_workbook(workbook)
+    assert "no account with the ID that was chosen" in list(book.active.values)[1][-1]
+    book.active["C2"] = "link"
+    book.save(workbook)
+    accounts_json("decide", folder, workbook, *WHY, *LATER)
     account = lms(folder).account(f"{VPD}-{MATCHED_PERSON}")
     assert account is not None
     assert (account["lastname"], account["username"]) == ("Invented", "fern")  # their login name is preserved
@@ -98,7 +104,7 @@ def test_match_is_shown_masked_and_revealed_then_decided_and_undone(folder: Path
     assert accounts_json("waiting", folder) == []
     assert [
         decision["decision"] for decision in accounts_json("decisions", folder, "--subject", str(MATCHED_PERSON))
-    ] == ["new", "undo", "link"]
+    ] == ["new", "undo", "link", "link"]
 
 
 def test_held_suspensions_are_shown_and_released(folder: Path) -> None:

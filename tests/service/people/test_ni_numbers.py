@@ -35,3 +35,12 @@ async def test_a_trust_that_links_by_ni_number_from_the_first_day_is_derived_onc
         await rig.process(person("1", ni_number="QQ123456C"), assignment("1"))
     async with people_rigs(database, passwords, LINKED) as (later,):
         assert await later.people.tick() == 0
+
+
+async def test_auto_linking_gets_all_the_details_it_can_compare(database, passwords):
+    settings = {"accounts": {"link": {"by": "auto", "ni_number_field": "ni"}}}
+    details = {"ni_number": "QQ123456C", "previous_last_name": "Mockford"}
+    async with people_rigs(database, passwords, settings) as (rig,):
+        await rig.process(person("1", office_email="", contact_email="f@home.example", **details), assignment("1"))
+        found = await rig.person("1")
+        assert (found.ni_number, found.previous_last_name, found.has_home_email) == ("QQ123456C", "Mockford", True)

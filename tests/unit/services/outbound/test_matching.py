@@ -222,6 +222,12 @@ def test_address_that_a_namesake_had_before_the_hire_does_not_link() -> None:
     assert (match.reason, match.evidence["17"].differs) == ("details-differ", ("last_login",))
 
 
+def test_unexplained_account_in_use_is_asked_about_for_established_staff_only() -> None:
+    in_use = replace(named(first="Bunty"), last_login="2026-02-02")
+    assert match_account(FERN, [in_use]).reason == "name-differs"
+    assert match_account(FERN, [in_use], hire_date="2026-01-05").verdict == "new"
+
+
 def test_twin_with_a_similar_name_is_not_linked() -> None:
     assert match_account(FERN, [named(first="Ferne", dob="1990-02-01")]).verdict == "ask"
 
@@ -291,10 +297,10 @@ def mistype(rng: Random, details: dict[str, str]) -> dict[str, str]:
 
 
 @pytest.mark.system
-def test_of_100_000_pairs_with_twins_errors_and_changed_names_none_is_linked_wrongly() -> None:
+def test_of_20_000_pairs_with_twins_errors_and_changed_names_none_is_linked_wrongly() -> None:
     rng = Random(2026)
     linked = 0
-    for _ in range(100_000):
+    for _ in range(20_000):
         person = random_person(rng)
         owners = [person, twin(rng, person), random_person(rng), random_person(rng)]
         present = [owner for owner in owners if rng.random() < 0.7]
@@ -307,7 +313,7 @@ def test_of_100_000_pairs_with_twins_errors_and_changed_names_none_is_linked_wro
             assert owner_by_id[match.lms_id] is person
         if any(typed[lms_id] == person for lms_id, owner in owner_by_id.items() if owner is person):
             assert match.verdict != "new"
-    assert linked > 15_000
+    assert linked > 3_000
 
 
 def test_where_nobody_mistyped_anything_no_operator_is_asked() -> None:

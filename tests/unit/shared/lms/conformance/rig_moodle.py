@@ -134,6 +134,7 @@ def read_account(site: SandboxMoodle, idnumber: str) -> Candidate | None:
         suspended=bool(row["suspended"]),
         fields=fields,
         auth=row["auth"],
+        last_login="",
     )
 
 

@@ -104,3 +104,13 @@ async def test_an_earlier_day_is_written_only_as_a_correction(driver: MoodleRest
     assert sorted((item.reference, item.completed_on) for item in await read_all(driver.list_training("999-"))) == [
         (reference, day) for reference in ("E77", "FIRE") for day in ("2025-03-02", "2026-03-02")
     ]
+
+
+async def test_whole_site_is_listed_in_pages_without_the_service_account(site, driver, monkeypatch):
+    monkeypatch.setattr(listing, "ACCOUNTS_PER_PAGE", 2)
+    monkeypatch.setattr(listing, "MAX_ID_GAP", 2)
+    for number in range(5):
+        site.add_account(username=f"old{number}", firstname="Rowan", lastname="Mock", email=f"old{number}@x.example")
+    accounts = await read_all(driver.list_site_accounts())
+    known = {account.username for account in accounts if account.idnumber == settings().moodle.known_user}
+    assert {account.username for account in accounts} - known == {"u0", "u1", "u2", *(f"old{n}" for n in range(5))}
