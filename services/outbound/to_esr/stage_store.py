@@ -14,11 +14,16 @@ IS_ROLLING_BACK: Final = """(CAST(:is_planning AS boolean) AND EXISTS (SELECT FR
         (c.vpd, 'completions', c.person_id, 'completion', c.key)))"""
 """SQL condition: completion ``c`` was sent under the stage, which is being rolled back."""
 
-MAY_BE_SENT: Final = f"""(NOT CAST(:is_planning AS boolean) OR {IS_ROLLING_BACK} OR EXISTS (
+MAY_BE_SENT: Final = f"""(NOT CAST(:is_planning AS boolean)
+    OR EXISTS (SELECT FROM outbound.stages WHERE vpd = :vpd AND stage = 'completions'))
+AND (NOT CAST(:is_planning AS boolean) OR {IS_ROLLING_BACK} OR EXISTS (
     SELECT FROM (SELECT c.vpd, c.person_id,
         (SELECT p.person FROM outbound.accounts p WHERE (p.vpd, p.person_id) = (c.vpd, c.person_id)) AS person) a
     WHERE {build_stage_condition("completions", "a")}))"""
-"""SQL condition: records of completion ``c`` may go into a file. Others stay pending."""
+"""SQL condition: records of completion ``c`` may go into a file. Others stay pending.
+
+The first part is evaluated only once, so a trust without the stage has none of its rows read.
+"""
 
 
 async def record_sent(connection: AsyncConnection, vpd: str, keys: Sequence[tuple[str, str]]) -> None:
