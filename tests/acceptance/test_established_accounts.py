@@ -109,7 +109,9 @@ def test_undo_reverses_a_wrong_link_in_the_lms_and_in_esr(trust):
     trust.esr.add(person, FIRE, her_day)
     trust.esr.add(person, LOCAL, her_day)
     before = trust.lms.account(wrong), trust.lms.fields(wrong), trust.lms.jobs(wrong)
-    trust.run_nights(3)
+    trust.run_nights()
+    trust.run("accounts link", person, wrong, "--why", "the birth date is probably a typing error")
+    trust.run_nights(2)
     assert (trust.lms.certified_on(wrong, "FIRE"), len(trust.lms.evidence(wrong))) == (her_day, 1)
     assert [job.name != "Porter" for job in trust.lms.jobs(wrong)] == [True]  # adopted, not added
     assert trust.esr.days(person, RESUSCITATION) == [namesakes_day]
