@@ -164,3 +164,18 @@ def test_training_of_unassigned_people_is_evidence_until_they_are_assigned(trust
     trust.run_nights(2)
     assert (trust.lms.record(account(person), "FIRE"), trust.lms.completions(account(person), "FIRE")) == (None, {day})
     assert trust.received_by_esr() == []
+
+
+def test_link_that_a_restore_lost_is_stored_again_without_touching_the_idnumber(trust):
+    trust.settings["accounts"] = LINK_BY_NUMBER | {"owners": {"idnumber": "lms"}}
+    person = trust.employ()
+    user = add_old_account(trust, person)
+    idnumber, backup = trust.lms.account(user).idnumber, trust.lms.back_up()
+    trust.run_nights()
+    trust.lms.restore(backup)
+
+    edit_person(trust, person, last_name="Renamed")
+    trust.run_nights(2)
+
+    assert (trust.lms.account(user).idnumber, trust.lms.account(user).last_name) == (idnumber, "Renamed")
+    assert trust.lms.account(account(person)) is None

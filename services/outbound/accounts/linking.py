@@ -6,6 +6,7 @@ from dataclasses import replace
 import structlog
 
 from services.outbound.accounts import match_queue, match_store
+from services.outbound.accounts.driver_calls import reattach
 from services.outbound.accounts.match_store import AuditedDecision, MatchAttempt, StoredMatch
 from services.outbound.accounts.match_survey import NamesLookup as NamesLookup  # noqa: PLC0414
 from services.outbound.accounts.match_survey import SiteSurvey, build_criteria, get_link_settings
@@ -141,7 +142,7 @@ class AccountLinker:
             exists = (
                 is_first_attempt and bool(seen.lms_id) and any(candidate.lms_id == seen.lms_id for candidate in similar)
             )
-            if exists and (await self._accounts.adopt(seen.lms_id, seen.idnumber)).is_successful:
+            if exists and (await reattach(self._accounts, seen, seen.lms_id)).is_successful:
                 results.append(AccountResult(row.person_id, row.revision, refused=IDNUMBER_RESTORED, done=False))
                 log.warning("account idnumber was changed in LMS, restored", vpd=self._trust.vpd)
             elif similar or step.operation != "suspend":

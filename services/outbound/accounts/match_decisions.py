@@ -118,7 +118,7 @@ def _apply_verdict(match: StoredMatch, account: Row[Any], decision: MatchDecisio
     lms_id = decision.lms_id
     chosen = replace(match, reason="decided", excluded=tuple(other for other in match.excluded if other != lms_id))
     if match.state == "returning":
-        return replace(chosen, next_lms_id=lms_id)
+        return replace(chosen, reason=match.reason, next_lms_id=lms_id)  # an undo stands even if this ID is wrong
     has_account = account.has_account and (match.state, match.reason) != ("asked", "account-gone")
     if not is_linked and not has_account:
         return replace(chosen, state="chosen", lms_id=lms_id)

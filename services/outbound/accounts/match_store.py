@@ -128,6 +128,12 @@ async def finish_unlink(connection: AsyncConnection, vpd: str, stored_match: Sto
         await requeue_account(connection, vpd, stored_match.person_id, "asked" if state == "asked" else "", reset=True)
 
 
+async def cancel_relink(connection: AsyncConnection, vpd: str, stored_match: StoredMatch, now: datetime) -> bool:
+    """Keep the person's present account. Returns False if an operator has decided something else meanwhile."""
+    values = {"vpd": vpd, "person_id": stored_match.person_id, "next_lms_id": stored_match.next_lms_id, "now": now}
+    return (await connection.execute(_CANCEL_RELINK, values)).rowcount > 0
+
+
 def _row_to_match(row: Any) -> StoredMatch:  # noqa: ANN401 - a row
     return StoredMatch(
         person_id=row.person_id,
@@ -191,9 +197,16 @@ _RESET: Final = text(
     "dirty = :matched <> 'asked' WHERE vpd = :vpd AND person_id = :person_id"
 )
 
+_CANCEL_RELINK: Final = text("""
+UPDATE outbound.matches SET state = CASE WHEN lms_id <> '' THEN 'linked' ELSE 'new' END, next_lms_id = '',
+    changed_at = :now
+WHERE vpd = :vpd AND person_id = :person_id AND (state, reason, next_lms_id) = ('returning', 'decided', :next_lms_id)
+""")
+
 _FINISH_UNLINK: Final = text("""
 UPDATE outbound.matches SET lms_id = next_lms_id, next_lms_id = '', idnumber_before = '', changed_at = :now,
     state = CASE WHEN next_lms_id <> '' THEN 'chosen' WHEN reason = 'evidence-changed' THEN 'new' ELSE 'asked' END,
+    reason = CASE WHEN next_lms_id <> '' THEN 'decided' ELSE reason END,
     excluded = CASE WHEN lms_id IN ('', next_lms_id) OR reason = 'evidence-changed' THEN excluded
         ELSE array_append(excluded, lms_id) END
 WHERE vpd = :vpd AND person_id = :person_id AND state = 'returning' RETURNING state

@@ -21,6 +21,7 @@ from services.outbound.reverting.accounts import (
     revert_jobs,
 )
 from services.outbound.reverting.earlier_store import Cause, EarlierValue
+from services.outbound.reverting.relinks import cancel_impossible_relinks
 from services.outbound.reverting.training import revert_training
 from shared.config import TrustConfig
 from shared.db.unit_of_work import UnitOfWorkFactory
@@ -53,6 +54,8 @@ class Reverter:
                 await state_store.list_stages_to_roll_back(connection, self._vpd) if self._trust.is_planning else []
             )
         matches = [match for match in returning if match.person_id not in self._retry_at]
+        if cancelled := await cancel_impossible_relinks(self._work, self._trust, self._site.accounts, matches):
+            return cancelled  # the next pass reads the remaining matches afresh
         done = await self._undo_links(matches) if matches else 0
         return done + (await self._roll_back(stages[0], limit) if stages else 0)
 

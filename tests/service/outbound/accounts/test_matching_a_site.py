@@ -103,6 +103,35 @@ async def test_link_that_cannot_be_made_comes_back_as_a_question(bench, lms_id, 
         assert idnumbers(outbound) == {"old-17", "998-9000001"}
 
 
+@pytest.mark.parametrize("is_linked", [True, False], ids=["a linked account", "a created account"])
+@pytest.mark.parametrize(("lms_id", "code"), [("77", "account-not-found"), ("1", "belongs-to-another")])
+async def test_mistyped_relink_leaves_the_present_account_alone(bench, is_linked, lms_id, code):
+    async with bench() as outbound:
+        add_existing_account(outbound.lms, "998-9000001", **STRANGER)
+        if is_linked:
+            add_existing_account(outbound.lms)
+        await outbound.sync_people(make_person())
+        before = outbound.lms.accounts()
+        await outbound.commands.decide_match(VPD, "9000001", "link", "a slip", lms_id)
+        await outbound.reconcile()
+        assert outbound.lms.accounts() == before
+        assert await open_matches(outbound) == []
+        assert [event.code for event in outbound.events_of(events.DeliveryFailed)] == [code]
+        await outbound.sync_people(make_person(revision=2, first_name="Rowan"))
+        assert outbound.account()["firstname"] == "Rowan"
+
+
+async def test_undo_stands_although_the_next_link_is_mistyped(bench):
+    async with bench() as outbound:
+        add_existing_account(outbound.lms)
+        await outbound.sync_people(make_person())
+        await outbound.commands.decide_match(VPD, "9000001", "undo", "her twin's")
+        await outbound.commands.decide_match(VPD, "9000001", "link", "a slip", "77")
+        await outbound.reconcile()
+        assert idnumbers(outbound) == {"old-17"}
+        assert await list_reasons(outbound) == {"9000001": "account-not-found"}
+
+
 async def test_bulk_decisions_are_stored_together_or_not_at_all(bench):
     async with bench() as outbound:
         add_existing_account(outbound.lms, **NAMES_ONLY)
