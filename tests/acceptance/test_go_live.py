@@ -8,7 +8,8 @@ from collections import Counter
 from dataclasses import asdict
 from datetime import date
 
-from tests.acceptance.sites import NewAccount
+from tests.acceptance.established import LINK_BY_NUMBER, add_old_account
+from tests.acceptance.site_interface import NewAccount, SiteJob
 from tests.acceptance.trust import FIRE, LOCAL, SAFEGUARDING
 
 PEOPLE = int(os.environ.get("GO_LIVE_PEOPLE", "30"))
@@ -169,3 +170,19 @@ def test_go_live_does_what_the_plan_listed_and_can_be_rolled_back(trust):
     assert trust.received_by_esr() == rows + [("WITHDRAWAL", None)] * len(rows)
     for (person,) in list_items(plan, "esr-row", "person_id"):
         assert trust.esr.days(person, FIRE) == []
+
+
+def test_rollback_restores_adopted_jobs_and_removes_added_ones(trust):
+    trust.settings |= {"mode": "plan", "accounts": LINK_BY_NUMBER | {"jobs": True}}
+    with_job, without_job = users = [add_old_account(trust, trust.employ()) for _ in range(2)]
+    porter = SiteJob("J-17", "Porter", date(2015, 1, 5))
+    trust.lms.add_job(with_job, porter)
+    trust.run_nights()
+    plan = trust.run("plan", "--json")
+    assert (len(list_items(plan, "job")), trust.lms.jobs(with_job)) == (2, [porter])
+
+    apply(trust, "accounts")
+    assert [[job.name != "Porter" for job in trust.lms.jobs(user)] for user in users] == [[True], [True]]
+
+    trust.run("rollback", "--stage", "accounts", *WHY)
+    assert (trust.lms.jobs(with_job), trust.lms.jobs(without_job)) == ([porter], [])

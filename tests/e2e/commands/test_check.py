@@ -3,6 +3,7 @@
 import json
 from pathlib import Path
 
+import pytest
 from typer.testing import Result
 
 from tests.support.cli import run_cli
@@ -49,3 +50,25 @@ def test_valid_settings_pass(tmp_path: Path) -> None:
     (tmp_path / "bridge.yaml").write_text(SETTINGS.replace("profile: ours.yaml", "name: First"))
     result = check(tmp_path)
     assert (result.exit_code, result.stdout) == (0, "trusts: 1, errors: 0\n")
+
+
+PLUGIN = "{driver: totara-plugin, url: 'https://t.example', graphql: {client_id: us, client_secret_file: s}}"
+MOODLE = "{driver: moodle-rest, url: 'https://m.example', token_file: t, moodle: {known_user: EMP1}}"
+
+
+@pytest.mark.parametrize(
+    ("lms", "accounts", "key"),
+    [
+        (PLUGIN, "{jobs: true, owners: {idnumber: lms}, link: {by: auto}}", None),
+        (PLUGIN, "{jobs: true, hierarchies: true}", "accounts.hierarchies"),
+        (MOODLE, "{jobs: true}", "accounts.jobs"),
+        (MOODLE, "{owners: {idnumber: lms}}", "accounts.owners.idnumber"),
+        ("{driver: files}", "{link: {by: auto}}", "accounts.link.by"),
+        ("{driver: files}", "{owners: {email: lms}}", "accounts.owners.email"),
+    ],
+)
+def test_setting_that_the_drivers_would_ignore_is_an_error(tmp_path, lms, accounts, key):
+    (tmp_path / "bridge.yaml").write_text(f'trusts:\n  - vpd: "991"\n    lms: {lms}\n    accounts: {accounts}\n')
+    result = check(tmp_path, "--no-secrets")
+    assert result.exit_code == (1 if key else 0), result.stdout
+    assert (key or "errors: 0") in result.stdout
