@@ -80,6 +80,8 @@ _STALE_AFTER: Final = timedelta(days=90)
 _IN_USE_FOR: Final = timedelta(days=365)
 _MAX_SHARE_UNEXPLAINED: Final = 0.005
 _MAX_CANDIDATES: Final = 10
+_MAX_PAIRS_PER_KEY: Final = 40_000
+"""Bounds the work where hundreds share a name or a date, as in an anonymised test file."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -194,6 +196,9 @@ def _list_claims(claimants: Sequence[Claimant], accounts: Sequence[Candidate], s
     for position, details in enumerate(described):
         for key in details.list_index_keys():
             index[key].append(position)
+    for key, count in Counter(key for details in people for key in set(details.list_index_keys())).items():
+        if key in index:
+            del index[key][max(_MAX_CANDIDATES, _MAX_PAIRS_PER_KEY // count) :]
     rare_names = _find_rare_names(people)
     claims = []
     for claimant, ours in zip(claimants, people, strict=True):

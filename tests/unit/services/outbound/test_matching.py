@@ -11,7 +11,7 @@ from hypothesis import strategies as st
 from bench.matching.population import SETTINGS as AUTO
 from bench.matching.population import invent_population
 from bench.matching.scoring import score_matches
-from services.outbound.accounts.match_evidence import Evidence
+from services.outbound.accounts.match_evidence import Evidence, compare
 from services.outbound.accounts.matching import Claimant, Match, match_people, normalise_name
 from shared.events import Person
 from shared.lms.account_settings import LinkSettings
@@ -324,3 +324,20 @@ def test_where_nobody_mistyped_anything_no_operator_is_asked() -> None:
         candidates = [account(str(n), **owner) for n, owner in enumerate(owners)]
         verdict = match_details(person, candidates).verdict
         assert verdict == ("link" if any(owner is person for owner in owners) else "new")
+
+
+def test_a_name_that_everyone_shares_is_not_compared_pair_by_pair(monkeypatch):
+    size, comparisons = 1_000, 0
+
+    def count(*details):
+        nonlocal comparisons
+        comparisons += 1
+        assert comparisons < size * 50
+        return compare(*details)
+
+    monkeypatch.setattr("services.outbound.accounts.matching.compare", count)
+    numbers = [str(21_000_000 + index) for index in range(size)]
+    people = [Person(n, "employee", first_name="Fern", last_name="O'Placeholder", employee_number=n) for n in numbers]
+    claimants = [Claimant(person.person_id, person) for person in people]
+    matches = match_people(claimants, [named(number, idnumber=number) for number in numbers], AUTO, {})
+    assert {key: match.lms_id for key, match in matches.items()} == {number: number for number in numbers}
