@@ -8,7 +8,6 @@ from functools import partial
 from time import perf_counter, process_time
 from typing import Final, TypeVar
 
-from bench.matching import splink_peer
 from bench.matching.population import SETTINGS, Population, invent_population
 from bench.matching.scoring import Score, score_matches
 from services.outbound.accounts.matching import match_people
@@ -49,6 +48,8 @@ def main() -> int:
 
 def _run_splink(seed: int, population: Population) -> None:
     """Report Splink at the thresholds that turn out best, which favours it: a trust would not know the truth."""
+    from bench.matching.peers import splink_peer  # noqa: PLC0415 - Splink is optional
+
     predictions, times = _measure(partial(splink_peer.predict_matches, population))
     plain = [score_matches(population, splink_peer.decide_best(predictions, limit)) for limit in _THRESHOLDS]
     _print_row(seed, "Splink, no questions", min(plain, key=_count_errors), times)

@@ -1,0 +1,1 @@
+"""Other matchers to compare with. They need the dependency group ``bench-matching``."""
