@@ -104,9 +104,9 @@ class AccountLinker:
             pass
 
     async def refer_conflicts(self, refused: Sequence[tuple[AccountRow, Account, OperationResult]]) -> set[str]:
-        """Refer user name and e-mail conflicts to an operator, and return the people referred.
+        """Refer user name and e-mail conflicts to an operator, and return the people dealt with.
 
-        People who were already given generated values are not referred again.
+        If an operator has already said that the other account is someone else's, the person gets a generated value.
         """
         refused = [entry for entry in refused if entry[0].matched != "own"]
         criteria = [
@@ -114,14 +114,22 @@ class AccountLinker:
             for row, desired, _ in refused
         ]
         candidate_lists = await self._accounts.find_candidates(criteria)
-        attempts = []
+        async with self._work.reading() as connection:
+            stored = await match_store.load_matches(connection, self._trust.vpd, [row.person_id for row, *_ in refused])
+        attempts, answered = [], []
         for (row, _, result), search, matches_found in zip(refused, criteria, candidate_lists, strict=True):
             match = match_conflict(search, CONFLICT_REASONS[result.code], matches_found)
+            earlier = stored.get(row.person_id)
+            if earlier and _is_decided(earlier) and match.among and set(match.among) <= set(earlier.excluded):
+                answered.append(AccountResult(row.person_id, row.revision, matched="own", done=False))
+                continue
             # Refer even if no account is found: an LMS may hide who has the e-mail address.
             among = [candidate for candidate in matches_found if candidate.lms_id in match.among]
             attempts.append(self._explain(row, match, among))
         await self.save_matches(attempts)
-        return {attempt.person_id for attempt in attempts}
+        async with self._work.engine.begin() as connection:
+            await save_results(connection, self._trust.vpd, answered)
+        return {row.person_id for row, *_ in refused}
 
     async def recover_missing(self, lost: Sequence[tuple[AccountRow, AccountStep]]) -> list[AccountResult]:
         """Search for accounts that are no longer found by their idnumber.
