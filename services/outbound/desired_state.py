@@ -26,6 +26,16 @@ def make_idnumber(vpd: str, key: str) -> str:
     return f"{vpd}-{key}"
 
 
+def make_unlinked_idnumber(account: Account) -> str:
+    """Return the idnumber for an account that has no earlier one to go back to."""
+    return f"unlinked-{account.lms_id}"
+
+
+def is_retired(account: Account) -> bool:
+    """Whether the bridge created this account, and suspended and renamed it when the person got another."""
+    return account.username == make_unlinked_idnumber(account)
+
+
 def make_stand_in_address(idnumber: str) -> str:
     """Return the e-mail address of an account whose owner has none that the LMS would accept."""
     return f"{idnumber}@{NO_MAIL_DOMAIN}"

@@ -134,7 +134,8 @@ def test_second_account_is_given_up_for_the_old_one_without_losing_training(trus
     old = trust.lms.add_account("", "her.login", "Jo", "Maidenname")
     trust.esr.add(person, FIRE, from_esr)
     trust.run_nights()
-    second = trust.lms.account(account(person)).id
+    created = trust.lms.account(account(person))
+    second = created.id
     trust.lms.complete(second, "RESUS", in_lms)
     trust.run_nights(2)
 
@@ -144,6 +145,14 @@ def test_second_account_is_given_up_for_the_old_one_without_losing_training(trus
     assert trust.lms.account(second).suspended
     assert trust.lms.account(old).email == read_person(trust, person)["office_email"]
     assert [trust.lms.certified_on(old, name) for name in ("FIRE", "RESUS")] == [from_esr, in_lms]
+    assert trust.received_by_esr() == [("NEW", in_lms)]
+
+    trust.run("accounts link", person, second, "--why", "that was a mistake")
+    trust.run_nights(2)
+
+    assert trust.lms.account(second) == created
+    assert [trust.lms.certified_on(second, name) for name in ("FIRE", "RESUS")] == [from_esr, in_lms]
+    assert (trust.lms.account(old).last_name, trust.lms.record(old, "FIRE")) == ("Maidenname", None)
     assert trust.received_by_esr() == [("NEW", in_lms)]
 
 

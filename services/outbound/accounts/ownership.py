@@ -6,7 +6,7 @@ Two writers of one field overwrite each other every night, so each field has one
 from dataclasses import replace
 from typing import Literal
 
-from services.outbound.desired_state import is_stand_in_address
+from services.outbound.desired_state import is_retired, is_stand_in_address
 from shared.config import TrustConfig
 from shared.lms.account_limits import is_email
 from shared.lms.linking_port import IdnumberChange
@@ -28,7 +28,7 @@ def list_lms_owned(trust: TrustConfig, current: Account | None, *, is_linked: bo
         for part in PARTS
         if (owner := getattr(trust.accounts.owners, part)) == "lms"
         # A new user name would lock out someone who already signs in.
-        or (owner == "auto" and (is_external or (part == "username" and is_linked)))
+        or (owner == "auto" and (is_external or (part == "username" and is_linked and not is_retired(current))))
     )
 
 

@@ -14,6 +14,7 @@ from sqlalchemy import Row, text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.outbound.barriers import ACCOUNT_BARRIER, FILE_BARRIER
+from services.outbound.desired_state import is_retired
 from services.outbound.learning.pending import IS_AWAITING_HISTORY, IS_DUE
 from services.outbound.plan.stages import build_stage_condition, build_trust_condition, build_write_condition
 from shared.config import TrustConfig
@@ -58,7 +59,8 @@ class AccountRow:
     @property
     def is_suspended_externally(self) -> bool:
         """Whether the account was suspended in the LMS before it was linked to the person."""
-        return self.matched == "linked" and self.closed_on is None and self.seen is not None and self.seen.suspended
+        is_suspended = self.seen is not None and self.seen.suspended and not is_retired(self.seen)
+        return is_suspended and self.matched == "linked" and self.closed_on is None
 
 
 @dataclass(frozen=True, slots=True)

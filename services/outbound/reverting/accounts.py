@@ -9,6 +9,7 @@ from services.outbound.accounts.driver_calls import call_driver, get_link_driver
 from services.outbound.accounts.linking import NOT_FOUND_CODES
 from services.outbound.accounts.pending import AccountRow
 from services.outbound.accounts.steps import list_lms_owned
+from services.outbound.desired_state import make_unlinked_idnumber
 from services.outbound.reverting import targets
 from services.outbound.reverting.earlier_store import EarlierValue
 from shared.config import TrustConfig
@@ -101,7 +102,7 @@ def _plan_idnumber(reversal: AccountReversal, current: Account) -> IdnumberChang
     original = reversal.original
     if original is None or original.own_idnumber is None:
         needs_other = reversal.is_unlink and current.own_idnumber is None and bool(current.lms_id)
-        unlinked = IdnumberChange(current.lms_id, targets.make_unlinked_idnumber(current), is_imported=False)
+        unlinked = IdnumberChange(current.lms_id, make_unlinked_idnumber(current), is_imported=False)
         return unlinked if needs_other else None
     is_ours = current.own_idnumber in (None, original.own_idnumber)
     is_changed = (current.own_idnumber, current.is_imported) != (original.own_idnumber, original.is_imported)
@@ -120,7 +121,7 @@ async def _restore_idnumbers(
         results = [
             await driver.adopt(
                 change.lms_id,
-                change.idnumber or targets.make_unlinked_idnumber(current[person_id]),
+                change.idnumber or make_unlinked_idnumber(current[person_id]),
                 instead_of=current[person_id].idnumber,
             )
             for person_id, change in changes.items()

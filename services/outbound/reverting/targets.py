@@ -4,7 +4,7 @@ from collections.abc import Collection
 from dataclasses import replace
 
 from services.outbound.accounts.ownership import Part
-from services.outbound.desired_state import is_stand_in_address, make_stand_in_address
+from services.outbound.desired_state import is_stand_in_address, make_stand_in_address, make_unlinked_idnumber
 from services.outbound.domain import AccountStep
 from shared.lms.writer_port import Account, Candidate
 
@@ -59,11 +59,6 @@ def build_retired(current: Account) -> Account:
     """Return an account that the bridge created, closed and without the values that the right account needs."""
     name = make_unlinked_idnumber(current)
     return replace(current, username=name, email=make_stand_in_address(name), suspended=True)
-
-
-def make_unlinked_idnumber(account: Account) -> str:
-    """Return the idnumber for an account that has no earlier one to go back to."""
-    return f"unlinked-{account.lms_id}"
 
 
 def list_steps(current: Account, target: Account) -> list[AccountStep]:
