@@ -6,9 +6,12 @@ from typing import Final
 
 from shared.common.counts import format_count
 from shared.contracts.choices import PlanStage
-from shared.contracts.plan import KIND_LABELS, STAGE_LABELS, Plan, PlanItem, PlanStatus, StageStatus
+from shared.contracts.plan import KIND_LABELS, MASK, STAGE_LABELS, Plan, PlanItem, PlanStatus, StageStatus
 
 MAX_EXAMPLES: Final = 3
+
+_CHANGE_KINDS: Final = ("value", "job", "hierarchy")
+"""Kinds of item whose ``before`` is replaced by their ``after``."""
 
 
 def get_stage(status: PlanStatus, stage: PlanStage) -> StageStatus:
@@ -27,6 +30,8 @@ def describe_plan(plan: Plan, examples: Sequence[PlanItem]) -> Iterator[str]:
                 f"{'':13}{_describe_item(item)}" for item in examples if (item.stage, item.kind) == (stage, kind)
             )
     yield ""
+    if any(MASK in (item.before, item.after) for item in examples):
+        yield "Names and other values of accounts are hidden. Add --reveal to 'esrbridge plan' to see them."
     yield from plan.notes
 
 
@@ -77,12 +82,22 @@ def _describe_stage(stage: StageStatus) -> str:
     if stage.state == "rolling-back":
         waiting = "to be confirmed as withdrawn by ESR" if stage.stage == "completions" else "to restore"
         return f"rolling back, {stage.remaining:,} {waiting}"
-    scope = "everyone" if stage.organisations is None else format_count(len(stage.organisations), "organisation")
+    scope = "everyone" if stage.organisations is None else _describe_organisations(stage.organisations)
     progress = f"{stage.remaining:,} to go" if stage.remaining else "done"
     return f"approved for {scope}, {progress}{f', {stage.refused:,} refused' if stage.refused else ''}"
 
 
+def _describe_organisations(organisations: Sequence[str]) -> str:
+    more = ", ..." if len(organisations) > MAX_EXAMPLES else ""
+    return f"{format_count(len(organisations), 'organisation')} ({', '.join(organisations[:MAX_EXAMPLES])}{more})"
+
+
 def _describe_item(item: PlanItem) -> str:
-    change = f"{item.before} -> {item.after or '(empty)'}" if item.before else item.after
+    if MASK in (item.before, item.after):
+        change = ""
+    elif item.kind in _CHANGE_KINDS and item.before:
+        change = f"{item.before} -> {item.after or '(empty)'}"
+    else:
+        change = " / ".join(filter(None, (item.before, item.after)))
     line = ": ".join(filter(None, (item.person_id and f"person {item.person_id}", item.subject, change)))
     return "".join(character if character.isprintable() else " " for character in line)

@@ -154,11 +154,12 @@ class OpenMatch(ResponseModel):
 
 
 class MatchResult(ResponseModel):
-    """A match's state after a decision."""
+    """A match's state after a decision. ``returning`` means that the present account is given up first."""
 
     person_id: str
     decision: str
     state: str
+    note: str = ""
 
 
 class StoredDecision(Attributed):

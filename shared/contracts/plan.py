@@ -59,6 +59,8 @@ KIND_LABELS: Final[Mapping[str, str]] = {
 }
 """The kinds of item, in the order in which they are shown."""
 
+MASK: Final = "***"
+
 CANNOT_WITHDRAW_NOTE: Final = "This LMS's driver cannot withdraw training, so a rollback leaves training in the LMS."
 
 

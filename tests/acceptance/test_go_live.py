@@ -105,6 +105,7 @@ def test_go_live_does_what_the_plan_listed_and_can_be_rolled_back(trust):
 
     # Mappings and acceptance rules are made after the first full file, and planning changes nothing.
     trust.run_nights()
+    assert "become a certification" in trust.run("plan", "--json")["plan"]["notes"][0]
     trust.settings["mappings"] = []
     trust.apply_mappings(mappings=mappings, accept=[{"max_age_months": 12}])
     plan = trust.run("plan", "--json", "--reveal")
@@ -162,6 +163,8 @@ def test_go_live_does_what_the_plan_listed_and_can_be_rolled_back(trust):
     trust.run_nights()
     for stage in ("completions", "training", "accounts"):
         trust.run("rollback", "--stage", stage, *WHY, code=1 if stage == "completions" else 0)
+    assert trust.run("accounts held")["closed_today"] == 0
+    assert "being rolled back" in trust.run("plan", "--json")["plan"]["notes"][0]
     trust.run_nights()
     restored = read_accounts(trust)
     assert {key: restored[key] for key in original} == original

@@ -18,6 +18,11 @@ MatchVerdict = Literal["link", "new", "undo"]
 
 _MAX_PROBLEMS_SHOWN: Final = 20
 
+_UNSUGGESTED_NOTE: Final = (
+    "This account was not suggested for the person, so check its ID. The next sync gives it the person's details and "
+    "training, unless it does not exist or is linked to someone else. 'esrbridge accounts show' then has the result."
+)
+
 
 @dataclass(frozen=True, slots=True)
 class MatchDecision:
@@ -69,7 +74,9 @@ async def decide_matches(
                 )
                 uow.emit(event, person_id, account.revision, decision.lms_id)
             state = "linked" if after.state == "chosen" else after.state
-            results.append({"person_id": person_id, "decision": decision.verdict, "state": state})
+            is_unsuggested = decision.verdict == "link" and before.candidate(decision.lms_id) is None
+            note = _UNSUGGESTED_NOTE if is_unsuggested else ""
+            results.append({"person_id": person_id, "decision": decision.verdict, "state": state, "note": note})
         if problems:
             raise DecisionError(_join_problems(problems) if is_bulk else problems[0])
     return results
@@ -92,6 +99,8 @@ def _check_subject(
     if not decision.lms_id:
         raise DecisionError("give the LMS ID of the account to link")
     if (owner := owners.get(decision.lms_id, decision.person_id)) != decision.person_id:
+        if owner in decided:
+            raise DecisionError(f"this account is also chosen for person {owner}. Choose it for one of them")
         raise DecisionError(f"this account is linked to person {owner}. Undo that link first")
 
 

@@ -57,7 +57,7 @@ async def resolve_scope(connection: AsyncConnection, vpd: str, organisation: str
         return None
     params = {"vpd": vpd, "organisation": organisation}
     if not await connection.scalar(_IS_KNOWN, params):
-        raise DecisionError("ESR has sent no organisation with this ID. The plan's items show each person's")
+        raise DecisionError("ESR has sent no organisation with this ID. Use an ID from the plan's items")
     return frozenset(await connection.scalars(_SUBTREE, params))
 
 

@@ -47,7 +47,10 @@ async def find_gaps(work: UnitOfWorkFactory, vpd: str, site: LmsDrivers) -> Plan
     async with work.reading() as connection:
         row = (await connection.execute(_GAPS, {"vpd": vpd, "now": work.clock.now()})).one()
     can_withdraw = site.learning is None or isinstance(site.learning, SupportsWithdrawal)
-    return PlanGaps(row.awaiting_files, row.awaiting_history, 0 if can_link else row.linked, can_withdraw)
+    unreadable = 0 if can_link else row.linked
+    return PlanGaps(
+        row.awaiting_files, row.awaiting_history, unreadable, can_withdraw, row.is_withdrawing, row.has_only_evidence
+    )
 
 
 async def _can_link(site: LmsDrivers) -> bool:
@@ -86,7 +89,10 @@ SELECT count(*) FILTER (WHERE NOT {ACCOUNT_BARRIER} OR a.person_id IN (
         SELECT d.person_id FROM outbound.deliveries d WHERE d.vpd = :vpd AND NOT {FILE_BARRIER.format(row="d")}))
         AS awaiting_files,
     count(*) FILTER (WHERE {IS_AWAITING_HISTORY.format(row="a")}) AS awaiting_history,
-    count(*) FILTER (WHERE {_IS_ONLY_LINKED}) AS linked
+    count(*) FILTER (WHERE {_IS_ONLY_LINKED}) AS linked,
+    EXISTS (SELECT FROM outbound.stages WHERE (vpd, stage, state) = (:vpd, 'completions', 'rolling-back'))
+        AS is_withdrawing,
+    (SELECT bool_and(kind = 'evidence') FROM outbound.deliveries WHERE vpd = :vpd) IS TRUE AS has_only_evidence
 FROM outbound.accounts a WHERE a.vpd = :vpd
 """)  # noqa: S608 - made of constants
 """``linked`` counts the accounts that a site without links cannot find by their key yet."""

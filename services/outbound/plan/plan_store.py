@@ -41,6 +41,10 @@ class PlanGaps:
     """Matched accounts whose training cannot be read until the accounts stage has given them an idnumber."""
     can_withdraw_training: bool = True
     """Whether the learning driver could reverse the training stage."""
+    is_withdrawing: bool = False
+    """Whether a rollback of completions was waiting for ESR. They are listed again only afterwards."""
+    has_only_evidence: bool = False
+    """Whether ESR has training for the LMS, and none of it is a certification."""
 
 
 @dataclass(frozen=True, slots=True)

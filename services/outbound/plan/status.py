@@ -16,10 +16,8 @@ from services.outbound.plan.stages import Stage
 from shared.common.counts import format_count
 from shared.common.json_types import Json
 from shared.config import TrustConfig
-from shared.contracts.plan import CANNOT_WITHDRAW_NOTE, KIND_LABELS, STAGE_LABELS, PlanItemQuery
+from shared.contracts.plan import CANNOT_WITHDRAW_NOTE, KIND_LABELS, MASK, STAGE_LABELS, PlanItemQuery
 from shared.errors import DecisionError
-
-MASK: Final = "***"
 
 _IMPERSONAL_ACCOUNT_KINDS: Final = ("hierarchy", "suspension", "reactivation")
 
@@ -127,6 +125,10 @@ def _describe_gaps(gaps: PlanGaps) -> list[str]:
             f"This LMS cannot store links, so the training in {accounts} is known only after the accounts stage. "
             "Plan again then."
         )
+    if gaps.is_withdrawing:
+        notes.append("Completions are being rolled back. Plan again when ESR has confirmed the withdrawals.")
+    if gaps.has_only_evidence:
+        notes.append("None of ESR's training would become a certification. Check the mappings, and apply any draft.")
     if not gaps.can_withdraw_training:
         notes.append(CANNOT_WITHDRAW_NOTE)
     return notes

@@ -153,7 +153,7 @@ class Reverter:
             if (person_id := item.row.person_id) not in unfinished
         }
         async with self._work.engine.begin() as connection:
-            await state_store.save_accounts(connection, self._vpd, accounts, self._work.clock.today())
+            await state_store.save_accounts(connection, self._vpd, accounts)
             await earlier_store.delete(connection, self._vpd, ("link",), untouched)
             await earlier_store.delete(connection, self._vpd, ("accounts",), earlier.keys() - unfinished.keys())
 

@@ -1,7 +1,6 @@
 """Records that accounts and jobs have been reverted, so that the sync passes start from what the LMS holds again."""
 
 from collections.abc import Collection, Mapping
-from datetime import date
 from typing import Final
 
 import msgspec
@@ -35,11 +34,9 @@ async def save_jobs(connection: AsyncConnection, vpd: str, jobs: JobsByPerson) -
     await connection.execute(_SAVE_JOBS, {"vpd": vpd} | _to_columns(jobs))
 
 
-async def save_accounts(
-    connection: AsyncConnection, vpd: str, accounts: Mapping[str, Account | None], day: date
-) -> None:
+async def save_accounts(connection: AsyncConnection, vpd: str, accounts: Mapping[str, Account | None]) -> None:
     """Replace these people's written accounts. With None, the bridge has to take the account over again."""
-    await connection.execute(_SAVE_ACCOUNTS, {"vpd": vpd, "day": day} | _to_columns(accounts))
+    await connection.execute(_SAVE_ACCOUNTS, {"vpd": vpd} | _to_columns(accounts))
 
 
 async def forget_account_history(connection: AsyncConnection, vpd: str, people: Collection[str]) -> None:
@@ -83,10 +80,10 @@ _SAVE_JOBS: Final = text(
 _SAVE_ACCOUNTS: Final = text(f"""
 UPDATE outbound.accounts a SET seen = CAST(NULLIF(t.value, 'null') AS jsonb), dirty = true, refused = '',
     released = false, login_messages = '', training_read_for = NULL,
-    closed_on = CASE WHEN CAST(CAST(t.value AS jsonb)->>'suspended' AS boolean)
-        THEN CASE WHEN a.matched = 'linked' THEN a.closed_on ELSE CAST(:day AS date) END END
+    closed_on = CASE WHEN CAST(CAST(t.value AS jsonb)->>'suspended' AS boolean) THEN a.closed_on END
 {_ROWS}
 """)
+"""A rollback's own suspensions get no ``closed_on``, because the guard would count them against the day's limit."""
 
 _FORGET: Final = text(
     "UPDATE outbound.accounts SET closed_on = NULL, released = false, lms_suspends = false, taken = '{}', "

@@ -85,7 +85,8 @@ async def test_person_with_an_account_can_be_linked_to_any_other(bench, has_wron
             add_existing_account(outbound.lms, "wrong")
         await outbound.sync_people(make_person())
         assert outbound.account()["id"] == 2
-        await outbound.commands.decide_match(VPD, "9000001", "link", "her old account", "1")
+        result = await outbound.commands.decide_match(VPD, "9000001", "link", "her old account", "1")
+        assert "was not suggested" in result["note"]
         await outbound.reconcile()
         assert open_accounts(outbound) == {1: "999-9000001"} | ({2: "wrong"} if has_wrong_link else {})
         assert await open_matches(outbound) == []
@@ -137,7 +138,7 @@ async def test_bulk_decisions_are_stored_together_or_not_at_all(bench):
         add_existing_account(outbound.lms, **NAMES_ONLY)
         await outbound.sync_people(make_person("9000001"), make_person("9000002"))
         link = MatchDecision("9000001", "link", "1")
-        with pytest.raises(DecisionError, match=r"9000002: this account is linked to person 9000001.*5: .* not known"):
+        with pytest.raises(DecisionError, match=r"9000002: .* also chosen for person 9000001.*5: .* not known"):
             await outbound.commands.decide_matches(
                 VPD, [link, MatchDecision("9000002", "link", "1"), MatchDecision("5", "new")], "checked"
             )
