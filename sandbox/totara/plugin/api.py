@@ -139,16 +139,12 @@ def _process_rows(process: Handler, comparison: Comparison, params: Json) -> Jso
 
 
 def _preview_completions(comparison: Comparison, params: Json) -> Json:
-    """Record the completions, on new accounts where need be, and roll everything back."""
+    """Follow the completions, on new accounts where need be, and roll everything back."""
     db = comparison.db
     db.execute("savepoint preview")
     for key in {row["user"] for row in params["rows"]}:
         if not tables.find_user(db, key):
             state.insert(db, "user", {"idnumber": key, "username": f"preview {key}"})
-    response = _write_rows(_preview_completion, comparison, params)
+    response = _write_rows(UserWriter.preview_completion, comparison, params)
     db.execute("rollback to preview")
     return response
-
-
-def _preview_completion(writer: UserWriter, row: Json) -> Json:
-    return writer.record_completion(row) | {"assigns": writer.has_assigned}

@@ -26,28 +26,38 @@ class UserWriter:
         self._calendar = comparison.calendar
         self._now = comparison.now
         self._user = user
-        self.has_assigned = False
 
     def record_completion(self, row: Json) -> Json:
         """Record a completion, unless it is there already or would do harm."""
-        if code := self._validate(row):
-            return build_outcome("refused", code)
+        if outcome := self._check_row(row):
+            return outcome
         key, day = self._find_key(row), row["completed_on"]
-        current, completed_at = certs.get_record(self._db, *key), self._calendar.to_midnight(day)
-        in_history = any(not item["unassigned"] for item in self._find_history(key, day))
-        if in_history or self._calendar.to_day(current.completed) == day:
-            return build_outcome("held", expires=self._calendar.to_day(current.expires))
-        due = current.due if current.state == certs.EXPIRED else 0
-        if current.completed < completed_at and (code := self._check_certifiable(key[1], current, completed_at, due)):
-            return build_outcome("refused", code)
+        current = certs.get_record(self._db, *key)
         self._comparison.compare_user(self._user)
         self._assign_silently(key)
-        self._import(row["certification"], day, self._calendar.to_day(due))
+        self._import(row["certification"], day, self._calendar.to_day(_get_due(current)))
         self._comparison.compare_user(self._user, BridgeChange(key[1], day, current))
         stored = certs.get_record(self._db, *key)
         if self._calendar.to_day(stored.completed) == day:
             return build_outcome("certified", expires=self._calendar.to_day(stored.expires))
         return build_outcome("history")
+
+    def preview_completion(self, row: Json) -> Json:
+        """Return what recording would do, without running the import. The caller must roll back."""
+        if outcome := self._check_row(row):
+            return outcome | {"assigns": False}
+        key, day = self._find_key(row), row["completed_on"]
+        due = _get_due(certs.get_record(self._db, *key))
+        assigns = {"assigns": certs.assign(self._db, *key, self._now)}
+        current = certs.get_record(self._db, *key)
+        new = self._build_certified(key[1], current, self._calendar.to_midnight(day), due)
+        older, newer = sorted((new, current), key=lambda record: record.completed)
+        if older.completed:
+            state.insert(self._db, "certif_history", certs.history_row(*key, older, self._now))
+        certs.put_record(self._db, *key, newer, self._now)
+        if self._calendar.to_day(newer.completed) == day:
+            return build_outcome("certified", expires=self._calendar.to_day(newer.expires)) | assigns
+        return build_outcome("history") | assigns
 
     def withdraw_completion(self, row: Json) -> Json:
         """Delete a day's completion, and put back the record that the user would have without it."""
@@ -111,7 +121,6 @@ class UserWriter:
 
     def _assign_silently(self, key: UserCertification) -> None:
         if certs.assign(self._db, *key, self._now):
-            self.has_assigned = True
             self._db.execute("delete from cert_event where id = last_insert_rowid()")  # it would cause an e-mail
             (assignment,) = state.find(self._db, "certif_assignment", userid=key[0], certifid=key[1])
             values = {"userid": key[0], "assignmentid": assignment["id"], "noticed": time.time_ns()}
@@ -149,16 +158,34 @@ class UserWriter:
             return "date-invalid"
         return "date-in-future" if completed_at > self._now else ""
 
-    def _check_certifiable(self, certifid: int, current: CertificationRecord, completed_at: int, due: int) -> str:
+    def _check_row(self, row: Json) -> Json | None:
+        """Return the outcome of a completion that is not to be imported."""
+        if code := self._validate(row):
+            return build_outcome("refused", code)
+        key, day = self._find_key(row), row["completed_on"]
+        current, completed_at = certs.get_record(self._db, *key), self._calendar.to_midnight(day)
+        in_history = any(not item["unassigned"] for item in self._find_history(key, day))
+        if in_history or self._calendar.to_day(current.completed) == day:
+            return build_outcome("held", expires=self._calendar.to_day(current.expires))
+        code = self._check_certifiable(key[1], current, completed_at) if current.completed < completed_at else ""
+        return build_outcome("refused", code) if code else None
+
+    def _check_certifiable(self, certifid: int, current: CertificationRecord, completed_at: int) -> str:
         """Return the reason code if certifying on this date would do harm; otherwise an empty string."""
-        terms = certs.get_terms(self._db, certifid, self._calendar.zone)
         try:
-            expires, opens = calculate_renewal(terms, completed_at, current.baseline if current.has_dates else 0, due)
+            new = self._build_certified(certifid, current, completed_at, _get_due(current))
         except UnusableSettingsError:
             return "certification-unusable"
-        if expires <= self._now:
+        if new.expires <= self._now:
             return "run-out"
-        return "window-passed" if current.has_dates and opens <= self._now else ""
+        return "window-passed" if current.has_dates and new.opens <= self._now else ""
+
+    def _build_certified(
+        self, certifid: int, current: CertificationRecord, completed_at: int, due: int
+    ) -> CertificationRecord:
+        terms = certs.get_terms(self._db, certifid, self._calendar.zone)
+        expires, opens = calculate_renewal(terms, completed_at, current.baseline if current.has_dates else 0, due)
+        return CertificationRecord(certs.CERTIFIED, completed_at, opens, expires, expires, expires)
 
     def _import(self, idnumber: str, day: str, due: str, name: str = "") -> None:
         (last_batch,) = self._db.execute("select coalesce(max(timecreated), 0) from cert_import").fetchone()
@@ -176,6 +203,10 @@ class UserWriter:
 
     def _find_evidence(self, idnumber: str, **details: str | int) -> list[sqlite3.Row]:
         return state.find(self._db, "cert_evidence", userid=self._user["id"], idnumber=idnumber, **details)
+
+
+def _get_due(record: CertificationRecord) -> int:
+    return record.due if record.state == certs.EXPIRED else 0
 
 
 def build_outcome(outcome: str, code: str = "", expires: str = "") -> Json:
