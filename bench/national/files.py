@@ -5,7 +5,7 @@ Full files stream to disk at several hundred thousand records a second, so five 
 from ``sandbox.esr.format`` and are rendered once into a template per record type.
 """
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from datetime import date, datetime, timedelta
 from pathlib import Path
@@ -33,6 +33,9 @@ REFERENCE_RECORDS: Final = 1 + ORGANISATIONS + POSITIONS + len(SUBJECTS)
 
 CHANGED_ONE_IN: Final = 100
 """One in this many people differs from the previous full file."""
+
+Name = tuple[str, str]
+"""A first and a last name."""
 
 _FIRST_PERSON_ID: Final = 1_000_000
 _BIRTH_DATES: Final = [f"{date(1958, 1, 1) + timedelta(days=day):%Y%m%d}" for day in range(16_000)]
@@ -64,10 +67,11 @@ def build_trust_section(vpd: str, lms: dict[str, Any]) -> dict[str, Any]:
     return {"vpd": vpd, "name": f"Invented Trust {vpd}", "mappings": mappings, "lms": lms, "calendar": calendar}
 
 
-def write_full(folder: Path, vpd: str, people: int, number: int = 1) -> GeneratedFile:
+def write_full(folder: Path, vpd: str, people: int, number: int = 1, names: Sequence[Name] = ()) -> GeneratedFile:
     """Write a trust's full file atomically and return it.
 
     From number 2 on it repeats the first, except that one person in a hundred has new details and renewed competences.
+    Without ``names``, thousands of people share each name.
     """
     count = REFERENCE_RECORDS + people * RECORDS_PER_PERSON
     previous = NEVER if number == 1 else _format_window_end(number - 2)
@@ -78,7 +82,7 @@ def write_full(folder: Path, vpd: str, people: int, number: int = 1) -> Generate
         number,
         previous,
         _format_window_end(number - 1),
-        _generate_full_body(vpd, people, number),
+        _generate_full_body(vpd, people, number, names),
         count,
     )
     evidence = sum(
@@ -87,6 +91,11 @@ def write_full(folder: Path, vpd: str, people: int, number: int = 1) -> Generate
         for k in range(COMPETENCES_PER_PERSON)
     )
     return GeneratedFile(vpd, path, count, people, people * COMPETENCES_PER_PERSON - evidence, evidence)
+
+
+def make_employee_number(n: int) -> str:
+    """Return the employee number of person ``n``."""
+    return f"2{_FIRST_PERSON_ID + n}"
 
 
 def write_changes(folder: Path, vpd: str, number: int, people: int, records: int) -> GeneratedFile:
@@ -126,7 +135,7 @@ def _format_window_end(minutes: int) -> str:
     return f"{datetime(2026, 3, 2) + timedelta(minutes=minutes):%Y%m%d %H%M%S}"
 
 
-def _generate_full_body(vpd: str, people: int, number: int) -> Iterator[bytes]:
+def _generate_full_body(vpd: str, people: int, number: int, names: Sequence[Name]) -> Iterator[bytes]:
     def version(n: int) -> int:
         return number - 1 if n % CHANGED_ONE_IN == 0 else 0
 
@@ -134,7 +143,7 @@ def _generate_full_body(vpd: str, people: int, number: int) -> Iterator[bytes]:
     for template in (_PERSON, _ASSIGNMENT):
         for start in range(0, people, _CHUNK):
             numbers = range(start, min(start + _CHUNK, people))
-            texts = [template % _build_person_values(vpd, n, 1 + version(n)) for n in numbers]
+            texts = [template % _build_person_values(vpd, n, 1 + version(n), names) for n in numbers]
             yield "".join(texts).encode("iso-8859-1")
     for start in range(0, people, _CHUNK):
         numbers = range(start, min(start + _CHUNK, people))
@@ -143,15 +152,19 @@ def _generate_full_body(vpd: str, people: int, number: int) -> Iterator[bytes]:
         ).encode("iso-8859-1")
 
 
-def _build_person_values(vpd: str, n: int, version: int = 1) -> dict[str, Any]:
+def _build_person_values(vpd: str, n: int, version: int = 1, names: Sequence[Name] = ()) -> dict[str, Any]:
     """Return the template values for person ``n``; NI number and name with birth date are unique."""
     family, birth_index = divmod(n, len(_BIRTH_DATES))
+    mailbox = "Sample" + chr(97 + family // 26 % 26) + chr(97 + family % 26)
+    first_name, last_name = names[n] if names else ("Alder", mailbox)
     return {
         "id": _FIRST_PERSON_ID + n,
         "n": n,
         "vpd": vpd,
         "born": _BIRTH_DATES[birth_index],
-        "name": "Sample" + chr(97 + family // 26 % 26) + chr(97 + family % 26),
+        "first_name": first_name,
+        "last_name": last_name,
+        "mailbox": mailbox,
         "ni": f"QQ{n % 1_000_000:06d}{'ABCD'[n // 1_000_000 % 4]}",
         "position": 600_000 + n % POSITIONS,
         "organisation": 500_000 + n % ORGANISATIONS,
@@ -194,9 +207,9 @@ def _format_line(code: str, **values: object) -> str:
 
 _PERSON: Final = _format_line(
     "PRA", person_id="%(id)d", effective_start="20200401", effective_end=END_OF_TIME, employee_number="2%(id)d",
-    title="Dr.", last_name="%(name)s", first_name="Alder", date_of_birth="%(born)s", ni_number="%(ni)s",
+    title="Dr.", last_name="%(last_name)s", first_name="%(first_name)s", date_of_birth="%(born)s", ni_number="%(ni)s",
     hire_date="20200401", employee_status_flag="E", system_person_type="EMP", user_person_type="Employee",
-    office_email="%(name)s.%(n)d.%(version)d@trust%(vpd)s.example", nhs_start_date="20200401",
+    office_email="%(mailbox)s.%(n)d.%(version)d@trust%(vpd)s.example", nhs_start_date="20200401",
     last_update="20260301 091200",
 )  # fmt: skip
 

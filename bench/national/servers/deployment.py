@@ -194,13 +194,15 @@ class Deployment:
 
 
 @contextmanager
-def deploy_bridge(servers: Servers, trusts: Mapping[str, Mapping[str, Any]]) -> Iterator[Deployment]:
+def deploy_bridge(
+    servers: Servers, trusts: Mapping[str, Mapping[str, Any]], settings: Mapping[str, Any] | None = None
+) -> Iterator[Deployment]:
     """Set up a bridge for these trusts and their LMSs without starting it; stop its processes on exit."""
     name = f"world_{next(_deployment_numbers)}"
     folder = servers.folder / name
     folder.mkdir()
     (folder / "lms-token").write_text(TOKEN)
-    sections = [files.build_trust_section(vpd, dict(lms)) for vpd, lms in trusts.items()]
+    sections = [files.build_trust_section(vpd, dict(lms)) | dict(settings or {}) for vpd, lms in trusts.items()]
     (folder / "bridge.yaml").write_text(yaml.safe_dump({"trusts": sections}))
     passwords = {service: secrets.token_urlsafe(18) for service in SERVICES}
     execute(servers.database.url, f"CREATE DATABASE {name}")
