@@ -20,7 +20,7 @@ IS_OUTDATED_HISTORY: Final = """(c.content->>'achieved_on' < :history_before AND
         AND (n.content->>'achieved_on', n.key) > (c.content->>'achieved_on', c.key) OFFSET 0)
     OR EXISTS (SELECT FROM outbound.deliveries d WHERE (d.vpd, d.person_id) = (c.vpd, c.person_id)
         AND d.ended = '' AND d.content->>'competence_name' = c.content->>'competence_name'
-        AND d.content->>'achieved_on' > c.content->>'achieved_on' OFFSET 0)))"""
+        AND d.content->>'achieved_on' > c.content->>'achieved_on' AND d.content->>'achieved_on' <= :today OFFSET 0)))"""
 """SQL condition: completion ``c`` is from before go-live, and the LMS or ESR has a newer one of its competence.
 
 OFFSET 0 forces a lookup by person, even before the tables have statistics.
