@@ -13,7 +13,7 @@ from shared.lms.contexts import ReaderContext, WriterContext
 from shared.lms.product import Capability, Driver, Feed, FeedContent, Product
 from shared.lms.reader_port import Changes, ReadCompletion
 from shared.lms.settings import Routing, Section, SiteSettings
-from shared.lms.writer_port import Account, Finding, OperationResult
+from shared.lms.writer_port import Account, AccountSearchCriteria, Candidate, Finding, OperationResult
 
 
 class TinySection(Section):
@@ -34,6 +34,9 @@ class AccountWriter:
 
     async def check(self) -> list[Finding]:
         return []
+
+    async def find_candidates(self, criteria: Sequence[AccountSearchCriteria]) -> list[list[Candidate]]:
+        return [[] for _ in criteria]
 
     async def ensure_account(self, accounts: Sequence[Account]) -> list[OperationResult]:
         for account in accounts:

@@ -81,7 +81,8 @@ async def test_invalid_name_or_email_still_gets_an_account(tmp_path, open_site):
             trust.put(feed.name(VPD, SECOND, 2), feed.feed(VPD, SECOND, 2, [*employee(1), *employee(3)]))
             report = await trust.run_night()
             assert find_values(1, "firstname") + find_values(3, "email") == ("Staff", "p3@trust.example")
-            assert report["account_warnings"] == {"A102": 1, "A103": 1}
+            assert report["account_warnings"] == {"A102": 1, "A103": 1, "A106": 1}  # person 3 can now be told
             async with trust.bridge.readers["outbound"].trust(VPD) as connection:
                 listed = await commands.list_pending_accounts(connection, VPD, warnings=True)
-            assert {account["person_id"]: account["warnings"] for account in listed} == {"2": ["A102"], "4": ["A103"]}
+            warnings = {account["person_id"]: account["warnings"] for account in listed}
+            assert warnings == {"2": ["A102"], "3": ["A106"], "4": ["A103"]}

@@ -124,7 +124,7 @@ def test_held_suspensions_are_shown_and_released(folder: Path) -> None:
 
 def test_unknown_person_is_refused_with_a_message(folder: Path) -> None:
     assert "no account found for this person" in run("accounts", "show", folder, "nobody", code=2)
-    assert "has no account match to decide" in run("accounts", "new", folder, "nobody", *WHY, code=2)
+    assert "this person is not known" in run("accounts", "new", folder, "nobody", *WHY, code=2)
 
 
 async def test_api_returns_the_same_data_and_refuses_invalid_decisions(
@@ -145,7 +145,7 @@ async def test_api_returns_the_same_data_and_refuses_invalid_decisions(
         assert (await service.client.get("/v1/trusts/998/site")).status_code == 404
         attribution = {"who": "a.nother", "why": "agreed"}
         link = await service.client.post(f"{path}/matches/1/decision", json={**attribution, "decision": "new"})
-        assert (link.status_code, "has no account match to decide" in link.json()["detail"]) == (409, True)
+        assert (link.status_code, "this person is not known" in link.json()["detail"]) == (409, True)
         release = await service.client.post(f"{path}/guards/suspensions/release", json={**attribution, "expected": 3})
         assert (release.status_code, "suspensions on hold is not 3" in release.json()["detail"]) == (409, True)
         refuse = await service.client.post(f"{path}/guards/suspensions/refuse", json={**attribution, "expected": 3})

@@ -301,16 +301,19 @@ class Stage:
     async def accounts(self) -> dict[str, Any]:
         """Return the active accounts, with employees' jobs and whether each account is due for suspension.
 
-        Leavers' jobs are left out: a job that was never created is equivalent to one kept for the record.
+        Leavers' jobs are left out: a job that was never created is equivalent to one kept for the record. So is
+        the address of someone who has none in ESR: the account keeps an earlier one, if it ever got one.
         """
         async with self.work.engine.connect() as connection:
-            query = "SELECT person_id, person->>'state' AS state FROM outbound.accounts WHERE vpd = :vpd"
-            states = {row.person_id: row.state for row in await connection.execute(text(query), {"vpd": self.vpd})}
+            query = "SELECT person_id, person FROM outbound.accounts WHERE vpd = :vpd"
+            people = {row.person_id: row.person for row in await connection.execute(text(query), {"vpd": self.vpd})}
+        states = {person_id: person["state"] for person_id, person in people.items()}
+        with_address = {f"{self.vpd}-{person_id}" for person_id, person in people.items() if person.get("email")}
         employed = {person for person, state in states.items() if state == "employee"}
         return {
             account["idnumber"].removeprefix(f"{self.vpd}-"): {
                 "details": [account[name] for name in ("firstname", "lastname", "account_type")],
-                "email": account["email"].replace(self.vpd, ""),
+                "email": account["email"].replace(self.vpd, "") if account["idnumber"] in with_address else None,
                 "username": account["username"].replace(self.vpd, ""),
                 "fields": account["fields"],
                 "closing": states[account["idnumber"].removeprefix(f"{self.vpd}-")] not in ("employee", "applicant"),
