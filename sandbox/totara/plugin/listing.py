@@ -3,7 +3,8 @@
 import json
 import re
 import sqlite3
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
+from itertools import islice
 from typing import Final
 
 from sandbox.totara import state
@@ -55,11 +56,11 @@ def list_site_accounts(comparison: Comparison, params: Json) -> Json:
     users = comparison.db.execute(
         "select * from plugin_user where deleted = 0 and id > ? order by id", (int(params.get("cursor") or 0),)
     )
-    return _build_account_page(comparison, [user for user in users if not is_built_in(user)])
+    return _build_account_page(comparison, (user for user in users if not is_built_in(user)))
 
 
-def _build_account_page(comparison: Comparison, remaining: list[sqlite3.Row]) -> Json:
-    users = remaining[:MAX_ACCOUNTS_PER_PAGE]
+def _build_account_page(comparison: Comparison, remaining: Iterable[sqlite3.Row]) -> Json:
+    users = list(islice(remaining, MAX_ACCOUNTS_PER_PAGE))
     cursor, has_more = str(users[-1]["id"]) if users else "", len(users) == MAX_ACCOUNTS_PER_PAGE
     return {"items": _describe_accounts(comparison, users), "cursor": cursor, "more": has_more}
 

@@ -1,6 +1,6 @@
 """Lists the rows that completion files would hold, by the file builder's own decisions. It saves nothing."""
 
-from collections.abc import AsyncIterator
+from collections.abc import AsyncGenerator
 from typing import Final
 
 from services.outbound.plan.previews import PlannedChange
@@ -20,7 +20,7 @@ from shared.db.unit_of_work import UnitOfWorkFactory
 _KIND_BY_STATE: Final = {**dict.fromkeys(WITHHELD_STATES, "esr-withheld"), "unsendable": "refused"}
 
 
-async def preview_completions(work: UnitOfWorkFactory, trust: TrustConfig) -> AsyncIterator[list[PlannedChange]]:
+async def preview_completions(work: UnitOfWorkFactory, trust: TrustConfig) -> AsyncGenerator[list[PlannedChange], None]:
     """Yield pages of the rows for ESR, and of the completions that would be held back."""
     profile, today = load_profiles([trust])[trust.vpd], work.clock.today()
     if COMPLETION_FILE_KIND not in profile.kinds:

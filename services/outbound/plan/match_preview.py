@@ -1,6 +1,6 @@
 """Lists the results of account matching as items of a plan: links, questions, and accounts that match nobody."""
 
-from collections.abc import AsyncIterator
+from collections.abc import AsyncGenerator
 from typing import Final
 
 from sqlalchemy import text
@@ -15,7 +15,7 @@ from shared.lms.writer_port import Candidate
 PAGE_SIZE: Final = 1_000
 
 
-async def preview_matches(work: UnitOfWorkFactory, trust: TrustConfig) -> AsyncIterator[list[PlannedChange]]:
+async def preview_matches(work: UnitOfWorkFactory, trust: TrustConfig) -> AsyncGenerator[list[PlannedChange], None]:
     """Yield pages of the open questions and the links not yet written to, and then of the unmatched accounts."""
     after = ""
     while True:

@@ -12,6 +12,7 @@ from services.outbound.plan.esr_preview import preview_completions
 from services.outbound.plan.match_preview import preview_matches
 from services.outbound.plan.plan_store import PlanGaps, StoredPlan
 from services.outbound.plan.previews import preview_accounts, preview_training
+from shared.common.read_ahead import read_ahead
 from shared.common.transient_errors import get_error_code
 from shared.config import TrustConfig
 from shared.contracts.plan import PlanState
@@ -72,17 +73,18 @@ class Planner:
         async with work.engine.begin() as connection:
             await self._prune_items(connection)  # an interrupted attempt may have left some
         position = 1
-        for pages in (
+        for source in (
             preview_matches(work, trust),
             preview_accounts(work, trust, site),
             preview_training(work, trust, site),
             preview_completions(work, trust),
         ):
-            async for page in pages:
-                if page:
-                    async with work.engine.begin() as connection:
-                        await item_store.add(connection, self._vpd, plan.number, position, page)
-                    position += len(page)
+            async with read_ahead(source) as pages:
+                async for page in pages:
+                    if page:
+                        async with work.engine.begin() as connection:
+                            await item_store.add(connection, self._vpd, plan.number, position, page)
+                        position += len(page)
         async with work.engine.begin() as connection:
             await plan_store.lock_trust(connection, self._vpd)
             if await plan_store.lock_if_open(connection, self._vpd, plan.number):  # a rollback cancels approvals

@@ -1,6 +1,6 @@
 """Lists what the sync passes would write, with the functions that they use themselves. Nothing is written."""
 
-from collections.abc import AsyncIterator, Iterator, Mapping, Sequence
+from collections.abc import AsyncGenerator, AsyncIterator, Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, replace
 from typing import Final
@@ -22,8 +22,10 @@ from services.outbound.learning.sync import EXPIRED_CODES
 from services.outbound.lms.drivers import LmsDrivers
 from services.outbound.plan.forecast import AccountForecast, Item, describe_job, forecast_account
 from services.outbound.plan.stages import Stage
+from shared.common.read_ahead import read_ahead
 from shared.config import TrustConfig
 from shared.db.unit_of_work import UnitOfWorkFactory
+from shared.events import TrainingCopy
 from shared.lms.linking_port import CompletionPreview, SupportsCompletionPreview
 from shared.lms.writer_port import Jobs, ListingUnsupportedError
 
@@ -46,9 +48,19 @@ class PlannedChange:
     after: str = ""
 
 
+@dataclass(frozen=True, slots=True)
+class _TrainingPage:
+    """The pending training of a page of people. Everything is keyed by the account's owner."""
+
+    forecasts: Mapping[str, AccountForecast]
+    withdrawals: Sequence[tuple[str, Item]]
+    wanted: Sequence[DeliveryRow]
+    lms_completions: Mapping[str, set[TrainingCopy]]
+
+
 async def preview_accounts(
     work: UnitOfWorkFactory, trust: TrustConfig, site: LmsDrivers
-) -> AsyncIterator[list[PlannedChange]]:
+) -> AsyncGenerator[list[PlannedChange], None]:
     """Yield pages of the changes to hierarchies, accounts and jobs, and of the e-mails that they cause."""
     jobs = site.jobs if trust.syncs_jobs else None
     if jobs is not None and trust.accounts.hierarchies:
@@ -63,8 +75,20 @@ async def preview_accounts(
 
 async def preview_training(
     work: UnitOfWorkFactory, trust: TrustConfig, site: LmsDrivers
-) -> AsyncIterator[list[PlannedChange]]:
+) -> AsyncGenerator[list[PlannedChange], None]:
     """Yield pages of the training that would be written or withdrawn once the accounts exist."""
+    async with read_ahead(_load_training_pages(work, trust, site)) as pages:  # while the LMS answers
+        async for page in pages:
+            items = list(page.withdrawals)
+            for row, preview in zip(page.wanted, await _preview_completions(trust, site, page.wanted), strict=True):
+                is_duplicate = row.has_certification_in_lms(page.lms_completions[row.owner])
+                items += ((row.owner, item) for item in _describe_delivery(row, preview, is_duplicate=is_duplicate))
+            yield [_to_change("training", page.forecasts[owner].row, item) for owner, item in items]
+
+
+async def _load_training_pages(
+    work: UnitOfWorkFactory, trust: TrustConfig, site: LmsDrivers
+) -> AsyncGenerator[_TrainingPage, None]:
     today = work.clock.today().isoformat()
     async for forecasts in _forecast_pages(work, trust, site, reads_lms=False):
         owners = [key for key, forecast in forecasts.items() if forecast.account and not forecast.row.person.same_as]
@@ -73,17 +97,14 @@ async def preview_training(
             own = await due_learning.load_lms_completions(connection, trust.vpd, owners)
             corrected = {row.owner for row in rows if row.delivery.retired}
             needed = await due_learning.load_needed_certifications(connection, trust.vpd, corrected)
-        items = [
+        withdrawals = [
             (row.owner, Item("withdrawal", copy.certification or row.content["competence_name"], copy.completed_on))
             for row in rows
             for copy in sorted(row.delivery.withdrawals & row.delivery.written)
             if not copies.is_needed(copy, row.delivery, needed[row.owner])
         ]
         wanted = [row for row in rows if row.delivery.state == "wanted" and row.content["achieved_on"] <= today]
-        for row, preview in zip(wanted, await _preview_completions(trust, site, wanted), strict=True):
-            is_duplicate = row.has_certification_in_lms(own[row.owner])
-            items += ((row.owner, item) for item in _describe_delivery(row, preview, is_duplicate=is_duplicate))
-        yield [_to_change("training", forecasts[owner].row, item) for owner, item in items]
+        yield _TrainingPage(forecasts, withdrawals, wanted, own)
 
 
 async def _forecast_pages(
