@@ -1,10 +1,10 @@
 """An account that is linked to a key is addressed by that key, and keeps its own idnumber."""
 
 from dataclasses import replace
-from datetime import date
+from datetime import date, timedelta
 from pathlib import Path
 
-from shared.common.clock import SystemClock
+from shared.common.clock import FixedClock, SystemClock
 from shared.lms.account_settings import LinkSettings
 from shared.lms.linking_port import AccountLink, IdnumberChange, LoginMessage
 from shared.lms.products.totara.drop_folder import create_drop_folder
@@ -143,7 +143,9 @@ async def test_hr_import_rows_name_linked_accounts_by_their_own_idnumber(rig: Pl
     site, ready = rig.site, tmp_path / "csv" / "ready"
     ready.mkdir(parents=True)
     folder = create_drop_folder(rig.settings.hr_import.connection, ready, tmp_path)
-    driver = PluginHrImport(rig.settings, folder, SystemClock(), plugin=rig.client, link=LinkSettings())
+    # HR Import skips a row whose time is the very second in which the account was last changed.
+    clock = FixedClock(SystemClock().now() - timedelta(minutes=1))
+    driver = PluginHrImport(rig.settings, folder, clock, plugin=rig.client, link=LinkSettings())
     userid, manager = site.add_account("HR1", is_imported=True), site.add_account("HR2")
     site.add_job(manager, SiteJob("old", "Sister"))
     await driver.link_accounts([AccountLink(KEY, str(userid)), AccountLink("999-8", str(manager))])
