@@ -36,7 +36,9 @@ def set_idnumber(comparison: Comparison, row: Json) -> Json:
     holders = state.find(db, "user", idnumber=row["idnumber"], deleted=0) if row["idnumber"] else []
     if holders and all(str(user["id"]) != row["id"] for user in holders):
         return build_outcome("refused", "idnumber-taken")
-    state.update(db, "user", int(row["id"]), {"idnumber": row["idnumber"], "totarasync": int(row["hr_import"])})
+    values = {"idnumber": row["idnumber"], "totarasync": int(row["hr_import"])}
+    if not state.find(db, "user", id=int(row["id"]), **values):
+        state.update(db, "user", int(row["id"]), values | {"timemodified": comparison.now})
     return build_outcome("updated")
 
 

@@ -1,5 +1,6 @@
 """An account that is linked to a key is addressed by that key, and keeps its own idnumber."""
 
+import csv
 from dataclasses import replace
 from datetime import date, timedelta
 from pathlib import Path
@@ -201,3 +202,15 @@ async def test_invitation_goes_only_to_a_manual_account_that_never_signed_in(rig
         ("user-999-1@trust.example", "New user account"),
         ("user-999-2@trust.example", "Your user name has changed"),
     ]
+
+
+async def test_row_after_a_takeover_is_stamped_later_than_the_account(rig: PluginRig, tmp_path: Path) -> None:
+    """HR Import would skip a row with the second in which the plugin changed the account."""
+    ready, clock = tmp_path / "csv" / "ready", FixedClock(SystemClock().now())
+    ready.mkdir(parents=True)
+    folder = create_drop_folder(rig.settings.hr_import.connection, ready, tmp_path)
+    driver = PluginHrImport(rig.settings, folder, clock, plugin=rig.client, link=LinkSettings())
+    assert summarise([await driver.adopt(str(rig.site.add_account("HR1")), KEY)]) == ["applied"]
+    await driver.ensure_account([ZOE])
+    (row,) = csv.DictReader((ready / "user.csv").read_text("utf-8-sig").splitlines())
+    assert int(row["timemodified"]) > clock.now().timestamp()

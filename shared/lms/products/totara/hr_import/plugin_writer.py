@@ -59,5 +59,12 @@ class PluginHrImport(HrImport, PluginAccountOperations):
         (result,) = await self.set_idnumbers([IdnumberChange(lms_id, idnumber, is_imported=True)])
         return result
 
+    async def set_idnumbers(self, changes: Sequence[IdnumberChange]) -> list[OperationResult]:
+        """Set idnumbers. This stamps the accounts with the time, and HR Import skips a row with that same time."""
+        try:
+            return await super().set_idnumbers(changes)
+        finally:
+            await self._uploader.reserve_current_second()
+
     async def _find_linked_accounts(self, keys: Collection[str]) -> Mapping[str, Candidate]:
         return await self._index.find_linked_accounts(keys)

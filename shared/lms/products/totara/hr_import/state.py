@@ -137,6 +137,10 @@ class ImportState:
         self._state.put(element, key, [text, latest])
         return latest, False
 
+    def reserve_time(self, seconds: int) -> None:
+        """Make ``assign_modified_time`` give new rows a later time than this."""
+        self._state.put("log", "time", max(seconds, int(self._log_value("time", 0))))
+
     def drop_row(self, element: str, key: str) -> None:
         """Forget a row that the LMS rejected, so that it is resent with a new time."""
         self._state.delete(element, key)

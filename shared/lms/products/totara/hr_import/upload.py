@@ -130,6 +130,11 @@ class ImportUploader:
                 self._state.record_item(element, entry.key, exists=known.get(entry.key, not self._settings.log))
             await self._state.flush()
 
+    async def reserve_current_second(self) -> None:
+        """Give all further rows a modification time later than now."""
+        self._state.reserve_time(int(self._clock.now().timestamp()))
+        await self._state.flush()
+
     async def _read_log(self) -> None:
         if not self._settings.log:
             return
