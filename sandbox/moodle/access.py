@@ -56,6 +56,12 @@ FUNCTIONS: Final = (
 )
 """All core functions. A service enables a subset of them."""
 
+_WITHOUT_LOGIN_CHECK: Final = (
+    "core_webservice_get_site_info",
+    "core_user_get_users",
+    "core_course_get_courses_by_field",
+)
+
 PLUGIN: Final = "local_esrbridge_ask"
 """The web service function provided by the ESR Bridge plugin, if it is installed."""
 
@@ -110,9 +116,20 @@ def _check_account(row: sqlite3.Row) -> MoodleError | None:
         return account_locked("wsaccessusersuspended")
     if row["auth"] == "nologin":
         return account_locked("wsaccessusernologin")
-    if row["must_change_password"]:
-        return account_locked("forcepasswordchangenotice")
     return None
+
+
+def require_login(db: sqlite3.Connection, caller: Caller, function: object, login_error: str) -> None:
+    """Raise MoodleError if the account could not use the site in a browser without first doing something.
+
+    Only functions that validate a context notice this, so the site information looks healthy.
+    """
+    if function in _WITHOUT_LOGIN_CHECK:
+        return
+    if db.execute('select must_change_password from "user" where id = ?', (caller.id,)).fetchone()[0]:
+        raise account_locked("forcepasswordchangenotice")
+    if login_error:
+        raise account_locked(login_error)
 
 
 def require_function(db: sqlite3.Connection, function: str | None) -> str:

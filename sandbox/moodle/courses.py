@@ -81,6 +81,11 @@ class Courses:
                            "and name = ?", (course, user, name))  # fmt: skip
                 _complete_if_ready(db, course, user)
 
+    def set_completion_time(self, course: int, user: int, completed_at: int) -> None:
+        """Enter or edit a completion's time, as ``local_recompletion`` does. The criteria keep their own times."""
+        with database.transaction(self._state) as db:
+            db.execute("insert or replace into completion values (?, ?, ?)", (course, user, completed_at))
+
     def reset(self, course: int, user: int) -> None:
         """Delete a user's progress in a course, as before a retake."""
         with database.transaction(self._state) as db:

@@ -127,6 +127,8 @@ def _matches_filter(db: sqlite3.Connection, caller: Caller, report: sqlite3.Row,
     if TIME not in json.loads(report["filters"]) or values.get(f"{TIME}_operator") != RANGE:
         return True
     first, last, completed_at = values.get(f"{TIME}_from", 0), values.get(f"{TIME}_to", 0), row[TIME]
+    if not first and not last:
+        return True
     return completed_at is not None and (not first or completed_at >= first) and (not last or completed_at <= last)
 
 

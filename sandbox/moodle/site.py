@@ -15,7 +15,7 @@ from sandbox import database
 from sandbox.moodle import accounts as moodle_accounts
 from sandbox.moodle import fields, params, schema
 from sandbox.moodle import functions as moodle_functions
-from sandbox.moodle.access import authenticate, resolve_timezone
+from sandbox.moodle.access import authenticate, require_login, resolve_timezone
 from sandbox.moodle.competencies import Competencies
 from sandbox.moodle.courses import Courses
 from sandbox.moodle.errors import MoodleError, database_unavailable, maintenance, write_failed
@@ -36,6 +36,8 @@ class InjectedFaults:
 
     state: State = ""
     """A site-wide outage: maintenance with HTTP 200 or 503, services off (403), no database, or 429."""
+    login_error: str = ""
+    """What the service account has yet to do, as Moodle's code: ``sitepolicynotagreed`` or ``usernotfullysetup``."""
     lose_replies: int = 0
     """Write calls whose response is cut off after the call has completed."""
     proxy_pages: int = 0
@@ -89,6 +91,7 @@ class SandboxMoodle:
             caller = replace(authenticate(db, token, self._zone), now=int(self.clock()))
             if self.faults.state == "sitemaintenance" and not caller.admin:
                 raise maintenance()
+            require_login(db, caller, form.get("wsfunction"), self.faults.login_error)
             result = moodle_functions.call_function(db, caller, form, raced=raced)
         if isinstance(result, MoodleError):
             raise result

@@ -282,3 +282,28 @@ def test_only_an_audience_with_the_right_sees_a_report(site: MoodleRig) -> None:
     assert site.error_code(FILTERS, reportid=site.report, values="no json") == "errorreportview"
     site.allow(*CAPABILITIES)
     assert site.error_code(FILTERS, reportid=site.report, values="no json") == "invalidparameter"
+
+
+def test_edited_completion_date_shows_in_the_report_and_not_in_the_criteria(site: MoodleRig) -> None:
+    site.courses.enrol(site.course, site.learner)
+    site.courses.complete_activity(site.course, site.learner)
+    site.courses.set_completion_time(site.course, site.learner, SUMMER - 86400)
+    assert site.filtered_rows(SUMMER - 86400, SUMMER - 86400) == [["e1", "FIRE", "Monday, 13 July 2026, 11:45 PM"]]
+    status = site.invoke(STATUS, courseid=site.course, userid=site.learner)["completionstatus"]
+    assert [criterion["timecompleted"] for criterion in status["completions"]] == [SUMMER]
+
+
+def test_range_with_two_open_ends_also_lists_people_who_have_not_completed(site: MoodleRig) -> None:
+    site.courses.enrol(site.course, site.learner)
+    assert site.filtered_rows(0, 0) == [["e1", "FIRE", ""]]
+    assert site.filtered_rows(1, 0) == []
+
+
+@pytest.mark.parametrize("code", ["sitepolicynotagreed", "usernotfullysetup", "forcepasswordchangenotice"])
+def test_unfinished_login_stops_reports_but_not_the_site_information(site: MoodleRig, code: str) -> None:
+    if code == "forcepasswordchangenotice":
+        site.change(SERVICE_ACCOUNT, must_change_password=1)
+    else:
+        site.faults.login_error = code
+    assert site.invoke("core_webservice_get_site_info")["userid"] == SERVICE_ACCOUNT
+    assert site.error_code(REPORT, reportid=site.report) == code

@@ -287,7 +287,6 @@ async def test_an_unknown_function_and_one_not_offered_differ(
         (lambda m: m.expire_token(), "accessexception"),
         (lambda m: m.change(SERVICE_ACCOUNT, suspended=1), "wsaccessusersuspended"),
         (lambda m: m.change(SERVICE_ACCOUNT, auth="nologin"), "wsaccessusernologin"),
-        (lambda m: m.change(SERVICE_ACCOUNT, must_change_password=1), "forcepasswordchangenotice"),
         (lambda m: m.delete(SERVICE_ACCOUNT), "invalidtoken"),
         (lambda m: setattr(m.faults, "state", "sitemaintenance"), "sitemaintenance"),
         (lambda m: setattr(m.faults, "state", "dbconnectionfailed"), "dbconnectionfailed"),
