@@ -22,6 +22,34 @@ def _finding(code: str, message: str) -> Finding:
     return Finding(code, message)
 
 
+_RUN_SETUP: Final = "With the plugin, you can instead run its set-up again: php local/esrbridge/cli/setup.php."
+
+_LOGIN_FINDINGS: Final[Mapping[str, Finding]] = {
+    "sitepolicynotagreed": _finding(
+        "site-policy-not-agreed",
+        "The service account has not accepted the site policy (sitepolicynotagreed). Log in to Moodle as the service "
+        f"account and accept the policy, or accept it on the account's behalf. {_RUN_SETUP}",
+    ),
+    "usernotfullysetup": _finding(
+        "service-account-incomplete",
+        "The service account's profile is incomplete (usernotfullysetup). In Moodle, fill in its name, its e-mail "
+        f"address and every required profile field. {_RUN_SETUP}",
+    ),
+    "forcepasswordchangenotice": _finding(
+        "service-account-locked",
+        "Moodle is forcing a password change for the service account. Change the password, or turn off 'Force "
+        "password change'.",
+    ),
+    "nopasswordchangeforced": _finding(
+        "service-account-locked",
+        "Moodle is forcing a password change for the service account, but its authentication method does not allow "
+        "one. Change the method to 'Manual accounts' and turn off 'Force password change'.",
+    ),
+}
+
+LOGIN_FINDING_CODES: Final = frozenset(finding.code for finding in _LOGIN_FINDINGS.values())
+"""Findings from Moodle's ``require_login``. They stop nearly every function, but not the site information."""
+
 FINDINGS_BY_CODE: Final[Mapping[str, Finding]] = {
     "invalidtoken": _finding(
         "token-invalid", "Moodle did not recognise the token. Put the correct token in the token file."
@@ -51,11 +79,7 @@ FINDINGS_BY_CODE: Final[Mapping[str, Finding]] = {
     "wsaccessusernologin": _finding(
         "service-account-locked", "The service account's authentication method is 'nologin'. Choose a different method."
     ),
-    "forcepasswordchangenotice": _finding(
-        "service-account-locked",
-        "Moodle is forcing a password change for the service account. Change the password, or turn off 'Force "
-        "password change'.",
-    ),
+    **_LOGIN_FINDINGS,
 }
 """Problems that an operator must fix first, by Moodle's code."""
 

@@ -70,6 +70,8 @@ async def check_site(call: MoodleClient, search: MoodleSearch, extra_functions: 
     try:
         problems += await _check_time_zone(search) + await _check_canary(search)
     except LmsMisconfiguredError as error:
+        if error.finding in moodle_errors.LOGIN_FINDING_CODES:  # the probes below would blame missing capabilities
+            return [Finding(error.finding, error.sentence)]
         problems.append(Finding("look-up-refused", error.sentence))
     return problems + await _check_write_permissions(call)
 

@@ -56,6 +56,9 @@ async def test_a_site_that_is_set_up_has_no_findings_and_is_left_as_it_was(it: M
         (lambda site: site.change(SERVICE_ACCOUNT, suspended=1), ["service-account-locked"]),
         (lambda site: site.change(SERVICE_ACCOUNT, auth="nologin"), ["service-account-locked"]),
         (lambda site: site.change(SERVICE_ACCOUNT, must_change_password=1), ["service-account-locked"]),
+        (lambda site: setattr(site.faults, "login_error", "nopasswordchangeforced"), ["service-account-locked"]),
+        (lambda site: setattr(site.faults, "login_error", "sitepolicynotagreed"), ["site-policy-not-agreed"]),
+        (lambda site: setattr(site.faults, "login_error", "usernotfullysetup"), ["service-account-incomplete"]),
         (lambda site: setattr(site.faults, "state", "services-off"), ["services-off"]),
         (
             lambda site: site.offer(*[finding for finding in FUNCTIONS if finding != "core_user_get_users"]),
