@@ -1,14 +1,32 @@
 <?php
-// This file is part of ESR Bridge for Moodle.
+// This file is part of Moodle - https://moodle.org/
 //
-// ESR Bridge for Moodle is free software: you can redistribute it and/or modify it under the terms of the GNU General
-// Public License as published by the Free Software Foundation, either version 3 of the License, or (at your option) any
-// later version. It comes without any warranty; see the file LICENSE.
+// Moodle is free software: you can redistribute it and/or modify
+// it under the terms of the GNU General Public License as published by
+// the Free Software Foundation, either version 3 of the License, or
+// (at your option) any later version.
+//
+// Moodle is distributed in the hope that it will be useful,
+// but WITHOUT ANY WARRANTY; without even the implied warranty of
+// MERCHANTABILITY or FITNESS FOR A PARTICULAR PURPOSE.  See the
+// GNU General Public License for more details.
+//
+// You should have received a copy of the GNU General Public License
+// along with Moodle.  If not, see <https://www.gnu.org/licenses/>.
+
+/**
+ * The plugin's version.
+ *
+ * @package    local_esrbridge
+ * @copyright  2026 ESR Bridge contributors
+ * @license    https://www.gnu.org/copyleft/gpl.html GNU GPL v3 or later
+ */
 
 defined('MOODLE_INTERNAL') || die();
 
 $plugin->component = 'local_esrbridge';
-$plugin->version = 2026121800;
-$plugin->release = '1.0';
-$plugin->requires = 2023042400; // Moodle 4.2, which has external functions under core_external.
+$plugin->version = 2026122600;
+$plugin->release = '2.0';
+$plugin->requires = 2024100700; // Moodle 4.5.
+$plugin->supported = [405, 500];
 $plugin->maturity = MATURITY_STABLE;

@@ -1,5 +1,18 @@
 <?php
-// Part of ESR Bridge for Moodle, free software under the GNU GPL, version 3 or later. See the file LICENSE.
+// This file is part of Moodle - https://moodle.org/
+//
+// Moodle is free software: you can redistribute it and/or modify
+// it under the terms of the GNU General Public License as published by
+// the Free Software Foundation, either version 3 of the License, or
+// (at your option) any later version.
+//
+// Moodle is distributed in the hope that it will be useful,
+// but WITHOUT ANY WARRANTY; without even the implied warranty of
+// MERCHANTABILITY or FITNESS FOR A PARTICULAR PURPOSE.  See the
+// GNU General Public License for more details.
+//
+// You should have received a copy of the GNU General Public License
+// along with Moodle.  If not, see <https://www.gnu.org/licenses/>.
 
 namespace local_esrbridge;
 
@@ -7,28 +20,31 @@ use core_competency\api;
 use core_competency\competency;
 
 /**
- * Reads and writes competency ratings in bulk. The bridge decides the ratings and their notes.
+ * Reads and writes competency ratings in bulk for the driver moodle-rest, which decides the ratings and their notes.
+ *
+ * @package    local_esrbridge
+ * @copyright  2026 ESR Bridge contributors
+ * @license    https://www.gnu.org/copyleft/gpl.html GNU GPL v3 or later
  */
 final class ratings {
-
     /**
-     * Returns users' current ratings.
+     * Returns users' ratings.
      *
-     * @param array $input framework: its id; rows: [{user, competency}], both by ID number
-     * @return array for each row [{user, suspended, competency, grades, notes}]: ids, 0 where there is none and -1
-     *     where there are several; how many values the scale has, and which are proficient; notes, newest first
+     * Each result has user and competency (ids: 0 for none, -1 for several), suspended, grades and notes, newest first.
+     *
+     * @param array $input framework: its id; rows: user and competency, both by ID number
+     * @return array
      */
     public static function read(array $input): array {
         require_capability('moodle/competency:usercompetencyview', \context_system::instance());
-        $users = self::users(array_column($input['rows'], 'user'));
-        $framework = (int) ($input['framework'] ?? 0);
-        $competencies = self::competencies($framework, array_column($input['rows'], 'competency'));
-        $notes = self::notes(array_column($users, 'id'), array_column($competencies, 'id'));
-        $answers = [];
+        $users = self::load_users(array_column($input['rows'], 'user'));
+        $competencies = self::load_competencies((int) ($input['framework'] ?? 0), array_column($input['rows'], 'competency'));
+        $notes = self::load_notes(array_column($users, 'id'), array_column($competencies, 'id'));
+        $results = [];
         foreach ($input['rows'] as $row) {
             $user = $users[$row['user']] ?? ['id' => 0, 'suspended' => false];
             $competency = $competencies[$row['competency']] ?? ['id' => 0, 'grades' => []];
-            $answers[] = [
+            $results[] = [
                 'user' => $user['id'],
                 'suspended' => $user['suspended'],
                 'competency' => $competency['id'],
@@ -36,22 +52,21 @@ final class ratings {
                 'notes' => $notes[$user['id']][$competency['id']] ?? [],
             ];
         }
-        return $answers;
+        return $results;
     }
 
     /**
-     * Rates people.
+     * Rates users.
      *
-     * @param array $input rows: [{user, competency, grade, note}], both by id
+     * @param array $input rows: user and competency (both by id), grade and note
      * @return array for each row whether it was done
      */
-    public static function make(array $input): array {
+    public static function write(array $input): array {
         require_capability('moodle/competency:competencygrade', \context_system::instance());
         $done = [];
         foreach ($input['rows'] as $row) {
             try {
-                [$user, $competency, $grade] = array_map('intval', [$row['user'], $row['competency'], $row['grade']]);
-                api::grade_competency($user, $competency, $grade, (string) $row['note']);
+                api::grade_competency((int) $row['user'], (int) $row['competency'], (int) $row['grade'], (string) $row['note']);
                 $done[] = true;
             } catch (\Exception $error) {
                 debugging(get_class($error) . ' while rating', DEBUG_DEVELOPER);
@@ -61,49 +76,73 @@ final class ratings {
         return $done;
     }
 
-    private static function users(array $idnumbers): array {
+    /**
+     * Returns how many values a competency's scale has, and which are proficient.
+     *
+     * @param competency $competency
+     * @return array
+     */
+    public static function describe_scale(competency $competency): array {
+        $config = $competency->get('scaleconfiguration') ?: $competency->get_framework()->get('scaleconfiguration');
+        $proficient = array_filter(json_decode($config, true), fn($value) => !empty($value['proficient']));
+        return [
+            'values' => count($competency->get_scale()->load_items()),
+            'proficient' => array_map('intval', array_column($proficient, 'id')),
+        ];
+    }
+
+    /**
+     * Returns the id and suspension of users, by ID number.
+     *
+     * @param array $idnumbers
+     * @return array
+     */
+    private static function load_users(array $idnumbers): array {
         global $DB;
-        [$in, $params] = $DB->get_in_or_equal(array_unique($idnumbers), SQL_PARAMS_QM, 'param', true, '');
+        [$in, $params] = $DB->get_in_or_equal(array_unique($idnumbers), onemptyitems: '');
         $users = [];
-        $columns = 'id, idnumber, suspended';
-        $rows = $DB->get_records_select('user', "deleted = 0 AND idnumber $in", $params, 'id', $columns);
-        foreach ($rows as $user) {
-            $several = isset($users[$user->idnumber]);
-            $users[$user->idnumber] = ['id' => $several ? -1 : (int) $user->id, 'suspended' => (bool) $user->suspended];
+        foreach ($DB->get_records_select('user', "deleted = 0 AND idnumber $in", $params, 'id', 'id, idnumber, suspended') as $user) {
+            $isshared = isset($users[$user->idnumber]);
+            $users[$user->idnumber] = ['id' => $isshared ? -1 : (int) $user->id, 'suspended' => (bool) $user->suspended];
         }
         return $users;
     }
 
-    private static function competencies(int $framework, array $idnumbers): array {
+    /**
+     * Returns the id and grades of competencies, by ID number.
+     *
+     * @param int $frameworkid
+     * @param array $idnumbers
+     * @return array
+     */
+    private static function load_competencies(int $frameworkid, array $idnumbers): array {
         global $DB;
-        [$in, $params] = $DB->get_in_or_equal(array_unique($idnumbers), SQL_PARAMS_QM, 'param', true, '');
-        $rows = competency::get_records_select("competencyframeworkid = ? AND idnumber $in", [$framework, ...$params]);
-        $found = [];
-        foreach ($rows as $one) {
-            $config = $one->get('scaleconfiguration') ?: $one->get_framework()->get('scaleconfiguration');
-            $proficient = array_filter(json_decode($config, true), function($value) {
-                return !empty($value['proficient']);
-            });
-            $values = count($one->get_scale()->load_items());
-            $found[$one->get('idnumber')] = [
-                'id' => (int) $one->get('id'),
-                'grades' => ['values' => $values, 'proficient' => array_map('intval', array_column($proficient, 'id'))],
-            ];
+        [$in, $params] = $DB->get_in_or_equal(array_unique($idnumbers), onemptyitems: '');
+        $competencies = [];
+        foreach (competency::get_records_select("competencyframeworkid = ? AND idnumber $in", [$frameworkid, ...$params]) as $item) {
+            $competencies[$item->get('idnumber')] = ['id' => (int) $item->get('id'), 'grades' => self::describe_scale($item)];
         }
-        return $found;
+        return $competencies;
     }
 
-    private static function notes(array $users, array $competencies): array {
+    /**
+     * Returns the notes of ratings, newest first, by user id and competency id.
+     *
+     * @param array $userids
+     * @param array $competencyids
+     * @return array
+     */
+    private static function load_notes(array $userids, array $competencyids): array {
         global $DB;
-        [$inusers, $userparams] = $DB->get_in_or_equal($users, SQL_PARAMS_QM, 'param', true, 0);
-        [$incompetencies, $competencyparams] = $DB->get_in_or_equal($competencies, SQL_PARAMS_QM, 'param', true, 0);
+        [$inusers, $userparams] = $DB->get_in_or_equal($userids, onemptyitems: 0);
+        [$incompetencies, $competencyparams] = $DB->get_in_or_equal($competencyids, onemptyitems: 0);
         $sql = "SELECT e.id, u.userid, u.competencyid, e.note
                   FROM {competency_evidence} e
                   JOIN {competency_usercomp} u ON u.id = e.usercompetencyid
                  WHERE u.userid $inusers AND u.competencyid $incompetencies
               ORDER BY e.timecreated DESC, e.id DESC";
         $notes = [];
-        foreach ($DB->get_records_sql($sql, array_merge($userparams, $competencyparams)) as $row) {
+        foreach ($DB->get_records_sql($sql, [...$userparams, ...$competencyparams]) as $row) {
             $notes[$row->userid][$row->competencyid][] = (string) $row->note;
         }
         return $notes;

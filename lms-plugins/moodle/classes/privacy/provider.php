@@ -1,14 +1,162 @@
 <?php
-// Part of ESR Bridge for Moodle, free software under the GNU GPL, version 3 or later. See the file LICENSE.
+// This file is part of Moodle - https://moodle.org/
+//
+// Moodle is free software: you can redistribute it and/or modify
+// it under the terms of the GNU General Public License as published by
+// the Free Software Foundation, either version 3 of the License, or
+// (at your option) any later version.
+//
+// Moodle is distributed in the hope that it will be useful,
+// but WITHOUT ANY WARRANTY; without even the implied warranty of
+// MERCHANTABILITY or FITNESS FOR A PARTICULAR PURPOSE.  See the
+// GNU General Public License for more details.
+//
+// You should have received a copy of the GNU General Public License
+// along with Moodle.  If not, see <https://www.gnu.org/licenses/>.
 
 namespace local_esrbridge\privacy;
 
-/**
- * The plugin stores no data. What it writes belongs to Moodle's competencies.
- */
-final class provider implements \core_privacy\local\metadata\null_provider {
+use core_privacy\local\metadata\collection;
+use core_privacy\local\request\approved_contextlist;
+use core_privacy\local\request\approved_userlist;
+use core_privacy\local\request\contextlist;
+use core_privacy\local\request\transform;
+use core_privacy\local\request\userlist;
+use core_privacy\local\request\writer;
 
-    public static function get_reason(): string {
-        return 'privacy:metadata';
+/**
+ * Describes, exports and deletes the plugin's data, all of which belongs to the user's context.
+ *
+ * @package    local_esrbridge
+ * @copyright  2026 ESR Bridge contributors
+ * @license    https://www.gnu.org/copyleft/gpl.html GNU GPL v3 or later
+ */
+final class provider implements
+    \core_privacy\local\metadata\provider,
+    \core_privacy\local\request\core_userlist_provider,
+    \core_privacy\local\request\plugin\provider {
+    /** @var array The personal columns of each table, by its name after the plugin's. */
+    private const TABLES = [
+        'record' => ['userid', 'courseid', 'timecompleted', 'timeexpires', 'origin'],
+        'evidence' => ['userid', 'name', 'timecompleted', 'timeexpires'],
+        'status' => ['userid', 'personkey', 'courseid', 'timecompleted', 'timeexpires', 'origin'],
+        'link' => ['userid', 'personkey'],
+        'enrolment' => ['userid', 'courseid'],
+    ];
+
+    /**
+     * Describes the data that is stored, and that is sent to the bridge.
+     *
+     * @param collection $collection
+     * @return collection
+     */
+    public static function get_metadata(collection $collection): collection {
+        $describe = fn($columns) => array_combine($columns, array_map(fn($column) => "privacy:metadata:$column", $columns));
+        foreach (self::TABLES as $table => $columns) {
+            $collection->add_database_table("local_esrbridge_$table", $describe($columns), "privacy:metadata:$table");
+        }
+        $sent = $describe(['personkey', 'profile', 'courseid', 'timecompleted']);
+        $collection->add_external_location_link('esrbridge', $sent, 'privacy:metadata:bridge');
+        return $collection;
+    }
+
+    /**
+     * Returns the user's context if there is data about them.
+     *
+     * @param int $userid
+     * @return contextlist
+     */
+    public static function get_contexts_for_userid(int $userid): contextlist {
+        $contexts = new contextlist();
+        return self::load_data($userid) ? $contexts->add_user_context($userid) : $contexts;
+    }
+
+    /**
+     * Adds the user of a user context if there is data about them.
+     *
+     * @param userlist $userlist
+     */
+    public static function get_users_in_context(userlist $userlist): void {
+        $context = $userlist->get_context();
+        if ($context instanceof \context_user && self::load_data($context->instanceid)) {
+            $userlist->add_user($context->instanceid);
+        }
+    }
+
+    /**
+     * Exports a user's data.
+     *
+     * @param approved_contextlist $contextlist
+     */
+    public static function export_user_data(approved_contextlist $contextlist): void {
+        foreach (self::filter_own_contexts($contextlist) as $context) {
+            $data = (object) self::load_data($context->instanceid);
+            writer::with_context($context)->export_data([get_string('pluginname', 'local_esrbridge')], $data);
+        }
+    }
+
+    /**
+     * Deletes the data of a user context.
+     *
+     * @param \context $context
+     */
+    public static function delete_data_for_all_users_in_context(\context $context): void {
+        global $DB;
+        foreach ($context instanceof \context_user ? array_keys(self::TABLES) : [] as $table) {
+            $DB->delete_records("local_esrbridge_$table", ['userid' => $context->instanceid]);
+        }
+    }
+
+    /**
+     * Deletes a user's data.
+     *
+     * @param approved_contextlist $contextlist
+     */
+    public static function delete_data_for_user(approved_contextlist $contextlist): void {
+        foreach (self::filter_own_contexts($contextlist) as $context) {
+            self::delete_data_for_all_users_in_context($context);
+        }
+    }
+
+    /**
+     * Deletes the data of a user context if its user is listed.
+     *
+     * @param approved_userlist $userlist
+     */
+    public static function delete_data_for_users(approved_userlist $userlist): void {
+        if (in_array($userlist->get_context()->instanceid, $userlist->get_userids())) {
+            self::delete_data_for_all_users_in_context($userlist->get_context());
+        }
+    }
+
+    /**
+     * Returns the user's own context, if it is in the list.
+     *
+     * @param approved_contextlist $contextlist
+     * @return array
+     */
+    private static function filter_own_contexts(approved_contextlist $contextlist): array {
+        $userid = $contextlist->get_user()->id;
+        return array_filter($contextlist->get_contexts(), fn($item) => $item instanceof \context_user && $item->instanceid == $userid);
+    }
+
+    /**
+     * Returns a user's rows by table, with readable times.
+     *
+     * @param int $userid
+     * @return array
+     */
+    private static function load_data(int $userid): array {
+        global $DB;
+        $data = [];
+        foreach (array_keys(self::TABLES) as $table) {
+            foreach ($DB->get_records("local_esrbridge_$table", ['userid' => $userid], 'id') as $row) {
+                foreach ($row as $column => $value) {
+                    $row->$column = str_starts_with($column, 'time') ? ($value ? transform::datetime($value) : '') : $value;
+                }
+                $data[$table][] = $row;
+            }
+        }
+        return $data;
     }
 }

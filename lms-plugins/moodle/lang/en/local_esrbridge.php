@@ -1,9 +1,123 @@
 <?php
-// Part of ESR Bridge for Moodle, free software under the GNU GPL, version 3 or later. See the file LICENSE.
+// This file is part of Moodle - https://moodle.org/
+//
+// Moodle is free software: you can redistribute it and/or modify
+// it under the terms of the GNU General Public License as published by
+// the Free Software Foundation, either version 3 of the License, or
+// (at your option) any later version.
+//
+// Moodle is distributed in the hope that it will be useful,
+// but WITHOUT ANY WARRANTY; without even the implied warranty of
+// MERCHANTABILITY or FITNESS FOR A PARTICULAR PURPOSE.  See the
+// GNU General Public License for more details.
+//
+// You should have received a copy of the GNU General Public License
+// along with Moodle.  If not, see <https://www.gnu.org/licenses/>.
+
+/**
+ * The plugin's English strings.
+ *
+ * @package    local_esrbridge
+ * @copyright  2026 ESR Bridge contributors
+ * @license    https://www.gnu.org/copyleft/gpl.html GNU GPL v3 or later
+ */
 
 defined('MOODLE_INTERNAL') || die();
 
+$string['clicourse'] = 'No course has the ID number "{$a}". Set it in the course settings first. Nothing was changed.';
+$string['cliframework'] = '--framework: no competency framework has this id. It is in the address of the framework\'s page. Nothing was changed.';
+$string['clihelp'] = 'Sets this site up for ESR Bridge. It can be run again at any time.
+
+Options:
+  --months=FIRE:24,IG:12  How long each course\'s completions are valid, by course ID number; 0 for no limit.
+                          Older completions are reset the next night, which deletes their attempts.
+  --renewal-days=30       Reset a course this many days before it expires. The default is 0.
+  --framework=4           Keep ratings in this existing competency framework.
+  --new-token             Replace the token. The old one stops working.
+  -h, --help              Show this text.';
+$string['climonths'] = '--months: "{$a->item}" must be a course ID number, a colon, and a number from 0 to {$a->max}. Nothing was changed.';
+$string['cliperiod'] = 'Valid for {$a}.';
+$string['completed'] = 'Completed';
+$string['completedinesr'] = 'Completed on {$a}, and transferred from ESR.';
+$string['completedon'] = 'Completed on {$a}.';
+$string['correct'] = 'Correct a completion';
+$string['correctcopy'] = 'This training came from ESR, so correct it there. A change here does not reach ESR, and ESR Bridge reports the difference.';
+$string['correctlink'] = 'correct';
+$string['correctown'] = 'ESR Bridge sends the change to ESR. If no valid completion remains, the course is reset and its attempts are deleted.';
+$string['datefuture'] = 'The date must not be in the future.';
+$string['esrbridge:correct'] = 'Correct or remove course completions';
+$string['esrbridge:exchange'] = 'Exchange accounts and training with ESR Bridge';
+$string['esrbridge:viewtraining'] = 'View the training of other users';
+$string['eventcorrected'] = 'Completion corrected';
+$string['evidence'] = 'Other training in ESR';
+$string['evidenceintro'] = 'This training completes no course here: it had expired, is not accepted, or has no matching course.';
+$string['expiredon'] = 'Expired on {$a}.';
+$string['expires'] = 'Valid until';
+$string['fielddob'] = 'Date of birth';
+$string['fieldemployeenumber'] = 'Employee number';
+$string['fieldninumber'] = 'National Insurance number';
+$string['framework'] = 'Training from ESR';
+$string['frameworkchoice'] = 'Competency framework';
+$string['frameworkchoice_help'] = 'Transferred training also rates the competency that has the ID number of its course. If ESR Bridge has rated people on this site before, choose that framework. Its expired ratings then lapse.';
+$string['frameworkown'] = 'Create one';
 $string['inputinvalid'] = 'The input of this operation is not valid: {$a}';
+$string['mytraining'] = 'My training';
+$string['newtoken'] = 'Replace the token. The old one stops working.';
+$string['nocompletions'] = 'No courses have been completed yet.';
+$string['nocourses'] = 'No course has an ID number yet. Give one to each course that ESR should know about, in its settings.';
+$string['noexpiry'] = 'No expiry';
+$string['numberinvalid'] = 'Enter a whole number from 0 to {$a}.';
 $string['operationunknown'] = 'There is no such operation: {$a}';
+$string['origin'] = 'Source';
+$string['originbridge'] = 'ESR';
+$string['originlms'] = 'This site';
+$string['originunknown'] = 'Not known';
+$string['periodrecompletion'] = 'Course recompletion resets it after {$a} days.';
+$string['periods'] = 'Months for which a completion is valid';
+$string['periodsintro'] = 'The night after a completion expires, the course is reset so that it can be taken again. That deletes the attempts and grades, also for completions that are already older than the period. Training from ESR never lasts longer than ESR says.';
 $string['pluginname'] = 'ESR Bridge';
-$string['privacy:metadata'] = 'The plugin keeps no data of its own.';
+$string['privacy:metadata:bridge'] = 'Accounts and course completions are sent to the organisation\'s ESR Bridge, which sends completions to the NHS Electronic Staff Record.';
+$string['privacy:metadata:courseid'] = 'The course';
+$string['privacy:metadata:enrolment'] = 'Enrolments that were made for transferred training';
+$string['privacy:metadata:evidence'] = 'Training from ESR that completes no course';
+$string['privacy:metadata:link'] = 'The person in ESR that an account belongs to';
+$string['privacy:metadata:name'] = 'The name of the training';
+$string['privacy:metadata:origin'] = 'Whether the completion came from ESR';
+$string['privacy:metadata:personkey'] = 'The number of the trust and of the person in ESR';
+$string['privacy:metadata:profile'] = 'Names, user name, e-mail address, last access and profile fields, to match accounts to people';
+$string['privacy:metadata:record'] = 'Current and earlier course completions';
+$string['privacy:metadata:status'] = 'What was last reported to ESR Bridge';
+$string['privacy:metadata:timecompleted'] = 'When the training was completed';
+$string['privacy:metadata:timeexpires'] = 'When the training expires';
+$string['privacy:metadata:userid'] = 'The user';
+$string['problemcompletion'] = 'Completion tracking is off. Turn it on in the course settings.';
+$string['problemcriteria'] = 'It has no completion conditions, so nobody can complete it here. Add them under "Course completion".';
+$string['problemenrolment'] = 'Manual enrolment is off, so only people who are already enrolled get their training from ESR.';
+$string['problemperiod'] = 'It has no period, so a completion earned here never expires.';
+$string['ratingwithdrawn'] = 'The training was withdrawn.';
+$string['remove'] = 'Remove it: the training did not take place';
+$string['renewaldays'] = 'Days to renew before the expiry';
+$string['renewaldays_help'] = 'Moodle records no new completion while a course is complete. With a number here, courses are reset that many days before they expire, so that people can renew in time. The training stays valid until it expires.';
+$string['scale'] = 'Not valid,Valid';
+$string['settingsintro'] = 'Add this to the trust\'s section of bridge.yaml:';
+$string['setup'] = 'ESR Bridge set-up';
+$string['setupdone'] = 'The site is set up for ESR Bridge.';
+$string['setupintro'] = 'This turns on REST web services and completion tracking. It creates a role, a service account with its token, a competency framework and the hidden profile fields ninumber, dob and employeenumber. Existing fields named ninumber or dob are hidden. It can be run again at any time.';
+$string['setuprun'] = 'Set up';
+$string['statuscomplete'] = 'Complete';
+$string['statusdue'] = 'Due for renewal';
+$string['statusearlier'] = 'Earlier completion';
+$string['statusexpired'] = 'Expired: due now';
+$string['takeagain'] = 'Please take this course again.';
+$string['taskexpire'] = 'Reset courses whose training has expired';
+$string['taskfailed'] = '{$a} courses could not be updated. The task log names them.';
+$string['tokenkept'] = 'The existing token still works. If it is lost, run the set-up again and replace it (--new-token).';
+$string['tokennew'] = 'Save this token in the file that token_file names. It is not shown again:';
+$string['training'] = 'Training record';
+$string['usernamesubject'] = '{$a->sitename}: your user name has changed';
+$string['usernametext'] = 'Hello {$a->firstname},
+
+Your user name for {$a->sitename} is now: {$a->username}
+
+Your password has not changed. You can sign in at {$a->link}';
+$string['validuntil'] = 'Valid until {$a}.';

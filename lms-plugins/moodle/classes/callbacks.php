@@ -1,0 +1,102 @@
+<?php
+// This file is part of Moodle - https://moodle.org/
+//
+// Moodle is free software: you can redistribute it and/or modify
+// it under the terms of the GNU General Public License as published by
+// the Free Software Foundation, either version 3 of the License, or
+// (at your option) any later version.
+//
+// Moodle is distributed in the hope that it will be useful,
+// but WITHOUT ANY WARRANTY; without even the implied warranty of
+// MERCHANTABILITY or FITNESS FOR A PARTICULAR PURPOSE.  See the
+// GNU General Public License for more details.
+//
+// You should have received a copy of the GNU General Public License
+// along with Moodle.  If not, see <https://www.gnu.org/licenses/>.
+
+namespace local_esrbridge;
+
+/**
+ * Handles Moodle's hooks and events.
+ *
+ * @package    local_esrbridge
+ * @copyright  2026 ESR Bridge contributors
+ * @license    https://www.gnu.org/copyleft/gpl.html GNU GPL v3 or later
+ */
+final class callbacks {
+    /**
+     * Tells a learner on a course's page that it is complete or due. Its activities show nothing of transferred training.
+     *
+     * @param \core\hook\output\before_http_headers $hook
+     */
+    public static function add_course_notice(\core\hook\output\before_http_headers $hook): void {
+        global $COURSE, $DB, $PAGE, $USER;
+        $iscoursepage = $PAGE->has_set_url() && $PAGE->url->compare(new \moodle_url('/course/view.php'), URL_MATCH_BASE);
+        if (during_initial_install() || !$iscoursepage || !isloggedin() || !setup::is_done()) {
+            return;
+        }
+        if (!$DB->record_exists(ledger::TABLE, ['userid' => $USER->id, 'courseid' => $COURSE->id])) {
+            return;
+        }
+        $record = (training_page::load_ledgers($USER->id)[$COURSE->id] ?? null)?->get_newest();
+        if ($record && ($record->origin === 'bridge' || $record->timeexpires)) {
+            $iscurrent = $record->state === ledger::CURRENT;
+            $sentences = [
+                training_page::describe($record),
+                $iscurrent ? '' : get_string('takeagain', 'local_esrbridge'),
+                \html_writer::link(new \moodle_url('/local/esrbridge/index.php'), get_string('mytraining', 'local_esrbridge')),
+            ];
+            $level = $iscurrent && !ledger::has_expired($record) ? \core\notification::SUCCESS : \core\notification::WARNING;
+            \core\notification::add(implode(' ', array_filter($sentences)), $level);
+        }
+    }
+
+    /**
+     * Adds "My training" to the user menu.
+     *
+     * @param \core_user\hook\extend_user_menu $hook
+     */
+    public static function extend_user_menu(\core_user\hook\extend_user_menu $hook): void {
+        if (setup::is_done() && !isguestuser()) {
+            $hook->add_navitem((object) [
+                'itemtype' => 'link',
+                'url' => new \moodle_url('/local/esrbridge/index.php'),
+                'title' => get_string('mytraining', 'local_esrbridge'),
+                'titleidentifier' => 'mytraining,local_esrbridge',
+            ]);
+        }
+    }
+
+    /**
+     * Notes a reset of a course, or of one user's course, so that it is not taken for a removal.
+     *
+     * @param \core\event\base $event
+     */
+    public static function record_reset(\core\event\base $event): void {
+        comparison::record_reset($event->courseid, (int) $event->relateduserid);
+    }
+
+    /**
+     * Deletes a deleted user's data. The next read of the feed reports their courses as gone.
+     *
+     * @param \core\event\user_deleted $event
+     */
+    public static function delete_user(\core\event\user_deleted $event): void {
+        global $DB;
+        foreach ([ledger::TABLE, evidence::TABLE, enrolments::TABLE, links::TABLE] as $table) {
+            $DB->delete_records($table, ['userid' => $event->objectid]);
+        }
+    }
+
+    /**
+     * Deletes a deleted course's data.
+     *
+     * @param \core\event\course_deleted $event
+     */
+    public static function delete_course(\core\event\course_deleted $event): void {
+        global $DB;
+        foreach ([ledger::TABLE, enrolments::TABLE, courses::TABLE] as $table) {
+            $DB->delete_records($table, ['courseid' => $event->objectid]);
+        }
+    }
+}

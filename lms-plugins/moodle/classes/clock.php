@@ -1,0 +1,109 @@
+<?php
+// This file is part of Moodle - https://moodle.org/
+//
+// Moodle is free software: you can redistribute it and/or modify
+// it under the terms of the GNU General Public License as published by
+// the Free Software Foundation, either version 3 of the License, or
+// (at your option) any later version.
+//
+// Moodle is distributed in the hope that it will be useful,
+// but WITHOUT ANY WARRANTY; without even the implied warranty of
+// MERCHANTABILITY or FITNESS FOR A PARTICULAR PURPOSE.  See the
+// GNU General Public License for more details.
+//
+// You should have received a copy of the GNU General Public License
+// along with Moodle.  If not, see <https://www.gnu.org/licenses/>.
+
+namespace local_esrbridge;
+
+/**
+ * Converts dates in the site's time zone. The bridge uses YYYY-MM-DD for days and ISO 8601 for timestamps.
+ *
+ * @package    local_esrbridge
+ * @copyright  2026 ESR Bridge contributors
+ * @license    https://www.gnu.org/copyleft/gpl.html GNU GPL v3 or later
+ */
+final class clock {
+    /**
+     * Returns the first second of a day, or 0 if the text is not a valid date.
+     *
+     * @param string $day
+     * @return int
+     */
+    public static function midnight(string $day): int {
+        if (!preg_match('/^(\d{4})-(\d{2})-(\d{2})$/D', $day, $part) || !checkdate($part[2], $part[3], $part[1])) {
+            return 0;
+        }
+        return (new \DateTime($day, self::zone()))->getTimestamp();
+    }
+
+    /**
+     * Returns the day of a timestamp; empty for 0, which means "not set".
+     *
+     * @param int $time
+     * @return string
+     */
+    public static function day(int $time): string {
+        return $time ? self::at($time)->format('Y-m-d') : '';
+    }
+
+    /**
+     * Formats a timestamp with its UTC offset; empty for 0.
+     *
+     * @param int $time
+     * @return string
+     */
+    public static function timestamp(int $time): string {
+        return $time ? self::at($time)->format('c') : '';
+    }
+
+    /**
+     * Formats a day for people. It is the same day in every reader's time zone.
+     *
+     * @param int $time
+     * @return string
+     */
+    public static function display(int $time): string {
+        return userdate($time, get_string('strftimedate', 'langconfig'), self::zone()->getName());
+    }
+
+    /**
+     * Returns the first second of the day that lies a period after a timestamp.
+     *
+     * @param int $time
+     * @param string $period such as "12 month" or "-30 day"
+     * @return int
+     */
+    public static function add(int $time, string $period): int {
+        return self::at($time)->setTime(0, 0)->modify($period)->getTimestamp();
+    }
+
+    /**
+     * Returns the current time in milliseconds.
+     *
+     * @return int
+     */
+    public static function milliseconds(): int {
+        return (int) (microtime(true) * 1000);
+    }
+
+    /**
+     * Returns the site's time zone.
+     *
+     * @return \DateTimeZone
+     */
+    public static function zone(): \DateTimeZone {
+        static $zone = null;
+        return $zone ??= \core_date::get_server_timezone_object();
+    }
+
+    /**
+     * Returns a timestamp in the site's time zone.
+     *
+     * @param int $time
+     * @return \DateTime
+     */
+    private static function at(int $time): \DateTime {
+        return (new \DateTime('@' . $time))->setTimezone(self::zone());
+    }
+}

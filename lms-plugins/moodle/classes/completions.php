@@ -1,0 +1,215 @@
+<?php
+// This file is part of Moodle - https://moodle.org/
+//
+// Moodle is free software: you can redistribute it and/or modify
+// it under the terms of the GNU General Public License as published by
+// the Free Software Foundation, either version 3 of the License, or
+// (at your option) any later version.
+//
+// Moodle is distributed in the hope that it will be useful,
+// but WITHOUT ANY WARRANTY; without even the implied warranty of
+// MERCHANTABILITY or FITNESS FOR A PARTICULAR PURPOSE.  See the
+// GNU General Public License for more details.
+//
+// You should have received a copy of the GNU General Public License
+// along with Moodle.  If not, see <https://www.gnu.org/licenses/>.
+
+namespace local_esrbridge;
+
+/**
+ * Records, withdraws and corrects completions. Callers hold the lock.
+ *
+ * @package    local_esrbridge
+ * @copyright  2026 ESR Bridge contributors
+ * @license    https://www.gnu.org/copyleft/gpl.html GNU GPL v3 or later
+ */
+final class completions {
+    /** @var array The result of people::by_key(). */
+    private array $users;
+
+    /** @var \stdClass[] The courses by ID number. */
+    private array $courses;
+
+    /** @var array The ledgers by user id and course id. */
+    private array $ledgers;
+
+    /** @var enrolments The users' enrolments. */
+    private enrolments $enrolments;
+
+    /**
+     * Compares the users of a call's rows, so that a person's earlier change is not taken for the bridge's.
+     *
+     * @param array $rows
+     * @param bool $ispreview whether to write nothing, and take an unknown user for a new one
+     */
+    public function __construct(
+        array $rows,
+        /** @var bool Whether to write nothing. */
+        private readonly bool $ispreview = false
+    ) {
+        $this->users = people::by_key(array_column($rows, 'user'));
+        $userids = array_column(array_filter($this->users), 'id');
+        foreach ($ispreview ? $rows : [] as $index => $row) {
+            $this->users[$row['user']] ??= (object) ['id' => -1 - $index];
+        }
+        $this->courses = courses::by_idnumber();
+        $this->ledgers = comparison::run($userids);
+        $this->enrolments = new enrolments($userids);
+    }
+
+    /**
+     * Records a completion.
+     *
+     * @param array $row user (the key), course (its ID number), completed and expires (the last valid day, or empty)
+     * @return array the outcome (certified, history, held or refused) and enrols
+     */
+    public function record(array $row): array {
+        $write = fn(ledger $ledger, int $time) => $this->record_day($ledger, $time, clock::midnight($row['expires']));
+        return $this->run($row, $write) + ['enrols' => false];
+    }
+
+    /**
+     * Withdraws a completion. An earlier one that is still valid becomes current again.
+     *
+     * @param array $row user, course and completed
+     * @return array the outcome: withdrawn, absent or refused
+     */
+    public function withdraw(array $row): array {
+        return $this->run($row, function (ledger $ledger) use ($row): array {
+            competencies::delete_notes($ledger, $row['completed']);
+            $record = $ledger->get_present()[$row['completed']] ?? null;
+            if (!$record) {
+                return writes::outcome('absent');
+            }
+            self::remove($ledger, $record, ledger::WITHDRAWN);
+            if (!$ledger->get_present()) {
+                enrolments::remove_if_unused($ledger->userid, $ledger->course->id);
+            }
+            return writes::outcome('withdrawn');
+        });
+    }
+
+    /**
+     * Applies a person's correction of a record.
+     *
+     * @param \stdClass $stored
+     * @param int $time the right time of completion, or 0 if the training did not take place
+     */
+    public static function correct(\stdClass $stored, int $time): void {
+        $ledger = comparison::run([$stored->userid])[$stored->userid][$stored->courseid] ?? null;
+        $record = $ledger?->get_present()[clock::day($stored->timecompleted)] ?? null;
+        if (!$record || clock::day($time) === clock::day($record->timecompleted)) {
+            return;
+        }
+        writes::run_atomically(function () use ($ledger, $record, $time): void {
+            if ($time) {
+                $ledger->move($record, $time);
+                course_progress::apply($ledger);
+            } else {
+                self::remove($ledger, $record, ledger::REMOVED);
+            }
+            event\training_corrected::create_for($ledger, clock::day($record->timecompleted), clock::day($time))->trigger();
+        });
+    }
+
+    /**
+     * Removes a record. The user's activities stay, unless they are what completed the course.
+     *
+     * @param ledger $ledger
+     * @param \stdClass $record
+     * @param string $state
+     */
+    private static function remove(ledger $ledger, \stdClass $record, string $state): void {
+        $own = array_filter($ledger->get_present(), fn($other) => $other->origin !== 'bridge' && $other->state !== ledger::RESET);
+        $wascurrent = $record->state === ledger::CURRENT;
+        $ledger->remove($record, $state);
+        course_progress::apply($ledger, $wascurrent && !$own);
+    }
+
+    /**
+     * Finds a row's ledger, and passes it and the row's time to a function that returns the outcome.
+     *
+     * @param array $row
+     * @param callable $function
+     * @return array
+     */
+    private function run(array $row, callable $function): array {
+        $course = $this->courses[$row['course']] ?? null;
+        $time = clock::midnight($row['completed']);
+        $code = people::check_key($this->users, $row['user']) ?: ($course ? '' : 'unknown-certification');
+        if ($code = $code ?: ($time > 0 ? '' : 'date-invalid')) {
+            return writes::refuse($code);
+        }
+        $userid = $this->users[$row['user']]->id;
+        $ledger = $this->ledgers[$userid][$course->id] ??= new ledger($userid, $course);
+        if ($this->ispreview) {
+            return $function($ledger, $time);
+        }
+        $ledger = $this->ledgers[$userid][$course->id] = comparison::confirm($ledger);
+        $outcome = writes::run_row(fn() => $function($ledger, $time));
+        if ($outcome['code'] === 'write-failed') {
+            $this->ledgers[$userid] = comparison::run([$userid])[$userid] ?? [];
+        }
+        return $outcome;
+    }
+
+    /**
+     * Records a day, or gives a copy of that day a new expiry.
+     *
+     * @param ledger $ledger
+     * @param int $time
+     * @param int $timelimit
+     * @return array
+     */
+    private function record_day(ledger $ledger, int $time, int $timelimit): array {
+        if ($existing = $ledger->get_present()[clock::day($time)] ?? null) {
+            if ($existing->origin === 'lms' || $existing->timelimit == $timelimit) {
+                return writes::outcome('held');
+            }
+            $wasdue = ledger::is_due($existing);
+            $existing->timelimit = $timelimit;
+            $ledger->update_expiry($existing);
+            if ($existing->state === ledger::RESET && $wasdue && !ledger::is_due($existing)) {
+                $existing->state = ledger::HISTORY;
+            }
+            if (!$this->ispreview) {
+                course_progress::apply($ledger);
+            }
+            return writes::outcome('held');
+        }
+        $record = $ledger->create_record($time, 'bridge', $timelimit);
+        $enrols = !$this->enrolments->has($ledger->userid, $ledger->course->id);
+        if ($code = $this->check_record($ledger, $record, $enrols)) {
+            return writes::refuse($code);
+        }
+        $ledger->add($record);
+        if ($enrols) {
+            $this->enrolments->add($ledger->userid, $ledger->course->id, $this->ispreview);
+        }
+        if (!$this->ispreview) {
+            course_progress::apply($ledger);
+        }
+        return writes::outcome($ledger->choose_current() === $record ? 'certified' : 'history') + ['enrols' => $enrols];
+    }
+
+    /**
+     * Returns the code for why a new record cannot be added, or an empty string.
+     *
+     * @param ledger $ledger
+     * @param \stdClass $record
+     * @param bool $enrols
+     * @return string
+     */
+    private function check_record(ledger $ledger, \stdClass $record, bool $enrols): string {
+        $isnewest = $record->timecompleted > ($ledger->get_newest()->timecompleted ?? 0);
+        return match (true) {
+            $record->timecompleted > time() => 'date-in-future',
+            $isnewest && ledger::has_expired($record) => 'run-out',
+            // It would reset a course that is complete.
+            $isnewest && ledger::is_due($record) && $ledger->timeshown > 0 => 'window-passed',
+            !$ledger->course->enablecompletion => 'completion-off',
+            $enrols && !$this->enrolments->get_instance($ledger->course->id) => 'cannot-enrol',
+            default => '',
+        };
+    }
+}

@@ -1,0 +1,81 @@
+<?php
+// This file is part of Moodle - https://moodle.org/
+//
+// Moodle is free software: you can redistribute it and/or modify
+// it under the terms of the GNU General Public License as published by
+// the Free Software Foundation, either version 3 of the License, or
+// (at your option) any later version.
+//
+// Moodle is distributed in the hope that it will be useful,
+// but WITHOUT ANY WARRANTY; without even the implied warranty of
+// MERCHANTABILITY or FITNESS FOR A PARTICULAR PURPOSE.  See the
+// GNU General Public License for more details.
+//
+// You should have received a copy of the GNU General Public License
+// along with Moodle.  If not, see <https://www.gnu.org/licenses/>.
+
+namespace local_esrbridge\event;
+
+use local_esrbridge\ledger;
+
+/**
+ * A person corrected or removed a completion.
+ *
+ * @package    local_esrbridge
+ * @copyright  2026 ESR Bridge contributors
+ * @license    https://www.gnu.org/copyleft/gpl.html GNU GPL v3 or later
+ */
+final class training_corrected extends \core\event\base {
+    /**
+     * Creates the event.
+     *
+     * @param ledger $ledger
+     * @param string $oldday
+     * @param string $newday empty for a removal
+     * @return self
+     */
+    public static function create_for(ledger $ledger, string $oldday, string $newday): self {
+        return self::create([
+            'context' => \context_course::instance($ledger->course->id),
+            'relateduserid' => $ledger->userid,
+            'other' => ['oldday' => $oldday, 'newday' => $newday],
+        ]);
+    }
+
+    /**
+     * Returns the event's name.
+     *
+     * @return string
+     */
+    public static function get_name(): string {
+        return get_string('eventcorrected', 'local_esrbridge');
+    }
+
+    /**
+     * Describes the event for the log.
+     *
+     * @return string
+     */
+    public function get_description(): string {
+        $change = $this->other['newday'] ? "moved it to {$this->other['newday']}" : 'removed it';
+        return "The user with id '$this->userid' corrected the completion on {$this->other['oldday']} of the user with id " .
+            "'$this->relateduserid' in the course with id '$this->courseid', and $change.";
+    }
+
+    /**
+     * Says that the event's other data holds no ids to map in a restore.
+     *
+     * @return bool
+     */
+    public static function get_other_mapping(): bool {
+        return false;
+    }
+
+    /**
+     * Sets the event's type.
+     */
+    protected function init(): void {
+        $this->data['crud'] = 'u';
+        $this->data['edulevel'] = self::LEVEL_TEACHING;
+    }
+}

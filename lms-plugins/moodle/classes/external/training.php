@@ -1,0 +1,274 @@
+<?php
+// This file is part of Moodle - https://moodle.org/
+//
+// Moodle is free software: you can redistribute it and/or modify
+// it under the terms of the GNU General Public License as published by
+// the Free Software Foundation, either version 3 of the License, or
+// (at your option) any later version.
+//
+// Moodle is distributed in the hope that it will be useful,
+// but WITHOUT ANY WARRANTY; without even the implied warranty of
+// MERCHANTABILITY or FITNESS FOR A PARTICULAR PURPOSE.  See the
+// GNU General Public License for more details.
+//
+// You should have received a copy of the GNU General Public License
+// along with Moodle.  If not, see <https://www.gnu.org/licenses/>.
+
+namespace local_esrbridge\external;
+
+use core_external\external_function_parameters;
+use core_external\external_multiple_structure;
+use core_external\external_single_structure;
+use local_esrbridge\completions;
+use local_esrbridge\courses;
+use local_esrbridge\cursor;
+use local_esrbridge\evidence;
+use local_esrbridge\feed;
+use local_esrbridge\listing;
+use local_esrbridge\writes;
+
+/**
+ * The functions that read and write training.
+ *
+ * @package    local_esrbridge
+ * @copyright  2026 ESR Bridge contributors
+ * @license    https://www.gnu.org/copyleft/gpl.html GNU GPL v3 or later
+ */
+final class training extends base {
+    /**
+     * Describes the parameters of list_courses().
+     *
+     * @return external_function_parameters
+     */
+    public static function list_courses_parameters(): external_function_parameters {
+        return new external_function_parameters([]);
+    }
+
+    /**
+     * Returns the courses that have an ID number and track completion.
+     *
+     * @return array
+     */
+    public static function list_courses(): array {
+        self::begin(__FUNCTION__, func_get_args());
+        return courses::describe();
+    }
+
+    /**
+     * Describes the result of list_courses().
+     *
+     * @return external_multiple_structure
+     */
+    public static function list_courses_returns(): external_multiple_structure {
+        return self::rows(['idnumber', 'name', 'period', 'renewaldays']);
+    }
+
+    /**
+     * Describes the parameters of record_completions().
+     *
+     * @return external_function_parameters
+     */
+    public static function record_completions_parameters(): external_function_parameters {
+        return self::row_parameters(['user', 'course', 'completed', 'expires']);
+    }
+
+    /**
+     * Records course completions from ESR.
+     *
+     * @param array $rows
+     * @return array
+     */
+    public static function record_completions(array $rows): array {
+        [$rows] = self::begin(__FUNCTION__, func_get_args());
+        return writes::run_locked(fn() => array_map((new completions($rows))->record(...), $rows));
+    }
+
+    /**
+     * Describes the result of record_completions().
+     *
+     * @return external_multiple_structure
+     */
+    public static function record_completions_returns(): external_multiple_structure {
+        return self::outcomes(['enrols']);
+    }
+
+    /**
+     * Describes the parameters of preview_completions().
+     *
+     * @return external_function_parameters
+     */
+    public static function preview_completions_parameters(): external_function_parameters {
+        return self::record_completions_parameters();
+    }
+
+    /**
+     * Returns what recording completions would do.
+     *
+     * @param array $rows
+     * @return array
+     */
+    public static function preview_completions(array $rows): array {
+        [$rows] = self::begin(__FUNCTION__, func_get_args());
+        return writes::run_locked(fn() => array_map((new completions($rows, true))->record(...), $rows));
+    }
+
+    /**
+     * Describes the result of preview_completions().
+     *
+     * @return external_multiple_structure
+     */
+    public static function preview_completions_returns(): external_multiple_structure {
+        return self::outcomes(['enrols']);
+    }
+
+    /**
+     * Describes the parameters of withdraw_completions().
+     *
+     * @return external_function_parameters
+     */
+    public static function withdraw_completions_parameters(): external_function_parameters {
+        return self::row_parameters(['user', 'course', 'completed']);
+    }
+
+    /**
+     * Withdraws course completions.
+     *
+     * @param array $rows
+     * @return array
+     */
+    public static function withdraw_completions(array $rows): array {
+        [$rows] = self::begin(__FUNCTION__, func_get_args());
+        return writes::run_locked(fn() => array_map((new completions($rows))->withdraw(...), $rows));
+    }
+
+    /**
+     * Describes the result of withdraw_completions().
+     *
+     * @return external_multiple_structure
+     */
+    public static function withdraw_completions_returns(): external_multiple_structure {
+        return self::outcomes();
+    }
+
+    /**
+     * Describes the parameters of add_evidence().
+     *
+     * @return external_function_parameters
+     */
+    public static function add_evidence_parameters(): external_function_parameters {
+        return self::row_parameters(['user', 'reference', 'name', 'completed', 'expires']);
+    }
+
+    /**
+     * Records training that completes no course.
+     *
+     * @param array $rows
+     * @return array
+     */
+    public static function add_evidence(array $rows): array {
+        [$rows] = self::begin(__FUNCTION__, func_get_args());
+        return writes::run_locked(fn() => evidence::add($rows));
+    }
+
+    /**
+     * Describes the result of add_evidence().
+     *
+     * @return external_multiple_structure
+     */
+    public static function add_evidence_returns(): external_multiple_structure {
+        return self::outcomes();
+    }
+
+    /**
+     * Describes the parameters of withdraw_evidence().
+     *
+     * @return external_function_parameters
+     */
+    public static function withdraw_evidence_parameters(): external_function_parameters {
+        return self::row_parameters(['user', 'reference']);
+    }
+
+    /**
+     * Withdraws evidence.
+     *
+     * @param array $rows
+     * @return array
+     */
+    public static function withdraw_evidence(array $rows): array {
+        [$rows] = self::begin(__FUNCTION__, func_get_args());
+        return writes::run_locked(fn() => evidence::withdraw($rows));
+    }
+
+    /**
+     * Describes the result of withdraw_evidence().
+     *
+     * @return external_multiple_structure
+     */
+    public static function withdraw_evidence_returns(): external_multiple_structure {
+        return self::outcomes();
+    }
+
+    /**
+     * Describes the parameters of list_training().
+     *
+     * @return external_function_parameters
+     */
+    public static function list_training_parameters(): external_function_parameters {
+        return new external_function_parameters(self::values(['prefix', 'cursor', 'keys' => self::texts('Only these keys')]));
+    }
+
+    /**
+     * Returns a page of completions, removals and evidence.
+     *
+     * @param string $prefix
+     * @param string $cursor
+     * @param array $keys
+     * @return array
+     */
+    public static function list_training(string $prefix, string $cursor, array $keys): array {
+        [$prefix, $cursor, $keys] = self::begin(__FUNCTION__, func_get_args());
+        return writes::run_locked(fn() => listing::list_page($prefix, $keys, (int) $cursor));
+    }
+
+    /**
+     * Describes the result of list_training().
+     *
+     * @return external_single_structure
+     */
+    public static function list_training_returns(): external_single_structure {
+        return self::page(['user', 'kind', 'reference', 'completed', 'expires', 'origin', 'removed', 'replaces']);
+    }
+
+    /**
+     * Describes the parameters of get_changes().
+     *
+     * @return external_function_parameters
+     */
+    public static function get_changes_parameters(): external_function_parameters {
+        return new external_function_parameters(self::values(['prefix', 'cursor']));
+    }
+
+    /**
+     * Returns the next page of the change feed.
+     *
+     * @param string $prefix
+     * @param string $cursor
+     * @return array
+     */
+    public static function get_changes(string $prefix, string $cursor): array {
+        [$prefix, $cursor] = self::begin(__FUNCTION__, func_get_args());
+        return writes::run_locked(fn() => feed::read($prefix, cursor::parse($cursor)));
+    }
+
+    /**
+     * Describes the result of get_changes().
+     *
+     * @return external_single_structure
+     */
+    public static function get_changes_returns(): external_single_structure {
+        return self::page(
+            ['user', 'course', 'status', 'completed', 'expires', 'resets', 'origin', 'replaces', 'relisted'],
+            ['restarted']
+        );
+    }
+}

@@ -1,0 +1,97 @@
+<?php
+// This file is part of Moodle - https://moodle.org/
+//
+// Moodle is free software: you can redistribute it and/or modify
+// it under the terms of the GNU General Public License as published by
+// the Free Software Foundation, either version 3 of the License, or
+// (at your option) any later version.
+//
+// Moodle is distributed in the hope that it will be useful,
+// but WITHOUT ANY WARRANTY; without even the implied warranty of
+// MERCHANTABILITY or FITNESS FOR A PARTICULAR PURPOSE.  See the
+// GNU General Public License for more details.
+//
+// You should have received a copy of the GNU General Public License
+// along with Moodle.  If not, see <https://www.gnu.org/licenses/>.
+
+namespace local_esrbridge\form;
+
+use local_esrbridge\courses;
+use local_esrbridge\setup;
+
+defined('MOODLE_INTERNAL') || die();
+
+require_once($CFG->libdir . '/formslib.php');
+
+/**
+ * The form of the set-up page.
+ *
+ * @package    local_esrbridge
+ * @copyright  2026 ESR Bridge contributors
+ * @license    https://www.gnu.org/copyleft/gpl.html GNU GPL v3 or later
+ */
+final class setup_form extends \moodleform {
+    /**
+     * Defines the form.
+     */
+    protected function definition(): void {
+        global $DB;
+        $form = $this->_form;
+        $frameworks = array_map('format_string', $DB->get_records_menu('competency_framework', null, 'shortname', 'id, shortname'));
+        $options = [0 => get_string('frameworkown', 'local_esrbridge')] + $frameworks;
+        $form->addElement('select', 'framework', get_string('frameworkchoice', 'local_esrbridge'), $options);
+        $form->setDefault('framework', (int) get_config('local_esrbridge', 'framework'));
+        $form->addHelpButton('framework', 'frameworkchoice', 'local_esrbridge');
+        $this->add_number('renewaldays', get_string('renewaldays', 'local_esrbridge'), courses::get_renewal_days());
+        $form->addHelpButton('renewaldays', 'renewaldays', 'local_esrbridge');
+        if (setup::is_done()) {
+            $form->addElement('advcheckbox', 'newtoken', get_string('newtoken', 'local_esrbridge'));
+        }
+        $form->addElement('header', 'periods', get_string('periods', 'local_esrbridge'));
+        $form->addElement('html', \html_writer::tag('p', get_string(courses::load() ? 'periodsintro' : 'nocourses', 'local_esrbridge')));
+        foreach (courses::load() as $course) {
+            $label = format_string($course->fullname) . ' (' . s($course->idnumber) . ')';
+            $notes = setup::check_course($course);
+            if ($course->recompletiondays) {
+                array_unshift($notes, get_string('periodrecompletion', 'local_esrbridge', $course->recompletiondays));
+            } else {
+                $this->add_number("months$course->id", $label, (int) $course->months);
+            }
+            if ($notes) {
+                $form->addElement('static', "notes$course->id", $course->recompletiondays ? $label : '', implode('<br>', $notes));
+            }
+        }
+        $this->add_action_buttons(false, get_string('setuprun', 'local_esrbridge'));
+    }
+
+    /**
+     * Checks that the numbers are whole and in range.
+     *
+     * @param mixed $data
+     * @param mixed $files
+     * @return array errors by element name
+     */
+    public function validation(mixed $data, mixed $files): array {
+        $errors = [];
+        foreach ($data as $name => $value) {
+            $max = $name === 'renewaldays' ? setup::MAX_RENEWAL_DAYS : (str_starts_with($name, 'months') ? setup::MAX_MONTHS : 0);
+            if ($max && $value !== '' && (!ctype_digit((string) $value) || $value > $max)) {
+                $errors[$name] = get_string('numberinvalid', 'local_esrbridge', $max);
+            }
+        }
+        return $errors;
+    }
+
+    /**
+     * Adds a field for a whole number, in which empty means 0.
+     *
+     * @param string $name
+     * @param string $label
+     * @param int $value
+     */
+    private function add_number(string $name, string $label, int $value): void {
+        $this->_form->addElement('text', $name, $label, ['size' => 4, 'inputmode' => 'numeric']);
+        $this->_form->setType($name, PARAM_RAW_TRIMMED);
+        $this->_form->setDefault($name, $value ?: '');
+    }
+}

@@ -1,0 +1,317 @@
+<?php
+// This file is part of Moodle - https://moodle.org/
+//
+// Moodle is free software: you can redistribute it and/or modify
+// it under the terms of the GNU General Public License as published by
+// the Free Software Foundation, either version 3 of the License, or
+// (at your option) any later version.
+//
+// Moodle is distributed in the hope that it will be useful,
+// but WITHOUT ANY WARRANTY; without even the implied warranty of
+// MERCHANTABILITY or FITNESS FOR A PARTICULAR PURPOSE.  See the
+// GNU General Public License for more details.
+//
+// You should have received a copy of the GNU General Public License
+// along with Moodle.  If not, see <https://www.gnu.org/licenses/>.
+
+namespace local_esrbridge;
+
+/**
+ * The days on which one user completed one course: who wrote each, when it expires, and which were changed.
+ *
+ * Moodle itself keeps only one completion for each user and course, without an expiry. A record's expiry is the first
+ * second of its last valid day.
+ *
+ * @package    local_esrbridge
+ * @copyright  2026 ESR Bridge contributors
+ * @license    https://www.gnu.org/copyleft/gpl.html GNU GPL v3 or later
+ */
+final class ledger {
+    /** @var string The table of records. */
+    public const TABLE = 'local_esrbridge_record';
+
+    /** @var string The course shows this completion. */
+    public const CURRENT = 'current';
+
+    /** @var string The course does not show it, but may if it becomes the newest. */
+    public const HISTORY = 'history';
+
+    /** @var string The course has been reset since. The training took place, and is never shown again. */
+    public const RESET = 'reset';
+
+    /** @var string A person deleted or re-dated it. */
+    public const REMOVED = 'removed';
+
+    /** @var string The bridge withdrew it. */
+    public const WITHDRAWN = 'withdrawn';
+
+    /** @var \stdClass[] The records by day, in any state. */
+    public array $records = [];
+
+    /** @var int The time of completion that the course shows, or 0. */
+    public int $timeshown = 0;
+
+    /** @var array[] The records as they are stored, by day. */
+    private array $stored = [];
+
+    /**
+     * Creates a ledger from its stored records.
+     *
+     * @param int $userid
+     * @param \stdClass $course as courses::load() returns it
+     * @param array $rows
+     */
+    public function __construct(
+        /** @var int The user's id. */
+        public readonly int $userid,
+        /** @var \stdClass The course. */
+        public readonly \stdClass $course,
+        array $rows = []
+    ) {
+        foreach ($rows as $row) {
+            $this->records[clock::day($row->timecompleted)] = clone $row;
+            $this->stored[clock::day($row->timecompleted)] = (array) $row;
+        }
+    }
+
+    /**
+     * Returns whether a record stands for training that took place.
+     *
+     * @param \stdClass|null $record
+     * @return bool
+     */
+    public static function is_present(?\stdClass $record): bool {
+        return $record && $record->state !== self::REMOVED && $record->state !== self::WITHDRAWN;
+    }
+
+    /**
+     * Returns whether a record's last valid day has passed.
+     *
+     * @param \stdClass $record
+     * @return bool
+     */
+    public static function has_expired(\stdClass $record): bool {
+        return $record->timeexpires && clock::add($record->timeexpires, '1 day') <= time();
+    }
+
+    /**
+     * Returns when the course is to be reset for a record, or 0 for never.
+     *
+     * @param \stdClass $record
+     * @return int
+     */
+    public static function get_reset_time(\stdClass $record): int {
+        return $record->timeexpires ? clock::add($record->timeexpires, (1 - courses::get_renewal_days()) . ' day') : 0;
+    }
+
+    /**
+     * Returns whether it is time to take the course again after a record.
+     *
+     * @param \stdClass $record
+     * @return bool
+     */
+    public static function is_due(\stdClass $record): bool {
+        return $record->timeexpires && self::get_reset_time($record) <= time();
+    }
+
+    /**
+     * Returns the records of training that took place, newest first, by day.
+     *
+     * @return array
+     */
+    public function get_present(): array {
+        $present = array_filter($this->records, self::is_present(...));
+        krsort($present);
+        return $present;
+    }
+
+    /**
+     * Returns the newest record of training that took place.
+     *
+     * @return \stdClass|null
+     */
+    public function get_newest(): ?\stdClass {
+        return current($this->get_present()) ?: null;
+    }
+
+    /**
+     * Returns the record that the course shows.
+     *
+     * @return \stdClass|null
+     */
+    public function get_current(): ?\stdClass {
+        return current(array_filter($this->records, fn($record) => $record->state === self::CURRENT)) ?: null;
+    }
+
+    /**
+     * Returns the record that the course should show. An older one never outlasts a newer one that is due.
+     *
+     * @return \stdClass|null
+     */
+    public function choose_current(): ?\stdClass {
+        $newest = $this->get_newest();
+        $chosen = $newest?->state === self::RESET ? $this->get_current() : $newest;
+        return $chosen && !self::is_due($chosen) ? $chosen : null;
+    }
+
+    /**
+     * Returns a record that is not in the ledger yet.
+     *
+     * @param int $time
+     * @param string $origin bridge, lms, or empty if unknown
+     * @param int $timelimit the expiry that ESR gave, or 0
+     * @return \stdClass
+     */
+    public function create_record(int $time, string $origin, int $timelimit = 0): \stdClass {
+        $record = (object) [
+            'userid' => $this->userid, 'courseid' => $this->course->id, 'state' => self::HISTORY, 'origin' => $origin,
+            'timecompleted' => $time, 'timelimit' => $timelimit, 'timereplaced' => 0, 'completionid' => 0, 'earned' => 0,
+            'noticedms' => clock::milliseconds(),
+        ];
+        $this->update_expiry($record);
+        return $record;
+    }
+
+    /**
+     * Adds a record, in place of any that its day has.
+     *
+     * @param \stdClass $record
+     * @return \stdClass
+     */
+    public function add(\stdClass $record): \stdClass {
+        $day = clock::day($record->timecompleted);
+        foreach ($this->records as $other) {
+            if (clock::day($other->timereplaced) === $day) {
+                $other->timereplaced = 0; // The edit has been undone.
+            }
+        }
+        return $this->records[$day] = $record;
+    }
+
+    /**
+     * Marks a record as removed or withdrawn.
+     *
+     * @param \stdClass $record
+     * @param string $state
+     */
+    public function remove(\stdClass $record, string $state): void {
+        $record->state = $state;
+        $record->noticedms = clock::milliseconds();
+    }
+
+    /**
+     * Moves a record to another day, and returns the record of that day.
+     *
+     * @param \stdClass $record
+     * @param int $time
+     * @return \stdClass
+     */
+    public function move(\stdClass $record, int $time): \stdClass {
+        $this->remove($record, self::REMOVED);
+        $moved = $this->records[clock::day($time)] ?? null;
+        if (!self::is_present($moved)) {
+            $moved = $this->add($this->create_record($time, $record->origin, $record->timelimit));
+            $moved->timereplaced = $record->timecompleted;
+        }
+        return $moved;
+    }
+
+    /**
+     * Sets a record's expiry: the earlier of ESR's and the end of the course's period.
+     *
+     * @param \stdClass $record
+     */
+    public function update_expiry(\stdClass $record): void {
+        $periodend = $this->course->period ? clock::add($record->timecompleted, $this->course->period) : 0;
+        $record->timeexpires = min(array_filter([(int) $record->timelimit, $periodend]) ?: [0]);
+    }
+
+    /**
+     * Brings the records in line with Moodle's own tables.
+     *
+     * @param \stdClass|null $completion the row of course_completions, with earned and hascriteria
+     * @param array $archived the times of the completions that local_recompletion has archived
+     * @return bool whether a person seems to have removed a completion
+     */
+    public function observe(?\stdClass $completion, array $archived): bool {
+        $this->timeshown = max(0, (int) ($completion->timecompleted ?? 0));
+        $day = clock::day($this->timeshown);
+        $current = $this->get_current();
+        $isremoval = false;
+        if ($current && clock::day($current->timecompleted) !== $day) {
+            $isremoval = $this->explain_change($current, $completion, $archived);
+        }
+        if ($this->timeshown) {
+            $record = $this->records[$day] ?? null;
+            if (!self::is_present($record)) {
+                // A person may be undoing a removal.
+                $origin = $record?->state === self::REMOVED ? $record->origin : self::guess_origin($this->timeshown);
+                $record = $this->add($this->create_record($this->timeshown, $origin, $record->timelimit ?? 0));
+            }
+            $record->state = self::CURRENT;
+            $record->timecompleted = $this->timeshown;
+            $record->completionid = $completion->id;
+            $record->earned = $completion->earned;
+        }
+        foreach ($archived as $time) {
+            if (!isset($this->records[clock::day($time)])) {
+                $this->add($this->create_record($time, self::guess_origin($time)))->state = self::RESET;
+            }
+        }
+        if ($newest = $this->get_newest()) {
+            $this->update_expiry($newest); // Older records keep theirs, or a new period would correct them all in ESR.
+        }
+        return $isremoval;
+    }
+
+    /**
+     * Stores the records that have changed.
+     */
+    public function save(): void {
+        global $DB;
+        foreach ($this->records as $day => $record) {
+            if (!isset($this->stored[$day])) {
+                $record->id = $DB->insert_record(self::TABLE, $record);
+            } else if ((array) $record != $this->stored[$day]) {
+                $record->id = $this->stored[$day]['id'];
+                $DB->update_record(self::TABLE, $record);
+            }
+            $this->stored[$day] = (array) $record;
+        }
+    }
+
+    /**
+     * Decides what has become of the record that the course no longer shows.
+     *
+     * @param \stdClass $old
+     * @param \stdClass|null $completion
+     * @param array $archived
+     * @return bool whether a person seems to have removed it
+     */
+    private function explain_change(\stdClass $old, ?\stdClass $completion, array $archived): bool {
+        $isarchived = in_array(clock::day($old->timecompleted), array_map(clock::day(...), $archived));
+        $isretaken = $this->timeshown > $old->timecompleted && $completion->earned;
+        if ($this->timeshown && !$isarchived && !$isretaken && $completion->id == $old->completionid) {
+            $this->move($old, $this->timeshown);
+        } else if ($this->timeshown || $isarchived || self::is_due($old) || ($old->earned && empty($completion->hascriteria))) {
+            // Every tool that resets a course deletes the criteria that were met, or Moodle would complete it again.
+            $old->state = self::RESET;
+        } else {
+            $this->remove($old, self::REMOVED);
+            return true;
+        }
+        return false;
+    }
+
+    /**
+     * Returns the origin of a completion that is new to the ledger.
+     *
+     * The bridge writes midnight, so an earlier installation of this plugin may have written a completion at that time.
+     *
+     * @param int $time
+     * @return string
+     */
+    private static function guess_origin(int $time): string {
+        return $time < get_config('local_esrbridge', 'timeinstalled') && $time === clock::add($time, '0 day') ? '' : 'lms';
+    }
+}

@@ -1,0 +1,198 @@
+<?php
+// This file is part of Moodle - https://moodle.org/
+//
+// Moodle is free software: you can redistribute it and/or modify
+// it under the terms of the GNU General Public License as published by
+// the Free Software Foundation, either version 3 of the License, or
+// (at your option) any later version.
+//
+// Moodle is distributed in the hope that it will be useful,
+// but WITHOUT ANY WARRANTY; without even the implied warranty of
+// MERCHANTABILITY or FITNESS FOR A PARTICULAR PURPOSE.  See the
+// GNU General Public License for more details.
+//
+// You should have received a copy of the GNU General Public License
+// along with Moodle.  If not, see <https://www.gnu.org/licenses/>.
+
+namespace local_esrbridge;
+
+/**
+ * The rows of the change feed: each user's statuses, history and removals. A changed row gets a new, higher id.
+ *
+ * Callers hold the lock, so the ids become visible in order.
+ *
+ * @package    local_esrbridge
+ * @copyright  2026 ESR Bridge contributors
+ * @license    https://www.gnu.org/copyleft/gpl.html GNU GPL v3 or later
+ */
+final class statuses {
+    /** @var string The table of feed rows. */
+    public const TABLE = 'local_esrbridge_status';
+
+    /** @var array The columns that can change, with their empty values. */
+    private const EMPTY_VALUES = [
+        'status' => 'gone', 'timecompleted' => 0, 'timeexpires' => 0, 'timereset' => 0, 'origin' => '', 'timereplaced' => 0,
+        'noticedms' => 0,
+    ];
+
+    /**
+     * Compares users, who are given by id, and replaces their rows that differ.
+     *
+     * @param array $users
+     */
+    public static function update(array $users): void {
+        global $DB;
+        $desired = self::describe_users($users);
+        $oldids = $unchanged = [];
+        foreach ($DB->get_records_list(self::TABLE, 'userid', array_keys($users)) as $old) {
+            $old = (array) $old;
+            $user = $users[$old['userid']];
+            $haslostkey = $old['personkey'] !== $user->personkey;
+            if ($old['status'] === 'removed' && $haslostkey && !$user->deleted) {
+                continue; // A removal under an earlier key stays until the user has that key again.
+            }
+            if (!self::is_dated($old) || ($old['status'] === 'history' && $haslostkey)) {
+                $gone = array_diff_key($old, self::EMPTY_VALUES, ['id' => 0]) + self::EMPTY_VALUES;
+                $desired += [self::identify($gone) => $gone];
+            }
+            $key = self::identify($old);
+            if (isset($desired[$key]) && !array_diff_assoc($desired[$key], $old)) {
+                $unchanged[$key] = true;
+            } else {
+                $oldids[] = $old['id'];
+            }
+        }
+        self::replace_rows($oldids, array_diff_key($desired, $unchanged));
+    }
+
+    /**
+     * Reports a user's days as removed for a key that they had, except those that the key's present user has too.
+     *
+     * @param int $userid
+     * @param string $key
+     */
+    public static function retract(int $userid, string $key): void {
+        global $DB;
+        $ownerid = (int) (people::by_key([$key])[$key]->id ?? 0);
+        $ledgers = comparison::run(array_unique(array_filter([$userid, $ownerid])));
+        $reported = $newrows = [];
+        foreach ($DB->get_records(self::TABLE, ['userid' => $userid, 'personkey' => $key]) as $row) {
+            $reported[self::identify((array) $row)] = array_diff_key((array) $row, ['id' => 0]);
+        }
+        foreach (array_filter($reported, fn($row) => $row['status'] === 'gone') as $gone) {
+            $owned = ($ledgers[$ownerid][$gone['courseid']] ?? null)?->get_present() ?? [];
+            foreach (array_diff_key($ledgers[$userid][$gone['courseid']]->records ?? [], $owned) as $record) {
+                $row = array_merge($gone, self::describe_record('removed', $record), ['noticedms' => clock::milliseconds()]);
+                $newrows[self::identify($row)] = $row;
+            }
+        }
+        self::replace_rows([], array_diff_key($newrows, $reported));
+    }
+
+    /**
+     * Returns the rows that users should have, by their identity.
+     *
+     * @param array $users
+     * @return array
+     */
+    private static function describe_users(array $users): array {
+        $userids = array_keys(array_filter($users, fn($user) => !$user->deleted && $user->personkey !== ''));
+        $ledgers = comparison::run($userids);
+        $enrolled = enrolments::load($userids);
+        $courses = courses::load();
+        $rows = [];
+        foreach ($userids as $userid) {
+            foreach (array_intersect_key($courses, ($ledgers[$userid] ?? []) + ($enrolled[$userid] ?? [])) as $course) {
+                $names = [
+                    'userid' => $userid, 'courseid' => $course->id,
+                    'personkey' => $users[$userid]->personkey, 'courseidnumber' => $course->idnumber,
+                ];
+                $ledger = $ledgers[$userid][$course->id] ?? new ledger($userid, $course);
+                foreach (self::describe_ledger($ledger, isset($enrolled[$userid][$course->id]) && $course->enablecompletion) as $values) {
+                    $row = $names + array_merge(self::EMPTY_VALUES, $values);
+                    $rows[self::identify($row)] = $row;
+                }
+            }
+        }
+        return $rows;
+    }
+
+    /**
+     * Yields the values of one user's rows in one course. Only an enrolled user has a status.
+     *
+     * @param ledger $ledger
+     * @param bool $isenrolled
+     * @return \Generator
+     */
+    private static function describe_ledger(ledger $ledger, bool $isenrolled): \Generator {
+        $leading = $ledger->get_current() ?? $ledger->get_newest();
+        $isvalid = $isenrolled && $leading && !ledger::has_expired($leading);
+        if ($isvalid) {
+            $status = $leading->state === ledger::CURRENT ? 'certified' : 'window-open';
+            yield self::describe_record($status, $leading) + ['timereset' => ledger::get_reset_time($leading)];
+        } else if ($isenrolled) {
+            yield ['status' => $leading ? 'expired' : 'assigned'];
+        }
+        foreach ($ledger->records as $record) {
+            if (!$isvalid || $record !== $leading) {
+                yield self::describe_record(ledger::is_present($record) ? 'history' : 'removed', $record);
+            }
+        }
+    }
+
+    /**
+     * Returns the values of a record's row.
+     *
+     * @param string $status
+     * @param \stdClass $record
+     * @return array
+     */
+    private static function describe_record(string $status, \stdClass $record): array {
+        return [
+            'status' => $status,
+            'timecompleted' => $record->timecompleted,
+            'origin' => $record->origin,
+            'timereplaced' => $record->timereplaced,
+        ] + ($status === 'removed' ? ['noticedms' => $record->noticedms] : ['timeexpires' => $record->timeexpires]);
+    }
+
+    /**
+     * Deletes rows by id and inserts others.
+     *
+     * @param array $oldids
+     * @param array $newrows
+     */
+    private static function replace_rows(array $oldids, array $newrows): void {
+        global $DB;
+        if ($oldids || $newrows) {
+            writes::run_atomically(function () use ($DB, $oldids, $newrows): void {
+                foreach (array_chunk($oldids, 1000) as $ids) {
+                    $DB->delete_records_list(self::TABLE, 'id', $ids);
+                }
+                $DB->insert_records(self::TABLE, $newrows);
+                cursor::create_token();
+            });
+        }
+    }
+
+    /**
+     * Returns whether a row is about one day, rather than the user's status.
+     *
+     * @param array $row
+     * @return bool
+     */
+    private static function is_dated(array $row): bool {
+        return $row['status'] === 'history' || $row['status'] === 'removed';
+    }
+
+    /**
+     * Returns a text that is the same for all versions of a row.
+     *
+     * @param array $row
+     * @return string
+     */
+    private static function identify(array $row): string {
+        $dated = self::is_dated($row) ? "{$row['status']} {$row['timecompleted']}" : '';
+        return "{$row['userid']}\0{$row['courseid']}\0{$row['personkey']}\0{$row['courseidnumber']}\0$dated";
+    }
+}

@@ -1,0 +1,136 @@
+<?php
+// This file is part of Moodle - https://moodle.org/
+//
+// Moodle is free software: you can redistribute it and/or modify
+// it under the terms of the GNU General Public License as published by
+// the Free Software Foundation, either version 3 of the License, or
+// (at your option) any later version.
+//
+// Moodle is distributed in the hope that it will be useful,
+// but WITHOUT ANY WARRANTY; without even the implied warranty of
+// MERCHANTABILITY or FITNESS FOR A PARTICULAR PURPOSE.  See the
+// GNU General Public License for more details.
+//
+// You should have received a copy of the GNU General Public License
+// along with Moodle.  If not, see <https://www.gnu.org/licenses/>.
+
+namespace local_esrbridge;
+
+/**
+ * Shows a user's training: where it came from and when it expires.
+ *
+ * @package    local_esrbridge
+ * @copyright  2026 ESR Bridge contributors
+ * @license    https://www.gnu.org/copyleft/gpl.html GNU GPL v3 or later
+ */
+final class training_page {
+    /**
+     * Returns whether the current user may see a user's training.
+     *
+     * @param int $userid
+     * @return bool
+     */
+    public static function can_view(int $userid): bool {
+        global $USER;
+        $isown = $userid == $USER->id && !isguestuser();
+        return setup::is_done() && ($isown || has_capability('local/esrbridge:viewtraining', \context_user::instance($userid)));
+    }
+
+    /**
+     * Returns a user's ledgers by course id. They are compared first, unless that would mean waiting for the bridge.
+     *
+     * @param int $userid
+     * @return array
+     */
+    public static function load_ledgers(int $userid): array {
+        global $DB;
+        try {
+            return writes::run_locked(fn() => comparison::run([$userid]), 0)[$userid] ?? [];
+        } catch (\moodle_exception $error) {
+            if ($error->errorcode !== 'locktimeout') {
+                throw $error;
+            }
+        }
+        $rows = [];
+        foreach ($DB->get_records(ledger::TABLE, ['userid' => $userid]) as $row) {
+            $rows[$row->courseid][] = $row;
+        }
+        return array_map(fn($course) => new ledger($userid, $course, $rows[$course->id]), array_intersect_key(courses::load(), $rows));
+    }
+
+    /**
+     * Describes a record in one or two sentences.
+     *
+     * @param \stdClass $record
+     * @return string
+     */
+    public static function describe(\stdClass $record): string {
+        $name = $record->origin === 'bridge' ? 'completedinesr' : 'completedon';
+        $text = get_string($name, 'local_esrbridge', clock::display($record->timecompleted));
+        $expiry = ledger::has_expired($record) ? 'expiredon' : 'validuntil';
+        return $record->timeexpires ? "$text " . get_string($expiry, 'local_esrbridge', clock::display($record->timeexpires)) : $text;
+    }
+
+    /**
+     * Returns the context for the template local_esrbridge/training.
+     *
+     * @param int $userid
+     * @return array
+     */
+    public static function export(int $userid): array {
+        global $DB;
+        $completions = [];
+        $ledgers = self::load_ledgers($userid);
+        uasort($ledgers, fn($first, $second) => strcasecmp($first->course->fullname, $second->course->fullname));
+        foreach ($ledgers as $courseid => $ledger) {
+            $context = \context_course::instance($courseid);
+            $cancorrect = has_capability('local/esrbridge:correct', $context);
+            foreach ($ledger->get_present() as $record) {
+                $completions[] = self::export_dates($record) + [
+                    'name' => format_string($ledger->course->fullname, true, ['context' => $context, 'escape' => false]),
+                    'url' => (new \moodle_url('/course/view.php', ['id' => $courseid]))->out(false),
+                    'origin' => get_string('origin' . ($record->origin ?: 'unknown'), 'local_esrbridge'),
+                    'status' => get_string(self::name_status($ledger, $record), 'local_esrbridge'),
+                    'correcturl' => $cancorrect ? (new \moodle_url('/local/esrbridge/correct.php', ['id' => $record->id]))->out(false) : '',
+                ];
+            }
+        }
+        $items = $DB->get_records(evidence::TABLE, ['userid' => $userid], 'timecompleted DESC');
+        $evidence = array_values(array_map(fn($item) => self::export_dates($item) + ['name' => $item->name], $items));
+        return [
+            'completions' => $completions,
+            'hascompletions' => (bool) $completions,
+            'evidence' => $evidence,
+            'hasevidence' => (bool) $evidence,
+        ];
+    }
+
+    /**
+     * Returns the name of the string for a record's status.
+     *
+     * @param ledger $ledger
+     * @param \stdClass $record
+     * @return string
+     */
+    private static function name_status(ledger $ledger, \stdClass $record): string {
+        return match (true) {
+            $record !== $ledger->get_newest() && $record->state !== ledger::CURRENT => 'statusearlier',
+            ledger::has_expired($record) => 'statusexpired',
+            $record->state === ledger::CURRENT => 'statuscomplete',
+            default => 'statusdue',
+        };
+    }
+
+    /**
+     * Returns the dates of a record or an item of evidence.
+     *
+     * @param \stdClass $record
+     * @return array
+     */
+    private static function export_dates(\stdClass $record): array {
+        return [
+            'completed' => clock::display($record->timecompleted),
+            'expires' => $record->timeexpires ? clock::display($record->timeexpires) : get_string('noexpiry', 'local_esrbridge'),
+        ];
+    }
+}

@@ -1,0 +1,74 @@
+<?php
+// This file is part of Moodle - https://moodle.org/
+//
+// Moodle is free software: you can redistribute it and/or modify
+// it under the terms of the GNU General Public License as published by
+// the Free Software Foundation, either version 3 of the License, or
+// (at your option) any later version.
+//
+// Moodle is distributed in the hope that it will be useful,
+// but WITHOUT ANY WARRANTY; without even the implied warranty of
+// MERCHANTABILITY or FITNESS FOR A PARTICULAR PURPOSE.  See the
+// GNU General Public License for more details.
+//
+// You should have received a copy of the GNU General Public License
+// along with Moodle.  If not, see <https://www.gnu.org/licenses/>.
+
+/**
+ * Sets a site up for ESR Bridge. The set-up page does the same.
+ *
+ * @package    local_esrbridge
+ * @copyright  2026 ESR Bridge contributors
+ * @license    https://www.gnu.org/copyleft/gpl.html GNU GPL v3 or later
+ */
+
+use local_esrbridge\courses;
+use local_esrbridge\setup;
+
+define('CLI_SCRIPT', true);
+
+require(__DIR__ . '/../../../config.php');
+require_once($CFG->libdir . '/clilib.php');
+
+$defaults = ['months' => '', 'renewal-days' => null, 'framework' => '0', 'new-token' => false, 'help' => false];
+[$options, $unknown] = cli_get_params($defaults, ['h' => 'help']);
+if ($unknown) {
+    cli_error(get_string('cliunknowoption', 'admin', implode(' ', $unknown)));
+}
+if ($options['help']) {
+    cli_writeln(get_string('clihelp', 'local_esrbridge'));
+    exit(0);
+}
+
+$iswithin = fn($value, int $max) => is_string($value) && ctype_digit($value) && $value <= $max;
+$months = [];
+foreach (array_filter(explode(',', $options['months']), 'strlen') as $item) {
+    if (!preg_match('/^(.+):([^:]*)$/', trim($item), $parts) || !$iswithin($parts[2], setup::MAX_MONTHS)) {
+        cli_error(get_string('climonths', 'local_esrbridge', ['item' => $item, 'max' => setup::MAX_MONTHS]));
+    }
+    $course = courses::by_idnumber()[$parts[1]] ?? cli_error(get_string('clicourse', 'local_esrbridge', $parts[1]));
+    $months[$course->id] = (int) $parts[2];
+}
+if ($options['renewal-days'] !== null && !$iswithin($options['renewal-days'], setup::MAX_RENEWAL_DAYS)) {
+    cli_error('--renewal-days: ' . get_string('numberinvalid', 'local_esrbridge', setup::MAX_RENEWAL_DAYS));
+}
+$frameworkid = $iswithin($options['framework'], PHP_INT_MAX) ? (int) $options['framework'] : -1;
+if ($frameworkid && !core_competency\competency_framework::record_exists($frameworkid)) {
+    cli_error(get_string('cliframework', 'local_esrbridge'));
+}
+
+core\session\manager::set_user(get_admin());
+foreach ($months as $courseid => $count) {
+    courses::set_months($courseid, $count);
+}
+set_config('renewaldays', $options['renewal-days'] ?? courses::get_renewal_days(), 'local_esrbridge');
+$token = setup::run($frameworkid, (bool) $options['new-token']);
+
+cli_writeln(get_string('setupdone', 'local_esrbridge') . "\n");
+foreach (courses::load() as $course) {
+    $period = $course->period ? [get_string('cliperiod', 'local_esrbridge', $course->period . 's')] : [];
+    cli_writeln("$course->idnumber: " . implode(' ', [...$period, ...setup::check_course($course)]));
+}
+cli_writeln(courses::load() ? '' : get_string('nocourses', 'local_esrbridge') . "\n");
+cli_writeln(get_string('settingsintro', 'local_esrbridge') . "\n\n" . setup::format_settings() . "\n");
+cli_writeln(get_string($token ? 'tokennew' : 'tokenkept', 'local_esrbridge') . ($token ? "\n\n$token" : ''));

@@ -1,0 +1,32 @@
+<?php
+// This file is part of Moodle - https://moodle.org/
+//
+// Moodle is free software: you can redistribute it and/or modify
+// it under the terms of the GNU General Public License as published by
+// the Free Software Foundation, either version 3 of the License, or
+// (at your option) any later version.
+//
+// Moodle is distributed in the hope that it will be useful,
+// but WITHOUT ANY WARRANTY; without even the implied warranty of
+// MERCHANTABILITY or FITNESS FOR A PARTICULAR PURPOSE.  See the
+// GNU General Public License for more details.
+//
+// You should have received a copy of the GNU General Public License
+// along with Moodle.  If not, see <https://www.gnu.org/licenses/>.
+
+/**
+ * The events that the plugin observes.
+ *
+ * @package    local_esrbridge
+ * @copyright  2026 ESR Bridge contributors
+ * @license    https://www.gnu.org/copyleft/gpl.html GNU GPL v3 or later
+ */
+
+defined('MOODLE_INTERNAL') || die();
+
+$observers = [
+    ['eventname' => '\core\event\course_reset_ended', 'callback' => '\local_esrbridge\callbacks::record_reset'],
+    ['eventname' => '\local_recompletion\event\completion_reset', 'callback' => '\local_esrbridge\callbacks::record_reset'],
+    ['eventname' => '\core\event\user_deleted', 'callback' => '\local_esrbridge\callbacks::delete_user'],
+    ['eventname' => '\core\event\course_deleted', 'callback' => '\local_esrbridge\callbacks::delete_course'],
+];

@@ -1,0 +1,55 @@
+<?php
+// This file is part of Moodle - https://moodle.org/
+//
+// Moodle is free software: you can redistribute it and/or modify
+// it under the terms of the GNU General Public License as published by
+// the Free Software Foundation, either version 3 of the License, or
+// (at your option) any later version.
+//
+// Moodle is distributed in the hope that it will be useful,
+// but WITHOUT ANY WARRANTY; without even the implied warranty of
+// MERCHANTABILITY or FITNESS FOR A PARTICULAR PURPOSE.  See the
+// GNU General Public License for more details.
+//
+// You should have received a copy of the GNU General Public License
+// along with Moodle.  If not, see <https://www.gnu.org/licenses/>.
+
+/**
+ * Upgrades the plugin.
+ *
+ * @package    local_esrbridge
+ * @copyright  2026 ESR Bridge contributors
+ * @license    https://www.gnu.org/copyleft/gpl.html GNU GPL v3 or later
+ */
+
+/**
+ * Upgrades the plugin from an earlier version.
+ *
+ * @param int $oldversion
+ * @return bool
+ */
+function xmldb_local_esrbridge_upgrade(int $oldversion): bool {
+    global $DB;
+    if ($oldversion < 2026122600) {
+        $manager = $DB->get_manager();
+        $file = new xmldb_file(__DIR__ . '/install.xml');
+        $file->loadXMLStructure();
+        foreach ($file->getStructure()->getTables() as $table) {
+            if (!$manager->table_exists($table)) {
+                $manager->create_table($table);
+            }
+        }
+
+        // Release 1.0 declared a service, which Moodle would now delete with its tokens. It becomes the site's own.
+        $DB->set_field('external_services', 'component', null, ['component' => 'local_esrbridge']);
+
+        // With this function, the driver moodle-rest can check that confidential profile fields are hidden.
+        $getserviceids = fn($name) => $DB->get_fieldset('external_services_functions', 'externalserviceid', ['functionname' => $name]);
+        foreach (array_diff($getserviceids('local_esrbridge_ask'), $getserviceids('local_esrbridge_get_site')) as $id) {
+            $DB->insert_record('external_services_functions', ['externalserviceid' => $id, 'functionname' => 'local_esrbridge_get_site']);
+        }
+
+        upgrade_plugin_savepoint(true, 2026122600, 'local', 'esrbridge');
+    }
+    return true;
+}

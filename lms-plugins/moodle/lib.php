@@ -1,0 +1,37 @@
+<?php
+// This file is part of Moodle - https://moodle.org/
+//
+// Moodle is free software: you can redistribute it and/or modify
+// it under the terms of the GNU General Public License as published by
+// the Free Software Foundation, either version 3 of the License, or
+// (at your option) any later version.
+//
+// Moodle is distributed in the hope that it will be useful,
+// but WITHOUT ANY WARRANTY; without even the implied warranty of
+// MERCHANTABILITY or FITNESS FOR A PARTICULAR PURPOSE.  See the
+// GNU General Public License for more details.
+//
+// You should have received a copy of the GNU General Public License
+// along with Moodle.  If not, see <https://www.gnu.org/licenses/>.
+
+/**
+ * Callbacks that Moodle has no hooks for.
+ *
+ * @package    local_esrbridge
+ * @copyright  2026 ESR Bridge contributors
+ * @license    https://www.gnu.org/copyleft/gpl.html GNU GPL v3 or later
+ */
+
+/**
+ * Adds a link to the user's training to their profile.
+ *
+ * @param core_user\output\myprofile\tree $tree
+ * @param stdClass $user the user whose profile it is
+ */
+function local_esrbridge_myprofile_navigation(core_user\output\myprofile\tree $tree, stdClass $user): void {
+    if (local_esrbridge\training_page::can_view($user->id)) {
+        $url = new moodle_url('/local/esrbridge/index.php', ['userid' => $user->id]);
+        $title = get_string('training', 'local_esrbridge');
+        $tree->add_node(new core_user\output\myprofile\node('reports', 'local_esrbridge', $title, null, $url));
+    }
+}
