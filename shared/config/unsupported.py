@@ -33,7 +33,7 @@ def find_unsupported_settings(trust: TrustConfig) -> Iterator[UnsupportedSetting
         yield UnsupportedSetting("accounts.jobs", message, "Set this to false.")
     has_links = any(Capability.LINKS in get_driver(name).capabilities for name in lms.drivers)
     if accounts.owners.idnumber == "lms" and not has_links:
-        message = "accounts can keep their idnumbers only with the Totara plugin, which stores the links"
+        message = "accounts can keep their idnumbers only with the plugin for Totara or Moodle, which stores the links"
         yield UnsupportedSetting("accounts.owners.idnumber", message, "Use the plugin, or remove this setting.")
     if has_links or Capability.NEEDS_URL in lms.accounts_capabilities:
         return

@@ -47,6 +47,8 @@ class Capability(Flag):
     """The driver can write organisations and positions."""
     IMPORTS = auto()
     """The driver writes through the LMS's own HR import, which updates only accounts that are marked for it."""
+    REWRITES_TRAINING = auto()
+    """The driver does not see the training that other drivers wrote, so changing to it writes that again."""
 
 
 class FeedContent(Flag):

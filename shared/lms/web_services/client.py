@@ -12,7 +12,7 @@ from urllib.parse import urlencode
 
 import httpx2
 
-from shared.errors import LmsMisconfiguredError, LmsUnavailableError
+from shared.errors import LmsBusyError, LmsMisconfiguredError, LmsUnavailableError
 from shared.lms.finding import Finding
 from shared.lms.responses import check_status, create_connection_error, describe_redirect
 from shared.lms.web_services import errors
@@ -139,6 +139,8 @@ def _classify_response(response: httpx2.Response) -> Reply:
 def _classify_error(code: object) -> Reply:
     if not isinstance(code, str):
         return Reply("odd")
+    if code == "locktimeout":
+        raise LmsBusyError("Moodle is busy with another request")
     if code in errors.UNAVAILABLE:
         raise LmsUnavailableError(f"Moodle is temporarily unavailable ({code})")
     if code in errors.FINDINGS_BY_CODE:

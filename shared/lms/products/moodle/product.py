@@ -1,4 +1,4 @@
-"""Declares Moodle's driver and feeds."""
+"""Declares Moodle's drivers and feeds."""
 
 from collections.abc import Mapping
 from pathlib import Path
@@ -10,14 +10,14 @@ from shared.lms.settings import Routing
 
 if TYPE_CHECKING:
     from shared.lms.contexts import ReaderContext, WriterContext
+    from shared.lms.products.moodle.plugin.client import PluginClient
     from shared.lms.reader_port import Reader
     from shared.lms.writer_port import Channel
 
 
-class RestDriver(Driver[MoodleSiteSettings]):
-    """Writes accounts, and records completions as competency ratings. Moodle has no job assignments."""
+class _TokenDriver(Driver[MoodleSiteSettings]):
+    """Writes accounts and training through web services. Moodle has no job assignments."""
 
-    name = "moodle-rest"
     capabilities = (
         Capability.ACCOUNTS
         | Capability.LEARNING
@@ -26,32 +26,73 @@ class RestDriver(Driver[MoodleSiteSettings]):
         | Capability.VALIDATES_ACCOUNTS
     )
 
+    def validate(self, settings: MoodleSiteSettings) -> None:
+        if settings.token_file is None:
+            raise ValueError(f"driver '{self.name}' needs 'token_file'")
+
+    def list_secret_files(self, settings: MoodleSiteSettings) -> Mapping[str, Path | None]:
+        return {"token_file": settings.token_file}
+
+
+class RestDriver(_TokenDriver):
+    """Uses Moodle's own functions, which can record completions only as competency ratings."""
+
+    name = "moodle-rest"
+
     async def create_writer(self, context: "WriterContext[MoodleSiteSettings]") -> "Channel":
         from shared.lms.products.moodle.writer import MoodleRest
 
         token = context.open_secret(context.settings.token_file)
         return MoodleRest(context.settings, context.fields, token, transport=context.transport, records=context.records)
 
-    def validate(self, settings: MoodleSiteSettings) -> None:
-        if settings.token_file is None:
-            raise ValueError(f"driver '{self.name}' needs 'token_file'")
-
     def is_set_up_for_learning(self, settings: MoodleSiteSettings) -> bool:
         return settings.moodle.framework is not None
 
-    def list_secret_files(self, settings: MoodleSiteSettings) -> Mapping[str, Path | None]:
-        return {"token_file": settings.token_file}
+
+class PluginDriver(_TokenDriver):
+    """Uses the ESR Bridge plugin, which records course completions and stores links."""
+
+    name = "moodle-plugin"
+    capabilities = _TokenDriver.capabilities | Capability.LINKS | Capability.REWRITES_TRAINING
+
+    async def create_writer(self, context: "WriterContext[MoodleSiteSettings]") -> "Channel":
+        from shared.lms.products.moodle.plugin.writer import MoodlePluginWriter
+
+        fields = context.fields if context.routing.accounts == self.name else ()
+        return MoodlePluginWriter(_create_plugin_client(context), fields, context.settings.time_zone)
+
+    def get_batch_size(self, settings: MoodleSiteSettings) -> int:
+        return 500
+
+
+class StatusFeed(Feed[MoodleSiteSettings]):
+    """Reads course completions, with their corrections, and the list of courses from the plugin."""
+
+    name = "moodle-statuses"
+    reads = FeedContent.STATUSES | FeedContent.CERTIFICATIONS
+    file_prefix = "api-moodle-"
+
+    def is_enabled(self, settings: MoodleSiteSettings, routing: Routing) -> bool:
+        return routing.learning == PluginDriver.name
+
+    def create_reader(self, context: "ReaderContext[MoodleSiteSettings]") -> "Reader":
+        from shared.lms.products.moodle.plugin.reader import StatusReader
+
+        return StatusReader(_create_plugin_client(context), context.vpd, context.store)
+
+    def get_interval_seconds(self, settings: MoodleSiteSettings) -> float:
+        return settings.moodle.completions.every_minutes * 60.0
 
 
 class CompletionFeed(Feed[MoodleSiteSettings]):
-    """Reads course completions from a custom report, regardless of which driver writes to the site."""
+    """Reads course completions from a custom report, unless the plugin supplies them."""
 
     name = "moodle-completions"
     reads = FeedContent.COMPLETIONS
     file_prefix = "moodle-"  # predates the prefix convention; archived files and an index depend on it
 
     def is_enabled(self, settings: MoodleSiteSettings, routing: Routing) -> bool:
-        return settings.moodle.completions.report is not None
+        return settings.moodle.completions.report is not None and routing.learning != PluginDriver.name
 
     def create_reader(self, context: "ReaderContext[MoodleSiteSettings]") -> "Reader":
         from shared.lms.products.moodle.reader import CompletionReader
@@ -95,11 +136,26 @@ class Moodle(Product):
 
     name = "moodle"
     settings = MoodleSiteSettings
-    drivers = (RestDriver(),)
-    feeds = (CompletionFeed(), CompetencyFeed())
+    drivers = (RestDriver(), PluginDriver())
+    feeds = (CompletionFeed(), CompetencyFeed(), StatusFeed())
 
     def validate(self, settings: MoodleSiteSettings, routing: Routing) -> None:
         if routing.learning == RestDriver.name and settings.moodle.framework is None:
             raise ValueError("driver 'moodle-rest' records completions as competency ratings. Set 'moodle.framework'")
         if settings.moodle.completions.report and not (settings.has_private_url and settings.token_file):
             raise ValueError("'moodle.completions' needs 'token_file' and a 'url' that starts with https:")
+
+
+def _create_plugin_client(
+    context: "WriterContext[MoodleSiteSettings] | ReaderContext[MoodleSiteSettings]",
+) -> "PluginClient":
+    from shared.lms.products.moodle.plugin.client import PluginClient
+    from shared.lms.web_services.client import MoodleClient
+
+    settings = context.settings
+    token, variables = context.open_secret(settings.token_file), settings.moodle.variables
+    return PluginClient(
+        MoodleClient(
+            settings.url, token, timeout=settings.timeout_seconds, variables=variables, transport=context.transport
+        )
+    )

@@ -24,6 +24,9 @@ from shared.lms.products.moodle.accounts.update import ResultsByIdnumber, reject
 from shared.lms.products.moodle.learning import checks as learning_checks
 from shared.lms.products.moodle.learning.ratings import MoodleRatings
 from shared.lms.products.moodle.listing import MoodleListing
+from shared.lms.products.moodle.plugin.checks import check_confidential_fields
+from shared.lms.products.moodle.plugin.client import SITE_FUNCTION, PluginClient
+from shared.lms.products.moodle.plugin.responses import Site
 from shared.lms.products.moodle.plugin_client import MoodlePlugin
 from shared.lms.products.moodle.settings import MoodleSiteSettings
 from shared.lms.products.moodle.write_calls import MoodleWriter
@@ -65,6 +68,7 @@ class MoodleRest:
         records: WriterRecords | None = None,
     ) -> None:
         self.commit_delay_seconds = max(MIN_COMMIT_DELAY_SECONDS, 2 * settings.timeout_seconds)
+        self._fields = fields
         self._menus = {mapping.to: mapping.options for mapping in fields if mapping.kind == "menu"}
         self._call = MoodleClient(
             settings.url,
@@ -86,10 +90,15 @@ class MoodleRest:
 
     async def check(self) -> list[Finding]:
         """Check that the site is usable and would store what we send."""
-        if self._moodle.framework is None:
-            return await checks.check_site(self._call, self._search)
-        findings = await checks.check_site(self._call, self._search, learning_checks.FUNCTIONS)
-        return findings or await learning_checks.check_framework(self._call, self._search, self._moodle)
+        has_ratings = self._moodle.framework is not None
+        findings = await checks.check_site(self._call, self._search, learning_checks.FUNCTIONS if has_ratings else ())
+        # Moodle's own functions do not say who can see a field.
+        if not findings and self._fields and await self._search.has_function(SITE_FUNCTION):
+            site = await PluginClient(self._call).request("get_site", Site)
+            findings = list(check_confidential_fields(site, self._fields))
+        if findings or not has_ratings:
+            return findings
+        return await learning_checks.check_framework(self._call, self._search, self._moodle)
 
     async def close(self) -> None:
         """Close connections."""

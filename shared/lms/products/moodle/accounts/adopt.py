@@ -13,7 +13,7 @@ from shared.lms.products.moodle.form import UserEntry
 from shared.lms.products.moodle.write_calls import LOST, MoodleWriter
 from shared.lms.writer_port import AccountSearchCriteria, Candidate, OperationResult
 
-_BRIDGE_IDNUMBER: Final = re.compile(r"[0-9]{3,4}-\S+")
+BRIDGE_IDNUMBER: Final = re.compile(r"[0-9]{3,4}-\S+")
 """Trust and person ID: an account with such an idnumber is already linked."""
 
 
@@ -94,5 +94,5 @@ def _rejection_code(
         return "protected-account"
     if any(holder.id != row.id for holder in holders):
         return "idnumber-taken"
-    replaceable = row.idnumber in (idnumber, instead_of) or not _BRIDGE_IDNUMBER.fullmatch(row.idnumber)
+    replaceable = row.idnumber in (idnumber, instead_of) or not BRIDGE_IDNUMBER.fullmatch(row.idnumber)
     return "" if replaceable else "account-taken"

@@ -1,0 +1,119 @@
+"""Calls the typed functions of the Moodle plugin, in batches that PHP reads in full."""
+
+from collections.abc import AsyncIterator, Iterator, Mapping, Sequence
+from typing import Any, Final, TypeVar
+from urllib.parse import urlencode
+
+import msgspec
+
+from shared.errors import LmsMisconfiguredError, LmsUnavailableError
+from shared.lms.products.moodle.form import Pairs
+from shared.lms.products.moodle.plugin.responses import Outcome, Page, Site
+from shared.lms.web_services.client import FIXED_VARIABLE_COUNT, MAX_FORM_BYTES, MoodleClient
+
+ResultT = TypeVar("ResultT")
+PageT = TypeVar("PageT", bound=Page[Any])
+
+PREFIX: Final = "local_esrbridge_"
+SITE_FUNCTION: Final = f"{PREFIX}get_site"
+
+MAX_VARIABLES: Final = 5_000
+"""The number of form variables that Moodle requires PHP to read."""
+
+MAX_ROWS_PER_CALL: Final = 500
+"""For rows that write little. It keeps a call well within its timeout."""
+
+_RESERVED_VARIABLES: Final = FIXED_VARIABLE_COUNT + 2
+"""Leaves room for a function's parameters besides its rows."""
+
+
+class PluginClient:
+    """A client for one site. Methods raise LmsUnavailableError, LmsBusyError or LmsMisconfiguredError.
+
+    Every function can be repeated after a lost response: the plugin's lock makes the retry wait for the first call.
+    """
+
+    def __init__(self, call: MoodleClient) -> None:
+        self._call = call
+
+    async def close(self) -> None:
+        """Close connections."""
+        await self._call.close()
+
+    async def fetch_site(self) -> Site:
+        """Describe the site. Later calls are as long as its PHP allows."""
+        site = await self.request("get_site", Site)
+        self._call.variables = min(site.maxvariables, MAX_VARIABLES)
+        return site
+
+    async def request(self, function: str, result_type: type[ResultT], **params: object) -> ResultT:
+        """Call a function and return its result."""
+        reply = await self._call.exchange(PREFIX + function, _encode(params))
+        if reply.finding is not None and reply.finding.code == "function-unknown":
+            raise LmsMisconfiguredError(
+                "The ESR Bridge plugin is not installed in Moodle, or is older than 2.0. Install the plugin from this "
+                "release and run its set-up (see docs/lms-moodle.md).",
+                "plugin-missing",
+            )
+        if reply.finding is not None and (reply.verdict == "barred" or function == "get_site"):
+            raise LmsMisconfiguredError(reply.finding.sentence, reply.finding.code)
+        if reply.verdict != "done":
+            raise LmsUnavailableError(f"the plugin's function {function} did not finish ({reply.verdict})")
+        try:
+            return msgspec.convert(reply.value, result_type)
+        except msgspec.ValidationError:
+            raise LmsUnavailableError(f"the result of the plugin's function {function} cannot be read") from None
+
+    async def send_rows(
+        self, function: str, rows: Sequence[object], *, size: int = MAX_ROWS_PER_CALL, **options: object
+    ) -> list[Outcome]:
+        """Send rows in calls of at most ``size``, and return an outcome for each."""
+        outcomes: list[Outcome] = []
+        for batch in self.split([[row] for row in rows], size):
+            results = await self.request(function, list[Outcome], rows=batch, **options)
+            if len(results) != len(batch):
+                raise LmsUnavailableError(f"the plugin's function {function} did not receive every row")
+            outcomes += results
+        return outcomes
+
+    async def fetch_pages(self, function: str, page_type: type[PageT], **params: object) -> AsyncIterator[PageT]:
+        """Yield the pages of a listing, from the ``cursor`` among the parameters or else from the start."""
+        params, has_more = {"cursor": "", **params}, True
+        while has_more:
+            page = await self.request(function, page_type, **params)
+            params["cursor"], has_more = page.cursor, page.more
+            yield page
+
+    def split(self, groups: Sequence[Sequence[ResultT]], size: int = MAX_ROWS_PER_CALL) -> Iterator[list[ResultT]]:
+        """Yield batches that each fit in a call. The rows of a group stay together."""
+        batch: list[ResultT] = []
+        variables = length = 0
+        for group in groups:
+            pairs = _encode({"rows[999]": group})
+            group_length = len(urlencode(pairs))
+            if batch and (
+                len(batch) + len(group) > size
+                or variables + len(pairs) > self._call.variables - _RESERVED_VARIABLES
+                or length + group_length > MAX_FORM_BYTES * 0.9
+            ):
+                yield batch
+                batch, variables, length = [], 0, 0
+            batch += group
+            variables, length = variables + len(pairs), length + group_length
+        if batch:
+            yield batch
+
+
+def _encode(params: Mapping[str, object]) -> Pairs:
+    return [pair for name, value in params.items() for pair in _flatten(name, value)]
+
+
+def _flatten(name: str, value: object) -> Iterator[tuple[str, str]]:
+    """Yield a value as PHP's bracketed form variables. A NUL would make Moodle refuse the whole call."""
+    if isinstance(value, str):
+        yield name, value.replace("\0", "").encode(errors="replace").decode()
+    elif isinstance(value, int):
+        yield name, str(int(value))
+    elif isinstance(value, Mapping | Sequence):
+        for key, item in value.items() if isinstance(value, Mapping) else enumerate(value):
+            yield from _flatten(f"{name}[{key}]", item)

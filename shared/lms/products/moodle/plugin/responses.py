@@ -1,0 +1,133 @@
+"""The results of the plugin's functions. ``lms-plugins/moodle/classes/external/base.php`` describes each value."""
+
+from typing import Generic, Literal, TypeVar
+
+import msgspec
+
+from shared.lms.writer_port import Candidate, ObservedTraining, OperationResult
+
+ItemT = TypeVar("ItemT")
+
+
+class SiteField(msgspec.Struct, frozen=True):
+    """A custom profile field."""
+
+    shortname: str
+    datatype: str
+    hidden: bool
+
+
+class Site(msgspec.Struct, frozen=True):
+    """What the site check needs to know."""
+
+    protocol: int
+    timezone: str
+    maxvariables: int
+    lacks: list[str]
+    fields: list[SiteField]
+
+
+class Course(msgspec.Struct, frozen=True):
+    """A course that mappings can name as a certification."""
+
+    idnumber: str
+    name: str
+    period: str
+    renewaldays: int
+
+
+class Outcome(msgspec.Struct, frozen=True, gc=False):
+    """What the plugin did with a row."""
+
+    outcome: str
+    code: str
+    id: int = 0
+    enrols: bool = False
+
+    def to_result(self) -> OperationResult:
+        """Return the outcome as the port's result."""
+        status: Literal["applied", "rejected"] = "rejected" if self.outcome == "refused" else "applied"
+        return OperationResult(status, self.code, account_exists=bool(self.id), lms_id=str(self.id or ""))
+
+
+class FieldValue(msgspec.Struct, frozen=True, gc=False):
+    """The value of a profile field."""
+
+    shortname: str
+    value: str
+
+
+class User(msgspec.Struct, frozen=True, gc=False):
+    """An account."""
+
+    id: int
+    key: str
+    idnumber: str
+    username: str
+    firstname: str
+    middlename: str
+    lastname: str
+    email: str
+    auth: str
+    suspended: bool
+    lastlogin: str
+    completions: int
+    fields: list[FieldValue]
+
+    def to_candidate(self) -> Candidate:
+        """Return the account as the port describes it."""
+        return Candidate(
+            str(self.id),
+            self.key,
+            self.username,
+            self.firstname,
+            self.lastname,
+            self.email,
+            self.suspended,
+            {field.shortname: field.value for field in self.fields},
+            self.auth,
+            self.middlename,
+            own_idnumber=None if self.idnumber == self.key else self.idnumber,
+            last_login=self.lastlogin,
+            learning_records=self.completions,
+        )
+
+
+class Training(msgspec.Struct, frozen=True, gc=False):
+    """A completion, a removal or an item of evidence."""
+
+    user: str
+    kind: Literal["certification", "evidence"]
+    reference: str
+    completed: str
+    expires: str
+    origin: Literal["bridge", "lms", ""]
+    removed: bool
+    replaces: str
+
+    def to_observed(self) -> ObservedTraining:
+        """Return the record as the port describes it, which has the same order of fields."""
+        return ObservedTraining(*msgspec.structs.astuple(self))
+
+
+class Status(msgspec.Struct, frozen=True, gc=False):
+    """A row of the change feed, in the order of ``ReadStatus``'s fields."""
+
+    user: str
+    course: str
+    status: str
+    completed: str
+    expires: str
+    resets: str
+    replaces: str
+    origin: str
+    relisted: bool
+
+
+class Page(msgspec.Struct, Generic[ItemT], frozen=True):
+    """A page of a listing or of the feed."""
+
+    items: list[ItemT]
+    cursor: str
+    more: bool
+    restarted: bool = False

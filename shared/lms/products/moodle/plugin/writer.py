@@ -1,0 +1,101 @@
+"""Driver ``moodle-plugin``: writes accounts, course completions and evidence in bulk through the plugin."""
+
+from collections.abc import AsyncIterator, Sequence
+from itertools import groupby
+from typing import Final, Literal, cast
+
+from shared.errors import LmsMisconfiguredError
+from shared.lms.account_settings import FieldMapping
+from shared.lms.linking_port import CompletionPreview
+from shared.lms.products.moodle.plugin.accounts import PluginAccounts
+from shared.lms.products.moodle.plugin.checks import check_site
+from shared.lms.products.moodle.plugin.client import PluginClient
+from shared.lms.products.moodle.plugin.responses import Page, Training
+from shared.lms.writer_port import Certification, Evidence, Finding, ObservedTraining, OperationResult
+
+MAX_COMPLETIONS_PER_CALL: Final = 250
+"""Each may enrol a user and rate a competency."""
+
+
+class MoodlePluginWriter(PluginAccounts):
+    """Adds the site check, ``Learning``, withdrawal, previews and the listing of training to the account operations.
+
+    ``fields`` are the profile fields that the trust fills, and ``zone`` is the site's configured time zone.
+    """
+
+    lists_lms_completions = True
+
+    def __init__(self, plugin: PluginClient, fields: Sequence[FieldMapping], zone: str) -> None:
+        super().__init__(plugin)
+        self._fields = fields
+        self._zone = zone
+
+    async def check(self) -> list[Finding]:
+        """Check that the plugin is set up, and that the profile fields exist and are safe to fill."""
+        try:
+            return list(check_site(await self._plugin.fetch_site(), self._fields, self._zone))
+        except LmsMisconfiguredError as error:
+            return [Finding(error.finding, error.sentence)]
+
+    async def close(self) -> None:
+        """Close connections."""
+        await self._plugin.close()
+
+    async def record_completion(self, certifications: Sequence[Certification]) -> list[OperationResult]:
+        """Complete the courses that have the certifications' idnumbers, without any e-mail."""
+        rows = [_to_row(item) | {"expires": item.expires_on} for item in certifications]
+        return await self._send_rows("record_completions", rows, MAX_COMPLETIONS_PER_CALL)
+
+    async def preview_completions(self, certifications: Sequence[Certification]) -> list[CompletionPreview]:
+        """Return what recording these completions would do."""
+        # A person's completions of a course stay in one call, because each affects the next.
+        keyed = sorted((item.idnumber, item.certification, index) for index, item in enumerate(certifications))
+        groups = [[index for _, _, index in group] for _, group in groupby(keyed, key=lambda entry: entry[:2])]
+        rows = [_to_row(item) | {"expires": item.expires_on} for item in certifications]
+        outcomes = []
+        for batch in self._plugin.split([[rows[index] for index in group] for group in groups]):
+            outcomes += await self._plugin.send_rows("preview_completions", batch)
+        previews = {
+            index: CompletionPreview(cast("_Previewed", item.outcome), item.code, assigns=item.enrols)
+            for (_, _, index), item in zip(keyed, outcomes, strict=True)
+        }
+        return [previews[index] for index in range(len(rows))]
+
+    async def withdraw_completion(self, certifications: Sequence[Certification]) -> list[OperationResult]:
+        """Withdraw completions. An earlier one that is still valid becomes current again."""
+        rows = [_to_row(item) for item in certifications]
+        return await self._send_rows("withdraw_completions", rows, MAX_COMPLETIONS_PER_CALL)
+
+    async def add_evidence(self, evidence: Sequence[Evidence]) -> list[OperationResult]:
+        """Add items to people's training pages. An existing reference is updated rather than duplicated."""
+        rows = [
+            {
+                "user": item.idnumber,
+                "reference": item.reference,
+                "name": item.name,
+                "completed": item.completed_on,
+                "expires": item.expires_on,
+            }
+            for item in evidence
+        ]
+        return await self._send_rows("add_evidence", rows)
+
+    async def withdraw_evidence(self, evidence: Sequence[Evidence]) -> list[OperationResult]:
+        """Withdraw evidence by its reference."""
+        rows = [{"user": item.idnumber, "reference": item.reference} for item in evidence]
+        return await self._send_rows("withdraw_evidence", rows)
+
+    async def list_training(
+        self, prefix: str, idnumbers: Sequence[str] = ()
+    ) -> AsyncIterator[Sequence[ObservedTraining]]:
+        """Yield pages of completions, the bridge's evidence, and markers for those that a person removed."""
+        for keys in list(self._plugin.split([[key] for key in sorted(set(idnumbers))])) or [[]]:
+            async for page in self._plugin.fetch_pages("list_training", Page[Training], prefix=prefix, keys=keys):
+                yield [record.to_observed() for record in page.items]
+
+
+_Previewed = Literal["certified", "history", "held", "refused"]
+
+
+def _to_row(item: Certification) -> dict[str, str]:
+    return {"user": item.idnumber, "course": item.certification, "completed": item.completed_on}

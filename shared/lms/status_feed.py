@@ -1,0 +1,57 @@
+"""Reads the change feed that the plugins for Totara and Moodle both offer.
+
+A plugin that does not recognise the cursor, for example after a restore or a reinstall, resends everything. The full
+list also reveals who is no longer assigned.
+"""
+
+from collections.abc import Awaitable, Callable, Sequence
+from typing import NamedTuple
+
+from shared.events import ListedCertification
+from shared.lms.files import REMOVED
+from shared.lms.reader_port import Changes, ReaderStore, ReadStatus
+
+
+class StatusPage(NamedTuple):
+    """A page of changes, with the cursor that follows it."""
+
+    statuses: Sequence[ReadStatus]
+    cursor: str
+    has_more: bool
+    is_restarted: bool
+
+
+async def read_status_feed(
+    store: ReaderStore,
+    fetch_page: Callable[[str], Awaitable[StatusPage]],
+    list_certifications: Callable[[], Awaitable[Sequence[ListedCertification]]],
+) -> None:
+    """Save all changes since the stored cursor, and the list of certifications."""
+    cursor = await store.load_cursor()
+    statuses: list[ReadStatus] = []
+    is_first_read, is_relisted, has_more = not cursor, False, True
+    while has_more:
+        page = await fetch_page(cursor)
+        if page.is_restarted:
+            is_relisted, statuses = True, []
+        statuses += page.statuses
+        cursor, has_more = page.cursor, page.has_more
+    await store.save_changes(
+        Changes(
+            cursor,
+            statuses=_drop_superseded(statuses),
+            is_full=is_first_read or is_relisted,
+            is_relisted=is_relisted,
+            certifications=await list_certifications(),
+        )
+    )
+
+
+def _drop_superseded(statuses: Sequence[ReadStatus]) -> list[ReadStatus]:
+    """Drop rows that a later page contradicts, because the store does not keep removals in order with other rows."""
+    last_is_removal = {_identify_day(status): status.status == REMOVED for status in statuses}
+    return [status for status in statuses if (status.status == REMOVED) == last_is_removal[_identify_day(status)]]
+
+
+def _identify_day(status: ReadStatus) -> tuple[str, str, str]:
+    return status.user, status.certification, status.completed_at[: len("YYYY-MM-DD")]
