@@ -4,21 +4,16 @@ Use a site that exists only for tests, and one test process: its database is dro
 Actions go through Totara's own PHP functions (``totara_admin.php``).
 """
 
-import email
-import email.policy
 import json
 import os
-import subprocess
-import uuid
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
 from pathlib import Path
 from typing import Any
-from urllib.parse import urlsplit
 
+from tests.acceptance.real_product import RealProduct, run_command
 from tests.acceptance.site_interface import (
     Site,
-    SiteEmail,
     SiteEvidence,
     SiteJob,
     SiteRecord,
@@ -54,34 +49,19 @@ _OF_PERSON = f"JOIN {{user}} u ON u.id = c.userid AND {_IS_PERSON}"
 _IN_CERTIFICATION = "JOIN {prog} p ON p.certifid = c.certifid AND p.idnumber = :'certification'"
 
 
-class RealSite(Site):
+class RealSite(RealProduct, Site):
     is_real = True
 
     def __init__(self, variables: Mapping[str, str]) -> None:
         self.lms_settings = build_lms_settings(variables["URL"], variables["CLIENT_ID"], variables["SECRET_FILE"])
         self._server = variables["SERVER"]
-        self._database_url = variables["DATABASE_URL"]
-        self._database = urlsplit(self._database_url).path.lstrip("/")
-        self._backups: list[str] = []
-        self._table_prefix = self.act("table_prefix")
-        self._earlier_mail = _list_mail_files() if MAIL_VARIABLE in os.environ else []
-        super().__init__()
-
-    def close(self) -> None:
-        """Put the site back as it was, and drop the backups."""
-        self.restore(self._empty_backup)
-        self._administer(*(f'DROP DATABASE "{backup}"' for backup in self._backups))
+        RealProduct.__init__(self, variables["DATABASE_URL"], MAIL_VARIABLE)
+        Site.__init__(self)
 
     def act(self, action: str, *, days_ahead: int = 0, **values: Any) -> str:
         """Run an action of the PHP script and return its output."""
         clock = ["faketime", "-f", f"{days_ahead:+d}d"] if days_ahead else []
-        return _run([*clock, "php", str(ADMIN_SCRIPT), self._server, action], json.dumps(values))
-
-    def select(self, query: str, **values: str | int) -> list[dict[str, Any]]:
-        """Run a query with Totara's ``{table}`` names and psql's ``:'name'`` variables. A number is a user id."""
-        values = {name: f"#{value}" if isinstance(value, int) else value for name, value in values.items()}
-        sql = query.replace("{", self._table_prefix).replace("}", "")
-        return json.loads(_run_psql(self._database_url, f"SELECT coalesce(json_agg(t), '[]') FROM ({sql}) t;", values))
+        return run_command([*clock, "php", str(ADMIN_SCRIPT), self._server, action], json.dumps(values))
 
     def accounts(self):
         return [to_account(user) for user in self.select("SELECT * FROM {user} WHERE deleted = 0 ORDER BY id")]
@@ -122,9 +102,7 @@ class RealSite(Site):
 
     def emails(self):
         self.act("send_messages")
-        contents = [path.read_bytes() for path in _list_mail_files() if path not in self._earlier_mail]
-        messages = [email.message_from_bytes(content, policy=email.policy.default) for content in contents]
-        return [SiteEmail(message["To"].addresses[0].addr_spec, str(message["Subject"])) for message in messages]
+        return super().emails()
 
     def checksum(self):
         conditions = {"user": "WHERE id NOT IN (SELECT user_id FROM {totara_api_client} WHERE user_id IS NOT NULL)"}
@@ -185,20 +163,6 @@ class RealSite(Site):
         items = self._select_evidence(idnumber)
         return sorted(SiteEvidence(item["name"], to_day(int(item["completed"] or 0))) for item in items)
 
-    def back_up(self):
-        backup = f"{self._database}_{uuid.uuid4().hex[:12]}"
-        self._administer(f'CREATE DATABASE "{backup}" TEMPLATE "{self._database}"')
-        self._backups.append(backup)
-        return backup
-
-    def restore(self, backup):
-        if backup not in self._backups:
-            raise ValueError(f"{backup} is not a backup of this site")
-        self._administer(
-            f'DROP DATABASE "{self._database}" WITH (FORCE)', f'CREATE DATABASE "{self._database}" TEMPLATE "{backup}"'
-        )
-        self.act("purge_caches")
-
     def _add_certification(self, idnumber, years, renewal):
         self.act("add_certification", idnumber=idnumber, years=years, renewal=renewal)
 
@@ -223,10 +187,6 @@ class RealSite(Site):
             idnumber=idnumber,
         )
 
-    def _administer(self, *statements: str) -> None:
-        url = urlsplit(self._database_url)._replace(path="/postgres").geturl()
-        _run_psql(url, "".join(f"{statement};\n" for statement in statements), {})
-
 
 def wants_real_site() -> bool:
     return any(os.environ.get(PREFIX + name) for name in VARIABLES)
@@ -242,21 +202,3 @@ def open_real_site() -> Iterator[RealSite]:
         yield site
     finally:
         site.close()
-
-
-def _list_mail_files() -> list[Path]:
-    if MAIL_VARIABLE not in os.environ:
-        raise RuntimeError(f"To read a real site's e-mails, set {MAIL_VARIABLE} (see docs/tests.md).")
-    return sorted(Path(os.environ[MAIL_VARIABLE]).iterdir(), key=lambda path: path.stat().st_mtime_ns)
-
-
-def _run_psql(url: str, script: str, values: Mapping[str, str]) -> str:
-    options = [f"--set={name}={value}" for name, value in {**values, "ON_ERROR_STOP": "1"}.items()]
-    return _run(["psql", "--no-psqlrc", "--quiet", "--tuples-only", "--no-align", *options, url], script)
-
-
-def _run(command: list[str], stdin: str) -> str:
-    result = subprocess.run(command, input=stdin, capture_output=True, text=True, check=False)
-    if result.returncode:
-        raise RuntimeError(f"{command[0]} failed: {result.stdout}{result.stderr}")
-    return result.stdout.strip()

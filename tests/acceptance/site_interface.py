@@ -115,7 +115,7 @@ class Site(ABC):
 
     def add_accounts(self, accounts: Sequence[NewAccount]) -> list[int]:
         """Add many accounts at once, and return their user ids."""
-        return self._add_accounts([_to_user(account) for account in accounts])
+        return self._add_accounts([to_user(account) for account in accounts])
 
     def account_by_username(self, username: str) -> SiteAccount | None:
         return next((account for account in self.accounts() if account.username == username), None)
@@ -270,7 +270,7 @@ def to_field_value(data: str, kind: str) -> str | date:
     return datetime.fromtimestamp(int(data), UTC).date() if kind == "date" else data
 
 
-def _to_user(account: NewAccount) -> dict[str, Any]:
+def to_user(account: NewAccount) -> dict[str, Any]:
     username = account.username or f"user-{account.idnumber}".lower()
     return {
         "idnumber": account.idnumber,

@@ -1,0 +1,164 @@
+<?php
+// Acts on a test site as a learner or an administrator: php moodle_admin.php FOLDER ACTION, with JSON on standard input.
+
+define('CLI_SCRIPT', true);
+require($argv[1] . '/config.php');
+foreach (['course/lib', 'course/modlib', 'user/lib', 'user/profile/lib', 'user/profile/definelib', 'lib/completionlib'] as $library) {
+    require_once("$CFG->dirroot/$library.php");
+}
+
+use local_esrbridge\clock;
+use local_esrbridge\comparison;
+use local_esrbridge\completions;
+use local_esrbridge\writes;
+
+core\session\manager::set_user(get_admin());
+$input = json_decode(stream_get_contents(STDIN), true);
+if (isset($input['user'])) {
+    $column = is_int($input['user']) ? 'id' : 'idnumber';
+    $user = $DB->get_record('user', [$column => $input['user'], 'deleted' => 0], '*', MUST_EXIST);
+}
+$course = isset($input['course']) ? $DB->get_record('course', ['idnumber' => $input['course']], '*', MUST_EXIST) : null;
+$key = isset($user, $course) ? ['userid' => $user->id, 'course' => $course->id] : [];
+
+function get_manual_instance(stdClass $course): stdClass {
+    global $DB;
+    return $DB->get_record('enrol', ['courseid' => $course->id, 'enrol' => 'manual'], '*', MUST_EXIST);
+}
+
+function enrol_quietly(stdClass $user, stdClass $course): void {
+    $instance = get_manual_instance($course);
+    $instance->customint1 = 0;
+    enrol_get_plugin('manual')->enrol_user($instance, $user->id, $instance->roleid);
+}
+
+// Uses the plugin recompletion if the site has it, and otherwise deletes the same rows.
+function reset_course(stdClass $user, stdClass $course): void {
+    global $CFG, $DB;
+    if (core_component::get_component_directory('local_recompletion')) {
+        require_once("$CFG->dirroot/local/recompletion/locallib.php");
+        $config = local_recompletion_get_config($course);
+        $config->recompletiontype = 'ondemand';
+        set_config('forcearchivecompletiondata', 0, 'local_recompletion');
+        (new local_recompletion\task\check_recompletion())->reset_user($user->id, $course, $config);
+        return;
+    }
+    $key = ['userid' => $user->id, 'course' => $course->id];
+    $DB->delete_records('course_completions', $key);
+    $DB->delete_records('course_completion_crit_compl', $key);
+    $where = 'userid = :userid AND coursemoduleid IN (SELECT id FROM {course_modules} WHERE course = :course)';
+    $DB->delete_records_select('course_modules_completion', $where, $key);
+    comparison::record_reset($course->id, $user->id);
+    cache_helper::purge_by_definition('core', 'coursecompletion');
+    cache_helper::purge_by_definition('core', 'completion');
+}
+
+switch ($argv[2]) {
+    case 'table_prefix':
+        echo $CFG->prefix;
+        break;
+    case 'purge_caches':
+        cache_helper::purge_all();
+        break;
+    case 'set_up':
+        $token = local_esrbridge\setup::run(0, true);
+        echo json_encode(['token' => $token, 'url' => $CFG->wwwroot, 'framework' => (int) get_config('local_esrbridge', 'framework')]);
+        break;
+    case 'add_course':
+        $name = $input['idnumber'];
+        $course = create_course((object) [
+            'fullname' => "$name training", 'shortname' => $name, 'idnumber' => $name, 'category' => 1,
+            'enablecompletion' => 1, 'numsections' => 1, 'startdate' => 0,
+        ]);
+        $activity = create_module((object) [
+            'modulename' => 'page', 'course' => $course->id, 'section' => 1, 'visible' => 1, 'name' => 'Lesson',
+            'introeditor' => ['text' => '', 'format' => FORMAT_HTML, 'itemid' => 0], 'content' => 'Read this.',
+            'contentformat' => FORMAT_HTML, 'display' => 0, 'printintro' => 0, 'printlastmodified' => 0,
+            'completion' => COMPLETION_TRACKING_MANUAL, 'cmidnumber' => '',
+        ]);
+        $DB->insert_record('course_completion_criteria', [
+            'course' => $course->id, 'criteriatype' => COMPLETION_CRITERIA_TYPE_ACTIVITY, 'module' => 'page',
+            'moduleinstance' => $activity->coursemodule,
+        ]);
+        $DB->set_field('enrol', 'customint1', ENROL_SEND_EMAIL_FROM_NOREPLY, ['id' => get_manual_instance($course)->id]);
+        local_esrbridge\courses::set_months($course->id, $input['months']);
+        break;
+    case 'add_competency':
+        core_competency\api::create_competency((object) [
+            'shortname' => $input['idnumber'], 'idnumber' => $input['idnumber'], 'description' => '',
+            'competencyframeworkid' => get_config('local_esrbridge', 'framework'),
+        ]);
+        break;
+    case 'define_field':
+        $field = ['shortname' => $input['name']];
+        if (!$DB->record_exists('user_info_field', $field)) {
+            $DB->insert_record('user_info_field', $field + [
+                'name' => $input['name'], 'datatype' => $input['kind'] === 'date' ? 'datetime' : 'text',
+                'categoryid' => $DB->get_field('user_info_category', 'MIN(id)', []), 'param1' => 1900, 'param2' => 2100,
+            ]);
+        }
+        $DB->set_field('user_info_field', 'visible', $input['visible'] ? PROFILE_VISIBLE_ALL : PROFILE_VISIBLE_NONE, $field);
+        profile_purge_user_fields_cache();
+        break;
+    case 'add_accounts':
+        $ids = [];
+        foreach ($input['users'] as $values) {
+            $fixed = ['confirmed' => 1, 'mnethostid' => $CFG->mnet_localhost_id, 'password' => AUTH_PASSWORD_NOT_CACHED];
+            $ids[] = $id = $DB->insert_record('user', $values + $fixed);
+            context_user::instance($id);
+            profile_save_data((object) (['id' => $id] + array_combine(
+                array_map(fn($name) => "profile_field_$name", array_keys($values['fields'])),
+                $values['fields']
+            )));
+        }
+        echo json_encode($ids);
+        break;
+    case 'edit_account':
+        $DB->update_record('user', ['id' => $user->id] + $input['values']);
+        break;
+    case 'delete_account':
+        delete_user($user);
+        break;
+    case 'enrol':
+        enrol_quietly($user, $course);
+        break;
+    case 'unenrol':
+        enrol_get_plugin('manual')->unenrol_user(get_manual_instance($course), $user->id);
+        break;
+    case 'complete':
+        enrol_quietly($user, $course);
+        if ($DB->get_field('course_completions', 'timecompleted', $key)) {
+            reset_course($user, $course);
+        }
+        $criterion = $DB->get_record('course_completion_criteria', ['course' => $course->id], '*', MUST_EXIST);
+        $DB->insert_record('course_modules_completion', [
+            'coursemoduleid' => $criterion->moduleinstance, 'userid' => $user->id, 'completionstate' => COMPLETION_COMPLETE,
+            'timemodified' => $input['time'],
+        ]);
+        aggregate_completions(core_completion\api::mark_course_completions_activity_criteria($key + ['courseid' => $course->id]));
+        break;
+    case 'correct':
+        if ($input['time'] && clock::day((int) $DB->get_field('course_completions', 'timecompleted', $key)) === $input['day']) {
+            $DB->set_field('course_completions', 'timecompleted', $input['time'], $key);
+            cache_helper::purge_by_definition('core', 'coursecompletion');
+        } else {
+            $record = local_esrbridge\training_page::load_ledgers($user->id)[$course->id]->records[$input['day']];
+            writes::run_locked(fn() => completions::correct($record, $input['time']));
+        }
+        break;
+    case 'delete_row':
+        $DB->delete_records('course_completions', $key);
+        cache_helper::purge_by_definition('core', 'coursecompletion');
+        break;
+    case 'reset':
+        reset_course($user, $course);
+        break;
+    case 'unlock':
+        (new completion_info($course))->delete_course_completion_data();
+        break;
+    case 'run_task':
+        (new local_esrbridge\task\expire_training())->execute();
+        break;
+    default:
+        throw new coding_exception("unknown action $argv[2]");
+}

@@ -1,0 +1,185 @@
+"""A real Moodle site on this machine, with PostgreSQL and the plugin, and a clock that libfaketime sets.
+
+Use a site that exists only for tests, and one test process: its database is dropped and restored after each test.
+Actions go through Moodle's own PHP functions (``moodle_admin.php``).
+"""
+
+import json
+import os
+import shlex
+import time
+from collections.abc import Iterator, Mapping
+from contextlib import contextmanager
+from datetime import datetime
+from pathlib import Path
+from typing import Any
+
+from shared.common.clock import FixedClock
+from tests.acceptance.moodle.site_interface import MoodleSite, build_lms_settings
+from tests.acceptance.real_product import RealProduct, run_command
+from tests.acceptance.site_interface import SiteEvidence, SiteRecord, to_account, to_day, to_timestamp
+
+PREFIX = "ESRBRIDGE_TEST_MOODLE_"
+
+VARIABLES = {
+    "FOLDER": "the site's folder",
+    "PHP": "the command that runs PHP with the site's settings and clock",
+    "DATABASE_URL": "the site's PostgreSQL database, with a superuser's login",
+    "CLOCK_FILE": "the file that libfaketime reads for the web server and for that command",
+}
+
+ADMIN_SCRIPT = Path(__file__).with_name("moodle_admin.php")
+
+CHECKED_TABLES = (
+    "user", "user_info_data", "user_enrolments", "course_completions", "competency_usercomp", "competency_evidence",
+    "local_esrbridge_evidence",
+)  # fmt: skip
+
+_IS_PERSON = "(u.idnumber = :'idnumber' OR '#' || u.id = :'idnumber') AND u.deleted = 0"
+_OF_PERSON = f"JOIN {{user}} u ON u.id = c.userid AND {_IS_PERSON}"
+_COURSE = "(SELECT id FROM {course} WHERE idnumber = :'course')"
+
+
+class SiteClock(FixedClock):
+    """A story's clock, which also sets the site's. The site's then runs on."""
+
+    def set(self, moment: datetime) -> None:
+        FixedClock.set(self, moment)
+        offset = round(self.now().timestamp() - time.time())
+        Path(os.environ[f"{PREFIX}CLOCK_FILE"]).write_text(f"{offset:+d}\n", encoding="ascii")
+
+
+class RealSite(RealProduct, MoodleSite):
+    is_real = True
+
+    def __init__(self, variables: Mapping[str, str], folder: Path) -> None:
+        self._command = [*shlex.split(variables["PHP"]), str(ADMIN_SCRIPT), variables["FOLDER"]]
+        RealProduct.__init__(self, variables["DATABASE_URL"], f"{PREFIX}MAIL_FOLDER")
+        set_up = json.loads(self.act("set_up"))
+        self.framework = set_up["framework"]
+        (folder / "moodle-token").write_text(set_up["token"], encoding="ascii")
+        self.lms_settings = build_lms_settings(set_up["url"], str(folder / "moodle-token"))
+        MoodleSite.__init__(self)
+
+    def act(self, action: str, **values: Any) -> str:
+        """Run an action of the PHP script and return its output."""
+        return run_command([*self._command, action], json.dumps(values))
+
+    def accounts(self):
+        return [to_account(user) for user in self.select("SELECT *, 0 AS totarasync FROM {user} WHERE deleted = 0")]
+
+    def account(self, idnumber):
+        users = self.select(f"SELECT *, 0 AS totarasync FROM {{user}} u WHERE {_IS_PERSON}", idnumber=idnumber)
+        return to_account(users[0]) if users else None
+
+    def delete_account(self, idnumber):
+        self.act("delete_account", user=idnumber)
+
+    def define_field(self, name, kind="text", *, is_visible=False):
+        self.act("define_field", name=name, kind=kind, visible=is_visible)
+
+    def fields(self, idnumber):
+        rows = self.select(
+            f"SELECT f.shortname, f.datatype, c.data FROM {{user_info_data}} c {_OF_PERSON} "
+            "JOIN {user_info_field} f ON f.id = c.fieldid WHERE c.data NOT IN ('', '0')",
+            idnumber=idnumber,
+        )
+        return {
+            row["shortname"]: to_day(int(row["data"])) if row["datatype"] == "datetime" else row["data"] for row in rows
+        }
+
+    def checksum(self):
+        conditions = {"user": "WHERE username <> 'local_esrbridge'"}
+        query = "SELECT md5(coalesce(string_agg(r::text, '' ORDER BY r.id), '')) AS digest FROM {%s} r %s"
+        return {name: self.select(query % (name, conditions.get(name, "")))[0]["digest"] for name in CHECKED_TABLES}
+
+    def assign(self, idnumber, course):
+        self.act("enrol", user=idnumber, course=course)
+
+    def unassign(self, idnumber, course):
+        self.act("unenrol", user=idnumber, course=course)
+
+    def redate(self, idnumber, course, old_day, new_day):
+        self.act("correct", user=idnumber, course=course, day=str(old_day), time=to_timestamp(new_day))
+
+    def remove(self, idnumber, course, day):
+        self.act("correct", user=idnumber, course=course, day=str(day), time=0)
+
+    def delete_row(self, idnumber, course):
+        self.act("delete_row", user=idnumber, course=course)
+
+    def reset(self, idnumber, course):
+        self.act("reset", user=idnumber, course=course)
+
+    def unlock(self, course):
+        self.act("unlock", course=course)
+
+    def add_competency(self, idnumber):
+        self.act("add_competency", idnumber=idnumber)
+
+    def run_cron(self):
+        self.act("run_task")
+
+    def record(self, idnumber, course):
+        rows = self.select(
+            f"SELECT cc.timecompleted, r.timeexpires FROM {{user_enrolments}} c {_OF_PERSON} "
+            f"JOIN {{enrol}} e ON e.id = c.enrolid AND e.courseid = {_COURSE} "
+            "LEFT JOIN {course_completions} cc ON (cc.userid, cc.course) = (u.id, e.courseid) "
+            "LEFT JOIN {local_esrbridge_record} r "
+            "ON (r.userid, r.courseid, r.timecompleted) = (u.id, e.courseid, cc.timecompleted)",
+            idnumber=idnumber,
+            course=course,
+        )
+        if not rows:
+            return None
+        day = to_day(rows[0]["timecompleted"])
+        return SiteRecord("certified" if day else "assigned", day, to_day(rows[0]["timeexpires"]), None)
+
+    def completions(self, idnumber, course):
+        rows = self.select(
+            f"SELECT c.timecompleted FROM {{course_completions}} c {_OF_PERSON} WHERE c.course = {_COURSE} UNION "
+            f"SELECT c.timecompleted FROM {{local_esrbridge_record}} c {_OF_PERSON} WHERE c.courseid = {_COURSE} "
+            "AND c.state IN ('history', 'reset')",
+            idnumber=idnumber,
+            course=course,
+        )
+        return {to_day(row["timecompleted"]) for row in rows} - {None}
+
+    def is_proficient(self, idnumber, competency):
+        query = (
+            f"SELECT 1 FROM {{competency_usercomp}} c {_OF_PERSON} "
+            "JOIN {competency} k ON k.id = c.competencyid AND k.idnumber = :'competency' WHERE c.proficiency = 1"
+        )
+        return bool(self.select(query, idnumber=idnumber, competency=competency))
+
+    def evidence(self, idnumber):
+        rows = self.select(f"SELECT c.* FROM {{local_esrbridge_evidence}} c {_OF_PERSON}", idnumber=idnumber)
+        return sorted(SiteEvidence(row["name"], to_day(row["timecompleted"])) for row in rows)
+
+    def _add_course(self, idnumber, months):
+        self.act("add_course", idnumber=idnumber, months=months)
+
+    def _add_accounts(self, users):
+        return json.loads(self.act("add_accounts", users=users))
+
+    def _edit_account(self, idnumber, values):
+        self.act("edit_account", user=idnumber, values=values)
+
+    def _complete(self, idnumber, course, at):
+        self.act("complete", user=idnumber, course=course, time=at)
+
+
+def wants_real_site() -> bool:
+    return any(os.environ.get(PREFIX + name) for name in VARIABLES)
+
+
+@contextmanager
+def open_real_site(folder: Path) -> Iterator[RealSite]:
+    variables = {name: os.environ.get(PREFIX + name, "") for name in VARIABLES}
+    if missing := [f"{PREFIX}{name} ({VARIABLES[name]})" for name, value in variables.items() if not value]:
+        raise RuntimeError(f"To test on a real Moodle site, also set {', '.join(missing)}.")
+    site = RealSite(variables, folder)
+    try:
+        yield site
+    finally:
+        site.close()

@@ -1,0 +1,171 @@
+"""What a story can do on a Moodle site. It acts as a learner or an administrator, and reads the site's own database."""
+
+from abc import ABC, abstractmethod
+from collections.abc import Mapping, Sequence
+from datetime import date, datetime
+from typing import Any, Literal
+
+from tests.acceptance.site_interface import (
+    COLUMNS,
+    NewAccount,
+    Person,
+    SiteAccount,
+    SiteEmail,
+    SiteEvidence,
+    SiteRecord,
+    to_timestamp,
+    to_user,
+)
+
+
+class MoodleSite(ABC):
+    """A site on which the plugin's set-up has run, and whose time is the story's.
+
+    It has the methods of the Totara ``Site`` that the stories for both use, in which a certification is a course.
+    """
+
+    is_real: bool
+    lms_settings: dict[str, Any]
+    """The ``lms`` section of ``bridge.yaml``."""
+    framework: int
+    """The id of the framework that the set-up made."""
+
+    def __init__(self) -> None:
+        self._courses: list[tuple[str, int]] = []
+        self._empty_backup = self.back_up()
+
+    def add_certification(self, idnumber: str, years: int = 1) -> None:
+        """Add a course with one activity as its criterion, a welcome message, and a period unless ``years`` is 0."""
+        self._courses.append((idnumber, years))
+        self._add_course(idnumber, years * 12)
+
+    def add_account(self, idnumber: str, *values: str, **details: Any) -> int:
+        """Add an account with the fields of ``NewAccount``, and return its user id."""
+        return self.add_accounts([NewAccount(idnumber, *values, **details)])[0]
+
+    def add_accounts(self, accounts: Sequence[NewAccount]) -> list[int]:
+        users = [to_user(account) | {"fields": {k: str(v) for k, v in account.fields.items()}} for account in accounts]
+        return self._add_accounts(users)
+
+    def edit_account(self, idnumber: Person, /, **values: str | bool) -> None:
+        """Change fields of ``SiteAccount``."""
+        self._edit_account(idnumber, {COLUMNS.get(name, name): value for name, value in values.items()})
+
+    def complete(self, idnumber: Person, course: str, when: date | datetime) -> None:
+        """Let a learner meet the course's criterion, at noon if ``when`` is a day. Moodle e-mails them.
+
+        They are enrolled if need be. A course that is complete is first reset, as the plugin recompletion would do it.
+        """
+        self._complete(idnumber, course, to_timestamp(when))
+
+    def certified_on(self, idnumber: Person, course: str) -> date | None:
+        """Return the day in ``course_completions``, if the person is enrolled, so that they see it."""
+        record = self.record(idnumber, course)
+        return record.completed_on if record else None
+
+    def empty(self) -> None:
+        """Replace the site with a new one that has the same courses, and no accounts or training."""
+        self.restore(self._empty_backup)
+        for idnumber, years in self._courses:
+            self._add_course(idnumber, years * 12)
+
+    @abstractmethod
+    def accounts(self) -> list[SiteAccount]:
+        """Return all accounts that are not deleted, including the built-in ones."""
+
+    @abstractmethod
+    def account(self, idnumber: Person) -> SiteAccount | None: ...
+
+    @abstractmethod
+    def delete_account(self, idnumber: Person) -> None: ...
+
+    @abstractmethod
+    def define_field(self, name: str, kind: Literal["text", "date"] = "text", *, is_visible: bool = False) -> None:
+        """Add a profile field, or change who sees it. The set-up made ``ninumber``, ``dob`` and ``employeenumber``."""
+
+    @abstractmethod
+    def fields(self, idnumber: Person) -> dict[str, str | date]:
+        """Return the profile fields that have a value."""
+
+    @abstractmethod
+    def emails(self) -> list[SiteEmail]:
+        """Return every e-mail that the site has sent."""
+
+    @abstractmethod
+    def checksum(self) -> dict[str, str]:
+        """Return a digest of each table of accounts, enrolments, completions and ratings, without the service's row."""
+
+    @abstractmethod
+    def assign(self, idnumber: Person, course: str) -> None:
+        """Enrol a person."""
+
+    @abstractmethod
+    def unassign(self, idnumber: Person, course: str) -> None: ...
+
+    @abstractmethod
+    def redate(self, idnumber: Person, course: str, old_day: date, new_day: date) -> None:
+        """Move a completion to noon: in ``course_completions`` if it is there, or else on the correction page."""
+
+    @abstractmethod
+    def remove(self, idnumber: Person, course: str, day: date) -> None:
+        """Remove a completion on the plugin's correction page."""
+
+    @abstractmethod
+    def delete_row(self, idnumber: Person, course: str) -> None:
+        """Delete the person's row of ``course_completions`` and nothing else."""
+
+    @abstractmethod
+    def reset(self, idnumber: Person, course: str) -> None:
+        """Reset a person's course as the plugin recompletion does, with its event but without an archive."""
+
+    @abstractmethod
+    def unlock(self, course: str) -> None:
+        """Unlock a course's completion settings, which deletes everybody's completion and met criteria."""
+
+    @abstractmethod
+    def add_competency(self, idnumber: str) -> None:
+        """Add a competency to the framework, as the driver ``moodle-rest`` needs it."""
+
+    @abstractmethod
+    def run_cron(self) -> None:
+        """Run the plugin's nightly task."""
+
+    @abstractmethod
+    def record(self, idnumber: Person, course: str) -> SiteRecord | None:
+        """Return None unless the person is enrolled. The state is ``certified`` or ``assigned``, without a due date."""
+
+    @abstractmethod
+    def completions(self, idnumber: Person, course: str) -> set[date]:
+        """Return the days on the person's training page, and the day in ``course_completions``.
+
+        The page's day for the course's current completion is left out, as it may not have been compared yet.
+        """
+
+    @abstractmethod
+    def is_proficient(self, idnumber: Person, competency: str) -> bool: ...
+
+    @abstractmethod
+    def evidence(self, idnumber: Person) -> list[SiteEvidence]: ...
+
+    @abstractmethod
+    def back_up(self) -> str:
+        """Back up the database and return the backup's name."""
+
+    @abstractmethod
+    def restore(self, backup: str) -> None: ...
+
+    @abstractmethod
+    def _add_course(self, idnumber: str, months: int) -> None: ...
+
+    @abstractmethod
+    def _add_accounts(self, users: Sequence[Mapping[str, Any]]) -> list[int]: ...
+
+    @abstractmethod
+    def _edit_account(self, idnumber: Person, values: Mapping[str, str | bool]) -> None: ...
+
+    @abstractmethod
+    def _complete(self, idnumber: Person, course: str, at: int) -> None: ...
+
+
+def build_lms_settings(url: str, token_file: str) -> dict[str, Any]:
+    return {"driver": "moodle-plugin", "url": url, "token_file": token_file}
