@@ -14,6 +14,7 @@ from services.console.dead_letters import actions
 from services.ingest import store as ingest
 from services.ingest.arrival import calendar_monitor
 from services.ingest.checking import roster
+from services.ingest.lms.finding_store import list_findings
 from services.ingest.to_esr.full_file_requests import list_requests
 from services.outbound import store as outbound
 from services.outbound.accounts.commands import count_pending_decisions
@@ -62,6 +63,7 @@ async def _trust_report(
         absent = await roster.list_absent(connection, vpd)
         alarms = await calendar_monitor.list_alarms(connection, vpd)
         requests = await list_requests(connection, vpd)
+        feed_findings = [finding for _, finding in await list_findings(connection, [trust])]
     async with readers["people"].trust(vpd) as connection:
         states = await people.count_by_state(connection, vpd)
     async with readers["competency"].trust(vpd) as connection:
@@ -101,7 +103,10 @@ async def _trust_report(
         "accounts": counts["accounts"],
         "account_warnings": account_warnings,
         "operator": questions,
-        "findings": [{"code": finding.code, "sentence": finding.sentence} for finding in lms_state.findings],
+        "findings": [
+            {"code": finding.code, "sentence": finding.sentence}
+            for finding in dict.fromkeys((*lms_state.findings, *feed_findings))
+        ],
         "certifications": counts["certification"],
         "evidence": counts["evidence"],
         "reconciliation": lms_check["latest"],

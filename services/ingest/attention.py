@@ -1,4 +1,4 @@
-"""Reports files that need attention and files that did not arrive."""
+"""Reports files that need attention, files that did not arrive, and LMS reports that cannot be read."""
 
 from collections.abc import Sequence
 from datetime import datetime
@@ -8,6 +8,7 @@ from sqlalchemy import text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.ingest.domain import FEED_STREAM
+from services.ingest.lms.finding_store import list_findings
 from services.ingest.schema import WITH_PARKED_COMPLETIONS
 from shared.accounting import Fate
 from shared.config import TrustConfig
@@ -29,9 +30,11 @@ MAX_PARKED_AGE: Final = "7 days"
 
 
 async def find_issues(connection: AsyncConnection, trusts: Sequence[TrustConfig], now: datetime) -> list[Issue]:
-    """Return the file issues of these trusts."""
+    """Return the file and feed issues of these trusts."""
     rows = await connection.execute(_ISSUES, {"vpd": [trust.vpd for trust in trusts], "now": now})
-    return [Issue(row.vpd, IssueKind(row.what), row.number, row.code, row.since, row.latest) for row in rows]
+    issues = [Issue(row.vpd, IssueKind(row.what), row.number, row.code, row.since, row.latest) for row in rows]
+    findings = await list_findings(connection, trusts)
+    return issues + [Issue(vpd, IssueKind.LMS_WAITS, 1, finding.code) for vpd, finding in findings]
 
 
 _IN_TRUSTS: Final = "vpd = ANY(CAST(:vpd AS text[]))"

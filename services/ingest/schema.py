@@ -253,6 +253,27 @@ MOODLE_COMPLETIONS: Final = Table(
     Column("second", BigInteger, primary_key=True, comment="epoch seconds of the completion"),
     Column("shown", Text, nullable=False, comment="its time as the report printed it last"),
     Column("file", Text, nullable=False, comment="the file in which it was handed in"),
+    Column(
+        "criterion",
+        BigInteger,
+        nullable=False,
+        server_default="0",
+        comment="epoch seconds at which its criteria were met; 0 if unknown",
+    ),
+    Column(
+        "read_at",
+        BigInteger,
+        nullable=False,
+        server_default="0",
+        comment="epoch seconds at which it was read; 0 if its time was not verified",
+    ),
+    Column(
+        "is_replaced",
+        Boolean,
+        nullable=False,
+        server_default="false",
+        comment="whether its time has since been corrected",
+    ),
     Index("moodle_completions_shown", "vpd", "user_idnumber", "course_idnumber", "shown"),
 )
 """Course completions read from Moodle. Rows are never deleted, so that each is ingested once."""
@@ -274,3 +295,13 @@ MOODLE_READS: Final = Table(
     Column("high", BigInteger, nullable=False, comment="epoch second up to which the report was read"),
     Column("full_at", DateTime(timezone=True), nullable=False, comment="when everything was read last"),
 )
+
+FEED_FINDINGS: Final = Table(
+    "feed_findings",
+    METADATA,
+    Column("vpd", Text, primary_key=True),
+    Column("feed", Text, primary_key=True),
+    Column("code", Text, nullable=False),
+    Column("sentence", Text, nullable=False),
+)
+"""What stopped the last read of a feed, until a read succeeds."""

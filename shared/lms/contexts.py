@@ -70,3 +70,5 @@ class ReaderContext(Generic[SettingsT]):
     open_secret: OpenSecret
     transport: httpx2.AsyncBaseTransport
     """Applies the site's rate limit."""
+    is_live: bool = True
+    """False while the trust only plans, when the LMS has none of its accounts yet."""

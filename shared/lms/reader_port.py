@@ -41,6 +41,7 @@ class ReadStatus:
     """Who wrote the completion: ``bridge``, ``lms``, or empty if the LMS cannot tell."""
     is_relisted: bool = False
     """Whether the completion was already there after the last restore, which may have brought it back."""
+    course: str = ""
 
 
 @dataclass(frozen=True, slots=True)
@@ -66,6 +67,20 @@ class ReportRow:
     user: str
     course: str
     shown: str
+
+
+@dataclass(frozen=True, slots=True)
+class KnownCompletion:
+    """A completion that has been read from a report. Times are epoch seconds."""
+
+    row: ReportRow
+    second: int
+    criterion: int = 0
+    """When the course's criteria were met; 0 if unknown."""
+    read_at: int = 0
+    """When it was read; 0 if by a release that did not verify ``second``."""
+    is_replaced: bool = False
+    """Whether its time has since been corrected."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -98,15 +113,19 @@ class ReaderStore(Protocol):
         """Save the read progress of a report."""
         ...
 
-    async def find_unseen_rows(self, rows: Sequence[ReportRow]) -> list[ReportRow]:
-        """Return the rows that have not been saved before, sorted."""
+    async def load_known_completions(self, rows: Sequence[ReportRow]) -> list[KnownCompletion]:
+        """Return everything that was saved for the people and courses of these rows."""
         ...
 
-    async def save_report_rows(self, completions: Mapping[ReportRow, ReadCompletion]) -> None:
-        """Mark rows as seen and save their completions in one transaction.
+    async def save_report_rows(self, known: Sequence[KnownCompletion], changes: Changes) -> None:
+        """Add or update what is known, and save the changes, in one transaction.
 
-        A completion that was already saved is not duplicated, even if the report now formats its time differently.
+        The only statuses that a report may save are corrections: ``HISTORY`` with ``replaces``, and ``REMOVED``.
         """
+        ...
+
+    def count_skipped_rows(self, counts: Mapping[str, int]) -> None:
+        """Log and count the rows of a report that are not the trust's completions, by reason."""
         ...
 
 

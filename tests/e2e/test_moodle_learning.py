@@ -1,7 +1,7 @@
 """Learning records to and from Moodle over HTTP: ESR competences become ratings, and courses competences."""
 
 import json
-from datetime import UTC, datetime
+from datetime import UTC, datetime, timedelta
 from pathlib import Path
 from typing import Any
 
@@ -10,10 +10,13 @@ import yaml
 from rich.console import Console
 
 from esrbridge.once import run_once
+from esrbridge.reports.report import collect_report
+from esrbridge.tables import with_tables
 from sandbox.moodle import http as moodle_http
 from sandbox.moodle.schema import TOKEN
 from sandbox.moodle.site import SandboxMoodle
 from sandbox.products import KNOWN_USER_IDNUMBER, create_moodle_site
+from shared.common.clock import FixedClock
 from tests.e2e import story
 from tests.e2e.test_lms_products import serve_app
 
@@ -110,3 +113,68 @@ async def test_competence_becomes_a_rating_and_a_course_becomes_a_competence(tmp
         # A completion from Moodle is not sent back to Moodle as a rating, and nothing is sent twice.
         assert site.notes(site.life_support) == []
         assert [len(site.notes(competency)) for competency in (site.fire, site.safeguarding)] == [1, 1]
+
+
+def confirm_all(folder: Path, now: datetime) -> list[tuple[str, str]]:
+    """Answer as ESR that it has loaded each new file. Return the day and change reason of every record sent so far."""
+    changes = []
+    for number, path in enumerate(sorted((folder / VPD / "to-esr").glob("*_CMP_*")), start=1):
+        records = [line.split("~") for line in path.read_text(encoding="iso-8859-1").splitlines()[1:-1]]
+        changes += [(record[12], record[18]) if record[0] == "TCA" else ("", record[0]) for record in records]
+        lines = [f"CFH~{path.name}~SUCCESS~{len(records)}~{len(records)}~0~0~~~"] + [
+            f"CFD~{line}~{record[0]}~{record[1]}~SUCCESS~~~~{record[3]}~12000101~"
+            for line, record in enumerate(records, start=1)
+        ]
+        if not list((folder / VPD / "from-esr").glob(f"*_CMC_*_{number:08}.DAT")):
+            name, stamp = f"CS_{VPD}_CST_CMC_{now:%Y%m%d}_{number:08}.DAT", f"{now:%Y%m%d %H%M%S}"
+            story.put(folder, VPD, name, story._file(VPD, name, stamp, stamp, stamp, lines))
+    return changes
+
+
+async def test_edited_date_is_one_correction_and_a_retake_is_one_new_record(tmp_path: Path, site: MoodleSite) -> None:
+    folder, courses = tmp_path / "bridge", site.moodle.courses
+    nights = (datetime(2026, 3, 3, 18, 30, tzinfo=UTC) + timedelta(days=days) for days in (0, 1, 2, 3, 4, 12, 13))
+    with serve_app(moodle_http.create_app(site.moodle)) as url:
+        configure(folder, url, site)
+        story.put(folder, VPD, story.FULL, story.sample(VPD, story.FULL))
+        await run_night(folder, site, next(nights))
+        learner = site.account_id(FERN)
+        courses.enrol(site.course, learner)
+        site.now = COMPLETED_AT
+        courses.complete_activity(site.course, learner)
+        await run_night(folder, site, next(nights))
+        for days in (2, 0, 2):
+            confirm_all(folder, site.now)
+            courses.set_completion_time(site.course, learner, int((COMPLETED_AT - timedelta(days=days)).timestamp()))
+            await run_night(folder, site, next(nights))
+        confirm_all(folder, site.now)
+        courses.reset(site.course, learner)
+        await run_night(folder, site, next(nights))
+        courses.complete_activity(site.course, learner)
+        await run_night(folder, site, next(nights))
+    assert confirm_all(folder, site.now) == [
+        ("20260304", "NEW"),
+        ("20260302", "CORRECTION"),
+        ("20260304", "CORRECTION"),
+        ("20260302", "CORRECTION"),
+        ("20260315", "NEW"),
+    ]
+
+
+async def test_wrongly_built_report_fails_the_run_and_shows_in_the_status(tmp_path: Path, site: MoodleSite) -> None:
+    folder = tmp_path / "bridge"
+    site.report = site.moodle.reports.add(columns=("course:idnumber", "user:idnumber", "completion:timecompleted"))
+    learner = site.moodle.add_account(username="fern", idnumber=FERN)
+    site.moodle.courses.enrol(site.course, learner)
+    site.moodle.courses.complete_activity(site.course, learner)
+    now = site.now + timedelta(hours=1)
+    with serve_app(moodle_http.create_app(site.moodle)) as url:
+        configure(folder, url, site)
+        run = await run_once(folder, now, Console(quiet=True), bars=False)
+    for report in (run, await with_tables(folder, FixedClock(now), collect_report)):
+        trust = report["trusts"][VPD]
+        assert report["exit"] == 1
+        assert ("lms-waits", "report-columns-wrong") in [
+            (item["what"], item["code"]) for item in trust["needs_somebody"]
+        ]
+        assert [finding["code"] for finding in trust["findings"]] == ["report-columns-wrong"]

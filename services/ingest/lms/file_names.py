@@ -29,5 +29,11 @@ COMPLETIONS_NAME: Final = re.compile(
 )
 """Matches generated completion files, which use the bridge's native format regardless of the trust's LMS."""
 
-STATUSES_NAME: Final = re.compile(rf"{_match_prefixes(FeedContent.STATUSES)}({FULL}|{HISTORY}|)[0-9a-f]{{32}}\.csv")
-"""Matches certification status files, which hold a full snapshot, history or changes."""
+STATUSES_NAME: Final = re.compile(
+    rf"(?:{_match_prefixes(FeedContent.STATUSES)}|{_match_prefixes(FeedContent.COMPLETIONS)}(?={HISTORY}))"
+    rf"({FULL}|{HISTORY}|)[0-9a-f]{{32}}\.csv"
+)
+"""Matches certification status files, which hold a full snapshot, history or changes.
+
+A feed of completions writes its corrections as history.
+"""

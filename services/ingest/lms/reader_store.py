@@ -17,7 +17,7 @@ from services.ingest.store import Arrival
 from shared.db.unit_of_work import UnitOfWork, UnitOfWorkFactory
 from shared.lms.files import FIELDS, HISTORY, REMOVED
 from shared.lms.product import Feed
-from shared.lms.reader_port import Changes, ReadCompletion, ReadStatus, ReportProgress, ReportRow
+from shared.lms.reader_port import Changes, KnownCompletion, ReadCompletion, ReadStatus, ReportProgress, ReportRow
 
 STATUS_COLUMNS: Final = (
     "user_idnumber", "certification_idnumber", "status", "completed_at", "expires_on", "window_opens_on", "read",
@@ -51,18 +51,7 @@ class DatabaseReaderStore:
 
     async def save_changes(self, changes: Changes) -> None:
         """Store the changes and the cursor in one transaction."""
-        current = [status for status in changes.statuses if status.status not in (HISTORY, REMOVED)]
-        history = [status for status in changes.statuses if status.status == HISTORY]
-        # Removals go last, newest first, so that each edit is known before the removal of the day that it replaces.
-        history += [status for status in reversed(changes.statuses) if status.status == REMOVED]
-        cursor = changes.cursor or self._work.clock.now().isoformat()
-        files = [
-            (kind, _format_statuses(statuses, cursor, is_relisted=changes.is_relisted))
-            for kind, statuses in ((file_names.FULL if changes.is_full else "", current), (file_names.HISTORY, history))
-            if statuses
-        ]
-        if changes.completions:
-            files.append(("", _format_completions(changes.completions)))
+        files = self._format_files(changes)
         async with self._work.unit() as uow:
             for kind, content in files:
                 await self._archive(uow, self._describe(kind, content), content)
@@ -84,23 +73,48 @@ class DatabaseReaderStore:
         async with self._work.engine.begin() as connection:
             await report_store.save_progress(connection, self._vpd, report, progress)
 
-    async def find_unseen_rows(self, rows: Sequence[ReportRow]) -> list[ReportRow]:
-        """Return the rows that have not been saved before."""
+    async def load_known_completions(self, rows: Sequence[ReportRow]) -> list[KnownCompletion]:
+        """Return everything that was saved for the people and courses of these rows."""
         async with self._work.reading() as connection:
-            return await report_store.find_unseen(connection, self._vpd, rows)
+            return await report_store.load_known(connection, self._vpd, rows)
 
-    async def save_report_rows(self, completions: Mapping[ReportRow, ReadCompletion]) -> None:
-        """Mark rows as seen and archive the new completions in one transaction."""
-        seconds = {row: int(completion.completed_at.timestamp()) for row, completion in completions.items()}
+    async def save_report_rows(self, known: Sequence[KnownCompletion], changes: Changes) -> None:
+        """Record what is known and archive the changes in one transaction."""
+        files = {kind: (self._describe(kind, content), content) for kind, content in self._format_files(changes)}
+        corrected = {(status.user, status.certification) for status in changes.statuses}
+        by_kind: dict[str, list[KnownCompletion]] = {}
+        for item in known:
+            kind = file_names.HISTORY if (item.row.user, item.row.course) in corrected else ""
+            by_kind.setdefault(kind, []).append(item)
         async with self._work.unit() as uow:
-            stored = await report_store.find_ingested(uow.connection, self._vpd, seconds)
-            new = [completions[row] for row in sorted(completions) if row not in stored]
-            content = _format_completions(new)
-            arrival = self._describe("", content)
-            if new:
+            for arrival, content in files.values():
                 await self._archive(uow, arrival, content)
-            await report_store.record_ingested(uow.connection, self._vpd, seconds, arrival.name)
-        self._count(int(bool(new)), len(new))
+            for kind, items in by_kind.items():
+                name = files[kind][0].name if kind in files else ""
+                await report_store.record_ingested(uow.connection, self._vpd, items, name)
+        self._count(len(files), len(changes.statuses) + len(changes.completions))
+
+    def count_skipped_rows(self, counts: Mapping[str, int]) -> None:
+        """Log and count the rows that one read of a report skipped."""
+        for reason, count in sorted(counts.items()):
+            self._work.metrics.report_rows_skipped.labels(self._feed.name, self._vpd, reason).inc(count)
+            log.info("report rows skipped", job=self._feed.name, vpd=self._vpd, reason=reason, count=count)
+
+    def _format_files(self, changes: Changes) -> list[tuple[str, bytes]]:
+        """Return the kind and content of each file that the changes need."""
+        current = [status for status in changes.statuses if status.status not in (HISTORY, REMOVED)]
+        history = [status for status in changes.statuses if status.status == HISTORY]
+        # Removals go last, newest first, so that each edit is known before the removal of the day that it replaces.
+        history += [status for status in reversed(changes.statuses) if status.status == REMOVED]
+        cursor = changes.cursor or self._work.clock.now().isoformat()
+        files = [
+            (kind, _format_statuses(statuses, cursor, is_relisted=changes.is_relisted))
+            for kind, statuses in ((file_names.FULL if changes.is_full else "", current), (file_names.HISTORY, history))
+            if statuses
+        ]
+        if changes.completions:
+            files.append(("", _format_completions(changes.completions)))
+        return files
 
     def _describe(self, kind: str, content: bytes) -> Arrival:
         """Build an arrival with a content-based name and no mtime, so that identical content is deduplicated."""
@@ -145,7 +159,9 @@ def _format_statuses(statuses: Sequence[ReadStatus], cursor: str, *, is_relisted
             "replaces": status.replaces,
             "origin": status.origin,
             "relisted": "yes" if is_relisted or status.is_relisted else "",
+            "course_idnumber": status.course,
         }
         for status in statuses
     ]
-    return to_csv_bytes(STATUS_COLUMNS, rows)
+    has_courses = any(status.course for status in statuses)
+    return to_csv_bytes((*STATUS_COLUMNS, "course_idnumber") if has_courses else STATUS_COLUMNS, rows)

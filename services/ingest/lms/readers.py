@@ -12,12 +12,15 @@ import httpx2
 
 from services.ingest.arrival import collector_store
 from services.ingest.arrival.accept import ArchivePathResolver
+from services.ingest.lms import finding_store
 from services.ingest.lms.reader_store import DatabaseReaderStore
 from shared.config import TrustConfig
 from shared.config.secret_file import create_secret_reader
 from shared.db.unit_of_work import UnitOfWorkFactory
+from shared.errors import LmsMisconfiguredError
 from shared.lms.contexts import ReaderContext
-from shared.lms.product import Feed, ReadLock
+from shared.lms.finding import Finding
+from shared.lms.product import Feed, FeedContent, ReadLock
 from shared.lms.registry import PRODUCTS
 from shared.lms.throttle import RateLimitedTransport
 from shared.network.http_client import create_external_transport
@@ -73,7 +76,13 @@ class FeedPoller:
         interval_seconds = self._feed.get_interval_seconds(trust.lms)
         store = DatabaseReaderStore(self._work, self._archive_path, trust.vpd, self._product, self._feed)
         context = ReaderContext(
-            trust.vpd, trust.lms, self._work.clock, store, partial(create_secret_reader, trust.vpd), transport
+            trust.vpd,
+            trust.lms,
+            self._work.clock,
+            store,
+            partial(create_secret_reader, trust.vpd),
+            transport,
+            is_live=trust.mode == "live",
         )
         # Closing the transport only drops its connections. It keeps its rate limit and is reused for the next poll.
         async with self._acquire(self._feed.get_lock(trust.vpd, trust.lms)) as is_held, aclosing(transport):
@@ -82,9 +91,19 @@ class FeedPoller:
             reader = self._feed.create_reader(context)
             try:
                 has_more = await reader.read()
+            except LmsMisconfiguredError as error:
+                await self._save_finding(trust.vpd, Finding(error.finding, error.sentence))
+                raise
             finally:
                 await reader.close()
+            await self._save_finding(trust.vpd, None)
         return PollResult(store.file_count, 0.0 if has_more else interval_seconds)
+
+    async def _save_finding(self, vpd: str, finding: Finding | None) -> None:
+        """Keep the finding of a feed of completions. Other feeds fail with their driver, which reports the cause."""
+        if FeedContent.COMPLETIONS in self._feed.reads:
+            async with self._work.engine.begin() as connection:
+                await finding_store.save_finding(connection, vpd, self._feed.name, finding)
 
     @asynccontextmanager
     async def _acquire(self, lock: ReadLock | None) -> AsyncIterator[bool]:

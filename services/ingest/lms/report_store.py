@@ -1,7 +1,7 @@
 """Queries for report readers: which rows have been seen, and how far each report has been read."""
 
-from collections.abc import Mapping, Sequence
-from typing import Any, Final
+from collections.abc import Sequence
+from typing import Final
 
 from sqlalchemy import select, text
 from sqlalchemy.dialects.postgresql import insert
@@ -9,7 +9,7 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.ingest.schema import MOODLE_COMPLETIONS, MOODLE_READS
 from shared.db.bulk import build_bulk_insert
-from shared.lms.reader_port import ReportProgress, ReportRow
+from shared.lms.reader_port import KnownCompletion, ReportProgress, ReportRow
 
 
 async def load_progress(connection: AsyncConnection, vpd: str, report: int) -> ReportProgress | None:
@@ -26,51 +26,45 @@ async def save_progress(connection: AsyncConnection, vpd: str, report: int, prog
     await connection.execute(row.on_conflict_do_update(index_elements=["vpd", "report"], set_=values))
 
 
-async def find_unseen(connection: AsyncConnection, vpd: str, rows: Sequence[ReportRow]) -> list[ReportRow]:
-    """Return the rows whose displayed time matches no ingested completion, in order."""
-    unseen = await connection.execute(_UNSEEN, {"vpd": vpd, **_columns(rows), "shown": [row.shown for row in rows]})
-    return [ReportRow(row.user_idnumber, row.course_idnumber, row.shown) for row in unseen]
+async def load_known(connection: AsyncConnection, vpd: str, rows: Sequence[ReportRow]) -> list[KnownCompletion]:
+    """Return the ingested completions of these rows' people and courses."""
+    params = {"vpd": vpd, "user_idnumber": [row.user for row in rows], "course_idnumber": [row.course for row in rows]}
+    return [
+        KnownCompletion(
+            ReportRow(row.user_idnumber, row.course_idnumber, row.shown),
+            row.second,
+            row.criterion,
+            row.read_at,
+            row.is_replaced,
+        )
+        for row in await connection.execute(_KNOWN, params)
+    ]
 
 
-async def find_ingested(connection: AsyncConnection, vpd: str, seconds: Mapping[ReportRow, int]) -> set[ReportRow]:
-    """Return the rows whose completion was already ingested under a different displayed time."""
-    rows = list(seconds)
-    params = {"vpd": vpd, **_columns(rows), "second": list(seconds.values())}
-    stored = {
-        (row.user_idnumber, row.course_idnumber, row.second) for row in await connection.execute(_INGESTED, params)
+async def record_ingested(connection: AsyncConnection, vpd: str, known: Sequence[KnownCompletion], file: str) -> None:
+    """Record completions as ingested in a file. Known ones are updated and keep their file."""
+    latest = {(item.row.user, item.row.course, item.second): item for item in known}.values()
+    params = {
+        "user_idnumber": [item.row.user for item in latest],
+        "course_idnumber": [item.row.course for item in latest],
+        "second": [item.second for item in latest],
+        "shown": [item.row.shown for item in latest],
+        "criterion": [item.criterion for item in latest],
+        "read_at": [item.read_at for item in latest],
+        "is_replaced": [item.is_replaced for item in latest],
     }
-    return {row for row, second in seconds.items() if (row.user, row.course, second) in stored}
+    await connection.execute(_UPSERT_COMPLETIONS, params | {"vpd": vpd, "file": file})
 
 
-async def record_ingested(connection: AsyncConnection, vpd: str, seconds: Mapping[ReportRow, int], file: str) -> None:
-    """Record completions as ingested in a file, updating the displayed time of known ones."""
-    rows = list(seconds)
-    params = {"vpd": vpd, **_columns(rows), "second": list(seconds.values()), "shown": [row.shown for row in rows]}
-    await connection.execute(_UPSERT_COMPLETIONS, params | {"file": file})
-
-
-def _columns(rows: Sequence[ReportRow]) -> dict[str, Any]:
-    return {"user_idnumber": [row.user for row in rows], "course_idnumber": [row.course for row in rows]}
-
-
-_UNSEEN: Final = text(
-    "SELECT r.user_idnumber, r.course_idnumber, r.shown FROM unnest(CAST(:user_idnumber AS text[]), "
-    "CAST(:course_idnumber AS text[]), "
-    "CAST(:shown AS text[])) AS r(user_idnumber, course_idnumber, shown) WHERE NOT EXISTS (SELECT FROM "
-    "ingest.moodle_completions c WHERE (c.vpd, c.user_idnumber, c.course_idnumber, c.shown) = "
-    "(:vpd, r.user_idnumber, r.course_idnumber, r.shown)) ORDER BY 1, 2, 3"
-)
-
-_INGESTED: Final = text(
-    "SELECT c.user_idnumber, c.course_idnumber, c.second FROM unnest(CAST(:user_idnumber AS text[]), "
-    "CAST(:course_idnumber AS text[]), "
-    "CAST(:second AS bigint[])) AS r(user_idnumber, course_idnumber, second) JOIN ingest.moodle_completions c "
-    "USING (user_idnumber, course_idnumber, second) WHERE c.vpd = :vpd"
+_KNOWN: Final = text(
+    "SELECT c.* FROM (SELECT DISTINCT * FROM unnest(CAST(:user_idnumber AS text[]), CAST(:course_idnumber AS text[])) "
+    "AS t(user_idnumber, course_idnumber)) r JOIN ingest.moodle_completions c USING (user_idnumber, course_idnumber) "
+    "WHERE c.vpd = :vpd"
 )
 
 _UPSERT_COMPLETIONS: Final = build_bulk_insert(
     MOODLE_COMPLETIONS,
-    ("user_idnumber", "course_idnumber", "second", "shown"),
+    ("user_idnumber", "course_idnumber", "second", "shown", "criterion", "read_at", "is_replaced"),
     scalars=("vpd", "file"),
     on_conflict="update",
     keep=("file",),

@@ -69,6 +69,9 @@ class Metrics:
         self.connection_files = counter(
             "esrbridge_connection_files_total", "Files collected or delivered.", *connection
         )
+        self.report_rows_skipped = counter(
+            "esrbridge_report_rows_skipped_total", "Rows skipped by reads of an LMS report.", "job", "vpd", "reason"
+        )
 
         self.dead_letters = counter("esrbridge_dead_letters_total", "Messages dead-lettered.", "service", "code")
         self.dead_letter_oldest_seconds = gauge(

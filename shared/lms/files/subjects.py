@@ -58,6 +58,7 @@ SUBJECTS: Final = {
             "completed_at",
             "expires_on",
             "window_opens_on",
+            "course_idnumber",
             "method",
             "replaces",
             "origin",

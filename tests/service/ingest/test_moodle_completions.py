@@ -11,7 +11,7 @@ from typing import Any
 import httpx2
 import pytest
 import structlog
-from sqlalchemy import select
+from sqlalchemy import insert, select
 from sqlalchemy.ext.asyncio import AsyncEngine
 from structlog.testing import capture_logs
 
@@ -19,17 +19,18 @@ from esrbridge.embedded import as_role
 from sandbox.moodle.access import CAPABILITIES, FUNCTIONS
 from sandbox.moodle.http import create_app
 from sandbox.moodle.site import SERVICE_ACCOUNT, TOKEN, SandboxMoodle
+from services.ingest import attention
 from services.ingest.arrival import accept
 from services.ingest.arrival.archive import Archive
 from services.ingest.lms import report_store as moodle_ledger
 from services.ingest.lms.readers import FeedPoller
-from services.ingest.schema import FILES, MOODLE_READS
+from services.ingest.schema import FILES, MOODLE_COMPLETIONS, MOODLE_READS
 from shared.common.clock import FixedClock
 from shared.config import TrustConfig
 from shared.config.lms import LmsSettings
 from shared.db.engine import make_engine
 from shared.db.unit_of_work import UnitOfWorkFactory
-from shared.lms.files import native_profile, read_completions
+from shared.lms.files import native_profile, read_completions, status_profile
 from shared.lms.products.moodle import reader as moodle_reader
 from shared.lms.products.moodle import report as moodle_report
 from shared.lms.products.moodle.product import Moodle
@@ -84,6 +85,8 @@ class MoodleRig:
             ).all()
         completions = []
         for row in rows:
+            if row.name.startswith("moodle-history-"):
+                continue
             assert (row.origin, row.status, row.name.startswith("moodle-")) == ("lms", "received", True)
             for record in read_completions(self.archive.path(trust_vpd, row.sha256), native_profile(), trust_vpd):
                 assert record.faults == ()
@@ -91,6 +94,30 @@ class MoodleRig:
                 person = record.fields["user_idnumber"].removeprefix(f"{trust_vpd}-")
                 completions.append((person, record.fields["certification_idnumber"], int(completed_at.timestamp())))
         return sorted(completions)
+
+    async def corrections(self) -> list[tuple[str, str]]:
+        """Return the old and the new day of every correction, in order."""
+        query = select(FILES).where(FILES.c.vpd == self.vpd, FILES.c.name.startswith("moodle-history-"))
+        async with self.engine.connect() as connection:
+            rows = (await connection.execute(query.order_by(FILES.c.received_at))).all()
+        return [
+            (record.fields["replaces"], record.fields["completed_at"][:10])
+            for row in rows
+            for record in read_completions(self.archive.path(self.vpd, row.sha256), status_profile(), self.vpd)
+            if "replaces" in record.fields
+        ]
+
+    async def issue_codes(self, *, is_enabled: bool = True) -> list[str]:
+        completions = MoodleCompletions(report=self.report if is_enabled else None)
+        lms = LmsSettings().model_copy(update={"moodle": MoodleSettings(completions=completions)})
+        trust = TrustConfig(vpd="999").model_copy(update={"vpd": self.vpd, "lms": lms})
+        async with self.engine.connect() as connection:
+            issues = await attention.find_issues(connection, [trust], datetime.fromtimestamp(self.now.seconds, UTC))
+        return [issue.code for issue in issues if issue.what == "lms-waits"]
+
+    def edit_date(self, second: int) -> None:
+        """Change the first learner's completion of FIRE, as an administrator would."""
+        self.site.courses.set_completion_time(self.fire, self.users[0], second)
 
     async def watermark(self) -> int | None:
         async with self.engine.connect() as connection:
@@ -137,7 +164,7 @@ def moodle_rig(engine: AsyncEngine, tmp_path: Path) -> MoodleRig:
     token.write_text(TOKEN)
     transport = httpx2.ASGITransport(create_app(site))
 
-    def make(*vpds: str, **overrides: Any) -> FeedPoller:
+    def make(*vpds: str, mode: str = "live", **overrides: Any) -> FeedPoller:
         settings = MoodleCompletions(**{"report": report, **overrides})
         lms = LmsSettings(
             url="https://moodle.example",
@@ -145,7 +172,10 @@ def moodle_rig(engine: AsyncEngine, tmp_path: Path) -> MoodleRig:
             calls_per_minute=10_000_000,
             moodle=MoodleSettings(completions=settings),
         )
-        trusts = [TrustConfig(vpd="999", lms=lms).model_copy(update={"vpd": trust_vpd}) for trust_vpd in vpds or (vpd,)]
+        trusts = [
+            TrustConfig(vpd="999", lms=lms).model_copy(update={"vpd": trust_vpd, "mode": mode})
+            for trust_vpd in vpds or (vpd,)
+        ]
         work = UnitOfWorkFactory("ingest", engine, MemoryBroker(), BusinessClock(now))
         return FeedPoller(
             work, trusts, archive.path, Moodle.feeds[0], pace=PollSettings(clock=now), transport=transport
@@ -485,3 +515,162 @@ async def test_weeks_of_random_learning_are_imported_exactly_once(moodle_rig: Mo
              for person, name, timestamp in expected}  # fmt: skip
     assert len(imported) == len(set(imported))
     assert set(imported) == dated
+
+
+# Corrected dates
+
+
+@pytest.mark.parametrize("zone", ["99", "Pacific/Auckland"])
+async def test_date_that_was_edited_before_the_first_read_is_imported(moodle_rig: MoodleRig, zone: str) -> None:
+    moodle_rig.site.change(SERVICE_ACCOUNT, timezone=zone)
+    moodle_rig.complete_course(moodle_rig.users[0], moodle_rig.fire)
+    moodle_rig.edit_date(START - 30 * DAY + 17)
+    await moodle_rig.poll(later=HOUR)
+    assert await moodle_rig.imported() == [("1", "FIRE", START - 30 * DAY + 17)]
+
+
+async def test_ordinary_completion_takes_one_call_and_an_edited_one_three(moodle_rig: MoodleRig) -> None:
+    for user in moodle_rig.users:
+        moodle_rig.complete_course(user, moodle_rig.fire)
+    moodle_rig.edit_date(START - 30 * DAY)
+    await moodle_rig.poll(later=HOUR)
+    filter_check, page, user_and_course_ids = 2, 2, 2
+    assert len(moodle_rig.site.calls) == filter_check + page + user_and_course_ids + 1 + 1 + 3
+
+
+async def test_each_change_of_the_day_is_one_correction(moodle_rig: MoodleRig) -> None:
+    moodle_rig.complete_course(moodle_rig.users[0], moodle_rig.fire)
+    await moodle_rig.poll(later=HOUR)
+    for days in (-2, 0, 3, 3.25):
+        moodle_rig.edit_date(START + int(days * DAY))
+        await moodle_rig.poll(later=8 * DAY)
+    assert await moodle_rig.poll(later=8 * DAY) == 0
+    assert await moodle_rig.imported() == [("1", "FIRE", START)]
+    assert await moodle_rig.corrections() == [
+        ("2026-03-03", "2026-03-01"),
+        ("2026-03-01", "2026-03-03"),
+        ("2026-03-03", "2026-03-06"),
+    ]
+
+
+async def test_backdated_retake_is_new_and_its_correction_leaves_the_first_completion(moodle_rig: MoodleRig) -> None:
+    moodle_rig.complete_course(moodle_rig.users[0], moodle_rig.fire)
+    await moodle_rig.poll(later=9 * DAY)
+    moodle_rig.site.courses.reset(moodle_rig.fire, moodle_rig.users[0])
+    assert await moodle_rig.poll(later=8 * DAY) == 0
+    moodle_rig.complete_course(moodle_rig.users[0], moodle_rig.fire)
+    for days in (5, -1, -2):
+        moodle_rig.edit_date(START + days * DAY)
+        await moodle_rig.poll(later=8 * DAY)
+    assert await moodle_rig.imported() == [("1", "FIRE", START), ("1", "FIRE", START + 5 * DAY)]
+    assert await moodle_rig.corrections() == [("2026-03-08", "2026-03-02"), ("2026-03-02", "2026-03-01")]
+
+
+async def test_without_criteria_a_date_after_the_last_read_is_a_retake(moodle_rig: MoodleRig) -> None:
+    for days in (-5, -3, 20):
+        moodle_rig.edit_date(START + days * DAY)
+        await moodle_rig.poll(later=8 * DAY)
+    assert await moodle_rig.imported() == [("1", "FIRE", START - 5 * DAY), ("1", "FIRE", START + 20 * DAY)]
+    assert await moodle_rig.corrections() == [("2026-02-26", "2026-02-28")]
+
+
+async def test_earlier_completion_of_a_twin_account_is_not_a_correction(moodle_rig: MoodleRig) -> None:
+    moodle_rig.complete_course(moodle_rig.users[0], moodle_rig.fire)
+    await moodle_rig.poll(later=HOUR)
+    twin = moodle_rig.site.add_account(username="twin", email="twin@x.example", idnumber=f"{moodle_rig.vpd}-1")
+    moodle_rig.site.courses.enrol(moodle_rig.fire, twin)
+    moodle_rig.site.courses.set_completion_time(moodle_rig.fire, twin, START - DAY)
+    await moodle_rig.poll(later=HOUR)
+    assert (len(await moodle_rig.imported()), await moodle_rig.corrections()) == (2, [])
+
+
+async def test_completions_of_an_earlier_release_are_not_repeated_and_a_wrong_day_is_corrected(
+    moodle_rig: MoodleRig,
+) -> None:
+    shown = {1: "Thursday, 5 March 2026, 6:00 AM", 2: "Tuesday, 3 March 2026, 6:00 AM"}
+    async with moodle_rig.engine.begin() as connection:
+        for number, text in shown.items():
+            moodle_rig.complete_course(moodle_rig.users[number - 1], moodle_rig.fire)
+            key = {"vpd": moodle_rig.vpd, "user_idnumber": f"{moodle_rig.vpd}-{number}", "course_idnumber": "FIRE"}
+            await connection.execute(insert(MOODLE_COMPLETIONS).values(**key, second=START, shown=text, file="old"))
+    moodle_rig.edit_date(START + 2 * DAY)
+    for _ in range(2):
+        await moodle_rig.poll(later=8 * DAY)
+    assert (await moodle_rig.imported(), await moodle_rig.corrections()) == ([], [("2026-03-03", "2026-03-05")])
+    assert moodle_rig.call_count("core_completion_get_course_completion_status") == 1
+
+
+# Wrongly built reports
+
+USER, COURSE, TIME = "user:idnumber", "course:idnumber", "completion:timecompleted"
+
+
+def complete_as(moodle_rig: MoodleRig, idnumber: str, course: int) -> None:
+    user = add_learner(moodle_rig.site, idnumber)
+    moodle_rig.site.courses.enrol(course, user)
+    moodle_rig.complete_course(user, course)
+
+
+async def test_skipped_rows_are_counted_by_reason(moodle_rig: MoodleRig) -> None:
+    for idnumber in ("", "998-1", "998-2", "EMP7"):
+        complete_as(moodle_rig, idnumber, moodle_rig.fire)
+    complete_as(moodle_rig, f"{moodle_rig.vpd}-8", moodle_rig.site.courses.add("", shortname="NEWS"))
+    with capture_logs() as logs:
+        await moodle_rig.poll(later=HOUR)
+    counts = {entry["reason"]: entry["count"] for entry in logs if entry["event"] == "report rows skipped"}
+    assert counts == {"no-user-idnumber": 1, "other-trust": 2, "other-user-idnumber": 1, "no-course-idnumber": 1}
+    labels = {"job": "moodle-completions", "vpd": moodle_rig.vpd, "reason": "other-trust"}
+    registry = moodle_rig.reader._work.metrics.registry
+    assert registry.get_sample_value("esrbridge_report_rows_skipped_total", labels) == 2
+    assert "EMP7" not in str(logs)
+
+
+@pytest.mark.parametrize(
+    ("columns", "code"),
+    [
+        ((COURSE, USER, TIME), "report-columns-wrong"),
+        ((USER, TIME, COURSE), "report-columns-wrong"),
+        (("user:fullname", COURSE, TIME), "report-no-users"),
+    ],
+)
+async def test_wrongly_built_report_is_a_finding_until_it_is_right(
+    moodle_rig: MoodleRig, columns: tuple[str, ...], code: str
+) -> None:
+    moodle_rig.complete_course(moodle_rig.users[0], moodle_rig.fire)
+    moodle_rig.reader = moodle_rig.make_poller(report=moodle_rig.site.reports.add(columns=columns))
+    assert await moodle_rig.poll(later=HOUR) == 0
+    assert moodle_rig.reader.get_waiting() == {f"{moodle_rig.vpd}/moodle": "LMS_MISCONFIGURED"}
+    assert await moodle_rig.issue_codes() == [code]
+    assert await moodle_rig.issue_codes(is_enabled=False) == []
+    moodle_rig.reader = moodle_rig.make_poller()
+    assert await moodle_rig.poll(later=HOUR) == 1
+    assert await moodle_rig.issue_codes() == []
+
+
+async def test_completions_without_any_course_idnumber_are_a_finding(moodle_rig: MoodleRig) -> None:
+    complete_as(moodle_rig, f"{moodle_rig.vpd}-8", moodle_rig.site.courses.add("", shortname="NEWS"))
+    await moodle_rig.poll(later=HOUR)
+    assert await moodle_rig.issue_codes() == ["report-no-courses"]
+
+
+async def test_quiet_week_with_only_a_course_without_idnumber_is_no_finding(moodle_rig: MoodleRig) -> None:
+    moodle_rig.complete_course(moodle_rig.users[0], moodle_rig.fire)
+    await moodle_rig.poll(later=30 * DAY)
+    complete_as(moodle_rig, f"{moodle_rig.vpd}-8", moodle_rig.site.courses.add("", shortname="NEWS"))
+    await moodle_rig.poll(later=HOUR)
+    assert moodle_rig.reader.get_waiting() == {}
+
+
+@pytest.mark.parametrize(
+    ("idnumber", "is_enrolled", "mode"), [("998-1", False, "live"), ("", True, "live"), ("EMP7", False, "plan")]
+)
+async def test_trust_without_completions_gets_no_finding(
+    moodle_rig: MoodleRig, idnumber: str, is_enrolled: bool, mode: str
+) -> None:
+    for user in () if is_enrolled else moodle_rig.users:
+        for course in (moodle_rig.fire, moodle_rig.moving):
+            moodle_rig.site.courses.unenrol(course, user)
+    complete_as(moodle_rig, idnumber, moodle_rig.fire)
+    moodle_rig.reader = moodle_rig.make_poller(mode=mode)
+    await moodle_rig.poll(later=HOUR)
+    assert moodle_rig.reader.get_waiting() == {}

@@ -45,7 +45,7 @@ IMPERSONAL_TABLES: Final = {
     "confirmations": {"sent_files", "file_answers", "cmc_files"},
     "ingest": {
         "files", "line_codes", "answers", "requests", "actions", "feeds", "alarms", "collected", "moodle_reads",
-        "totara_reads",
+        "totara_reads", "feed_findings",
     },
 }  # fmt: skip
 """Tables of org units, files, rules and counters. ``outfiles`` keeps whole files for a time, like the archive.

@@ -25,6 +25,7 @@ columns:
   completed_at: {header: completed_at, needed: column}
   expires_on: {header: expires_on, needed: column}
   window_opens_on: {header: window_opens_on, needed: column}
+  course_idnumber: {header: course_idnumber, needed: nothing}
   replaces: {header: replaces, needed: nothing}
   origin: {header: origin, needed: nothing}
   relisted: {header: relisted, needed: nothing}

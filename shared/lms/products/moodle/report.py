@@ -6,7 +6,9 @@ between pages, so a range that exceeds one page is halved.
 
 import html
 import json
+from datetime import datetime
 from typing import Any, Final
+from zoneinfo import ZoneInfo
 
 from shared.errors import LmsMisconfiguredError, LmsUnavailableError
 from shared.lms.products.moodle.settings import ReportColumns
@@ -24,6 +26,21 @@ EARLIEST_TIMESTAMP: Final = 1
 
 PAGE_SIZE: Final = 5000
 """Rows per response."""
+
+_ENGLISH_TIME: Final = "%A, %d %B %Y, %I:%M %p"
+
+
+def parse_shown_time(shown: str) -> datetime | None:
+    """Return the local minute that a report shows in English, or None for any other text."""
+    try:
+        return datetime.strptime(shown, _ENGLISH_TIME)  # noqa: DTZ007 - the text has no time zone
+    except ValueError:
+        return None
+
+
+def is_shown_as(second: int, shown: str, zone: ZoneInfo) -> bool:
+    """Whether a timestamp lies in the minute that a report shows."""
+    return datetime.fromtimestamp(second, zone).replace(second=0, tzinfo=None) == parse_shown_time(shown)
 
 
 class CompletionReport:
@@ -55,11 +72,12 @@ class CompletionReport:
         middle = (first + last) // 2
         return await self.fetch_rows(first, middle) | await self.fetch_rows(middle + 1, last)
 
-    async def _fetch_page(self, first: int, last: int, size: int) -> tuple[set[ReportRow], int]:
-        """Return up to ``size`` rows and the total row count. A size of 0 fetches all rows.
+    async def fetch_participants(self) -> set[ReportRow]:
+        """Return one page of the unfiltered report, which includes people who have completed nothing."""
+        return (await self._fetch_page(0, 0, PAGE_SIZE))[0]
 
-        Rows with no user or course are omitted.
-        """
+    async def _fetch_page(self, first: int, last: int, size: int) -> tuple[set[ReportRow], int]:
+        """Return up to ``size`` rows and the total row count. A size of 0 fetches all rows."""
         filter_values = {f"{_TIME}_operator": _RANGE_OPERATOR, f"{_TIME}_from": first, f"{_TIME}_to": last}
         await self._request(_FILTER, [("parameters", "{}"), ("values", json.dumps(filter_values))])
         response = await self._request(_RETRIEVE, [("page", "0"), ("perpage", str(size))])
@@ -67,8 +85,7 @@ class CompletionReport:
             data = response["data"]
             self._require_columns(len(data["headers"]))
             cells = [row["columns"] for row in data["rows"]]
-            rows = {self._parse_row(row_cells) for row_cells in cells}
-            return {row for row in rows if row.user and row.course}, int(data["totalrowcount"])
+            return {self._parse_row(row_cells) for row_cells in cells}, int(data["totalrowcount"])
         except (KeyError, TypeError, ValueError, IndexError, AttributeError) as error:
             raise LmsUnavailableError(
                 f"Moodle sent a report in an unexpected format ({type(error).__name__})"

@@ -12,7 +12,7 @@ from shared.config.secret_file import create_secret_reader
 from shared.errors import LmsUnavailableError
 from shared.lms.contexts import ReaderContext
 from shared.lms.product import Feed, FeedContent
-from shared.lms.reader_port import Changes, ReadCompletion, ReportProgress, ReportRow
+from shared.lms.reader_port import Changes, KnownCompletion, ReportProgress, ReportRow
 from shared.lms.registry import list_feeds
 from tests.unit.shared.lms.conformance.rigs import LEARNER, NOW, VPD, load_harness
 
@@ -30,7 +30,7 @@ class MemoryStore:
     def __init__(self) -> None:
         self.cursor = ""
         self.progress: dict[int, ReportProgress] = {}
-        self.rows: set[ReportRow] = set()
+        self.known: list[KnownCompletion] = []
         self.completions: list[tuple[str, str, datetime]] = []
         self.certifications: list[str] = []
         self.reads = FeedContent(0)
@@ -59,12 +59,15 @@ class MemoryStore:
     async def save_report_progress(self, report: int, progress: ReportProgress) -> None:
         self.progress[report] = progress
 
-    async def find_unseen_rows(self, rows: Sequence[ReportRow]) -> list[ReportRow]:
-        return sorted(set(rows) - self.rows)
+    async def load_known_completions(self, rows: Sequence[ReportRow]) -> list[KnownCompletion]:
+        return self.known
 
-    async def save_report_rows(self, completions: Mapping[ReportRow, ReadCompletion]) -> None:
-        self.rows |= set(completions)
-        await self.save_changes(Changes(completions=list(completions.values())))
+    async def save_report_rows(self, known: Sequence[KnownCompletion], changes: Changes) -> None:
+        self.known += known
+        await self.save_changes(changes)
+
+    def count_skipped_rows(self, counts: Mapping[str, int]) -> None:
+        pass
 
 
 class Poller:

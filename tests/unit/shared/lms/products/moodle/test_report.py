@@ -8,6 +8,7 @@ from urllib.parse import parse_qs
 import httpx2
 import pytest
 
+from shared.common.clock import LONDON
 from shared.errors import LmsMisconfiguredError, LmsUnavailableError
 from shared.lms.products.moodle.completion_times import CompletionTimeResolver
 from shared.lms.products.moodle.report import CompletionReport
@@ -38,9 +39,13 @@ def report_body(*rows: list[Any], total: int | None = None) -> dict[str, Any]:
     return {"data": data, "warnings": []}
 
 
-async def test_cells_are_read_as_the_page_shows_them_and_blank_ones_are_no_completion() -> None:
+async def test_cells_are_read_as_the_page_shows_them() -> None:
     rows = (["999-1", "A&amp;B", " Sunday "], ["999-1", "A&amp;B", "Sunday"], [None, "X", ""], ["999-2", "", "Sunday"])
-    assert await create_report(lambda _: report_body(*rows)).fetch_rows(1, 9) == {ROW}
+    assert await create_report(lambda _: report_body(*rows)).fetch_rows(1, 9) == {
+        ROW,
+        ReportRow("", "X", ""),
+        ReportRow("999-2", "", "Sunday"),
+    }
 
 
 async def test_filter_is_set_before_each_query() -> None:
@@ -92,6 +97,7 @@ async def test_unexplained_error_is_a_misconfiguration_without_its_text() -> Non
         {"completionstatus": {"completed": True, "aggregation": 1, "completions": [{"timecompleted": None}]}},
         {"completionstatus": {"completed": False, "aggregation": 1, "completions": [{"timecompleted": 7}]}},
         {"completionstatus": {"completed": True, "aggregation": 1, "completions": [{"timecompleted": 700}]}},
+        {"completionstatus": {"completed": True, "aggregation": 1, "completions": [{"timecompleted": 7}]}},
     ],
 )
 async def test_status_without_a_usable_time_falls_back_to_the_filter(odd: Any) -> None:
@@ -115,5 +121,6 @@ async def test_status_without_a_usable_time_falls_back_to_the_filter(odd: Any) -
 
     client = create_client(respond)
     report = CompletionReport(client, 1, ReportColumns())
-    assert await CompletionTimeResolver(client, report).resolve([ROW], 1, 9) == {ROW: 5}
-    assert await CompletionTimeResolver(client, report).resolve([ReportRow("999-1", "A&B", "Monday")], 1, 9) == {}
+    resolver = CompletionTimeResolver(client, report, LONDON)
+    assert (await resolver.resolve([ROW], 1, 9))[ROW].second == 5
+    assert await resolver.resolve([ReportRow("999-1", "A&B", "Monday")], 1, 9) == {}
