@@ -196,6 +196,19 @@ class AccountCode(Code):
         "the person has a new username or a first e-mail address, and the LMS could not tell them how to sign in",
         "Tell the person their username. They can set a password on the LMS's sign-in page.",
     )
+    A107 = (
+        "A107",
+        "several people have this e-mail address, so the bridge does not use it and has no password sent to it",
+        (
+            "Add an address of their own in the source system. The account will update automatically. If these are "
+            "two records of one person, record that decision instead."
+        ),
+    )
+    A108 = (
+        "A108",
+        "the directory does not know the person, so the account keeps its present login or gets an applicant's",
+        "Add the person to the directory with their employee number. The account will update within a day.",
+    )
 
 
 class MessageCode(Code):

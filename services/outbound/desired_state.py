@@ -7,10 +7,13 @@ from typing import Final
 from shared.config.accounts import AccountPolicy
 from shared.events import HierarchyChanged, Job, Person
 from shared.lms.account_settings import FieldMapping
-from shared.lms.writer_port import Account, HierarchyItem, JobAssignment, ProfileField
+from shared.lms.writer_port import Account, Candidate, HierarchyItem, JobAssignment, ProfileField
 
 NO_MAIL_DOMAIN: Final = "no-mail.invalid"
 """An LMS requires an e-mail address, and ``.invalid`` is never deliverable (RFC 2606)."""
+
+TEMPORARY_NAME_PREFIX: Final = "moved-"
+"""Starts the user name that an account has while it swaps values with another."""
 
 IMMEDIATELY: Final = date.min
 
@@ -26,7 +29,7 @@ def make_idnumber(vpd: str, key: str) -> str:
     return f"{vpd}-{key}"
 
 
-def make_unlinked_idnumber(account: Account) -> str:
+def make_unlinked_idnumber(account: Account | Candidate) -> str:
     """Return the idnumber for an account that has no earlier one to go back to."""
     return f"unlinked-{account.lms_id}"
 

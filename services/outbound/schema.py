@@ -34,6 +34,12 @@ GATES: Final = tables.gates(METADATA)
 WAITING: Final = tables.waiting(METADATA)
 HEARD: Final = tables.heard(METADATA)
 
+USES_ADDRESS: Final = (
+    "person->>'email' <> '' AND person->>'state' IN ('applicant', 'employee', 'non_staff') "
+    "AND COALESCE(person->>'same_as', '') = ''"
+)
+"""SQL condition: the person counts as a user of their e-mail address. Leavers and duplicate records do not."""
+
 ACCOUNTS: Final = Table(
     "accounts",
     METADATA,
@@ -81,6 +87,7 @@ ACCOUNTS: Final = Table(
     Index("accounts_closed_on", "vpd", "closed_on"),
     Index("accounts_jobs", "jobs", postgresql_using="gin"),
     Index("accounts_same_as", "vpd", text("(person->>'same_as')"), postgresql_where=text("person->>'same_as' <> ''")),
+    Index("accounts_address", "vpd", text("lower(btrim(person->>'email'))"), postgresql_where=text(USES_ADDRESS)),
     Index("accounts_refused", "vpd", "refused", postgresql_where=text("refused <> ''")),
     Index("accounts_jobs_refused", "vpd", "jobs_refused", postgresql_where=text("jobs_refused <> ''")),
 )

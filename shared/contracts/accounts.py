@@ -41,6 +41,7 @@ MATCH_REASONS: Final = {
     "account-gone": "The account can no longer be found. It has been deleted or its ID number has changed.",
     "username-taken": "A new account could not be created because the username is already in use.",
     "email-taken": "A new account could not be created because the e-mail address is already in use.",
+    "second-account": "This may be a second account of the same person. If you link it, the first is suspended.",
     "undone": "A previous link was undone.",
 }
 

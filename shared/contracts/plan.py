@@ -44,6 +44,7 @@ KIND_LABELS: Final[Mapping[str, str]] = {
     "reactivation": "Reactivations",
     "left-open": "Leavers' accounts left open",
     "cannot-log-in": "People who cannot log in",
+    "shared-address": "People who share an e-mail address",
     "hierarchy": "Organisations and positions",
     "job": "Job assignments",
     "certification": "Certifications",

@@ -49,6 +49,8 @@ class Capability(Flag):
     """The driver writes through the LMS's own HR import, which updates only accounts that are marked for it."""
     REWRITES_TRAINING = auto()
     """The driver does not see the training that other drivers wrote, so changing to it writes that again."""
+    KEEPS_AUTH = auto()
+    """The driver sets an account's authentication method only when it creates the account."""
 
 
 class FeedContent(Flag):

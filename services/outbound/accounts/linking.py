@@ -175,7 +175,7 @@ class AccountLinker:
             ]
             await match_store.save_matches(uow.connection, self._trust.vpd, questions, self._work.clock.now())
             for question in questions:
-                self._publish_match(uow, question)
+                publish_match(uow, self._trust.vpd, question)
 
     def _to_attempt(self, row: AccountRow, match: Match, survey: SiteSurvey) -> MatchAttempt:
         """Apply a match. Of those who should have no account, only leavers are linked, and nobody is asked about."""
@@ -254,7 +254,7 @@ class AccountLinker:
             ]
             await match_store.save_matches(uow.connection, vpd, changed, self._work.clock.now())
             for match in changed:
-                self._publish_match(uow, match)
+                publish_match(uow, vpd, match)
             links = [
                 AuditedDecision(match.person_id, "link", "rule", match.reason, {"lms_id": match.lms_id})
                 for match in changed
@@ -265,30 +265,32 @@ class AccountLinker:
             await match_queue.save_progress(uow.connection, vpd, matched)
         return saved
 
-    def _publish_match(self, uow: UnitOfWork, match: StoredMatch) -> None:
-        vpd, person_id, revision = self._trust.vpd, match.person_id, match.revision
-        if match.state == "asked":
-            event: events.Event = events.PersonMatchNeeded(
-                vpd=vpd,
-                cause=NO_CAUSE,
-                person_id=person_id,
-                revision=revision,
-                reason=match.reason,
-                candidates=len(match.candidates),
-            )
-            uow.emit(event, person_id, revision, match.reason)
-        elif match.state == "chosen":
-            event = events.PersonLinked(
-                vpd=vpd, cause=NO_CAUSE, person_id=person_id, revision=revision, decided_by=match.reason
-            )
-            uow.emit(event, person_id, revision)
-
     def _criteria_from_account(self, row: AccountRow, seen: Account) -> AccountSearchCriteria:
         """Build search criteria from the account as last seen, ignoring later changes in ESR."""
         return replace(
             build_criteria(self._trust.vpd, row),
             username=seen.username, email=seen.email, first_name=seen.first_name, last_name=seen.last_name,
         )  # fmt: skip
+
+
+def publish_match(uow: UnitOfWork, vpd: str, match: StoredMatch) -> None:
+    """Publish a question or a link."""
+    person_id, revision = match.person_id, match.revision
+    if match.state == "asked":
+        event: events.Event = events.PersonMatchNeeded(
+            vpd=vpd,
+            cause=NO_CAUSE,
+            person_id=person_id,
+            revision=revision,
+            reason=match.reason,
+            candidates=len(match.candidates),
+        )
+        uow.emit(event, person_id, revision, match.reason)
+    elif match.state == "chosen":
+        event = events.PersonLinked(
+            vpd=vpd, cause=NO_CAUSE, person_id=person_id, revision=revision, decided_by=match.reason
+        )
+        uow.emit(event, person_id, revision)
 
 
 def is_similar(seen: Account, candidate: Candidate) -> bool:

@@ -8,7 +8,7 @@ from sqlalchemy import Row, text
 
 from services.outbound.accounts import match_store
 from services.outbound.accounts.linking import CONFLICT_REASONS, NO_CAUSE
-from services.outbound.accounts.match_store import AuditedDecision, StoredMatch
+from services.outbound.accounts.match_store import SECOND_ACCOUNT, AuditedDecision, StoredMatch
 from shared.common.json_types import Json
 from shared.db.unit_of_work import UnitOfWork, UnitOfWorkFactory
 from shared.errors import DecisionError
@@ -146,7 +146,8 @@ async def _save(
             await match_store.requeue_account(uow.connection, vpd, after.person_id, "asked", reset=False)
         return
     # ``own``: the desired user name or e-mail address belongs to someone else.
-    matched = "" if after.state == "chosen" else "own" if before.reason in CONFLICT_REASONS.values() else "new"
+    is_conflict = before.reason in (*CONFLICT_REASONS.values(), SECOND_ACCOUNT)
+    matched = "" if after.state == "chosen" else "own" if is_conflict else "new"
     await match_store.requeue_account(
         uow.connection, vpd, after.person_id, matched, reset=before.reason == "account-gone"
     )

@@ -15,6 +15,9 @@ from services.outbound.desired_state_store import REDELIVER
 from services.outbound.schema import DECISIONS
 from shared.lms.writer_port import Candidate
 
+SECOND_ACCOUNT: Final = "second-account"
+"""The reason of a question about a person who already has an account from the bridge."""
+
 
 @dataclass(frozen=True, slots=True)
 class StoredMatch:

@@ -54,6 +54,7 @@ MatchReason = Literal[
     "belongs-to-another",
     "username-taken",
     "email-taken",
+    "second-account",
     "account-gone",
     "account-not-found",
     "link-refused",

@@ -13,6 +13,7 @@ import msgspec
 from sqlalchemy import Row, text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
+from services.outbound.accounts.shared_addresses import HAS_SHARED_ADDRESS
 from services.outbound.barriers import ACCOUNT_BARRIER, FILE_BARRIER
 from services.outbound.desired_state import is_retired
 from services.outbound.learning.pending import IS_AWAITING_HISTORY, IS_DUE
@@ -48,6 +49,8 @@ class AccountRow:
     """With ``stream``, the file that the person's latest event came from."""
     taken: Mapping[str, str] = field(default_factory=dict)
     """See ``taken_values``."""
+    has_shared_address: bool = False
+    """Whether several people have the person's e-mail address."""
     is_refreshed: bool = False
     """Whether ``seen`` has values from the LMS that are not stored yet."""
 
@@ -170,6 +173,7 @@ def _to_account_row(row: Row[Any]) -> AccountRow:
         row.stream,
         row.file_no,
         row.taken,
+        row.has_shared_address,
     )
 
 
@@ -230,7 +234,8 @@ _IS_READY: Final = f"(a.not_before IS NULL OR a.not_before <= :now) AND {ACCOUNT
 
 _SELECT_ACCOUNTS: Final = (
     "SELECT a.person_id, a.revision, a.person, a.seen, a.matched, a.directory_name, a.closes_on, a.closed_on, "
-    "a.refused, a.stream, a.file_no, a.taken, a.dirty FROM outbound.accounts a"
+    f"a.refused, a.stream, a.file_no, a.taken, a.dirty, {HAS_SHARED_ADDRESS} AS has_shared_address "
+    "FROM outbound.accounts a"
 )
 
 _IS_OPEN: Final = build_write_condition("accounts", "a")
@@ -316,7 +321,9 @@ UPDATE outbound.accounts a SET seen = COALESCE(CAST(t.seen AS jsonb) || CASE
     refused = CASE WHEN a.revision = t.revision THEN t.refused ELSE a.refused END,
     dirty = a.dirty AND NOT (a.revision = t.revision AND t.done),
     closed_on = COALESCE(t.closed_on, a.closed_on), matched = COALESCE(t.matched, a.matched),
-    warnings = COALESCE(t.warnings, a.warnings), taken = COALESCE(CAST(t.taken AS jsonb), a.taken),
+    warnings = CASE WHEN NOT a.dirty AND strpos(a.warnings, 'A106') > 0 AND strpos(t.warnings, 'A106') = 0
+        THEN trim(t.warnings || ' A106') ELSE COALESCE(t.warnings, a.warnings) END,
+    taken = COALESCE(CAST(t.taken AS jsonb), a.taken),
     lms_suspends = COALESCE(t.lms_suspends, a.lms_suspends),
     login_messages = trim(a.login_messages || ' ' || t.login_messages),
     not_before = t.not_before, directory_name = COALESCE(t.directory_name, a.directory_name),
@@ -332,4 +339,7 @@ FROM unnest(CAST(:person_id AS text[]), CAST(:revision AS bigint[]), CAST(:seen 
         warnings, taken, lms_suspends, login_messages)
 WHERE a.vpd = :vpd AND a.person_id = t.person_id
 """)
-"""``previous`` keeps a changed user name and e-mail address, for an import that later rejects the change."""
+"""``previous`` keeps a changed user name and e-mail address, for an import that later rejects the change.
+
+A daily check keeps the warning A106, because the person has still not been told how to sign in.
+"""

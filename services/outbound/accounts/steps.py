@@ -4,7 +4,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from datetime import date
 
-from services.outbound.accounts import ownership
+from services.outbound.accounts import logins, ownership
 from services.outbound.accounts.pending import AccountRow
 from services.outbound.accounts.substitutes import substitute_refused_values
 from services.outbound.desired_state import desired_account, is_stand_in_address, make_stand_in_address
@@ -25,13 +25,19 @@ def build_desired_account(trust: TrustConfig, row: AccountRow, directory_name: s
     source = desired_account(trust.vpd, row.person, trust.accounts, day, directory_name)
     capabilities = trust.lms.accounts_capabilities
     source, warnings = substitute_refused_values(source, row.seen, row.person.preferred_name, capabilities)
-    desired = _replace_taken_values(source, row.taken)
+    desired = _replace_taken_values(source, _list_unusable_values(trust, row, source))
+    is_name_unusable = desired.username != source.username
     if row.seen is not None:
-        desired = ownership.keep_lms_values(desired, row.seen, list_lms_owned(trust, row), is_linked=row.is_linked)
+        owned = list_lms_owned(trust, row)
+        desired = ownership.keep_lms_values(desired, row.seen, owned, is_linked=row.is_linked)
+        if _has_shared_address(row, desired) and not row.is_linked and "email" not in owned:
+            # A password reset would hand the account to whoever reads that mailbox.
+            desired = replace(desired, email=make_stand_in_address(desired.idnumber), has_work_email=False)
+    desired = logins.keep_working_login(trust, row, desired, directory_name, is_name_unusable=is_name_unusable)
     warnings = _drop_unused(warnings, source, desired)
-    has_no_password = desired.auth == "manual" and is_stand_in_address(desired.email) and not row.is_linked
-    if has_no_password and Capability.VALIDATES_ACCOUNTS in capabilities and AccountCode.A104 not in warnings:
-        warnings.append(AccountCode.A105)
+    warnings += _list_login_warnings(
+        trust, row, desired, directory_name, is_address_invalid=AccountCode.A104 in warnings
+    )
     return desired, " ".join(warnings)
 
 
@@ -69,17 +75,47 @@ def build_linked_account(trust: TrustConfig, row: AccountRow, candidate: Candida
     )
 
 
-def list_login_messages(before: Account | None, after: Account) -> list[str]:
+def list_login_messages(row: AccountRow, after: Account) -> list[str]:
     """Return the kinds of message that a person needs after a change, to be able to sign in with a password."""
-    if before is None or after.auth != "manual" or after.suspended or is_stand_in_address(after.email):
+    before = row.seen
+    is_unreachable = is_stand_in_address(after.email) or _has_shared_address(row, after)
+    if before is None or after.auth != "manual" or after.suspended or is_unreachable:
         return []
+    had_no_password = before.auth not in ("", "manual")
     was_unreachable = before.email.casefold() == make_stand_in_address(before.idnumber).casefold()
-    is_due = {"invitation": was_unreachable, "username": before.username != after.username}
+    is_due = {"invitation": was_unreachable or had_no_password, "username": before.username != after.username}
     return [kind for kind, due in is_due.items() if due]
 
 
+def _has_shared_address(row: AccountRow, account: Account) -> bool:
+    return row.has_shared_address and account.email.strip().lower() == row.person.email.strip().lower()
+
+
+def _list_unusable_values(trust: TrustConfig, row: AccountRow, source: Account) -> Mapping[str, str]:
+    """Return the user name and e-mail address that another account holds, or that come from a shared address."""
+    if not row.has_shared_address:
+        return row.taken
+    shared = {"email": source.email} | ({"username": source.username} if trust.accounts.username == "email" else {})
+    return {**row.taken, **shared}
+
+
+def _list_login_warnings(
+    trust: TrustConfig, row: AccountRow, desired: Account, directory_name: str, *, is_address_invalid: bool
+) -> list[AccountCode]:
+    lacks_address = is_stand_in_address(desired.email) and not is_address_invalid
+    has_no_password = lacks_address and desired.auth == "manual" and not row.is_linked
+    warnings = []
+    if row.has_shared_address:
+        warnings.append(AccountCode.A107)
+    elif has_no_password and Capability.VALIDATES_ACCOUNTS in trust.lms.accounts_capabilities:
+        warnings.append(AccountCode.A105)
+    if logins.needs_directory_login(trust, row) and not (directory_name or row.is_linked or desired.suspended):
+        warnings.append(AccountCode.A108)
+    return warnings
+
+
 def _replace_taken_values(desired: Account, taken: Mapping[str, str]) -> Account:
-    """Replace a user name or e-mail address that is known to belong to someone else's account."""
+    """Replace a user name or e-mail address that is known not to be the person's alone."""
     if taken.get("username") == desired.username:
         desired = replace(desired, username=desired.idnumber.lower())
     if taken.get("email") == desired.email:

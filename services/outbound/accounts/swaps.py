@@ -9,7 +9,7 @@ from dataclasses import replace
 from typing import Final
 
 from services.outbound.accounts.pending import AccountRow
-from services.outbound.desired_state import NO_MAIL_DOMAIN
+from services.outbound.desired_state import NO_MAIL_DOMAIN, TEMPORARY_NAME_PREFIX
 from services.outbound.domain import AccountStep
 from shared.lms.writer_port import Account
 
@@ -66,7 +66,7 @@ def move_holders_first(
 
 def _make_temporary_step(row: AccountRow, step: AccountStep) -> AccountStep:
     """Return a step that only replaces the values which the account gives up."""
-    name = f"moved-{step.account.idnumber.lower()}"
+    name = TEMPORARY_NAME_PREFIX + step.account.idnumber.lower()
     temporary: Mapping[str, str] = {"username": name, "email": f"{name}@{NO_MAIL_DOMAIN}"}
     changes = {field: temporary[field] for field, _ in list_releases([(row, step)])}
     return AccountStep("update_account", replace(row.seen or step.account, **changes), is_temporary=True)  # type: ignore[arg-type]

@@ -7,13 +7,14 @@ from datetime import date, timedelta
 from itertools import groupby
 from typing import Final
 
-from services.outbound.accounts import guard, pending, swaps, taken_values, uncleared
+from services.outbound.accounts import guard, pending, shared_addresses, swaps, taken_values, uncleared
 from services.outbound.accounts.directory import Directory
 from services.outbound.accounts.driver_calls import call_driver
 from services.outbound.accounts.linking import CONFLICT_REASONS, NO_CAUSE, NOT_FOUND_CODES, AccountLinker
 from services.outbound.accounts.login_messages import get_message_driver
 from services.outbound.accounts.pending import AccountResult, AccountRow
 from services.outbound.accounts.reader import AccountReader
+from services.outbound.accounts.second_accounts import SecondAccountFinder
 from services.outbound.accounts.steps import (
     build_desired_account,
     choose_step,
@@ -50,6 +51,8 @@ class AccountSync:
         self._reader = AccountReader(work, trust, accounts, directory)
         self._linker = AccountLinker(work, trust, accounts)
         self._takeover = AccountTakeover(work, trust, accounts)
+        self._second_accounts = SecondAccountFinder(work, trust, accounts)
+        self._are_addresses_checked = False
         self._followers = refusals.RefusalRetrier(trust.vpd, "accounts", accounts)
         self.held_on: date | None = None
         """The day on which the guard held suspensions, as of the last check."""
@@ -60,9 +63,13 @@ class AccountSync:
         All existing accounts are matched and taken over first, so that the guard knows how many accounts there are.
         """
         if done := await self._linker.run(self._reader.look_up_usernames) or await self._take_over_links():
+            self._are_addresses_checked = False
             return done
         day = self._work.clock.today()
         rows = await self._load_pending(day)
+        if not rows:
+            return await self._check_addresses()
+        self._are_addresses_checked = False
         names = await self._reader.look_up_usernames(rows)
         refreshed = await self._write_idnumbers(await self._reader.refresh(rows, names, day))
         steps, up_to_date = self._plan_steps(refreshed, names, day)
@@ -85,6 +92,16 @@ class AccountSync:
         """Read the site and the directory again, so that a plan shows the matches and user names of today."""
         await self._reader.look_up_all_usernames()
         await self._linker.refresh(self._reader.look_up_usernames)
+        await self._second_accounts.check_site()
+
+    async def _check_addresses(self) -> int:
+        """Queue those whose address is newly shared or their own. It reads everyone, so it follows the last batch."""
+        if self._are_addresses_checked:
+            return 0
+        async with self._work.engine.begin() as connection:
+            requeued = await shared_addresses.requeue_changed(connection, self._trust.vpd)
+        self._are_addresses_checked = True
+        return requeued
 
     async def _load_pending(self, day: date) -> list[AccountRow]:
         vpd = self._trust.vpd
@@ -201,12 +218,7 @@ class AccountSync:
     async def _record_results(
         self, members: Sequence[PlannedStep], results: Sequence[OperationResult], names: dict[str, str], day: date
     ) -> None:
-        conflicts = [
-            (row, step.account, result)
-            for (row, step), result in zip(members, results, strict=True)
-            if step.operation == "ensure_account" and result.status == "rejected" and result.code in CONFLICT_REASONS
-        ]
-        referred = await self._linker.refer_conflicts(conflicts) if conflicts else set()
+        referred = await self._refer_conflicts(members, results, names)
         lost = [
             (row, step)
             for (row, step), result in zip(members, results, strict=True)
@@ -247,6 +259,20 @@ class AccountSync:
             if reactivated:
                 await due_learning.requeue_for_accounts(uow.connection, self._trust.vpd, reactivated)
 
+    async def _refer_conflicts(
+        self, members: Sequence[PlannedStep], results: Sequence[OperationResult], names: Mapping[str, str]
+    ) -> set[str]:
+        """Ask about the accounts that hold a refused user name or address, and return the people dealt with."""
+        conflicts = [
+            (row, step, result)
+            for (row, step), result in zip(members, results, strict=True)
+            if result.status == "rejected" and result.code in CONFLICT_REASONS and not step.is_temporary
+        ]
+        new = [(row, step.account, result) for row, step, result in conflicts if step.operation == "ensure_account"]
+        referred = await self._linker.refer_conflicts(new) if new else set()
+        rows = [replace(row, directory_name=names.get(row.person_id, "")) for row, *_ in conflicts]
+        return referred | await self._second_accounts.check_refused(rows)
+
     def _handle_accepted(
         self,
         uow: UnitOfWork,
@@ -269,7 +295,7 @@ class AccountSync:
         self, result: AccountResult, row: AccountRow, step: AccountStep, *, can_send: bool
     ) -> AccountResult:
         """Queue the messages that a change calls for, or list the person if the LMS cannot send them."""
-        messages = [] if step.is_temporary else list_login_messages(row.seen, step.account)
+        messages = [] if step.is_temporary else list_login_messages(row, step.account)
         if can_send:
             return replace(result, login_messages=messages)
         if messages and Capability.VALIDATES_ACCOUNTS in self._trust.lms.accounts_capabilities:

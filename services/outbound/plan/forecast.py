@@ -14,7 +14,7 @@ from shared.config import TrustConfig
 from shared.lms.product import Capability
 from shared.lms.writer_port import Account, JobAssignment
 
-_VALUE_NAMES = ("username", "first_name", "middle_names", "last_name", "email")
+_VALUE_NAMES = ("username", "first_name", "middle_names", "last_name", "email", "auth")
 
 
 class Item(NamedTuple):
@@ -56,10 +56,12 @@ def forecast_account(
         desired, warnings = steps.build_desired_account(trust, row, row.directory_name, day)
         if (step := steps.choose_step(trust, row, desired)) is None:
             break
-        items += _describe_step(trust, row.seen, step, warnings, can_send=can_send)
+        items += _describe_step(trust, row, step, warnings, can_send=can_send)
         row, is_final = replace(row, seen=step.account), step.is_final
     if row.seen is not None and desired.suspended and not row.seen.suspended:
         items.append(Item("left-open"))
+    if AccountCode.A107 in warnings and row.seen is not None and not row.seen.suspended:
+        items.append(Item("shared-address", after=row.person.email))
     return AccountForecast(row, tuple(items), row.seen, "jobs" in steps.list_lms_owned(trust, row))
 
 
@@ -72,14 +74,14 @@ def describe_job(job: JobAssignment | None) -> str:
 
 
 def _describe_step(
-    trust: TrustConfig, before: Account | None, step: AccountStep, warnings: str, *, can_send: bool
+    trust: TrustConfig, row: AccountRow, step: AccountStep, warnings: str, *, can_send: bool
 ) -> Iterator[Item]:
-    after = step.account
+    before, after = row.seen, step.account
     if before is None:
         yield Item("new-account", after=f"{after.first_name} {after.last_name}, {after.username}, {after.email}")
         # It is unknown what a reader of plain files does.
         if after.auth == "manual" and Capability.VALIDATES_ACCOUNTS in trust.lms.accounts_capabilities:
-            is_unreachable = AccountCode.A104 in warnings or AccountCode.A105 in warnings
+            is_unreachable = any(code in warnings for code in (AccountCode.A104, AccountCode.A105, AccountCode.A107))
             yield Item("cannot-log-in") if is_unreachable else Item("email", "password", after=after.email)
     elif step.operation in ("suspend", "reactivate"):
         yield Item("suspension" if step.operation == "suspend" else "reactivation")
@@ -87,7 +89,7 @@ def _describe_step(
         old, new = _list_values(before), _list_values(after)
         yield from (Item("value", name, old.get(name, ""), new[name]) for name in new if old.get(name, "") != new[name])
         if can_send:
-            yield from (Item("email", kind, after=after.email) for kind in steps.list_login_messages(before, after))
+            yield from (Item("email", kind, after=after.email) for kind in steps.list_login_messages(row, after))
 
 
 def _list_values(account: Account) -> dict[str, str]:

@@ -10,6 +10,7 @@ from typing import Final
 import msgspec
 import structlog
 
+from services.outbound.accounts.second_accounts import SecondAccountFinder
 from services.outbound.accounts.steps import build_desired_account, list_lms_owned
 from services.outbound.desired_state import make_idnumber
 from services.outbound.lms.drivers import LmsDrivers
@@ -83,6 +84,8 @@ class LmsChecker:
         read = RunResult(accounts_reason=await self._read_accounts(), training_reason=await self._read_training())
         result = await self._compare_all(read, active_run)
         started = 0 if run.is_dry_run or self._trust.is_planning else await self._repair(run, result)
+        if not (started or run.is_dry_run):  # in the last round, when changed idnumbers have been restored
+            await SecondAccountFinder(self._work, self._trust, self._site.accounts).check_site()
         async with self._work.engine.begin() as connection:
             await entries.prune_acceptances(connection, self._vpd, self._work.clock.today())
             states, codes = await difference_store.count(connection, self._vpd, run.number)

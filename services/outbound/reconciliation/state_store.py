@@ -10,6 +10,7 @@ from sqlalchemy import text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.outbound.accounts.pending import AccountRow
+from services.outbound.accounts.shared_addresses import HAS_SHARED_ADDRESS
 from services.outbound.reconciliation.comparison import Delivery
 from services.outbound.reconciliation.delivery_sql import IS_LIVE, UNWANTED_COPIES
 from services.outbound.schema import UNWANTED_IN_LMS
@@ -26,6 +27,7 @@ class _StoredPerson(msgspec.Struct, array_like=True, gc=False):
     directory_name: str
     closed_on: date | None
     taken: dict[str, str]
+    has_shared_address: bool
     is_disputed: bool
     deliveries: list[Delivery] | None
     completions: list[LmsCompletion] | None
@@ -79,6 +81,7 @@ def _to_records(stored: _StoredPerson) -> PersonRecords:
         stored.directory_name,
         closed_on=stored.closed_on,
         taken=stored.taken,
+        has_shared_address=stored.has_shared_address,
     )
     return PersonRecords(
         row,
@@ -105,7 +108,7 @@ _OBSERVED_TRAINING: Final = text(
 
 _PAGE: Final = text(f"""
 SELECT CAST(json_build_array(a.person_id, a.revision, a.person, a.seen, a.matched, a.directory_name, a.closed_on,
-    a.taken,
+    a.taken, {HAS_SHARED_ADDRESS},
     COALESCE((SELECT m.state = 'returning' OR m.state = 'asked' AND (m.reason <> 'account-gone' OR m.candidates <> '[]')
         AND a.matched = 'asked' FROM outbound.matches m WHERE (m.vpd, m.person_id) = (a.vpd, a.person_id)), false),
     (SELECT json_agg(json_build_array(d.person_id, d.key, d.kind, COALESCE(d.content->>'certification', ''),

@@ -48,6 +48,8 @@ def build_restored(
     }
     if not (is_our_email and original.email):
         changes.pop("email", None)
+    if "username" in changes and original.auth:  # a user name works only with its own method
+        changes["auth"] = original.auth
     original_fields = {field.name: field for field in original.fields}
     fields = tuple(
         original_fields.get(field.name, field) if field in written.fields else field for field in current.fields

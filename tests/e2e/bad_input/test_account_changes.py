@@ -77,9 +77,12 @@ async def test_addresses_and_user_names_can_be_rearranged(tmp_path, open_site):
             assert await nights.run(with_addresses(wanted), runs) == {}
             assert read_addresses() == wanted | {8: "8"}
 
-            # The two halves of a swap arrive on different nights.
-            assert await nights.run(with_addresses({1: "8"}), runs) == {"accounts-refused": 1}
-            assert read_addresses() == wanted | {8: "8"}
+            # The two halves of a swap arrive on different nights. In between, two people share an address.
+            assert await nights.run(with_addresses({1: "8"}), runs) == {}
+            assert {user["username"]: user["email"] for user in list_users()}.items() >= {
+                ("p5@trust.example", "p5@trust.example"),
+                ("p8@trust.example", f"{VPD}-8@no-mail.invalid"),
+            }
             assert await nights.run(with_addresses({8: "5"}), runs) == {}
             assert read_addresses() == wanted | {1: "8", 8: "5"}
 

@@ -26,7 +26,7 @@ MASK: Final = "***"
 SUCCESS_MESSAGES: Final = {
     "link": "The account has been linked. It will keep its learning records.",
     "several": "The decisions have been saved.",
-    "new": "None of the accounts were linked. A new account will be created for this person.",
+    "new": "None of the accounts were linked. A new account will be created, unless this person has one.",
     "undo": (
         "The link has been undone. What it caused will be reversed, and the person will need to be matched again."
     ),
@@ -124,7 +124,7 @@ async def _render_list(context: PageRequest, status: int = 200, **extra: Any) ->
     )
     people = [
         {"handle": hash_person(match.person_id), "person_id": match.person_id, "why": _reason_text(match)}
-        | {"candidates": match.candidates}
+        | {"candidates": match.candidates, "alternative": _describe_alternative(match)}
         for match in open_matches
     ]
     return context.page(
@@ -249,13 +249,17 @@ async def _render_match(context: PageRequest, match: OpenMatch, status: int = 20
         why_asked=_reason_text(match),
         fields=_field_names(match),
         mask=MASK,
-        choices=[*choices, ("new", "None of these: create a new account")],
+        choices=[*choices, ("new", f"None of these: {_describe_alternative(match).lower()}")],
         **variables,
     )
 
 
 def _person_hash(context: PageRequest) -> str:
     return str(context.request.path_params["person"])
+
+
+def _describe_alternative(match: OpenMatch) -> str:
+    return "Keep the present account" if match.reason == "second-account" else "Create a new account"
 
 
 def _reason_text(match: OpenMatch) -> str:

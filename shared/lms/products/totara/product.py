@@ -22,7 +22,7 @@ class GraphqlDriver(Driver[TotaraSiteSettings]):
     """Writes accounts and job assignments through the external API."""
 
     name = "totara-graphql"
-    capabilities = _PEOPLE | _HTTPS
+    capabilities = _PEOPLE | _HTTPS | Capability.KEEPS_AUTH
 
     async def create_writer(self, context: "WriterContext[TotaraSiteSettings]") -> "Channel":
         from shared.lms.products.totara.writers import create_graphql_writer

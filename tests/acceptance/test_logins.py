@@ -1,0 +1,52 @@
+"""People end with one account that they can sign in to, and no password goes to a shared mailbox."""
+
+from tests.acceptance.established import LINK_BY_NUMBER, add_old_account, edit_person, read_person
+from tests.acceptance.trust import FIRE, RESUSCITATION, SAFEGUARDING, account
+
+WARD = "ward7@trust.example"
+
+
+def test_second_account_is_found_and_linked(trust):
+    person, in_esr, in_first, in_second = trust.employ(), trust.ago(30), trust.ago(20), trust.ago(10)
+    trust.esr.add(person, FIRE, in_esr)
+    trust.run_nights()
+    first = trust.lms.account(account(person)).id
+    trust.lms.complete(first, "SGA", in_first)
+    second = trust.lms.add_account(read_person(trust, person)["employee_number"], "from.directory", auth="ldap")
+    trust.lms.complete(second, "RESUS", in_second)
+    trust.run_nights()
+    (question,) = trust.run("accounts matches")
+    assert (question["reason"], [item["lms_id"] for item in question["candidates"]]) == (
+        "second-account",
+        [str(second)],
+    )
+
+    trust.run("accounts link", person, second, "--why", "the account she signs in to")
+    trust.run_nights(3)
+
+    kept = trust.lms.account(account(person))
+    assert (kept.id, kept.username, kept.auth, kept.suspended) == (second, "from.directory", "ldap", False)
+    assert trust.lms.account(first).suspended
+    assert [trust.lms.certified_on(second, name) for name in ("FIRE", "SGA")] == [in_esr, in_first]
+    assert [trust.esr.days(person, key) for key in (SAFEGUARDING, RESUSCITATION)] == [[in_first], [in_second]]
+    assert trust.run("accounts matches") == []
+
+
+def test_invitation_waits_for_an_address_of_their_own(trust):
+    trust.settings["accounts"] = LINK_BY_NUMBER
+    *new, established = people = [trust.employ() for _ in range(4)]
+    user = add_old_account(trust, established)
+    for person, address in zip(people, (WARD, WARD.upper(), WARD, WARD), strict=True):
+        edit_person(trust, person, office_email=address)
+    trust.run_nights()
+    listed = trust.run("accounts waiting", "--warnings")
+    assert {entry["person_id"]: entry["warnings"] for entry in listed} == {person: ["A107"] for person in people}
+    assert trust.lms.account(user).email == f"old{established}@trust.example"
+
+    edit_person(trust, new[0], office_email="own@trust.example")
+    trust.run_nights()
+
+    assert [email.address for email in trust.lms.emails() if email.address.lower().endswith("@trust.example")] == [
+        "own@trust.example"
+    ]
+    assert trust.people_needing_attention() == set()

@@ -1,0 +1,72 @@
+"""What a plan says about logins and shared addresses."""
+
+from dataclasses import replace
+from datetime import date
+
+from services.outbound.accounts.pending import AccountRow
+from services.outbound.plan.forecast import Item, forecast_account
+from services.outbound.reverting.targets import build_restored
+from shared.config import TrustConfig
+from shared.events import Person
+from shared.lms.writer_port import Account
+
+WARD = "ward7@trust.example"
+LDAP = {
+    "username": "directory",
+    "auth": "ldap",
+    "applicant_auth": "manual",
+    "directory": {"url": "ldaps://directory.example", "base": "dc=example"},
+}
+MOODLE = {"driver": "moodle-rest", "url": "https://lms.example", "token_file": "token"}
+TOTARA_API = {
+    "driver": "totara-graphql",
+    "url": "https://lms.example",
+    "graphql": {"client_id": "id", "client_secret_file": "secret"},
+}
+FERN = Person("1", "employee", employee_number="20000001", first_name="Fern", last_name="Sampleton", email=WARD)
+WAITING = Account("999-1", "999-1", "Fern", "Sampleton", WARD, "PERM", has_work_email=True)
+
+
+def forecast(seen, lms=MOODLE, matched="new", owners=(), **row):
+    trust = TrustConfig.model_validate({"vpd": "999", "lms": lms, "accounts": LDAP | {"owners": dict(owners)}})
+    account_row = AccountRow("1", 1, FERN, seen, matched, **row)
+    return list(forecast_account(trust, account_row, date(2026, 3, 3), can_link=True, can_send=True).items)
+
+
+def test_change_of_login_is_listed_once_the_directory_knows_the_person():
+    assert forecast(WAITING) == []
+    assert forecast(WAITING, directory_name="fern") == [
+        Item("value", "username", "999-1", "fern"),
+        Item("value", "auth", "manual", "ldap"),
+    ]
+
+
+def test_method_stays_if_the_user_name_does():
+    assert forecast(WAITING, owners={"username": "lms"}, directory_name="fern") == []
+
+
+def test_driver_that_cannot_change_the_method_announces_the_user_name():
+    assert forecast(WAITING, TOTARA_API, directory_name="fern") == [
+        Item("value", "username", "999-1", "fern"),
+        Item("email", "username", after=WARD),
+    ]
+
+
+def test_return_to_a_password_brings_an_invitation_unless_the_address_is_shared():
+    switched, back = replace(WAITING, auth="ldap"), Item("value", "auth", "ldap", "manual")
+    assert forecast(switched) == [back, Item("email", "invitation", after=WARD)]
+    assert forecast(switched, owners={"email": "lms"}, has_shared_address=True) == [
+        back,
+        Item("shared-address", after=WARD),
+    ]
+
+
+def test_people_with_a_shared_address_are_listed():
+    kinds = [item.kind for item in forecast(None, has_shared_address=True)]
+    assert kinds == ["new-account", "cannot-log-in", "shared-address"]
+    assert forecast(WAITING, matched="linked", has_shared_address=True) == [Item("shared-address", after=WARD)]
+
+
+def test_rollback_restores_the_method_with_the_user_name():
+    written = replace(WAITING, username="fern", auth="ldap")
+    assert build_restored(written, written, WAITING, (), WARD) == WAITING
