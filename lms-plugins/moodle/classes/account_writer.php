@@ -143,6 +143,10 @@ final class account_writer {
         }
         $this->emailholders[strtolower($row['email'])][$userid] = $userid;
         $this->fields->save_changes($userid, $fields, $storedfields);
+        if ($user && isset($changes['auth']) && !is_internal_auth($changes['auth'])) {
+            // Moodle would lock the user out, because it cannot change a password in the directory.
+            unset_user_preference('auth_forcepasswordchange', $userid);
+        }
         if (isset($changes['suspended'])) {
             \core\session\manager::destroy_user_sessions($userid);
         }

@@ -39,7 +39,7 @@ final class accounts {
         $existing = [];
         foreach (array_chunk($input['rows'], 1000) as $idnumbers) {
             [$in, $params] = $DB->get_in_or_equal($idnumbers);
-            $existing += array_fill_keys($DB->get_fieldset_select('user', 'idnumber', "deleted = 0 AND idnumber $in", $params), true);
+            $existing += array_flip($DB->get_fieldset_select('user', 'idnumber', "deleted = 0 AND idnumber $in", $params));
         }
         return array_map(fn($idnumber) => isset($existing[$idnumber]), $input['rows']);
     }

@@ -68,8 +68,9 @@ final class comparison {
      */
     public static function confirm(ledger $ledger): ledger {
         global $DB;
-        $time = $DB->get_field('course_completions', 'timecompleted', ['userid' => $ledger->userid, 'course' => $ledger->course->id]);
-        return max(0, (int) $time) === $ledger->timeshown ? $ledger : self::run([$ledger->userid])[$ledger->userid][$ledger->course->id];
+        [$userid, $courseid] = [$ledger->userid, $ledger->course->id];
+        $time = $DB->get_field('course_completions', 'timecompleted', ['userid' => $userid, 'course' => $courseid]);
+        return max(0, (int) $time) === $ledger->timeshown ? $ledger : self::run([$userid])[$userid][$courseid];
     }
 
     /**
@@ -80,7 +81,7 @@ final class comparison {
      */
     public static function record_reset(int $courseid, int $userid = 0): void {
         global $DB;
-        $where = "courseid = ? AND state = 'current' AND ? IN (0, userid)
+        $where = "courseid = ? AND state = 'current' AND userid " . ($userid ? '= ?' : '> ?') . "
                   AND completionid NOT IN (SELECT id FROM {course_completions} WHERE course = ? AND timecompleted > 0)";
         $DB->set_field_select(ledger::TABLE, 'state', ledger::RESET, $where, [$courseid, $userid, $courseid]);
     }
@@ -115,7 +116,8 @@ final class comparison {
         foreach ($userids as $userid) {
             $known = ($stored[$userid] ?? []) + ($completions[$userid] ?? []) + ($archive[$userid] ?? []);
             foreach (array_keys(array_intersect_key($known, $courses)) as $courseid) {
-                $ledger = $ledgers[$userid][$courseid] = new ledger($userid, $courses[$courseid], $stored[$userid][$courseid] ?? []);
+                $ledger = new ledger($userid, $courses[$courseid], $stored[$userid][$courseid] ?? []);
+                $ledgers[$userid][$courseid] = $ledger;
                 $completion = $completions[$userid][$courseid] ?? self::describe_missing($ledger);
                 $hasremovals = $ledger->observe($completion, $archive[$userid][$courseid] ?? []) || $hasremovals;
             }
@@ -151,8 +153,8 @@ final class comparison {
         [$in, $params] = $DB->get_in_or_equal($userids);
         foreach ($DB->get_fieldset_select(ledger::TABLE, 'DISTINCT courseid', "userid $in AND $islost", $params) as $courseid) {
             $lostids = $DB->get_fieldset_select(ledger::TABLE, 'completionid', "courseid = ? AND $islost", [$courseid]);
-            $hasolder = $lostids && $DB->record_exists_select('course_completions', 'course = ? AND id < ?', [$courseid, max($lostids)]);
-            if (count($lostids) > 1 && !$hasolder) {
+            $isolder = 'course = ? AND id < ?';
+            if (count($lostids) > 1 && !$DB->record_exists_select('course_completions', $isolder, [$courseid, max($lostids)])) {
                 $where = "courseid = ? AND origin = 'bridge' AND $islost";
                 $DB->set_field_select(ledger::TABLE, 'state', ledger::HISTORY, $where, [$courseid]);
                 $DB->set_field_select(ledger::TABLE, 'state', ledger::RESET, "courseid = ? AND $islost", [$courseid]);

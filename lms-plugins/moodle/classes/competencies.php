@@ -156,27 +156,32 @@ final class competencies {
     /**
      * Gives the highest proficient grade, or the lowest that is not. The description outlasts this plugin.
      *
+     * Moodle's own function takes 20 queries, and would e-mail badges and complete parent competencies for ever.
+     *
      * @param int $userid
      * @param competency $competency
      * @param bool $isproficient
      * @param string $note
      */
     private static function rate(int $userid, competency $competency, bool $isproficient, string $note): void {
+        global $DB, $USER;
         static $grades = [];
         $grades[$competency->get('id')] ??= ratings::describe_scale($competency);
         ['values' => $count, 'proficient' => $proficient] = $grades[$competency->get('id')];
         $grade = $isproficient ? max($proficient) : (current(array_diff(range(1, $count), $proficient)) ?: null);
-        api::add_evidence(
-            $userid,
-            $competency,
-            \context_user::instance($userid),
-            rating::ACTION_OVERRIDE,
-            'evidence_manualoverride',
-            'core_competency',
-            url: new \moodle_url(self::URL, ['userid' => $userid]),
-            grade: $grade,
-            note: $note
-        );
+        $stamp = ['timemodified' => time(), 'usermodified' => $USER->id];
+        $key = ['userid' => $userid, 'competencyid' => $competency->get('id')];
+        $values = ['grade' => $grade, 'proficiency' => $grade ? (int) $isproficient : null] + $stamp;
+        if ($id = $DB->get_field('competency_usercomp', 'id', $key)) {
+            $DB->update_record('competency_usercomp', ['id' => $id] + $values);
+        } else {
+            $id = $DB->insert_record('competency_usercomp', $key + $values + ['status' => 0, 'timecreated' => time()]);
+        }
+        $DB->insert_record('competency_evidence', $stamp + [
+            'usercompetencyid' => $id, 'contextid' => \context_user::instance($userid)->id, 'action' => rating::ACTION_OVERRIDE,
+            'descidentifier' => 'evidence_manualoverride', 'desccomponent' => 'core_competency', 'timecreated' => time(),
+            'url' => (new \moodle_url(self::URL, ['userid' => $userid]))->out(false), 'grade' => $grade, 'note' => $note,
+        ], false);
     }
 
     /**

@@ -96,7 +96,7 @@ final class course_progress {
             $DB->delete_records('course_completion_crit_compl', $key);
             $DB->delete_records('course_completions', $key);
             self::clear_caches($ledger);
-        } else if ($DB->record_exists_select('course_completions', 'userid = :userid AND course = :course AND timecompleted > 0', $key)) {
+        } else if ($DB->get_field('course_completions', 'timecompleted', $key)) {
             if ($ledger->get_current()) {
                 return; // The course's recompletion settings exempt this user.
             }
@@ -129,7 +129,8 @@ final class course_progress {
                 }
             } else if (in_array($activity->modname, self::ATTEMPT_MODULES)) {
                 $provider = "mod_$activity->modname\\privacy\\provider";
-                $provider::delete_data_for_user(new approved_contextlist($user, "mod_$activity->modname", [$activity->context->id]));
+                $contexts = new approved_contextlist($user, "mod_$activity->modname", [$activity->context->id]);
+                $provider::delete_data_for_user($contexts);
             }
         }
         foreach (\grade_item::fetch_all(['courseid' => $courseid]) ?: [] as $item) {

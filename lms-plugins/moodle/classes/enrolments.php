@@ -51,7 +51,10 @@ final class enrolments {
     public static function load(array $userids): array {
         global $DB;
         [$in, $params] = $DB->get_in_or_equal($userids, onemptyitems: 0);
-        $sql = "SELECT ue.id, ue.userid, e.courseid FROM {user_enrolments} ue JOIN {enrol} e ON e.id = ue.enrolid WHERE ue.userid $in";
+        $sql = "SELECT ue.id, ue.userid, e.courseid
+                  FROM {user_enrolments} ue
+                  JOIN {enrol} e ON e.id = ue.enrolid
+                 WHERE ue.userid $in";
         $enrolled = [];
         foreach ($DB->get_records_sql($sql, $params) as $row) {
             $enrolled[$row->userid][$row->courseid] = true;
@@ -77,7 +80,7 @@ final class enrolments {
      * @return \stdClass|null
      */
     public function get_instance(int $courseid): ?\stdClass {
-        $this->instances[$courseid] ??= current(array_filter(enrol_get_instances($courseid, true), fn($item) => $item->enrol === 'manual'));
+        $this->instances[$courseid] ??= array_column(enrol_get_instances($courseid, true), null, 'enrol')['manual'] ?? false;
         return $this->instances[$courseid] ?: null;
     }
 

@@ -68,7 +68,8 @@ final class feed {
     private static function select_users(string $prefix, int $afteruserid): array {
         global $DB;
         [$hasprefix, $params] = people::prefix_condition($prefix);
-        $hadprefix = 'SELECT MAX(s.id) FROM {local_esrbridge_status} s WHERE s.userid = u.id AND ' . $DB->sql_like('s.personkey', '?');
+        $like = $DB->sql_like('s.personkey', '?');
+        $hadprefix = "SELECT MAX(s.id) FROM {local_esrbridge_status} s WHERE s.userid = u.id AND $like";
         array_push($params, $DB->sql_like_escape($prefix) . '%', $afteruserid);
         return people::select("($hasprefix OR ($hadprefix) > 0) AND u.id > ?", $params, comparison::USERS_PER_BATCH);
     }

@@ -172,7 +172,8 @@ final class links {
         if (\core_text::strlen($idnumber) > 255) {
             return writes::refuse('idnumber-invalid');
         }
-        if ($idnumber !== '' && $DB->record_exists_select('user', 'idnumber = ? AND id <> ? AND deleted = 0', [$idnumber, $user->id])) {
+        $isother = 'idnumber = ? AND id <> ? AND deleted = 0';
+        if ($idnumber !== '' && $DB->record_exists_select('user', $isother, [$idnumber, $user->id])) {
             return writes::refuse('idnumber-taken');
         }
         user_update_user((object) ['id' => $user->id, 'idnumber' => $idnumber], false);

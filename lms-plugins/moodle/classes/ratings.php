@@ -101,7 +101,8 @@ final class ratings {
         global $DB;
         [$in, $params] = $DB->get_in_or_equal(array_unique($idnumbers), onemptyitems: '');
         $users = [];
-        foreach ($DB->get_records_select('user', "deleted = 0 AND idnumber $in", $params, 'id', 'id, idnumber, suspended') as $user) {
+        $rows = $DB->get_records_select('user', "deleted = 0 AND idnumber $in", $params, 'id', 'id, idnumber, suspended');
+        foreach ($rows as $user) {
             $isshared = isset($users[$user->idnumber]);
             $users[$user->idnumber] = ['id' => $isshared ? -1 : (int) $user->id, 'suspended' => (bool) $user->suspended];
         }
@@ -119,7 +120,8 @@ final class ratings {
         global $DB;
         [$in, $params] = $DB->get_in_or_equal(array_unique($idnumbers), onemptyitems: '');
         $competencies = [];
-        foreach (competency::get_records_select("competencyframeworkid = ? AND idnumber $in", [$frameworkid, ...$params]) as $item) {
+        $items = competency::get_records_select("competencyframeworkid = ? AND idnumber $in", [$frameworkid, ...$params]);
+        foreach ($items as $item) {
             $competencies[$item->get('idnumber')] = ['id' => (int) $item->get('id'), 'grades' => self::describe_scale($item)];
         }
         return $competencies;

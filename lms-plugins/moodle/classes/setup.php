@@ -104,7 +104,8 @@ final class setup {
      */
     public static function format_settings(): string {
         global $CFG;
-        $lines = ['driver: moodle-plugin', "url: $CFG->wwwroot", 'token_file: secrets/moodle-token', 'time_zone: ' . clock::zone()->getName()];
+        $zone = clock::zone()->getName();
+        $lines = ['driver: moodle-plugin', "url: $CFG->wwwroot", 'token_file: secrets/moodle-token', "time_zone: $zone"];
         return implode("\n  ", ['lms:', ...$lines]);
     }
 
@@ -132,11 +133,13 @@ final class setup {
         global $DB;
         foreach (self::FIELDS as $shortname => $values) {
             if (!$field = $DB->get_record('user_info_field', ['shortname' => $shortname])) {
+                $category = ['name' => 'ESR', 'sortorder' => $DB->count_records('user_info_category') + 1];
                 $categoryid = $DB->get_field('user_info_category', 'id', ['name' => 'ESR'], IGNORE_MULTIPLE)
-                    ?: $DB->insert_record('user_info_category', ['name' => 'ESR', 'sortorder' => $DB->count_records('user_info_category') + 1]);
+                    ?: $DB->insert_record('user_info_category', $category);
                 $DB->insert_record('user_info_field', $values + [
                     'shortname' => $shortname, 'name' => get_string("field$shortname", 'local_esrbridge'), 'description' => '',
-                    'categoryid' => $categoryid, 'sortorder' => $DB->count_records('user_info_field', ['categoryid' => $categoryid]) + 1,
+                    'categoryid' => $categoryid,
+                    'sortorder' => $DB->count_records('user_info_field', ['categoryid' => $categoryid]) + 1,
                     'locked' => 1, 'visible' => PROFILE_VISIBLE_NONE, 'defaultdata' => '',
                 ]);
             } else if ($shortname !== 'employeenumber' && $field->visible != PROFILE_VISIBLE_PRIVATE) {
@@ -229,9 +232,9 @@ final class setup {
         global $CFG, $DB;
         require_once($CFG->dirroot . '/webservice/lib.php');
         $manager = new \webservice();
-        $id = $DB->get_field('external_services', 'id', ['shortname' => self::SHORTNAME]) ?: $manager->add_external_service((object) [
-            'name' => self::NAME . ' (' . self::SHORTNAME . ')', 'shortname' => self::SHORTNAME, 'enabled' => 1, 'restrictedusers' => 1,
-        ]);
+        $key = ['shortname' => self::SHORTNAME];
+        $values = ['name' => self::NAME . ' (' . self::SHORTNAME . ')', 'enabled' => 1, 'restrictedusers' => 1];
+        $id = $DB->get_field('external_services', 'id', $key) ?: $manager->add_external_service((object) ($key + $values));
         $DB->set_field('external_services', 'enabled', 1, ['id' => $id]);
         $ownfunctions = $DB->get_fieldset('external_functions', 'name', ['component' => 'local_esrbridge']);
         foreach ([...$ownfunctions, ...self::CORE_FUNCTIONS] as $function) {

@@ -108,7 +108,8 @@ final class statuses {
                     'personkey' => $users[$userid]->personkey, 'courseidnumber' => $course->idnumber,
                 ];
                 $ledger = $ledgers[$userid][$course->id] ?? new ledger($userid, $course);
-                foreach (self::describe_ledger($ledger, isset($enrolled[$userid][$course->id]) && $course->enablecompletion) as $values) {
+                $isenrolled = isset($enrolled[$userid][$course->id]) && $course->enablecompletion;
+                foreach (self::describe_ledger($ledger, $isenrolled) as $values) {
                     $row = $names + array_merge(self::EMPTY_VALUES, $values);
                     $rows[self::identify($row)] = $row;
                 }

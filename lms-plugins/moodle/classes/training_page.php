@@ -55,7 +55,8 @@ final class training_page {
         foreach ($DB->get_records(ledger::TABLE, ['userid' => $userid]) as $row) {
             $rows[$row->courseid][] = $row;
         }
-        return array_map(fn($course) => new ledger($userid, $course, $rows[$course->id]), array_intersect_key(courses::load(), $rows));
+        $courses = array_intersect_key(courses::load(), $rows);
+        return array_map(fn($course) => new ledger($userid, $course, $rows[$course->id]), $courses);
     }
 
     /**
@@ -67,8 +68,11 @@ final class training_page {
     public static function describe(\stdClass $record): string {
         $name = $record->origin === 'bridge' ? 'completedinesr' : 'completedon';
         $text = get_string($name, 'local_esrbridge', clock::display($record->timecompleted));
-        $expiry = ledger::has_expired($record) ? 'expiredon' : 'validuntil';
-        return $record->timeexpires ? "$text " . get_string($expiry, 'local_esrbridge', clock::display($record->timeexpires)) : $text;
+        if (!$record->timeexpires) {
+            return $text;
+        }
+        $name = ledger::has_expired($record) ? 'expiredon' : 'validuntil';
+        return "$text " . get_string($name, 'local_esrbridge', clock::display($record->timeexpires));
     }
 
     /**
@@ -86,12 +90,13 @@ final class training_page {
             $context = \context_course::instance($courseid);
             $cancorrect = has_capability('local/esrbridge:correct', $context);
             foreach ($ledger->get_present() as $record) {
+                $correcturl = new \moodle_url('/local/esrbridge/correct.php', ['id' => $record->id]);
                 $completions[] = self::export_dates($record) + [
                     'name' => format_string($ledger->course->fullname, true, ['context' => $context, 'escape' => false]),
                     'url' => (new \moodle_url('/course/view.php', ['id' => $courseid]))->out(false),
                     'origin' => get_string('origin' . ($record->origin ?: 'unknown'), 'local_esrbridge'),
                     'status' => get_string(self::name_status($ledger, $record), 'local_esrbridge'),
-                    'correcturl' => $cancorrect ? (new \moodle_url('/local/esrbridge/correct.php', ['id' => $record->id]))->out(false) : '',
+                    'correcturl' => $cancorrect ? $correcturl->out(false) : '',
                 ];
             }
         }

@@ -44,9 +44,10 @@ function xmldb_local_esrbridge_upgrade(int $oldversion): bool {
         $DB->set_field('external_services', 'component', null, ['component' => 'local_esrbridge']);
 
         // With this function, the driver moodle-rest can check that confidential profile fields are hidden.
-        $getserviceids = fn($name) => $DB->get_fieldset('external_services_functions', 'externalserviceid', ['functionname' => $name]);
+        $table = 'external_services_functions';
+        $getserviceids = fn($name) => $DB->get_fieldset($table, 'externalserviceid', ['functionname' => $name]);
         foreach (array_diff($getserviceids('local_esrbridge_ask'), $getserviceids('local_esrbridge_get_site')) as $id) {
-            $DB->insert_record('external_services_functions', ['externalserviceid' => $id, 'functionname' => 'local_esrbridge_get_site']);
+            $DB->insert_record($table, ['externalserviceid' => $id, 'functionname' => 'local_esrbridge_get_site']);
         }
 
         upgrade_plugin_savepoint(true, 2026122600, 'local', 'esrbridge');

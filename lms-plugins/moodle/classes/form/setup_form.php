@@ -48,7 +48,8 @@ final class setup_form extends \moodleform {
             $form->addElement('advcheckbox', 'newtoken', get_string('newtoken', 'local_esrbridge'));
         }
         $form->addElement('header', 'periods', get_string('periods', 'local_esrbridge'));
-        $form->addElement('html', \html_writer::tag('p', get_string(courses::load() ? 'periodsintro' : 'nocourses', 'local_esrbridge')));
+        $intro = get_string(courses::load() ? 'periodsintro' : 'nocourses', 'local_esrbridge');
+        $form->addElement('html', \html_writer::tag('p', $intro));
         foreach (courses::load() as $course) {
             $label = format_string($course->fullname) . ' (' . s($course->idnumber) . ')';
             $notes = setup::check_course($course);

@@ -137,7 +137,8 @@ final class provider implements
      */
     private static function filter_own_contexts(approved_contextlist $contextlist): array {
         $userid = $contextlist->get_user()->id;
-        return array_filter($contextlist->get_contexts(), fn($item) => $item instanceof \context_user && $item->instanceid == $userid);
+        $isown = fn($context) => $context instanceof \context_user && $context->instanceid == $userid;
+        return array_filter($contextlist->get_contexts(), $isown);
     }
 
     /**
