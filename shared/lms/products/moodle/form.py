@@ -35,6 +35,10 @@ class UserEntry:
         """Return this account's form variables for the given list index."""
         user = f"users[{index}]"
         pairs = [(f"{user}[{name}]", value) for name, value in self.values.items()]
+        if "id" in self.values and self.values.get("auth", "manual") != "manual":
+            # A first password that was never changed would lock the user out: Moodle cannot change one in a directory.
+            preference = f"{user}[preferences][0]"
+            pairs += [(f"{preference}[type]", "auth_forcepasswordchange"), (f"{preference}[value]", "0")]
         for number, (name, value) in enumerate(self.custom):
             pairs += [
                 (f"{user}[customfields][{number}][type]", name),

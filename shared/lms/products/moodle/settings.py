@@ -14,7 +14,7 @@ class ReportColumns(Section):
     course: int = Field(default=1, ge=0)
     """The course's idnumber."""
     completed: int = Field(default=2, ge=0)
-    """The completion time. It is compared as text and never parsed."""
+    """The completion time."""
 
 
 class MoodleCompletions(Section):

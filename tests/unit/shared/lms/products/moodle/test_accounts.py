@@ -492,3 +492,12 @@ async def test_empty_batch_makes_no_call(it: MoodleHarness) -> None:
     assert await it.driver.suspend([]) == await it.driver.reactivate([]) == []
     assert await it.driver.find_candidates([]) == []
     assert it.site.calls == []
+
+
+async def test_unchanged_first_password_does_not_lock_a_directory_user_out(it):
+    await it.driver.ensure_account([ZOE])
+    assert '"auth_forcepasswordchange": "1"' in it.account("999-1")["preferences"]
+
+    await it.driver.update_account([replace(ZOE, auth="ldap")])
+
+    assert '"auth_forcepasswordchange": "0"' in it.account("999-1")["preferences"]
