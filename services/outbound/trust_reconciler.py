@@ -15,6 +15,7 @@ from services.outbound.accounts.missing import check_for_missing
 from services.outbound.accounts.pending import WorkQuery
 from services.outbound.accounts.sync import AccountSync
 from services.outbound.jobs.sync import JobSync
+from services.outbound.learning.driver_change import apply_driver_change
 from services.outbound.learning.sync import TrainingSync
 from services.outbound.lms import refusals
 from services.outbound.lms.circuit import Circuit
@@ -240,4 +241,5 @@ class TrustReconciler:
         state.findings = tuple([finding for channel in session.site.channels for finding in await channel.check()])
         if state.findings:
             raise LmsMisconfiguredError(state.findings[0].sentence, state.findings[0].code)
+        await apply_driver_change(self._work.engine, self.trust)
         session.checked = True

@@ -138,6 +138,13 @@ def record_reversal(delivery: Delivery, withdrawn: Copies) -> Delivery:
     return _update_state(delivery) if delivery.ended else replace(delivery, state="wanted")
 
 
+def record_driver_change(delivery: Delivery) -> Delivery:
+    """Return the delivery for a driver that does not see its copies. That driver may be able to withdraw wrong ones."""
+    wrong = delivery.wrong_copies
+    delivery = replace(delivery, written=wrong, withdrawals=delivery.withdrawals | wrong, code="")
+    return _update_state(delivery) if delivery.ended else replace(delivery, state="wanted")
+
+
 def is_needed(copy: TrainingCopy, delivery: Delivery, needed: Collection[TrainingCopy]) -> bool:
     """Whether a retired copy must stay. ``needed`` holds the certifications that the account should have."""
     if copy.certification:
