@@ -11,6 +11,7 @@ TIERS = {
     "tests/acceptance/test_corrections_in_lms.py::test_moved_date_is_one_correction": MAIN,
     "tests/acceptance/test_restored_lms.py::test_restored_lms_is_repaired_by_the_next_night": MAIN,
     "tests/acceptance/totara_plugin/": MAIN,
+    "tests/acceptance/moodle/test_training.py::test_course_is_complete_then_due_then_retaken": MAIN,
     "tests/browser/": SYSTEM,
     "tests/browser/test_journeys.py::test_edit_replay_and_read_the_history": MAIN,
     "tests/e2e/": SYSTEM,

@@ -66,7 +66,8 @@ class RealSite(RealProduct, MoodleSite):
         return run_command([*self._command, action], json.dumps(values))
 
     def accounts(self):
-        return [to_account(user) for user in self.select("SELECT *, 0 AS totarasync FROM {user} WHERE deleted = 0")]
+        users = self.select("SELECT *, 0 AS totarasync FROM {user} WHERE deleted = 0 ORDER BY id")
+        return [to_account(user) for user in users]
 
     def account(self, idnumber):
         users = self.select(f"SELECT *, 0 AS totarasync FROM {{user}} u WHERE {_IS_PERSON}", idnumber=idnumber)

@@ -1,0 +1,103 @@
+"""A site goes live, or changes from ratings to course completions, through a plan that can be rolled back."""
+
+from tests.acceptance.established import LINK_BY_NUMBER, add_old_account
+from tests.acceptance.moodle.test_training import show, skip_to
+from tests.acceptance.test_go_live import WHY, apply, list_items
+from tests.acceptance.trust import CERTIFICATIONS, FIRE, RESUSCITATION, SAFEGUARDING, account
+
+
+def test_go_live_does_what_the_plan_listed_and_can_be_rolled_back(trust):
+    enrolled, trained, starter = trust.employ(), trust.employ(), trust.employ()
+    users = {person: add_old_account(trust, person) for person in (enrolled, trained)}
+    trust.lms.assign(users[enrolled], "FIRE")
+    trust.lms.complete(users[trained], "FIRE", trust.ago(300))
+    trust.lms.complete(users[trained], "SGA", trust.ago(20))
+    for person in (enrolled, trained, starter):
+        trust.esr.add(person, FIRE, trust.ago(50))
+    trust.esr.add(trained, SAFEGUARDING, trust.ago(400))
+    trust.settings |= {"mode": "plan", "accounts": LINK_BY_NUMBER}
+    checksum, before = trust.lms.checksum(), [trust.lms.account(user) for user in users.values()]
+
+    trust.run_nights()
+    plan = trust.run("plan", "--json", "--reveal")
+
+    assert (trust.lms.checksum(), plan["plan"]["notes"]) == (checksum, [])
+    planned = sorted((person, "FIRE") for person in (enrolled, trained, starter))
+    assert list_items(plan, "certification", "person_id", "subject") == planned
+    assert list_items(plan, "assignment", "person_id") == [(starter,)]
+
+    apply(trust, "accounts")
+    emails = trust.lms.emails()
+    apply(trust, "training")
+    apply(trust, "completions")
+
+    assert [show(trust, person) for person in (enrolled, trained, starter)] == [(trust.ago(50), True)] * 3
+    assert (trust.lms.emails(), trust.received_by_esr()) == (emails, [("NEW", trust.ago(20))])
+
+    for stage in ("completions", "training", "accounts"):
+        trust.run("rollback", "--stage", stage, *WHY, code=None)
+
+    assert [trust.lms.account(user) for user in users.values()] == before
+    assert [trust.lms.certified_on(user, "FIRE") for user in users.values()] == [None, trust.ago(300)]
+    assert trust.lms.record(users[enrolled], "FIRE").state == "assigned"
+    assert (trust.lms.record(account(starter), "FIRE"), show(trust, starter)) == (None, (None, False))
+
+
+def use_ratings(trust):
+    trust.lms.lms_settings |= {"driver": "moodle-rest"}
+    trust.lms.lms_settings["moodle"] = {"known_user": "known", "framework": trust.lms.framework}
+
+
+def rate_person(trust):
+    """Return a person whose training is in ratings: FIRE is valid, and RESUS has expired since it was written."""
+    trust.lms.add_account("known")
+    for name, _ in CERTIFICATIONS.values():
+        trust.lms.add_competency(name)
+    use_ratings(trust)
+    person = trust.employ()
+    trust.esr.add(person, FIRE, trust.ago(50))
+    trust.esr.add(person, RESUSCITATION, trust.ago(360))
+    trust.run_nights()
+    assert [show(trust, person, course) for course in ("FIRE", "RESUS")] == [(None, True)] * 2
+    skip_to(trust, trust.ago(-10))
+    trust.lms.lms_settings["driver"] = "moodle-plugin"
+    return person
+
+
+def test_site_with_ratings_keeps_them_and_gets_completions_through_a_plan(trust):
+    person = rate_person(trust)
+
+    trust.run_nights()
+    assert "plan-needed" in str(trust.report)
+    trust.settings["mode"] = "plan"
+    trust.run_nights()
+    plan = trust.run("plan", "--json")
+
+    assert [show(trust, person, course) for course in ("FIRE", "RESUS")] == [(None, True), (None, False)]
+    assert list_items(plan, "certification", "subject", "after") == [("FIRE", str(trust.ago(50)))]
+    assert list_items(plan, "evidence", "after") == [(str(trust.ago(360)),)]
+
+    for stage in ("accounts", "training", "completions"):
+        apply(trust, stage)
+    trust.settings["mode"] = "live"
+    trust.run_nights(2)
+
+    assert show(trust, person) == (trust.ago(50), True)
+    assert (trust.received_by_esr(), trust.people_needing_attention(), trust.report["exit"]) == ([], set(), 0)
+
+
+def test_site_can_go_back_to_ratings(trust):
+    person = rate_person(trust)
+    trust.settings["mode"] = "plan"
+    trust.run_nights()
+    trust.run("plan", "--json")
+    for stage in ("accounts", "training"):
+        apply(trust, stage)
+
+    trust.run("rollback", "--stage", "training", *WHY)
+    use_ratings(trust)
+    trust.settings["mode"] = "live"
+    trust.run_nights()
+    trust.lms.run_cron()
+
+    assert [show(trust, person, course) for course in ("FIRE", "RESUS")] == [(None, True), (None, False)]

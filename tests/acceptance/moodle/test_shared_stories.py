@@ -1,0 +1,47 @@
+"""The stories that are written for Totara and hold for Moodle too. Here they get this folder's ``trust``."""
+
+# ruff: noqa: F401
+
+from tests.acceptance.test_corrections_in_esr import (
+    test_copy_of_one_subject_is_no_evidence_of_another_in_the_same_course,
+    test_corrected_date_replaces_the_one_in_the_lms,
+    test_date_corrected_to_an_expired_one_before_the_lms_was_read_leaves_only_evidence,
+    test_evidence_follows_a_correction,
+    test_removed_competence_is_withdrawn_from_the_lms_and_the_earlier_one_counts_again,
+    test_removed_competence_that_stays_in_the_lms_does_not_count_and_needs_attention,
+)
+from tests.acceptance.test_corrections_in_lms import (
+    test_changed_copy_of_an_esr_record_changes_nothing_in_esr_and_needs_attention,
+    test_completion_of_a_course_with_two_live_versions_is_sent_once_as_the_newer,
+    test_completion_that_someone_deletes_in_esr_needs_attention,
+    test_mistyped_year_withdraws_nothing_and_its_correction_is_sent,
+    test_moved_date_is_one_correction,
+    test_removed_completion_is_withdrawn_from_esr,
+)
+from tests.acceptance.test_established_accounts import (
+    test_link_that_a_restore_lost_is_stored_again_without_touching_the_idnumber,
+    test_only_the_taken_value_is_replaced_and_only_while_it_is_taken,
+    test_people_are_told_how_to_sign_in,
+    test_second_account_is_given_up_for_the_old_one_without_losing_training,
+    test_training_of_unassigned_people_is_evidence_until_they_are_assigned,
+    test_undo_reverses_a_wrong_link_in_the_lms_and_in_esr,
+    test_working_address_is_never_replaced_by_a_worse_one,
+)
+from tests.acceptance.test_first_load import (
+    test_training_that_the_lms_already_has_is_not_written_again,
+)
+from tests.acceptance.test_restored_lms import (
+    test_mass_removal_waits_and_is_undone_when_it_is_rejected,
+    test_new_empty_lms_is_filled_after_one_approval,
+    test_removed_completion_that_a_restore_brings_back_stays_removed_when_its_window_opens,
+    test_restore_does_not_undo_corrections,
+    test_restored_lms_is_repaired_by_the_next_night,
+)
+from tests.acceptance.test_validity import (
+    test_accepted_training_stays_accepted_when_esr_saves_it_again_after_the_hire,
+    test_age_of_transferred_training_counts_to_the_projected_hire_date,
+    test_date_to_far_beyond_the_period_is_not_believed,
+    test_own_training_is_no_transfer_after_retire_and_return,
+    test_training_that_esr_has_ended_does_not_certify_for_the_lms_period,
+    test_training_that_has_expired_by_the_trusts_period_is_valid_nowhere,
+)

@@ -1,0 +1,181 @@
+"""Training from ESR shows as complete in Moodle for as long as it is valid, and Moodle's own reaches ESR once."""
+
+from datetime import timedelta
+
+import pytest
+
+from tests.acceptance.test_corrections_in_lms import complete_and_confirm
+from tests.acceptance.trust import FIRE, LOCAL, RESUSCITATION, SAFEGUARDING, account, add_years
+
+
+def skip_to(trust, day):
+    """Let time pass until noon of a day, with Moodle's cron but without the bridge."""
+    trust.clock.set(trust.clock.now().replace(year=day.year, month=day.month, day=day.day, hour=12))
+    trust.lms.run_cron()
+
+
+def show(trust, person, course="FIRE"):
+    return trust.lms.certified_on(account(person), course), trust.lms.is_proficient(account(person), course)
+
+
+def test_course_is_complete_then_due_then_retaken(trust):
+    person, day = trust.employ(), trust.ago(700)
+    last_day = add_years(day, 2)
+    trust.esr.add(person, FIRE, day)
+
+    trust.run_nights()
+
+    assert show(trust, person) == (day, True)
+    assert trust.lms.record(account(person), "FIRE").expires_on == last_day
+    assert ["New user account" in mail.subject for mail in trust.lms.emails()] == [True]
+
+    skip_to(trust, last_day)
+    assert show(trust, person) == (day, True)
+    skip_to(trust, retaken := last_day + timedelta(days=1))
+    assert show(trust, person) == (None, False)
+    trust.run_nights()
+    assert (trust.valid_until(person, FIRE), trust.received_by_esr()) == (None, [])
+
+    trust.lms.complete(account(person), "FIRE", retaken)
+    trust.run_nights(3)
+    trust.lms.run_cron()
+
+    assert show(trust, person) == (retaken, True)
+    assert trust.lms.completions(account(person), "FIRE") == {day, retaken}
+    assert trust.received_by_esr() == [("NEW", retaken)]
+    assert trust.valid_until(person, FIRE) == add_years(retaken, 2)
+    assert trust.people_needing_attention() == set()
+
+    skip_to(trust, add_years(retaken, 2) + timedelta(days=1))
+    assert show(trust, person) == (None, False)
+
+
+def test_expiry_follows_esr_when_it_is_brought_forward_or_put_back(trust):
+    person, day = trust.employ(), trust.ago(100)
+    element = trust.esr.add(person, FIRE, day, trust.ago(-300))
+    trust.run_nights()
+
+    trust.esr.edit(element, date_to=trust.ago(-3))
+    trust.run_nights()
+    skip_to(trust, trust.ago(-4))
+    assert show(trust, person) == (None, False)
+
+    trust.esr.edit(element, date_to=trust.ago(-200))
+    trust.run_nights()
+    assert show(trust, person) == (day, True)
+    assert trust.lms.record(account(person), "FIRE").expires_on == trust.ago(-200)
+
+
+def test_older_completion_without_an_expiry_does_not_outlast_newer_training(trust):
+    trust.lms.add_certification("OPEN", years=0)
+    trust.settings["mappings"] = [{"competence_id": RESUSCITATION, "certification": "OPEN"}]
+    person = complete_and_confirm(trust, trust.ago(900), "OPEN")
+    trust.esr.add(person, RESUSCITATION, trust.ago(340))
+    trust.run_nights()
+    assert show(trust, person, "OPEN") == (trust.ago(340), True)
+
+    skip_to(trust, trust.ago(-40))
+
+    assert show(trust, person, "OPEN") == (None, False)
+
+
+def test_expired_and_unmapped_training_is_evidence_and_enrols_nobody(trust):
+    person = trust.employ()
+    trust.esr.add(person, RESUSCITATION, trust.ago(400))
+    trust.esr.add(person, LOCAL, trust.ago(40))
+
+    trust.run_nights()
+
+    assert sorted(item.completed_on for item in trust.lms.evidence(account(person))) == [trust.ago(400), trust.ago(40)]
+    assert trust.lms.record(account(person), "RESUS") is None
+
+
+def test_reset_is_no_withdrawal_and_the_retake_is_one_new_record(trust):
+    first, copied, retaken = trust.ago(300), trust.ago(200), trust.first_day
+    person = complete_and_confirm(trust, first)
+    trust.esr.add(person, SAFEGUARDING, copied)
+    trust.run_nights()
+
+    for course in ("FIRE", "SGA"):
+        trust.lms.reset(account(person), course)
+    trust.run_nights(2)
+    trust.lms.run_cron()
+
+    assert [trust.lms.certified_on(account(person), course) for course in ("FIRE", "SGA")] == [None, None]
+    assert trust.compliance() == {(person, FIRE): add_years(first, 2), (person, SAFEGUARDING): add_years(copied, 3)}
+
+    trust.lms.complete(account(person), "FIRE", retaken)
+    trust.run_nights(2)
+
+    assert trust.received_by_esr() == [("NEW", first), ("NEW", retaken)]
+    assert trust.people_needing_attention() == set()
+
+
+def test_unlocking_a_course_withdraws_nothing_and_transferred_training_comes_back(trust):
+    learner, starter = complete_and_confirm(trust, trust.ago(300)), trust.employ()
+    trust.esr.add(starter, FIRE, trust.ago(200))
+    trust.run_nights()
+
+    trust.lms.unlock("FIRE")
+    trust.run_nights(2)
+
+    assert show(trust, starter) == (trust.ago(200), True)
+    assert trust.received_by_esr() == [("NEW", trust.ago(300))]
+    assert trust.valid_until(learner, FIRE) == add_years(trust.ago(300), 2)
+    assert trust.people_needing_attention() == set()
+
+
+def test_completion_that_is_deleted_by_itself_is_withdrawn(trust):
+    person = complete_and_confirm(trust, trust.ago(40))
+
+    trust.lms.delete_row(account(person), "FIRE")
+    trust.run_nights(2)
+
+    assert trust.received_by_esr() == [("NEW", trust.ago(40)), ("WITHDRAWAL", None)]
+
+
+def test_corrected_date_of_an_expired_completion_makes_the_course_complete_again(trust):
+    wrong, right = trust.ago(770), trust.ago(40)
+    person = complete_and_confirm(trust, wrong)
+    trust.lms.run_cron()
+    assert trust.lms.certified_on(account(person), "FIRE") is None
+
+    trust.lms.redate(account(person), "FIRE", wrong, right)
+    trust.run_nights(2)
+
+    assert (trust.esr.days(person, FIRE), trust.lms.certified_on(account(person), "FIRE")) == ([right], right)
+    assert trust.people_needing_attention() == set()
+
+
+def test_completion_reaches_esr_although_each_login_rewrites_the_idnumber(trust):
+    person, day = trust.employ(), trust.ago(1)
+    trust.run_nights()
+    user = trust.lms.account(account(person)).id
+
+    trust.lms.edit_account(user, idnumber="CN-4711")
+    trust.lms.complete(user, "FIRE", day)
+    trust.run_nights()
+
+    assert trust.received_by_esr() == [("NEW", day)]
+    assert trust.report["exit"] == 0
+
+
+@pytest.mark.parametrize("driver", ["moodle-plugin", "moodle-rest"])
+def test_confidential_values_wait_until_their_field_is_hidden(trust, driver):
+    person = trust.employ()
+    trust.lms.add_account("known")
+    trust.lms.lms_settings |= {"driver": driver, "moodle": {"known_user": "known"}}
+    fields = [{"from": "ni_number", "to": "ninumber"}, {"from": "birth_date", "to": "dob", "kind": "date"}]
+    trust.settings["accounts"] = {"fields": fields}
+    trust.lms.define_field("ninumber", is_visible=True)
+
+    trust.run_nights()
+
+    assert (trust.report["exit"], trust.lms.account(account(person))) == (1, None)
+    assert "field-visible" in str(trust.report)
+
+    trust.lms.define_field("ninumber", is_visible=False)
+    trust.clock.set(trust.clock.now() + timedelta(hours=1))
+    trust.run_nights()
+
+    assert sorted(trust.lms.fields(account(person))) == ["dob", "ninumber"]
