@@ -6,11 +6,13 @@ from pathlib import Path
 from typing import Final
 
 from sandbox import database
+from sandbox.plugin_feed import create_token
+from sandbox.site_calendar import SiteCalendar
 from sandbox.totara import state
 from sandbox.totara.certifications.rules import METHODS
 from sandbox.totara.engine import RefusedError
 from sandbox.totara.plugin import feed, jobs, links, listing, tables
-from sandbox.totara.plugin.comparison import Comparison, create_token
+from sandbox.totara.plugin.comparison import Comparison
 from sandbox.totara.plugin.writes import UserWriter, build_outcome
 from sandbox.totara.state import TotaraSettings
 from shared.common.json_types import Json
@@ -51,7 +53,7 @@ class SandboxPlugin:
             db.execute("delete from plugin_evidence")
             db.execute("delete from plugin_status where status = 'removed'")
             db.execute("update plugin_status set origin = '', replaces = ''")
-            tables.record_existing_days(db, tables.SiteCalendar(self._settings.zone))
+            tables.record_existing_days(db, SiteCalendar(self._settings.zone))
 
     def reinstall(self) -> None:
         """Uninstall the plugin, which drops its tables, and install it again."""
@@ -64,7 +66,7 @@ class SandboxPlugin:
         with database.transaction(self._path) as db:
             if not db.execute("select 1 from plugin_token").fetchone():
                 create_token(db)
-                tables.record_existing_days(db, tables.SiteCalendar(self._settings.zone))
+                tables.record_existing_days(db, SiteCalendar(self._settings.zone))
 
     @property
     def resolvers(self) -> Mapping[str, Callable[..., Json]]:
@@ -99,7 +101,7 @@ class SandboxPlugin:
         if self._settings.plugin_protocol < _FIRST_PROTOCOL.get(operation, 1):
             raise RefusedError(f"There is no such operation: {operation}")
         with database.transaction(self._path) as db:
-            comparison = Comparison(db, tables.SiteCalendar(self._settings.zone), self._now())
+            comparison = Comparison(db, SiteCalendar(self._settings.zone), self._now())
             return handler(comparison, arguments.get("input", {}))
 
     def _describe_site(self) -> Json:

@@ -2,15 +2,16 @@
 
 import sqlite3
 import time
-import uuid
 from collections import defaultdict
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator
 from dataclasses import dataclass
 from typing import Final
 
+from sandbox.plugin_feed import NO_DATES, create_token, update_feed
+from sandbox.site_calendar import SiteCalendar
 from sandbox.totara import state
 from sandbox.totara.certifications import state as certs
-from sandbox.totara.plugin.tables import PRESENT, REMOVED, SELECT_COMPLETIONS, WITHDRAWN, SiteCalendar
+from sandbox.totara.plugin.tables import PRESENT, REMOVED, SELECT_COMPLETIONS, WITHDRAWN
 from shared.common.json_types import Json
 
 _STATUS: Final = {
@@ -19,7 +20,6 @@ _STATUS: Final = {
     certs.WINDOW_OPEN: "window-open",
     certs.EXPIRED: "expired",
 }
-_NO_DATES: Final = {"completed": 0, "expires": 0, "opens": 0, "origin": "", "replaces": ""}
 
 Days = dict[str, Json]
 
@@ -64,9 +64,8 @@ class Comparison:
         reported = state.find(self.db, "plugin_status", **scope)
         if user["deleted"]:
             self.db.execute("delete from plugin_link where userid = ?", (user["id"],))
-        else:  # removals under an earlier key stay until the user has that key again
-            reported = [row for row in reported if row["status"] != "removed" or row["user"] == user["key"]]
-        self._update_feed(reported, statuses, user["key"])
+        if update_feed(self.db, user, reported, statuses):
+            create_token(self.db)
 
     def _update_days(self, key: Json, records: list[sqlite3.Row], stored: Days, change: BridgeChange | None) -> Days:
         days = {day: dict(row) for day, row in stored.items()}
@@ -146,7 +145,7 @@ class Comparison:
 
     def _list_statuses(self, records: list[sqlite3.Row], days: Days) -> Iterator[Json]:
         for row in sorted(records, key=lambda row: (not row["is_current"], row["completed"], row["expires"])):
-            day = days.get(self.calendar.to_day(row["completed"]), _NO_DATES)
+            day = days.get(self.calendar.to_day(row["completed"]), NO_DATES)
             values = {"completed": row["completed"], "expires": row["expires"], "noticed": 0}
             values |= {"origin": day["origin"], "replaces": day["replaces"]}
             if row["is_current"]:
@@ -156,26 +155,7 @@ class Comparison:
         for day in days.values():
             if day["state"] != PRESENT:
                 values = {name: day[name] for name in ("completed", "origin", "replaces", "noticed")}
-                yield _NO_DATES | values | {"status": "removed"}
-
-    def _update_feed(self, reported_rows: list[sqlite3.Row], statuses: list[Json], key: str) -> None:
-        """Give each changed row a new, higher id, and start a new token if anything changed."""
-        reported = {_identify_status(dict(row)): dict(row) for row in reported_rows}
-        desired = {_identify_status(status): status for status in statuses}
-        changes_before = self.db.total_changes
-        for old in reported.values():
-            if old["status"] != "removed" and (old["status"] != "history" or old["user"] != key):
-                gone = {name: old[name] for name in old if name != "id"} | _NO_DATES | {"status": "gone"}
-                desired.setdefault(_identify_status(gone), gone)
-        for identity, old in reported.items():
-            if identity in desired and desired[identity].items() <= old.items():
-                del desired[identity]
-            else:
-                self.db.execute("delete from plugin_status where id = ?", (old["id"],))
-        for status in desired.values():
-            state.insert(self.db, "plugin_status", status)
-        if self.db.total_changes != changes_before:
-            create_token(self.db)
+                yield NO_DATES | values | {"status": "removed"}
 
 
 def _describe_new_day(old: Json | None, change: BridgeChange | None) -> Json:
@@ -183,13 +163,3 @@ def _describe_new_day(old: Json | None, change: BridgeChange | None) -> Json:
         return {"origin": "bridge", "replaces": "", "prior_state": change.before.state, "prior_due": change.before.due}
     origin = old["origin"] if old and old["state"] == REMOVED else "lms"  # a person may be undoing a removal
     return {"origin": origin, "replaces": "", "prior_state": "", "prior_due": 0}
-
-
-def create_token(db: sqlite3.Connection) -> None:
-    """Start a new token. A cursor names the newest one, so a backup from before a change does not recognise it."""
-    state.insert(db, "plugin_token", {"token": uuid.uuid4().hex})
-
-
-def _identify_status(row: Mapping[str, object]) -> tuple[object, ...]:
-    dated = (row["status"], row["completed"]) if row["status"] in ("history", "removed") else ()
-    return (row["certifid"], row["user"], row["certification"], *dated)

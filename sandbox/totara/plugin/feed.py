@@ -4,6 +4,7 @@ import sqlite3
 import time
 from typing import Final, NamedTuple
 
+from sandbox.plugin_feed import get_newest_token, is_known_token
 from sandbox.totara import state
 from sandbox.totara.plugin.comparison import Comparison
 from sandbox.totara.plugin.tables import PRESENT
@@ -32,7 +33,7 @@ def read_page(comparison: Comparison, params: Json, *, with_removals: bool) -> J
     token, *numbers = (params.get("cursor") or "").split(".")
     is_valid = len(numbers) <= len(Cursor._fields) and all(map(str.isdigit, numbers))
     cursor = Cursor(*map(int, numbers)) if is_valid else Cursor()
-    is_known = is_valid and bool(state.find(db, "plugin_token", token=token))
+    is_known = is_valid and is_known_token(db, token)
     if not is_known:
         cursor = Cursor(issued=cursor.issued, skip_removals_before=cursor.issued)
     if not cursor.is_paging:
@@ -52,7 +53,6 @@ def read_page(comparison: Comparison, params: Json, *, with_removals: bool) -> J
     if with_removals:
         issued = cursor.issued if has_more else time.time_ns()
         cursor = cursor._replace(removals_after=max(cursor.removals_after, last), issued=issued)
-    (newest,) = db.execute("select token from plugin_token order by id desc limit 1").fetchone()
     return {
         "items": [
             {name: row[name] for name in ("user", "certification", "status", "origin", "replaces")}
@@ -65,7 +65,7 @@ def read_page(comparison: Comparison, params: Json, *, with_removals: bool) -> J
             }
             for row in rows
         ],
-        "cursor": ".".join(map(str, (newest, *cursor))),
+        "cursor": ".".join(map(str, (get_newest_token(db), *cursor))),
         "more": has_more,
         "restarted": bool(token) and not is_known,
     }

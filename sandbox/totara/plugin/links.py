@@ -3,8 +3,9 @@
 import sqlite3
 import time
 
+from sandbox.plugin_feed import retract_days
 from sandbox.totara import state
-from sandbox.totara.plugin.comparison import Comparison, create_token
+from sandbox.totara.plugin.comparison import Comparison
 from sandbox.totara.plugin.tables import PRESENT, find_user, is_built_in
 from sandbox.totara.plugin.writes import build_outcome
 from shared.common.json_types import Json
@@ -70,14 +71,9 @@ def _retract_training(db: sqlite3.Connection, userid: int, key: str) -> None:
     owner = find_user(db, key)
     owned = state.find(db, "plugin_day", userid=owner["id"], state=PRESENT) if owner else []
     kept_days = {(day["certifid"], day["day"]) for day in owned}
-    for gone in state.find(db, "plugin_status", userid=userid, user=key, status="gone"):
-        for day in state.find(db, "plugin_day", userid=userid, certifid=gone["certifid"]):
-            removal = {name: gone[name] for name in ("userid", "certifid", "user", "certification")}
-            removal |= {"status": "removed", "completed": day["completed"], "expires": 0, "opens": 0}
-            if (day["certifid"], day["day"]) not in kept_days and not state.find(db, "plugin_status", **removal):
-                details = {"origin": day["origin"], "replaces": day["replaces"], "noticed": time.time_ns()}
-                state.insert(db, "plugin_status", removal | details)
-    create_token(db)
+    days = [dict(day) for day in state.find(db, "plugin_day", userid=userid)]
+    lost_days = [day for day in days if (day["certifid"], day["day"]) not in kept_days]
+    retract_days(db, userid, key, lost_days, time.time_ns())
 
 
 def _check_user(db: sqlite3.Connection, userid: str) -> str:
