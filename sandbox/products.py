@@ -8,6 +8,7 @@ from typing import Final
 
 import uvicorn
 
+from sandbox.catalogue import NATIONAL
 from sandbox.moodle import http as moodle_http
 from sandbox.moodle.site import SandboxMoodle
 from sandbox.totara import http as totara_http
@@ -23,6 +24,7 @@ def add_commands(commands: "argparse._SubParsersAction[argparse.ArgumentParser]"
     """Add the Moodle and Totara commands."""
     moodle = commands.add_parser("moodle", help="serve a Moodle site over HTTP")
     moodle.set_defaults(run=_serve_moodle)
+    moodle.add_argument("--plugin", action="store_true", help="set up the ESR Bridge plugin and the CSTF courses")
     totara = commands.add_parser("totara", help="serve a Totara site's GraphQL API over HTTP")
     totara.set_defaults(run=_serve_totara)
     importing = commands.add_parser("hr-import", help="import the files in csv/ready into a Totara site")
@@ -67,9 +69,14 @@ def create_totara_site(state: Path) -> SandboxTotara:
 
 
 def _serve_moodle(args: argparse.Namespace) -> list[str]:
-    uvicorn.run(
-        moodle_http.create_app(create_moodle_site(args.state)), host=args.host, port=args.port, log_level="warning"
-    )
+    moodle = create_moodle_site(args.state)
+    if args.plugin and not moodle.plugin.is_installed():
+        moodle.plugin.set_up()
+        for competence in NATIONAL:
+            if competence.certification:
+                course = moodle.courses.add(competence.certification, shortname=competence.title)
+                moodle.plugin.set_months(course, competence.months)
+    uvicorn.run(moodle_http.create_app(moodle), host=args.host, port=args.port, log_level="warning")
     return []
 
 

@@ -6,7 +6,7 @@ import sqlite3
 from collections.abc import Mapping
 from typing import Final
 
-from sandbox.moodle import access, fields
+from sandbox.moodle import access, fields, mail
 from sandbox.moodle.access import Caller
 from sandbox.moodle.errors import (
     MoodleError,
@@ -60,7 +60,7 @@ def _create_user(db: sqlite3.Connection, caller: Caller, user_data: Json, *, rac
     values = {name: user_data[name] for name in _COLUMNS if name in user_data} | {
         "country": _normalise_country(user_data.get("country"))
     }
-    user = _save_user(db, None, values)
+    user = save_user(db, None, values)
     forced = {"type": "auth_forcepasswordchange", "value": "1"}
     _save_fields_and_preferences(
         db,
@@ -70,6 +70,8 @@ def _create_user(db: sqlite3.Connection, caller: Caller, user_data: Json, *, rac
         if _emails_password(user_data)
         else user_data,
     )
+    if _emails_password(user_data):
+        mail.send(db, user, mail.NEW_ACCOUNT)
     return {"id": user, "username": user_data["username"]}
 
 
@@ -114,7 +116,8 @@ def _normalise_country(code: str | None) -> str:
     return code if code and re.fullmatch(r"[A-Z]{2}", code) and code != "XX" else "0" if code else ""
 
 
-def _save_user(db: sqlite3.Connection, user: int | None, values: Json) -> int:
+def save_user(db: sqlite3.Connection, user: int | None, values: Json) -> int:
+    """Insert or update an account, and return its id. Raises MoodleError."""
     if any(len(values[name]) > max_length for name, max_length in MAX_LENGTHS.items() if name in values):
         raise write_failed()
     try:
@@ -169,7 +172,7 @@ def _update_user(db: sqlite3.Connection, caller: Caller, user_data: Json) -> str
     if "password" in user_data and not _PASSWORD_POLICY.fullmatch(user_data["password"]):
         raise password_policy()
     names = (*_COLUMNS, "suspended")
-    user = _save_user(db, row["id"], {name: user_data[name] for name in names if name in user_data})
+    user = save_user(db, row["id"], {name: user_data[name] for name in names if name in user_data})
     _save_fields_and_preferences(db, caller, user, user_data)
     if user_data.get("suspended"):
         db.execute("delete from session where user = ?", (user,))

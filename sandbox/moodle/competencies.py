@@ -21,7 +21,8 @@ create table if not exists rating (
     modified integer not null, unique (user, competency));
 create table if not exists evidence (
     id integer primary key autoincrement, rating integer not null, grade integer not null, note text not null,
-    created integer not null, actor integer not null);
+    created integer not null, actor integer not null, url text not null default '');
+create index if not exists evidence_rating on evidence (rating);
 """
 
 
@@ -39,11 +40,7 @@ class Competencies:
     ) -> int:
         """Add a framework with its own scale; ``proficient`` lists the proficient values by position, from 1."""
         with database.transaction(self._state) as db:
-            scale, config = _add_scale(db, values, proficient)
-            cursor = db.execute(
-                "insert into framework (idnumber, scale, config) values (?, ?, ?)", (idnumber, scale, config)
-            )
-            return int(cursor.lastrowid or 0)
+            return add_framework(db, idnumber, values, proficient)
 
     def add(self, framework: int, idnumber: str, values: Sequence[str] = (), proficient: Sequence[int] = ()) -> int:
         """Add a competency, with a custom scale if ``values`` is given."""
@@ -72,6 +69,13 @@ class Competencies:
                 (user, competency),
             )
             return [row["note"] for row in rows]
+
+
+def add_framework(db: sqlite3.Connection, idnumber: str, values: Sequence[str], proficient: Sequence[int]) -> int:
+    """Add a framework with its own scale, and return its id."""
+    scale, config = _add_scale(db, values, proficient)
+    cursor = db.execute("insert into framework (idnumber, scale, config) values (?, ?, ?)", (idnumber, scale, config))
+    return int(cursor.lastrowid or 0)
 
 
 def _add_scale(db: sqlite3.Connection, values: Sequence[str], proficient: Sequence[int]) -> tuple[int, str]:

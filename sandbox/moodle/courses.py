@@ -12,7 +12,7 @@ from pathlib import Path
 from typing import Any, Final
 
 from sandbox import database
-from sandbox.moodle import access
+from sandbox.moodle import access, mail
 from sandbox.moodle.access import Caller
 from sandbox.moodle.errors import invalid_parameter, no_course_access, no_record, refused
 from sandbox.moodle.params import Node, ScalarParam, StructParam
@@ -23,9 +23,11 @@ FunctionHandler = Callable[[sqlite3.Connection, Caller, Json], Any]
 SCHEMA: Final = """
 create table if not exists course (
     id integer primary key autoincrement, idnumber text not null, shortname text not null, criteria text not null,
-    aggregation integer not null);
+    aggregation integer not null, tracks_completion integer not null, has_manual_enrolment integer not null);
 create table if not exists enrolment (
     course integer not null, user integer not null, method text not null, primary key (course, user, method));
+create index if not exists enrolment_user on enrolment (user);
+create table if not exists visit (course integer not null, user integer not null, primary key (course, user));
 create table if not exists activity (
     course integer not null, user integer not null, name text not null, done integer not null,
     primary key (course, user, name));
@@ -33,7 +35,9 @@ create table if not exists criterion (
     course integer not null, user integer not null, name text not null, done integer not null,
     primary key (course, user, name));
 create table if not exists completion (
-    course integer not null, user integer not null, completed integer not null, primary key (course, user));
+    id integer primary key autoincrement, course integer not null, user integer not null, completed integer,
+    unique (user, course));
+create index if not exists completion_course on completion (course);
 """
 
 NO_USER: Final = 0
@@ -48,35 +52,57 @@ class Courses:
         self._clock = clock
 
     def add(
-        self, idnumber: str, activities: int = 1, *, after: int = 0, any_of: bool = False, shortname: str = ""
+        self,
+        idnumber: str,
+        activities: int = 1,
+        *,
+        after: int = 0,
+        any_of: bool = False,
+        shortname: str = "",
+        tracks_completion: bool = True,
+        has_manual_enrolment: bool = True,
     ) -> int:
         """Add a course whose completion requires its activities and, if set, the date ``after`` to have passed."""
         criteria: Json = {f"activity {number}": 0 for number in range(1, activities + 1)}
         criteria |= {"date": after} if after else {}
         with database.transaction(self._state) as db:
             cursor = db.execute(
-                "insert into course (idnumber, shortname, criteria, aggregation) values (?, ?, ?, ?)",
-                (idnumber, shortname or idnumber, json.dumps(criteria), 2 if any_of else 1),
+                "insert into course values (null, ?, ?, ?, ?, ?, ?)",
+                (
+                    idnumber,
+                    shortname or idnumber,
+                    json.dumps(criteria),
+                    2 if any_of else 1,
+                    tracks_completion,
+                    has_manual_enrolment,
+                ),
             )
             return int(cursor.lastrowid or 0)
 
-    def enrol(self, course: int, user: int = NO_USER, method: str = "manual") -> None:
-        """Enrol a user. Without one, only the enrolment method is added."""
+    def enrol(self, course: int, user: int = NO_USER, method: str = "manual", *, welcomes: bool = False) -> None:
+        """Enrol a user, with or without a welcome message. Without a user, only the enrolment method is added."""
         with database.transaction(self._state) as db:
-            db.execute("insert or ignore into enrolment values (?, ?, ?)", (course, user, method))
+            cursor = db.execute("insert or ignore into enrolment values (?, ?, ?)", (course, user, method))
+            if welcomes and cursor.rowcount:
+                mail.send(db, user, mail.WELCOME)
+
+    def visit(self, course: int, user: int) -> None:
+        """Open the course's page as a user."""
+        with database.transaction(self._state) as db:
+            db.execute("insert or ignore into visit values (?, ?)", (course, user))
 
     def unenrol(self, course: int, user: int) -> None:
         """Remove all of a user's enrolments. Completions are kept but hidden."""
         with database.transaction(self._state) as db:
             db.execute("delete from enrolment where course = ? and user = ?", (course, user))
 
-    def complete_activity(self, course: int, user: int, activity: int = 1) -> None:
-        """Complete an activity now. It counts immediately for an enrolled user."""
+    def complete_activity(self, course: int, user: int, activity: int = 1, *, at: int = 0) -> None:
+        """Complete an activity now, or ``at`` a time. It counts immediately for an enrolled user."""
         name = f"activity {activity}"
         with database.transaction(self._state) as db:
-            row = (course, user, name, int(self._clock()))
+            row = (course, user, name, at or int(self._clock()))
             db.execute("insert or ignore into activity values (?, ?, ?, ?)", row)
-            if _is_enrolled(db, course, user):
+            if is_enrolled(db, course, user):
                 db.execute("insert or ignore into criterion select * from activity where course = ? and user = ? "
                            "and name = ?", (course, user, name))  # fmt: skip
                 _complete_if_ready(db, course, user)
@@ -84,13 +110,23 @@ class Courses:
     def set_completion_time(self, course: int, user: int, completed_at: int) -> None:
         """Enter or edit a completion's time, as ``local_recompletion`` does. The criteria keep their own times."""
         with database.transaction(self._state) as db:
-            db.execute("insert or replace into completion values (?, ?, ?)", (course, user, completed_at))
+            save_completion(db, course, user, completed_at)
+
+    def delete_completion(self, course: int, user: int) -> None:
+        """Delete a completion's row and nothing else, as only someone with access to the database can."""
+        with database.transaction(self._state) as db:
+            db.execute("delete from completion where course = ? and user = ?", (course, user))
+
+    def unlock(self, course: int) -> None:
+        """Unlock the completion settings, which deletes everybody's completion and met criteria without an event."""
+        with database.transaction(self._state) as db:
+            db.execute("delete from criterion where course = ?", (course,))
+            db.execute("delete from completion where course = ?", (course,))
 
     def reset(self, course: int, user: int) -> None:
         """Delete a user's progress in a course, as before a retake."""
         with database.transaction(self._state) as db:
-            for table in ("activity", "criterion", "completion"):
-                db.execute(f"delete from {table} where course = ? and user = ?", (course, user))  # noqa: S608
+            delete_progress(db, course, user)
 
     def run_cron(self) -> None:
         """Complete courses whose criteria were recorded earlier, then record newly met criteria."""
@@ -102,7 +138,29 @@ class Courses:
                 _record_criteria(db, pair["course"], pair["user"], int(self._clock()))
 
 
-def _is_enrolled(db: sqlite3.Connection, course: int, user: int) -> bool:
+def save_completion(db: sqlite3.Connection, course: int, user: int, completed_at: int | None) -> int:
+    """Set or clear a completion's time, and return the id of its row, which stays the same."""
+    row = db.execute(
+        "insert into completion (course, user, completed) values (?, ?, ?) "
+        "on conflict do update set completed = excluded.completed returning id",
+        (course, user, completed_at),
+    ).fetchone()
+    return int(row["id"])
+
+
+def delete_progress(db: sqlite3.Connection, course: int, user: int) -> None:
+    """Delete a user's activities, met criteria and completion."""
+    for table in ("activity", "criterion", "completion"):
+        db.execute(f"delete from {table} where course = ? and user = ?", (course, user))  # noqa: S608
+
+
+def _is_complete(db: sqlite3.Connection, course: int, user: int) -> bool:
+    query = "select 1 from completion where course = ? and user = ? and completed"
+    return db.execute(query, (course, user)).fetchone() is not None
+
+
+def is_enrolled(db: sqlite3.Connection, course: int, user: int) -> bool:
+    """Whether a user is enrolled by any method."""
     row = db.execute("select 1 from enrolment where course = ? and user = ?", (course, user)).fetchone()
     return row is not None
 
@@ -126,9 +184,9 @@ def _complete_if_ready(db: sqlite3.Connection, course: int, user: int) -> None:
     row = db.execute("select criteria, aggregation from course where id = ?", (course,)).fetchone()
     required = set(json.loads(row["criteria"]))
     enough = {criterion["name"] for criterion in done} >= required if row["aggregation"] == 1 else bool(done)
-    if enough and done:
-        completed_at = max(criterion["done"] for criterion in done)
-        db.execute("insert or ignore into completion values (?, ?, ?)", (course, user, completed_at))
+    if enough and done and not _is_complete(db, course, user):
+        save_completion(db, course, user, max(criterion["done"] for criterion in done))
+        mail.send(db, user, mail.COURSE_COMPLETED)
 
 
 def _get_completion_status(db: sqlite3.Connection, caller: Caller, args: Json) -> Json:
@@ -144,14 +202,13 @@ def _get_completion_status(db: sqlite3.Connection, caller: Caller, args: Json) -
         raise no_course_access()
     if not caller.has_capability(access.COMPLETION_VIEW):
         raise refused("cannotviewreport")
-    if not _is_enrolled(db, course, user):
+    if not is_enrolled(db, course, user):
         raise refused("usernotenroled")
     rows = db.execute("select name, done from criterion where course = ? and user = ?", (course, user)).fetchall()
     done = {criterion["name"]: criterion["done"] for criterion in rows}
-    completed = db.execute("select 1 from completion where course = ? and user = ?", (course, user)).fetchone()
     return {
         "completionstatus": {
-            "completed": completed is not None,
+            "completed": _is_complete(db, course, user),
             "aggregation": row["aggregation"],
             "completions": [_format_criterion(name, done.get(name)) for name in json.loads(row["criteria"])],
         },

@@ -3,12 +3,12 @@
 import sqlite3
 from typing import Any, Final
 
-from sandbox.moodle import accounts, courses, lookups, params, plugin, ratings, reports
+from sandbox.moodle import accounts, courses, lookups, params, ratings, reports
 from sandbox.moodle.access import Caller, require_function
 from sandbox.moodle.params import Tree
+from sandbox.moodle.plugin import ask
 
-_LEARNING: Final = ratings.FUNCTIONS | courses.FUNCTIONS | reports.FUNCTIONS | plugin.FUNCTIONS
-_TRANSPORT: Final = ("wstoken", "wsfunction", "moodlewsrestformat")
+_LEARNING: Final = ratings.FUNCTIONS | courses.FUNCTIONS | reports.FUNCTIONS | ask.FUNCTIONS
 
 
 def call_function(db: sqlite3.Connection, caller: Caller, form: Tree, *, raced: bool = False) -> Any:  # noqa: ANN401
@@ -17,7 +17,7 @@ def call_function(db: sqlite3.Connection, caller: Caller, form: Tree, *, raced: 
     ``raced`` makes a creation's uniqueness checks miss what a concurrent call has created.
     """
     function = require_function(db, form.get("wsfunction"))
-    raw_args = {name: value for name, value in form.items() if name not in _TRANSPORT}
+    raw_args = params.get_arguments(form)
     match function:
         case "core_webservice_get_site_info":
             params.validate(params.NO_PARAMS, raw_args)

@@ -17,6 +17,7 @@ from starlette.concurrency import run_in_threadpool
 from sandbox.moodle import params
 from sandbox.moodle.access import PLUGIN
 from sandbox.moodle.errors import MoodleError, invalid_response
+from sandbox.moodle.plugin import api
 from sandbox.moodle.site import SandboxMoodle
 
 MAX_BODY_BYTES: Final = 64 * 1024 * 1024
@@ -27,6 +28,7 @@ _WRITES: Final = (
     "core_user_update_users",
     "core_competency_grade_competency",
     "core_competency_delete_evidence",
+    *(name for name, function in api.FUNCTIONS.items() if function.writes),
 )
 _FORM: Final = "application/x-www-form-urlencoded"
 _PAGE: Final = "<!DOCTYPE html><html><body><h1>{}</h1></body></html>"

@@ -49,6 +49,11 @@ def build_tree(pairs: Sequence[tuple[str, str]]) -> Tree:
     return root
 
 
+def get_arguments(form: Tree) -> Tree:
+    """Return the variables that are meant for the function."""
+    return {name: value for name, value in form.items() if name not in ("wstoken", "wsfunction", "moodlewsrestformat")}
+
+
 @dataclass(frozen=True, slots=True)
 class ScalarParam:
     """A scalar parameter, with its type and whether it is required."""
@@ -123,6 +128,11 @@ _IS_CLEAN: Final[Mapping[str, Callable[[str], bool]]] = {
 }
 
 
+def is_clean(kind: str, text: str) -> bool:
+    """Whether cleaning a text as this kind of parameter would leave it unchanged."""
+    return _IS_CLEAN[kind](text)
+
+
 def _validate_scalar(kind: str, text: str) -> str | int:
     if "\0" in text or any("\ud800" <= character <= "\udfff" for character in text):
         raise invalid_parameter()
@@ -130,7 +140,7 @@ def _validate_scalar(kind: str, text: str) -> str | int:
         return _parse_int(text)
     if kind == "bool":
         return _parse_bool(text)
-    if not _IS_CLEAN[kind](text):
+    if not is_clean(kind, text):
         raise invalid_parameter()
     return text
 

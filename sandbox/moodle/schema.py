@@ -6,6 +6,8 @@ from typing import Final
 from sandbox.moodle.access import CAPABILITIES, FUNCTIONS
 from sandbox.moodle.competencies import SCHEMA as COMPETENCIES
 from sandbox.moodle.courses import SCHEMA as COURSES
+from sandbox.moodle.mail import SCHEMA as MAIL
+from sandbox.moodle.plugin.context import SCHEMA as PLUGIN
 from sandbox.moodle.reports import SCHEMA as REPORTS
 
 TOKEN: Final = "invented-moodle-token"  # noqa: S105 - an invented one
@@ -23,7 +25,10 @@ create table if not exists "user" (
     timezone text not null default '99', mailformat integer not null default 1, city text not null default '',
     country text not null default '', institution text not null default '', department text not null default '',
     phone1 text not null default '', phone2 text not null default '', address text not null default '',
-    description text not null default '', preferences text not null default '{}', changes integer not null default 0);
+    description text not null default '', preferences text not null default '{}', changes integer not null default 0,
+    lastaccess integer not null default 0);
+create index if not exists user_idnumber on "user" (idnumber);
+create index if not exists user_email on "user" (lower(email));
 create table if not exists field (
     shortname text primary key, name text not null, datatype text not null, options text not null,
     first_year integer not null, last_year integer not null, visible integer not null, place integer not null);
@@ -34,7 +39,7 @@ create table if not exists capability (user integer not null, name text not null
 create table if not exists service (function text primary key);
 create table if not exists session (user integer primary key);
 """
-SCHEMA: Final = _ACCOUNTS + COMPETENCIES + COURSES + REPORTS
+SCHEMA: Final = _ACCOUNTS + COMPETENCIES + COURSES + REPORTS + MAIL + PLUGIN
 
 
 def seed_site(db: sqlite3.Connection) -> None:

@@ -1,12 +1,15 @@
 """A simulated Moodle 4.3 site with its REST web service, including the pitfalls of the real one.
 
 All state is in one SQLite file, and each call is one transaction; ``faults`` is in memory only. The behaviour was
-observed on a real site with debugging off. Set up content through ``competencies``, ``courses`` and ``reports``.
+observed on a real site with debugging off. Set up content through ``competencies``, ``courses``, ``reports`` and
+``plugin``.
 """
 
 import json
+import sqlite3
 import time
 from collections.abc import Callable, Sequence
+from contextlib import closing
 from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import Any, Literal
@@ -15,11 +18,13 @@ from sandbox import database
 from sandbox.moodle import accounts as moodle_accounts
 from sandbox.moodle import fields, params, schema
 from sandbox.moodle import functions as moodle_functions
-from sandbox.moodle.access import authenticate, require_login, resolve_timezone
+from sandbox.moodle.access import Caller, authenticate, require_login, resolve_timezone
 from sandbox.moodle.competencies import Competencies
 from sandbox.moodle.courses import Courses
-from sandbox.moodle.errors import MoodleError, database_unavailable, maintenance, write_failed
+from sandbox.moodle.errors import MoodleError, database_unavailable, maintenance, refused, write_failed
 from sandbox.moodle.params import Tree
+from sandbox.moodle.plugin import api
+from sandbox.moodle.plugin.administration import Plugin, delete_user_data
 from sandbox.moodle.ratings import GRADE
 from sandbox.moodle.reports import Reports
 from sandbox.moodle.schema import SERVICE_ACCOUNT, TOKEN
@@ -46,6 +51,8 @@ class InjectedFaults:
     """Write calls whose response fails the site's own validation after the call has completed."""
     conflicts: int = 0
     """Ratings that the database refuses, as happens when several first ratings of one user race."""
+    busy_locks: int = 0
+    """Calls of the plugin that give up waiting for its lock, whether they read or write."""
     late_commit: float = 0.0
     """Seconds that each write call takes to complete, whether or not the client is still waiting."""
     rivals: list[dict[str, str]] = field(default_factory=list)
@@ -70,8 +77,9 @@ class SandboxMoodle:
         self.variables = variables
         self.clock = clock
         self.competencies = Competencies(state)
-        self.courses = Courses(state, clock)
+        self.courses = Courses(state, self._read_clock)
         self.reports = Reports(state)
+        self.plugin = Plugin(state, zone, self._read_clock)
         self.faults = InjectedFaults()
         self.calls: list[tuple[str, int]] = []
         """The function name and variable count of each call, recorded for tests."""
@@ -92,10 +100,23 @@ class SandboxMoodle:
             if self.faults.state == "sitemaintenance" and not caller.admin:
                 raise maintenance()
             require_login(db, caller, form.get("wsfunction"), self.faults.login_error)
+            if form.get("wsfunction") in api.FUNCTIONS:
+                return self._call_plugin(db, caller, form)
             result = moodle_functions.call_function(db, caller, form, raced=raced)
         if isinstance(result, MoodleError):
             raise result
         return result
+
+    def _read_clock(self) -> float:
+        """Read ``clock`` anew each time, because a test may replace it."""
+        return self.clock()
+
+    def _call_plugin(self, db: sqlite3.Connection, caller: Caller, form: Tree) -> object:
+        function, args = api.check_call(db, caller, form)
+        if function.takes_lock and self.faults.busy_locks:
+            self.faults.busy_locks -= 1
+            raise refused("locktimeout")
+        return function.run(self.plugin.create_context(db, caller, self.variables), **args)
 
     def _simulate_race(self, form: Tree) -> bool:
         """Create an account as a concurrent call would, between our checks and our insert."""
@@ -130,6 +151,8 @@ class SandboxMoodle:
                 'update "user" set deleted = 1, idnumber = ?, username = ?, email = ? where id = ?',
                 ("", f"{row['email']}.{second}", f"{user:032x}", user),
             )
+            db.execute("delete from enrolment where user = ?", (user,))
+            delete_user_data(db, user)
 
     def add_field(
         self,
@@ -171,8 +194,26 @@ class SandboxMoodle:
         """Open a web session for an account."""
         with database.transaction(self._state) as db:
             db.execute("insert or ignore into session values (?)", (user,))
+            db.execute('update "user" set lastaccess = ? where id = ?', (int(self.clock()), user))
+
+    def back_up(self, backup: Path) -> None:
+        """Copy the database to a file."""
+        _copy_database(self._state, backup)
+
+    def restore(self, backup: Path) -> None:
+        """Replace the database with a backup. E-mails that were sent since stay sent."""
+        sent = self.emails()
+        _copy_database(backup, self._state)
+        with database.transaction(self._state) as db:
+            db.execute("delete from mail")
+            db.executemany("insert into mail values (?, ?)", sent)
 
     # Inspection, for tests
+
+    def emails(self) -> list[tuple[str, str]]:
+        """Return the address and subject of every e-mail sent, oldest first."""
+        with database.transaction(self._state) as db:
+            return [tuple(row) for row in db.execute("select address, subject from mail order by rowid")]
 
     def signed_in(self, user: int) -> bool:
         """Return whether the account has an open web session."""
@@ -189,3 +230,8 @@ class SandboxMoodle:
                 for row in rows
                 for values in [fields.list_values(db, row["id"], zone, everything=True)]
             ]
+
+
+def _copy_database(source: Path, target: Path) -> None:
+    with closing(sqlite3.connect(source)) as reading, closing(sqlite3.connect(target)) as writing:
+        reading.backup(writing)

@@ -6,8 +6,8 @@ from dataclasses import replace
 
 import pytest
 
-from sandbox.moodle import plugin
 from sandbox.moodle.access import FUNCTIONS, PLUGIN
+from sandbox.moodle.plugin import ask
 from sandbox.moodle.site import SandboxMoodle
 from shared.errors import LmsMisconfiguredError
 from shared.lms.writer_port import Certification, OperationResult
@@ -88,7 +88,7 @@ async def test_several_batches_at_once_rate_nobody_twice(rating_harness: RatingH
 async def test_a_plugin_of_another_release_is_a_finding(
     rating_harness: RatingHarness, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setitem(plugin._OPERATIONS, "ratings", lambda *_: [])
+    monkeypatch.setitem(ask._OPERATIONS, "ratings", lambda *_: [])
     with pytest.raises(LmsMisconfiguredError) as caught:
         await rating_harness.record(FIRE)
     assert caught.value.finding == "plugin-old"

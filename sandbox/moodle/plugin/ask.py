@@ -1,4 +1,4 @@
-"""Simulates ESR Bridge's Moodle plugin, which reads and writes ratings in bulk, if the service enables it."""
+"""The plugin's function for the driver ``moodle-rest``, which reads and writes ratings in bulk."""
 
 import json
 import sqlite3
@@ -9,6 +9,7 @@ from sandbox.moodle import access
 from sandbox.moodle.access import Caller
 from sandbox.moodle.errors import MoodleError, invalid_parameter, no_permission
 from sandbox.moodle.params import Node, ScalarParam, StructParam
+from sandbox.moodle.plugin.competencies import list_proficient_grades
 from sandbox.moodle.ratings import FUNCTIONS as RATINGS
 from sandbox.moodle.ratings import GRADE, FunctionHandler, find_competency
 from shared.common.json_types import Json
@@ -41,11 +42,7 @@ def _read_rating(db: sqlite3.Connection, framework: int, user: str, competency: 
     if users:
         result |= {"user": users[0]["id"] if len(users) == 1 else -1, "suspended": bool(users[0]["suspended"])}
     if definition is not None:
-        config = json.loads(definition["own_config"] or definition["config"])[1:]
-        grades = {
-            "values": len(json.loads(definition["items"])),
-            "proficient": [grade["id"] for grade in config if grade["proficient"]],
-        }
+        grades = {"values": len(json.loads(definition["items"])), "proficient": list_proficient_grades(definition)}
         result |= {"competency": definition["id"], "grades": grades}
     notes = db.execute(
         "select note from evidence join rating on rating.id = evidence.rating where user = ? and competency = ? "

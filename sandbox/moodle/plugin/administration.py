@@ -1,0 +1,134 @@
+"""What people and cron do with the plugin: its set-up, its pages and its nightly task."""
+
+import sqlite3
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
+from pathlib import Path
+from typing import Final
+from zoneinfo import ZoneInfo
+
+from sandbox import database, plugin_feed
+from sandbox.moodle import access, courses
+from sandbox.moodle.access import Caller
+from sandbox.moodle.competencies import add_framework
+from sandbox.moodle.plugin import api, competencies
+from sandbox.moodle.plugin.comparison import apply_ledger, compare_users
+from sandbox.moodle.plugin.context import EXCHANGE, Context
+from sandbox.moodle.plugin.ledger import CURRENT, REMOVED, RESET, Record
+from sandbox.moodle.plugin.training import remove_record
+from sandbox.site_calendar import SiteCalendar
+
+_FIELDS: Final = {"ninumber": "text", "dob": "datetime", "employeenumber": "text"}
+
+
+class Plugin:
+    """The plugin on a site. Its typed functions are unknown until ``set_up`` has run."""
+
+    def __init__(self, state: Path, zone: str, clock: Callable[[], float]) -> None:
+        self._state = state
+        self._calendar = SiteCalendar(zone)
+        self._clock = clock
+        self._last_tick = 0
+
+    def is_installed(self) -> bool:
+        """Whether ``set_up`` has run."""
+        with database.transaction(self._state) as db:
+            return api.is_installed(db)
+
+    def set_up(self, *, framework: int = 0, renewal_days: int = 0) -> int:
+        """Install the plugin and run its set-up, or repair that. Return the id of the framework for its ratings."""
+        with database.transaction(self._state) as db:
+            if not api.is_installed(db):
+                framework = framework or add_framework(db, "local_esrbridge", ("Not valid", "Valid"), (2,))
+                db.execute("insert into plugin_settings values (?, 0, 0)", (int(self._clock()),))
+                plugin_feed.create_token(db)
+            functions, capabilities = (
+                (*access.FUNCTIONS, access.PLUGIN, *api.FUNCTIONS),
+                (*access.CAPABILITIES, EXCHANGE),
+            )
+            db.executemany("insert or ignore into service values (?)", zip(functions))
+            db.executemany("insert or ignore into capability select user, ? from token", zip(capabilities))
+            db.executemany(
+                "insert or ignore into field select ?1, ?1, ?2, '[]', 1900, 2100, 0, count(*) from field",
+                _FIELDS.items(),
+            )
+            db.execute("update field set visible = 0 where shortname in ('ninumber', 'dob')")
+            db.execute("delete from meta where name = 'completion-off'")
+            query = (
+                "update plugin_settings set framework = iif(?1, ?1, framework), renewal_days = ?2 returning framework"
+            )
+            return int(db.execute(query, (framework, renewal_days)).fetchone()[0])
+
+    def turn_completion_off(self) -> None:
+        """Turn completion tracking off for the site. Only the site check notices."""
+        with database.transaction(self._state) as db:
+            db.execute("insert or ignore into meta values ('completion-off', '')")
+
+    def set_months(self, course: int, months: int) -> None:
+        """Set how long a course's completions are valid."""
+        with database.transaction(self._state) as db:
+            db.execute("insert or replace into plugin_course values (?, ?)", (course, months))
+
+    def run_nightly_task(self) -> None:
+        """Reset the courses whose training is due, and let ratings lapse."""
+        with self._open_context() as context:
+            users = context.db.execute(
+                'select id from "user" where not deleted and id in (select user from plugin_record union '
+                "select user from completion join plugin_course using (course) where completed > 0 and months > 0)"
+            )
+            for (user,) in users.fetchall():
+                for ledger in compare_users(context, [user])[user].values():
+                    apply_ledger(ledger)
+            competencies.lapse_notes(context)
+
+    def view_training(self, user: int, course: int) -> dict[str, Record]:
+        """Open a user's training page, which compares them, and return a course's records by day, newest first."""
+        with self._open_context() as context:
+            ledger = compare_users(context, [user])[user].get(course)
+            return ledger.present if ledger else {}
+
+    def correct(self, course: int, user: int, day: str, completed_at: int) -> None:
+        """Move a completion to another day as a manager, or remove it if ``completed_at`` is 0."""
+        with self._open_context() as context:
+            ledger = compare_users(context, [user])[user][course]
+            if not completed_at:
+                remove_record(ledger, ledger.present[day], REMOVED)
+            elif self._calendar.to_day(completed_at) != day:
+                ledger.move(ledger.present[day], completed_at)
+                apply_ledger(ledger)
+
+    def reset_by_recompletion(self, course: int, user: int, *, archives: bool = False) -> None:
+        """Reset a user's course as ``local_recompletion`` does, with the event that the plugin observes."""
+        with database.transaction(self._state) as db:
+            if archives:
+                db.execute(
+                    "insert or ignore into recompletion_archive select user, course, completed from completion "
+                    "where course = ? and user = ? and completed > 0",
+                    (course, user),
+                )
+            courses.delete_progress(db, course, user)
+            query = "update plugin_record set state = ? where course = ? and user = ? and state = ?"
+            db.execute(query, (RESET, course, user, CURRENT))
+
+    def create_context(self, db: sqlite3.Connection, caller: Caller, max_variables: int = 0) -> Context:
+        """Return the context of a call."""
+        settings = db.execute("select installed, framework, renewal_days from plugin_settings").fetchone()
+        return Context(db, caller, self._calendar, self._tick, max_variables, *settings)
+
+    @contextmanager
+    def _open_context(self) -> Iterator[Context]:
+        administrator = Caller(2, ZoneInfo(self._calendar.zone), True, frozenset(), int(self._clock()))
+        with database.transaction(self._state) as db:
+            yield self.create_context(db, administrator)
+
+    def _tick(self) -> int:
+        """The site's clock may be a test's fixed one, which alone could not order removals and cursors."""
+        self._last_tick = max(self._last_tick + 1, int(self._clock() * 1e6))
+        return self._last_tick
+
+
+def delete_user_data(db: sqlite3.Connection, user: int) -> None:
+    """Delete a deleted user's data. The next read of the feed reports their courses as gone."""
+    for table in ("plugin_record", "plugin_evidence", "plugin_enrolment"):
+        db.execute(f"delete from {table} where user = ?", (user,))  # noqa: S608
+    db.execute("delete from plugin_link where userid = ?", (user,))

@@ -1,0 +1,82 @@
+"""Compares users' completions with their ledgers, and makes a course show what its ledger says."""
+
+from collections import defaultdict
+from collections.abc import Iterable
+from typing import Final
+
+from sandbox.moodle import courses
+from sandbox.moodle.plugin import competencies
+from sandbox.moodle.plugin.context import Context
+from sandbox.moodle.plugin.ledger import CURRENT, HISTORY, RESET, Ledger
+
+USERS_PER_BATCH: Final = 200
+SECONDS_PER_CALL: Final = 4.0
+"""A listing or a read of the feed starts no further batch after this time."""
+
+_SELECT_COMPLETIONS: Final = (
+    "select id, course, completed, exists (select 1 from criterion m where m.course = c.course and m.user = c.user "
+    "and m.done = c.completed) as is_earned from completion c where user = ? and completed > 0"
+)
+_SELECT_LOST: Final = (
+    "select rowid, course, completion_id from plugin_record where {} = ? and state = 'current' "
+    "and not exists (select 1 from completion where id = completion_id)"
+)
+
+
+def compare_users(context: Context, users: Iterable[int]) -> dict[int, dict[int, Ledger]]:
+    """Bring ledgers up to date, and return them by user and course."""
+    ledgers: dict[int, dict[int, Ledger]] = {user: {} for user in users}
+    query = _SELECT_LOST.format("user")
+    for course in {row["course"] for user in ledgers for row in context.db.execute(query, (user,))}:
+        _handle_unlocked_course(context, course)
+    return {user: _compare_user(context, user) for user in ledgers}
+
+
+def apply_ledger(ledger: Ledger, *, keeps_progress: bool = False) -> None:
+    """Update the course completion and the rating, without any e-mail, and save the ledger."""
+    db, chosen, current = ledger.context.db, ledger.choose_current(), ledger.current
+    if chosen and chosen is not current:
+        if current:
+            current.state = HISTORY
+        chosen.state, ledger.shown = CURRENT, chosen.completed
+        chosen.completion_id = courses.save_completion(db, ledger.course.id, ledger.user, chosen.completed)
+    elif not chosen and ledger.shown:
+        ledger.shown = 0
+        if keeps_progress:
+            courses.save_completion(db, ledger.course.id, ledger.user, None)
+        else:
+            courses.delete_progress(db, ledger.course.id, ledger.user)
+            for record in ledger.present.values():
+                record.state = RESET
+    ledger.save()
+    competencies.update_rating(ledger)
+
+
+def _compare_user(context: Context, user: int) -> dict[int, Ledger]:
+    db, stored, archived = context.db, defaultdict(list), defaultdict(list)
+    for row in db.execute("select * from plugin_record where user = ? order by course, day", (user,)):
+        stored[row["course"]].append(row)
+    for row in db.execute("select * from recompletion_archive where user = ?", (user,)):
+        archived[row["course"]].append(row["completed"])
+    completions = {row["course"]: row for row in db.execute(_SELECT_COMPLETIONS, (user,))}
+    ledgers = {}
+    for course in sorted({*stored, *archived, *completions} & context.courses.keys()):
+        ledger = ledgers[course] = Ledger(context, user, context.courses[course], stored[course])
+        ledger.observe(completions.get(course), archived[course])
+        if not ledger.shown and (chosen := ledger.choose_current()) and chosen.origin == "bridge":
+            apply_ledger(ledger)
+        else:
+            ledger.save()
+    return ledgers
+
+
+def _handle_unlocked_course(context: Context, course: int) -> None:
+    """A course that has lost all its completions at once was unlocked, which removes nobody's training."""
+    lost = context.db.execute(_SELECT_LOST.format("course"), (course,)).fetchall()
+    last_id = max(row["completion_id"] for row in lost)
+    has_older = context.db.execute("select 1 from completion where course = ? and id < ?", (course, last_id)).fetchone()
+    if len(lost) > 1 and not has_older:
+        context.db.executemany(
+            "update plugin_record set state = iif(origin = 'bridge', ?, ?) where rowid = ?",
+            [(HISTORY, RESET, row["rowid"]) for row in lost],
+        )

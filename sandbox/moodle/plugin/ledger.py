@@ -1,0 +1,166 @@
+"""The days on which one user completed one course. Moodle itself keeps only one, without an expiry."""
+
+import sqlite3
+from collections.abc import Sequence
+from dataclasses import dataclass
+from typing import Final
+
+from sandbox.moodle.plugin.context import Context, Course
+
+CURRENT: Final = "current"
+HISTORY: Final = "history"
+RESET: Final = "reset"
+"""The course was reset after this completion, so it never shows it again."""
+REMOVED: Final = "removed"
+"""A person deleted or re-dated the completion."""
+WITHDRAWN: Final = "withdrawn"
+"""The bridge withdrew the completion."""
+
+
+@dataclass(eq=False)
+class Record:
+    """A completion, in the order of the table's columns. An expiry is the first second of the last valid day, or 0."""
+
+    completed: int
+    origin: str
+    noticed: int
+    esr_expires: int = 0
+    expires: int = 0
+    state: str = HISTORY
+    replaces: str = ""
+    completion_id: int = 0
+    is_earned: bool = False
+    """Whether a criterion was met at the time of completion."""
+
+    @property
+    def is_present(self) -> bool:
+        """Whether it stands for training that took place."""
+        return self.state not in (REMOVED, WITHDRAWN)
+
+
+class Ledger:
+    """A user's records in a course, by day. ``shown`` is the time of Moodle's own completion, or 0."""
+
+    def __init__(self, context: Context, user: int, course: Course, rows: Sequence[sqlite3.Row] = ()) -> None:
+        self.context = context
+        self.user = user
+        self.course = course
+        self.shown = 0
+        self._stored = {row["day"]: row[2:-1] for row in rows}
+        self.records = {day: Record(*values) for day, values in self._stored.items()}
+        self._to_day = context.calendar.to_day
+
+    @property
+    def present(self) -> dict[str, Record]:
+        """The records of training that took place, newest first."""
+        return {day: self.records[day] for day in sorted(self.records, reverse=True) if self.records[day].is_present}
+
+    @property
+    def newest(self) -> Record | None:
+        """The newest record of training that took place."""
+        return next(iter(self.present.values()), None)
+
+    @property
+    def current(self) -> Record | None:
+        """The record that the course shows."""
+        return next((record for record in self.records.values() if record.state == CURRENT), None)
+
+    def choose_current(self) -> Record | None:
+        """Return the record that the course should show. An older one never outlasts a newer one that is due."""
+        newest = self.newest
+        chosen = self.current if newest and newest.state == RESET else newest
+        return chosen if chosen and not self.is_due(chosen) else None
+
+    def has_expired(self, record: Record) -> bool:
+        """Whether a record's last valid day has passed."""
+        return bool(record.expires) and self.context.add_period(record.expires, days=1) <= self.context.caller.now
+
+    def get_reset_time(self, record: Record) -> int:
+        """Return when the course is to be reset for a record, or 0 for never."""
+        return record.expires and self.context.add_period(record.expires, days=1 - self.context.renewal_days)
+
+    def is_due(self, record: Record) -> bool:
+        """Whether it is time to take the course again after a record."""
+        return 0 < self.get_reset_time(record) <= self.context.caller.now
+
+    def create_record(self, completed: int, origin: str, esr_expires: int = 0) -> Record:
+        """Return a record that is not in the ledger yet."""
+        record = Record(completed, origin, self.context.tick(), esr_expires)
+        self.update_expiry(record)
+        return record
+
+    def add(self, record: Record) -> Record:
+        """Add a record, in place of any that its day has."""
+        day = self._to_day(record.completed)
+        for other in self.records.values():
+            if other.replaces == day:
+                other.replaces = ""  # the edit has been undone
+        self.records[day] = record
+        return record
+
+    def remove(self, record: Record, state: str) -> None:
+        """Mark a record as removed or withdrawn."""
+        record.state, record.noticed = state, self.context.tick()
+
+    def move(self, record: Record, completed: int) -> None:
+        """Move a record to another day."""
+        self.remove(record, REMOVED)
+        if self._to_day(completed) not in self.present:
+            moved = self.add(self.create_record(completed, record.origin, record.esr_expires))
+            moved.replaces = self._to_day(record.completed)
+
+    def update_expiry(self, record: Record) -> None:
+        """Set a record's expiry to the earlier of ESR's and the end of the course's period."""
+        period_end = self.course.months and self.context.add_period(record.completed, months=self.course.months)
+        record.expires = min(filter(None, (record.esr_expires, period_end)), default=0)
+
+    def observe(self, completion: sqlite3.Row | None, archived: Sequence[int]) -> None:
+        """Bring the records in line with Moodle's completion and the times that ``local_recompletion`` archived."""
+        self.shown = completion["completed"] if completion else 0
+        day, current = self._to_day(self.shown), self.current
+        if current and self._to_day(current.completed) != day:
+            self._explain_change(current, completion, archived)
+        if completion:
+            record = self.records.get(day)
+            if not record or not record.is_present:
+                # A person may be undoing a removal.
+                origin = record.origin if record and record.state == REMOVED else self._guess_origin(self.shown)
+                record = self.add(self.create_record(self.shown, origin, record.esr_expires if record else 0))
+            record.state, record.completed = CURRENT, self.shown
+            record.completion_id, record.is_earned = completion["id"], completion["is_earned"]
+        for completed in archived:
+            if self._to_day(completed) not in self.records:
+                self.add(self.create_record(completed, self._guess_origin(completed))).state = RESET
+        if newest := self.newest:
+            self.update_expiry(newest)  # older records keep theirs, or a new period would correct them all in ESR
+
+    def save(self) -> None:
+        """Store the records that have changed."""
+        for day, record in self.records.items():
+            values = tuple(vars(record).values())
+            if values != self._stored.get(day):
+                self.context.db.execute(
+                    "insert or replace into plugin_record values (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)",
+                    (self.user, self.course.id, *values, day),
+                )
+                self._stored[day] = values
+
+    def _explain_change(self, old: Record, completion: sqlite3.Row | None, archived: Sequence[int]) -> None:
+        """Decide what has become of the record that the course no longer shows."""
+        is_archived = self._to_day(old.completed) in map(self._to_day, archived)
+        is_retaken = completion and self.shown > old.completed and completion["is_earned"]
+        if completion and not is_archived and not is_retaken and completion["id"] == old.completion_id:
+            self.move(old, self.shown)
+        elif completion or is_archived or self.is_due(old) or (old.is_earned and not self._has_criteria(old)):
+            # Every tool that resets a course deletes the criteria that were met, or Moodle would complete it again.
+            old.state = RESET
+        else:
+            self.remove(old, REMOVED)
+
+    def _has_criteria(self, record: Record) -> bool:
+        query = "select 1 from criterion where course = ? and user = ? and done = ?"
+        return self.context.db.execute(query, (self.course.id, self.user, record.completed)).fetchone() is not None
+
+    def _guess_origin(self, completed: int) -> str:
+        """The bridge writes midnight, so an earlier installation may have written a completion at that time."""
+        return "" if completed < self.context.installed and completed == self.context.add_period(completed) else "lms"

@@ -1,0 +1,94 @@
+"""The plugin's links between users and the bridge's keys, and users' own idnumbers."""
+
+import sqlite3
+from collections.abc import Sequence
+from typing import Final
+
+from sandbox.moodle.accounts import MAX_LENGTHS, save_user
+from sandbox.moodle.plugin.context import Context, build_outcome, refuse
+from sandbox.moodle.plugin.statuses import retract_training, update_statuses
+from shared.common.json_types import Json
+
+_MAX_KEY_LENGTH: Final = 100
+
+
+def link_accounts(context: Context, rows: list[Json]) -> list[Json]:
+    """Store links. Whoever had a key is compared now, so that their ``gone`` rows precede the new user's rows."""
+    db, outcomes, earlier_holders = context.db, [], set()
+    for row in rows:
+        link = db.execute("select key from plugin_link where userid = ?", (row["id"],)).fetchone()
+        code = _check_user(context, row["id"]) or check_key(row["user"])
+        code = code or ("belongs-to-another" if link and link["key"] != row["user"] else "")
+        if not code and not link:
+            holders = db.execute("select userid from plugin_link where key = ?", (row["user"],))
+            earlier_holders |= {holder["userid"] for holder in holders}
+            store_link(db, row["user"], row["id"])
+        outcomes.append(refuse(code) if code else build_outcome("linked"))
+    _update_statuses_of(context, sorted(earlier_holders))
+    return outcomes
+
+
+def unlink_accounts(context: Context, rows: list[Json], retract: bool) -> list[Json]:
+    """Remove links, and retract the accounts' training if asked to."""
+    return [_unlink_account(context, row["user"], row["id"], retracts=retract) for row in rows]
+
+
+def set_idnumbers(context: Context, rows: list[Json]) -> list[Json]:
+    """Set users' own idnumbers. Moodle itself does not keep them unique."""
+    return [_set_idnumber(context, row["id"], row["idnumber"]) for row in rows]
+
+
+def link_by_idnumber(context: Context, users: Sequence[sqlite3.Row], prefix: str) -> None:
+    """Link the users who are known by their idnumber alone, unless several have the same."""
+    for user in users:
+        is_known = prefix and user["key"].startswith(prefix) and not user["deleted"] and not check_key(user["key"])
+        if is_known and not context.is_built_in(user) and not isinstance(context.find_user(user["key"]), str):
+            store_link(context.db, user["key"], user["id"])
+
+
+def store_link(db: sqlite3.Connection, key: str, user: int) -> None:
+    """Link a key to a user, unless they have a link. It replaces the key's earlier one."""
+    db.execute(
+        "insert or replace into plugin_link (userid, key) select :user, :key "
+        "where not exists (select 1 from plugin_link where userid = :user)",
+        {"user": user, "key": key},
+    )
+
+
+def check_key(key: str) -> str:
+    """Return the code for why a key cannot be stored, or an empty string."""
+    return "" if 0 < len(key) <= _MAX_KEY_LENGTH else "idnumber-invalid"
+
+
+def _unlink_account(context: Context, key: str, user_id: int, *, retracts: bool) -> Json:
+    if not (user := context.get_user(user_id)):
+        return build_outcome("absent")
+    if retracts and key == user["key"] == user["idnumber"]:
+        return refuse("idnumber-is-key")
+    context.db.execute("delete from plugin_link where userid = ? and key = ?", (user_id, key))
+    _update_statuses_of(context, [user_id])
+    if retracts:
+        retract_training(context, user_id, key)
+    return build_outcome("unlinked")
+
+
+def _set_idnumber(context: Context, user_id: int, idnumber: str) -> Json:
+    if code := _check_user(context, user_id):
+        return refuse(code)
+    query = 'select id from "user" where idnumber = ? and not deleted'
+    if not context.db.execute(f"{query} and id = ?", (idnumber, user_id)).fetchone():
+        if len(idnumber) > MAX_LENGTHS["idnumber"]:
+            return refuse("idnumber-invalid")
+        if idnumber and context.db.execute(query, (idnumber,)).fetchone():
+            return refuse("idnumber-taken")
+        save_user(context.db, user_id, {"idnumber": idnumber})
+    return build_outcome("updated")
+
+
+def _update_statuses_of(context: Context, user_ids: Sequence[int]) -> None:
+    update_statuses(context, list(filter(None, map(context.get_user, user_ids))))
+
+
+def _check_user(context: Context, user_id: int) -> str:
+    user = context.get_user(user_id)
+    return "unknown-account" if not user else "protected-account" if context.is_built_in(user) else ""

@@ -1,0 +1,68 @@
+"""Keeps the rows of the change feed: each user's statuses, history and removals."""
+
+import sqlite3
+from collections.abc import Iterator, Sequence
+
+from sandbox import plugin_feed
+from sandbox.moodle.plugin.comparison import compare_users
+from sandbox.moodle.plugin.context import Context
+from sandbox.moodle.plugin.ledger import CURRENT, Ledger, Record
+from shared.common.json_types import Json
+
+
+def update_statuses(context: Context, users: Sequence[sqlite3.Row]) -> None:
+    """Compare users, and replace their rows that differ."""
+    db, has_changed = context.db, False
+    ledgers = compare_users(context, (user["id"] for user in users if user["key"] and not user["deleted"]))
+    for user in users:
+        statuses = list(_list_statuses(context, user, ledgers[user["id"]])) if user["id"] in ledgers else []
+        reported = db.execute("select * from plugin_status where userid = ?", (user["id"],)).fetchall()
+        has_changed |= plugin_feed.update_feed(db, user, reported, statuses)
+    if has_changed:
+        plugin_feed.create_token(db)
+
+
+def retract_training(context: Context, user: int, key: str) -> None:
+    """Report a user's days as removed for a key that they had, except those that its present user has too."""
+    owner = context.find_user(key)
+    owners = [] if isinstance(owner, str) else [owner["id"]]
+    ledgers = compare_users(context, [user, *owners])
+    kept = {(course, day) for other in owners for course, ledger in ledgers[other].items() for day in ledger.present}
+    days = [
+        _describe_record("removed", record) | {"certifid": course}
+        for course, ledger in ledgers[user].items()
+        for day, record in ledger.records.items()
+        if (course, day) not in kept
+    ]
+    plugin_feed.retract_days(context.db, user, key, days, context.tick())
+
+
+def _list_statuses(context: Context, user: sqlite3.Row, ledgers: dict[int, Ledger]) -> Iterator[Json]:
+    enrolled = {
+        row["course"] for row in context.db.execute("select course from enrolment where user = ?", (user["id"],))
+    }
+    for course_id in sorted((enrolled | ledgers.keys()) & context.courses.keys()):
+        course = context.courses[course_id]
+        names = {"userid": user["id"], "certifid": course.id, "user": user["key"], "certification": course.idnumber}
+        ledger = ledgers.get(course.id) or Ledger(context, user["id"], course)
+        for status in _describe_ledger(ledger, has_status=course.id in enrolled and course.tracks_completion):
+            yield names | status
+
+
+def _describe_ledger(ledger: Ledger, *, has_status: bool) -> Iterator[Json]:
+    leading = ledger.current or ledger.newest
+    valid = leading if has_status and leading and not ledger.has_expired(leading) else None
+    if valid:
+        status = "certified" if valid.state == CURRENT else "window-open"
+        yield _describe_record(status, valid) | {"opens": ledger.get_reset_time(valid)}
+    elif has_status:
+        yield plugin_feed.NO_DATES | {"status": "expired" if leading else "assigned", "noticed": 0}
+    for record in ledger.records.values():
+        if record is not valid:
+            yield _describe_record("history" if record.is_present else "removed", record)
+
+
+def _describe_record(status: str, record: Record) -> Json:
+    values = {"status": status, "completed": record.completed, "origin": record.origin, "replaces": record.replaces}
+    expires, noticed = (0, record.noticed) if status == "removed" else (record.expires, 0)
+    return values | {"expires": expires, "opens": 0, "noticed": noticed}
