@@ -1,0 +1,194 @@
+"""The simulated Moodle with the plugin, served on loopback."""
+
+import hashlib
+import sqlite3
+from collections.abc import Iterator
+from contextlib import contextmanager
+from datetime import date
+from itertools import count
+from pathlib import Path
+
+from sandbox import database
+from sandbox.moodle import fields
+from sandbox.moodle.accounts import save_user
+from sandbox.moodle.http import create_app
+from sandbox.moodle.plugin.competencies import list_proficient_grades
+from sandbox.moodle.plugin.listing import read_fields
+from sandbox.moodle.ratings import find_competency
+from sandbox.moodle.site import TOKEN, SandboxMoodle
+from shared.common.clock import LONDON, Clock, SystemClock
+from tests.acceptance.moodle.site_interface import MoodleSite, build_lms_settings
+from tests.acceptance.site_interface import (
+    Person,
+    SiteEmail,
+    SiteEvidence,
+    SiteRecord,
+    to_account,
+    to_day,
+    to_timestamp,
+)
+from tests.support.serving import serve_app
+
+CHECKED_TABLES = ("user", "field_value", "enrolment", "completion", "rating", "evidence", "plugin_evidence")
+
+_USERS = "select *, 0 as totarasync from user where not deleted"
+
+
+class SimulatedSite(MoodleSite):
+    is_real = False
+
+    def __init__(self, moodle: SandboxMoodle, state: Path, url: str) -> None:
+        self.moodle = moodle
+        self._state = state
+        self._backup_numbers = count(1)
+        self.framework = moodle.plugin.set_up()
+        token_file = state.with_name("moodle-token")
+        token_file.write_text(TOKEN, encoding="ascii")
+        token_file.chmod(0o600)
+        self.lms_settings = build_lms_settings(url, str(token_file))
+        super().__init__()
+
+    def accounts(self):
+        return [to_account(user) for user in self._select(f"{_USERS} order by id")]
+
+    def account(self, idnumber):
+        users = self._select(f"{_USERS} and {'id' if isinstance(idnumber, int) else 'idnumber'} = ?", idnumber)
+        return to_account(users[0]) if users else None
+
+    def delete_account(self, idnumber):
+        self.moodle.delete(self._require_user(idnumber), int(self.moodle.clock()))
+
+    def define_field(self, name, kind="text", *, is_visible=False):
+        if not self._select("update field set visible = ? where shortname = ? returning 1", is_visible, name):
+            self.moodle.add_field(name, "datetime" if kind == "date" else "text", visible=is_visible)
+
+    def fields(self, idnumber):
+        user, kinds = self._find_user(idnumber), dict(self._select("select shortname, datatype from field"))
+        with database.transaction(self._state) as db:
+            values = read_fields(db, user, LONDON.key)
+        return {name: date.fromisoformat(text) if kinds[name] == "datetime" else text for name, text in values.items()}
+
+    def emails(self):
+        return [SiteEmail(*email) for email in self.moodle.emails()]
+
+    def checksum(self):
+        rows = {name: [tuple(row) for row in self._select(f"select * from {name}")] for name in CHECKED_TABLES}
+        return {name: hashlib.sha256(repr(content).encode()).hexdigest() for name, content in rows.items()}
+
+    def assign(self, idnumber, course):
+        self.moodle.courses.enrol(*self._require_pair(idnumber, course))
+
+    def unassign(self, idnumber, course):
+        self.moodle.courses.unenrol(*self._require_pair(idnumber, course))
+
+    def redate(self, idnumber, course, old_day, new_day):
+        pair = self._require_pair(idnumber, course)
+        if to_day(self._read_completion(*pair)) == old_day:
+            self.moodle.courses.set_completion_time(*pair, to_timestamp(new_day))
+        else:
+            self.moodle.plugin.correct(*pair, str(old_day), to_timestamp(new_day))
+
+    def remove(self, idnumber, course, day):
+        self.moodle.plugin.correct(*self._require_pair(idnumber, course), str(day), 0)
+
+    def delete_row(self, idnumber, course):
+        self.moodle.courses.delete_completion(*self._require_pair(idnumber, course))
+
+    def reset(self, idnumber, course):
+        self.moodle.plugin.reset_by_recompletion(*self._require_pair(idnumber, course))
+
+    def unlock(self, course):
+        self.moodle.courses.unlock(self._find_course(course))
+
+    def add_competency(self, idnumber):
+        self.moodle.competencies.add(self.framework, idnumber)
+
+    def run_cron(self):
+        self.moodle.plugin.run_nightly_task()
+
+    def record(self, idnumber, course):
+        pair = self._find_course(course), self._find_user(idnumber)
+        if not self._select("select 1 from enrolment where course = ? and user = ?", *pair):
+            return None
+        completed = self._read_completion(*pair)
+        query = "select max(expires) from plugin_record where course = ? and user = ? and completed = ?"
+        ((expires,),) = self._select(query, *pair, completed)
+        return SiteRecord("certified" if completed else "assigned", to_day(completed), to_day(expires), None)
+
+    def completions(self, idnumber, course):
+        pair = self._find_course(course), self._find_user(idnumber)
+        query = "select completed from plugin_record where course = ? and user = ? and state in ('history', 'reset')"
+        times = [self._read_completion(*pair), *(row["completed"] for row in self._select(query, *pair))]
+        return {to_day(completed) for completed in times if completed}
+
+    def is_proficient(self, idnumber, competency):
+        with database.transaction(self._state) as db:
+            row = find_competency(db, self.framework, competency)
+        grade = row and self.moodle.competencies.rating(self._find_user(idnumber), row["id"])
+        return bool(grade) and grade in list_proficient_grades(row)
+
+    def evidence(self, idnumber):
+        rows = self._select("select * from plugin_evidence where user = ?", self._find_user(idnumber))
+        return sorted(SiteEvidence(row["name"], to_day(row["completed"])) for row in rows)
+
+    def back_up(self):
+        name = f"moodle-backup-{next(self._backup_numbers)}.sqlite"
+        self.moodle.back_up(self._state.with_name(name))
+        return name
+
+    def restore(self, backup):
+        self.moodle.restore(self._state.with_name(backup))
+
+    def _add_course(self, idnumber, months):
+        self.moodle.plugin.set_months(self.moodle.courses.add(idnumber, shortname=f"{idnumber} training"), months)
+
+    def _add_accounts(self, users):
+        ids = []
+        with database.transaction(self._state) as db:
+            for user in users:
+                ids.append(save_user(db, None, {k: v for k, v in user.items() if k not in ("fields", "totarasync")}))
+                values = [{"type": name, "value": value} for name, value in user["fields"].items()]
+                fields.save_values(db, ids[-1], values, LONDON)
+        return ids
+
+    def _edit_account(self, idnumber, values):
+        self.moodle.change(self._require_user(idnumber), **values)
+
+    def _complete(self, idnumber, course, at):
+        pair = self._require_pair(idnumber, course)
+        self.moodle.courses.enrol(*pair)
+        if self._read_completion(*pair):
+            self.moodle.plugin.reset_by_recompletion(*pair)
+        self.moodle.courses.complete_activity(*pair, at=at)
+
+    def _select(self, query: str, *values: object) -> list[sqlite3.Row]:
+        with database.transaction(self._state) as db:
+            return db.execute(query, values).fetchall()
+
+    def _read_completion(self, course: int, user: int) -> int | None:
+        return self._select("select max(completed) from completion where course = ? and user = ?", course, user)[0][0]
+
+    def _find_course(self, idnumber: str) -> int:
+        return self._select("select min(id) from course where idnumber = ?", idnumber)[0][0] or 0
+
+    def _find_user(self, idnumber: Person) -> int:
+        account = self.account(idnumber)
+        return account.id if account else 0
+
+    def _require_user(self, idnumber: Person) -> int:
+        user = self._find_user(idnumber)
+        assert user, f"the site has no account {idnumber}"
+        return user
+
+    def _require_pair(self, idnumber: Person, course: str) -> tuple[int, int]:
+        course_id = self._find_course(course)
+        assert course_id, f"the site has no course {course}"
+        return course_id, self._require_user(idnumber)
+
+
+@contextmanager
+def open_simulated_site(folder: Path, clock: Clock | None = None) -> Iterator[SimulatedSite]:
+    site_clock, state = clock or SystemClock(), folder / "moodle.sqlite"
+    moodle = SandboxMoodle(state, clock=lambda: site_clock.now().timestamp())
+    with serve_app(create_app(moodle)) as url:
+        yield SimulatedSite(moodle, state, url)
