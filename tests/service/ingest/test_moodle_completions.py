@@ -414,7 +414,7 @@ async def test_misconfiguration_is_reported_with_a_documented_code(moodle_rig: M
         await moodle_rig.poll()
     assert moodle_rig.reader.get_waiting() == {f"{moodle_rig.vpd}/moodle": "LMS_MISCONFIGURED"}
     assert f"({code})" in logs[-1]["error"]
-    manual = (Path(__file__).parents[3] / "docs" / "lms-moodle.md").read_text(encoding="utf-8")
+    manual = "".join(page.read_text("utf-8") for page in (Path(__file__).parents[3] / "docs").glob("lms-moodle*.md"))
     assert f"`{code}`" in manual
 
 
