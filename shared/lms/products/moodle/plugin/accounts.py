@@ -1,12 +1,13 @@
 """The account operations of the driver ``moodle-plugin``."""
 
 from collections.abc import AsyncIterator, Sequence
+from contextlib import suppress
 from typing import Final
 
 from shared.lms.linking_port import AccountLink, IdnumberChange, LoginMessage
 from shared.lms.products.moodle.accounts.adopt import BRIDGE_IDNUMBER
-from shared.lms.products.moodle.accounts.rules import normalise_account
-from shared.lms.products.moodle.plugin.client import MAX_ROWS_PER_CALL, PluginClient
+from shared.lms.products.moodle.accounts.rules import is_sendable, normalise_account
+from shared.lms.products.moodle.plugin.client import MAX_ROWS_PER_CALL, PluginClient, ReplyLostError
 from shared.lms.products.moodle.plugin.responses import Page, User
 from shared.lms.writer_port import Account, AccountSearchCriteria, Candidate, OperationResult
 
@@ -19,28 +20,27 @@ MAX_UPDATES_PER_CALL: Final = 250
 class PluginAccounts:
     """Implements the operations of ``Accounts``, links, login messages and both listings of accounts."""
 
-    commit_delay_seconds = 0.0
+    commit_delay_seconds = 30.0
+    """The plugin's lock makes an earlier retry safe, but a site that timed out needs a rest."""
 
     def __init__(self, plugin: PluginClient) -> None:
         self._plugin = plugin
 
     async def ensure_account(self, accounts: Sequence[Account]) -> list[OperationResult]:
         """Create or update accounts. Moodle e-mails a password to a new account that signs in with one."""
-        rows = [_to_row(account) for account in accounts]
-        return await self._send_rows("save_accounts", rows, MAX_SLOW_ROWS_PER_CALL, create=True)
+        return await self._save_accounts(accounts, MAX_SLOW_ROWS_PER_CALL, creates=True)
 
     async def update_account(self, accounts: Sequence[Account]) -> list[OperationResult]:
         """Update existing accounts. Suspended accounts stay suspended."""
-        rows = [_to_row(account) for account in accounts]
-        return await self._send_rows("save_accounts", rows, MAX_UPDATES_PER_CALL, create=False)
+        return await self._save_accounts(accounts, MAX_UPDATES_PER_CALL, creates=False)
 
     async def suspend(self, idnumbers: Sequence[str]) -> list[OperationResult]:
         """Suspend accounts, which ends their sessions."""
-        return await self._send_rows("set_suspended", [{"user": key} for key in idnumbers], suspended=True)
+        return await self._change_accounts("set_suspended", [{"user": key} for key in idnumbers], suspended=True)
 
     async def reactivate(self, idnumbers: Sequence[str]) -> list[OperationResult]:
         """Reactivate suspended accounts."""
-        return await self._send_rows("set_suspended", [{"user": key} for key in idnumbers], suspended=False)
+        return await self._change_accounts("set_suspended", [{"user": key} for key in idnumbers], suspended=False)
 
     async def find_account(self, idnumber: str) -> Candidate | None:
         """Return the account with this key, or None. If there are several, return the oldest."""
@@ -107,10 +107,32 @@ class PluginAccounts:
         """Yield pages of all accounts except the built-in ones."""
         return self.list_accounts("")
 
+    async def _save_accounts(self, accounts: Sequence[Account], size: int, *, creates: bool) -> list[OperationResult]:
+        rows = [_to_row(account) for account in accounts if _can_send(account)]
+        results = iter(await self._change_accounts("save_accounts", rows, size, create=creates))
+        return [next(results) if _can_send(item) else OperationResult("rejected", "value-invalid") for item in accounts]
+
+    async def _change_accounts(
+        self, function: str, rows: Sequence[object], size: int = MAX_ROWS_PER_CALL, **options: object
+    ) -> list[OperationResult]:
+        """Send rows until a reply is lost. The earlier results are kept, and the rest are unknown."""
+        results: list[OperationResult] = []
+        with suppress(ReplyLostError):
+            for batch in self._plugin.split([[row] for row in rows], size):
+                results += await self._send_rows(function, batch, size, **options)
+        return results + [OperationResult("unknown")] * (len(rows) - len(results))
+
     async def _send_rows(
         self, function: str, rows: Sequence[object], size: int = MAX_ROWS_PER_CALL, **options: object
     ) -> list[OperationResult]:
         return [outcome.to_result() for outcome in await self._plugin.send_rows(function, rows, size=size, **options)]
+
+
+def _can_send(account: Account) -> bool:
+    """Whether a form can hold the account. The client would drop a NUL, and Moodle would store a different value."""
+    names = (account.first_name, account.middle_names, account.last_name)
+    values = (account.idnumber, account.username, account.email, *names, *(field.value for field in account.fields))
+    return is_sendable("".join(values))
 
 
 def _to_row(account: Account) -> dict[str, object]:

@@ -27,6 +27,10 @@ _RESERVED_VARIABLES: Final = FIXED_VARIABLE_COUNT + 2
 """Leaves room for a function's parameters besides its rows."""
 
 
+class ReplyLostError(LmsUnavailableError):
+    """A call may have been carried out, and may still be running."""
+
+
 class PluginClient:
     """A client for one site. Methods raise LmsUnavailableError, LmsBusyError or LmsMisconfiguredError.
 
@@ -58,7 +62,8 @@ class PluginClient:
         if reply.finding is not None and (reply.verdict == "barred" or function == "get_site"):
             raise LmsMisconfiguredError(reply.finding.sentence, reply.finding.code)
         if reply.verdict != "done":
-            raise LmsUnavailableError(f"the plugin's function {function} did not finish ({reply.verdict})")
+            error_type = ReplyLostError if reply.verdict == "lost" else LmsUnavailableError
+            raise error_type(f"the plugin's function {function} did not finish ({reply.verdict})")
         try:
             return msgspec.convert(reply.value, result_type)
         except msgspec.ValidationError:

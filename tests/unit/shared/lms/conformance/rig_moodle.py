@@ -1,8 +1,8 @@
-"""The conformance harness of the Moodle driver, running against the sandbox Moodle."""
+"""The conformance harness of the Moodle drivers, running against the sandbox Moodle."""
 
 import json
-from collections.abc import AsyncIterator
-from contextlib import asynccontextmanager
+from collections.abc import AsyncIterator, Sequence
+from contextlib import AsyncExitStack, asynccontextmanager
 from dataclasses import dataclass
 from datetime import UTC, datetime
 from pathlib import Path
@@ -16,8 +16,11 @@ from sandbox.moodle.site import TOKEN, SandboxMoodle
 from shared.common.clock import FixedClock
 from shared.config.lms import LmsSettings
 from shared.lms.account_settings import FieldMapping
+from shared.lms.products.moodle.plugin.client import PluginClient
+from shared.lms.products.moodle.plugin.writer import MoodlePluginWriter
 from shared.lms.products.moodle.settings import MoodleSettings
 from shared.lms.products.moodle.writer import MoodleRest
+from shared.lms.web_services.client import MoodleClient
 from shared.lms.writer_port import Candidate
 from tests.unit.shared.lms.conformance.rigs import LEARNER, OTHER_TRUSTS_LEARNER, LearningSite, Rig
 
@@ -91,27 +94,55 @@ async def open_moodle(
         await driver.close()
 
 
+def create_plugin_client(site: SandboxMoodle, token: str = TOKEN) -> PluginClient:
+    """Return a client for the bridge's plugin, connected to the site in-process."""
+    transport = httpx2.ASGITransport(create_app(site))
+    variables = MoodleSettings().variables
+    return PluginClient(
+        MoodleClient("https://moodle.example", lambda: token, timeout=1.0, variables=variables, transport=transport)
+    )
+
+
+@asynccontextmanager
+async def open_plugin_writer(
+    site: SandboxMoodle, fields: Sequence[FieldMapping] = FIELDS, *, token: str = TOKEN
+) -> AsyncIterator[MoodlePluginWriter]:
+    """Yield the driver ``moodle-plugin``."""
+    writer = MoodlePluginWriter(create_plugin_client(site, token), fields, LONDON.key)
+    try:
+        yield writer
+    finally:
+        await writer.close()
+
+
 @asynccontextmanager
 async def open_account_rig(driver: str, folder: Path) -> AsyncIterator[Rig]:
     """Yield the rig for the conformance suite. Profile fields: accounttype, dob, volunteer, esrnumber, ninumber."""
-    async with open_moodle(create_site(folder)) as harness:
+    site, clock = create_site(folder), ManualClock()
+    async with AsyncExitStack() as stack:
+        if driver == "moodle-plugin":
+            site.plugin.set_up()
+            accounts = await stack.enter_async_context(open_plugin_writer(site))
+        else:
+            harness = await stack.enter_async_context(open_moodle(site))
+            accounts, clock = harness.driver, harness.clock
 
         async def settle() -> None:
-            harness.clock.now += harness.driver.commit_delay_seconds + 1
+            clock.now += accounts.commit_delay_seconds + 1
 
         def outage(on: bool) -> None:
-            harness.site.faults.state = "maintenance-page" if on else ""
+            site.faults.state = "maintenance-page" if on else ""
 
         def lose_next_reply() -> None:
-            harness.site.faults.lose_replies = 1
+            site.faults.lose_replies = 1
 
         yield Rig(
-            accounts=harness.driver,
+            accounts=accounts,
             jobs=None,
             settle=settle,
-            seen=lambda idnumber: read_account(harness.site, idnumber),
+            seen=lambda idnumber: read_account(site, idnumber),
             seen_jobs=lambda _: [],
-            number_of_accounts=lambda: len(harness.site.accounts()) - 4,
+            number_of_accounts=lambda: len(site.accounts()) - 4,
             outage=outage,
             lose_next_reply=lose_next_reply,
         )
@@ -143,7 +174,7 @@ def _day(epoch: str) -> str:
 
 
 def create_learning_site(name: str, folder: Path, clock: FixedClock) -> LearningSite:
-    """Return a site for the driver and for both feeds."""
+    """Return a site for a driver or a feed."""
     site = create_site(folder, clock=lambda: clock.now().timestamp())
     framework = site.competencies.add_framework("CSTF")
     competency, course = site.competencies.add(framework, "FIRE"), site.courses.add("FIRE")
@@ -153,7 +184,13 @@ def create_learning_site(name: str, folder: Path, clock: FixedClock) -> Learning
     ]
     (folder / "token").write_text(TOKEN)
 
+    has_plugin = name in ("moodle-plugin", "moodle-statuses")
+    if has_plugin:
+        site.plugin.set_up(framework=framework)
+
     def list_completion_days() -> list[str]:
+        if has_plugin:
+            return list(site.plugin.view_training(users[0], course))
         return [json.loads(note)["completed"] for note in site.competencies.notes(users[0], competency)]
 
     def set_outage(is_on: bool) -> None:
@@ -166,4 +203,6 @@ def create_learning_site(name: str, folder: Path, clock: FixedClock) -> Learning
 
     moodle_settings = {"known_user": KNOWN, "framework": framework, "completions": {"report": site.reports.add()}}
     lms = {"driver": "moodle-rest", "url": "https://moodle.example", "token_file": "token", "moodle": moodle_settings}
+    if has_plugin:
+        lms = {"driver": "moodle-plugin", "url": "https://moodle.example", "token_file": "token"}
     return LearningSite(lms, httpx2.ASGITransport(create_app(site)), list_completion_days, set_outage, complete)

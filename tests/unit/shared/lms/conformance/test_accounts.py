@@ -7,6 +7,7 @@ from pathlib import Path
 import pytest
 
 from shared.errors import LmsUnavailableError
+from shared.lms.linking_port import AccountLink, SupportsLinks
 from shared.lms.product import Capability
 from shared.lms.writer_port import (
     Account,
@@ -64,6 +65,13 @@ async def final_statuses(rig: Rig, results: list[OperationResult]) -> list[str]:
     await rig.accounts.acknowledge_results()
     assert statuses <= {"applied", "rejected"}
     return ["applied" if result.is_successful and "rejected" not in statuses else "rejected" for result in results]
+
+
+async def add_account_by_hand(rig: Rig) -> None:
+    """Give ``ZOE`` an account with the idnumber ``by-hand``, and without the link that a driver may store."""
+    (result,) = await rig.accounts.ensure_account([replace(ZOE, idnumber="by-hand")])
+    if isinstance(rig.accounts, SupportsLinks) and await rig.accounts.can_link():
+        await rig.accounts.unlink_accounts([AccountLink("by-hand", result.lms_id)], retracts_training=False)
 
 
 @every_driver
@@ -198,7 +206,7 @@ async def test_existing_account_is_found_and_can_be_adopted(rig: Rig) -> None:
     if not rig.answers_at_once:
         assert await rig.accounts.find_candidates([AccountSearchCriteria("999-9000001", last_name="Mockford")]) == [[]]
         return
-    await rig.accounts.ensure_account([replace(ZOE, idnumber="by-hand")])
+    await add_account_by_hand(rig)
     criteria = AccountSearchCriteria(
         "999-9000002", username=ZOE.username, email=ZOE.email.upper(), last_name="Mockford"
     )
@@ -213,7 +221,7 @@ async def test_existing_account_is_found_and_can_be_adopted(rig: Rig) -> None:
 
 @http_drivers
 async def test_adoption_can_be_reversed(rig: Rig) -> None:
-    await rig.accounts.ensure_account([replace(ZOE, idnumber="by-hand")])
+    await add_account_by_hand(rig)
     original = rig.seen("by-hand")
     assert original is not None
     assert (await rig.accounts.adopt(original.lms_id, ZOE.idnumber)).is_successful
