@@ -148,6 +148,14 @@ def save_completion(db: sqlite3.Connection, course: int, user: int, completed_at
     return int(row["id"])
 
 
+def complete_again(db: sqlite3.Connection, course: int, user: int, completed_at: int) -> None:
+    """Replace a completion at ``completed_at`` if the user meets the criteria."""
+    save_completion(db, course, user, None)
+    _complete_if_ready(db, course, user)
+    if not _is_complete(db, course, user):
+        save_completion(db, course, user, completed_at)
+
+
 def delete_progress(db: sqlite3.Connection, course: int, user: int) -> None:
     """Delete a user's activities, met criteria and completion."""
     for table in ("activity", "criterion", "completion"):

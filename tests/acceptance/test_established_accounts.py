@@ -3,7 +3,7 @@
 from datetime import date
 
 from tests.acceptance.established import LINK_BY_NUMBER, add_old_account, edit_person, read_birth_date, read_person
-from tests.acceptance.site_interface import SiteJob
+from tests.acceptance.site_interface import Site, SiteJob
 from tests.acceptance.trust import FIRE, LOCAL, RESUSCITATION, account
 
 BIRTH_DATE_FIELD = {"fields": [{"from": "birth_date", "to": "born", "kind": "date"}]}
@@ -99,27 +99,30 @@ def test_only_the_taken_value_is_replaced_and_only_while_it_is_taken(trust):
 
 
 def test_undo_reverses_a_wrong_link_in_the_lms_and_in_esr(trust):
-    trust.settings["accounts"] = LINK_BY_NUMBER | BIRTH_DATE_FIELD | {"jobs": True}
+    has_jobs = isinstance(trust.lms, Site)  # Moodle has none
+    jobs = trust.lms.jobs if has_jobs else lambda _: []
+    trust.settings["accounts"] = LINK_BY_NUMBER | BIRTH_DATE_FIELD | {"jobs": has_jobs}
     person, her_day, namesakes_day = trust.employ(), trust.ago(40), trust.ago(20)
     trust.lms.define_field("born", "date")
     wrong = add_old_account(trust, person, fields={"born": date(1961, 5, 6)})
     right = trust.lms.add_account("", "her.login", "Jo", "Maidenname")
-    trust.lms.add_job(wrong, SiteJob("J-17", "Porter", date(2015, 1, 5)))
+    if has_jobs:
+        trust.lms.add_job(wrong, SiteJob("J-17", "Porter", date(2015, 1, 5)))
     trust.lms.complete(wrong, "RESUS", namesakes_day)
     trust.esr.add(person, FIRE, her_day)
     trust.esr.add(person, LOCAL, her_day)
-    before = trust.lms.account(wrong), trust.lms.fields(wrong), trust.lms.jobs(wrong)
+    before = trust.lms.account(wrong), trust.lms.fields(wrong), jobs(wrong)
     trust.run_nights()
     trust.run("accounts link", person, wrong, "--why", "the birth date is probably a typing error")
     trust.run_nights(2)
     assert (trust.lms.certified_on(wrong, "FIRE"), len(trust.lms.evidence(wrong))) == (her_day, 1)
-    assert [job.name != "Porter" for job in trust.lms.jobs(wrong)] == [True]  # adopted, not added
+    assert [job.name != "Porter" for job in jobs(wrong)] == [True] * has_jobs  # adopted, not added
     assert trust.esr.days(person, RESUSCITATION) == [namesakes_day]
 
     trust.run("accounts link", person, right, "--why", "the other one is a namesake")
     trust.run_nights(3)
 
-    assert (trust.lms.account(wrong), trust.lms.fields(wrong), trust.lms.jobs(wrong)) == before
+    assert (trust.lms.account(wrong), trust.lms.fields(wrong), jobs(wrong)) == before
     assert (trust.lms.record(wrong, "FIRE"), trust.lms.evidence(wrong)) == (None, [])
     assert trust.lms.completions(wrong, "RESUS") == {namesakes_day}
     assert trust.lms.fields(right) == {"born": read_birth_date(trust, person)}

@@ -31,10 +31,17 @@ final class clock {
      * @return int
      */
     public static function midnight(string $day): int {
-        if (!preg_match('/^(\d{4})-(\d{2})-(\d{2})$/D', $day, $part) || !checkdate($part[2], $part[3], $part[1])) {
-            return 0;
-        }
-        return (new \DateTime($day, self::zone()))->getTimestamp();
+        return self::is_day($day) ? (new \DateTime($day, self::zone()))->getTimestamp() : 0;
+    }
+
+    /**
+     * Returns whether a text is a valid date.
+     *
+     * @param string $day
+     * @return bool
+     */
+    public static function is_day(string $day): bool {
+        return preg_match('/^(\d{4})-(\d{2})-(\d{2})$/D', $day, $part) && checkdate($part[2], $part[3], $part[1]);
     }
 
     /**

@@ -137,7 +137,7 @@ final class completions {
         $course = $this->courses[$row['course']] ?? null;
         $time = clock::midnight($row['completed']);
         $code = people::check_key($this->users, $row['user']) ?: ($course ? '' : 'unknown-certification');
-        if ($code = $code ?: ($time > 0 ? '' : 'date-invalid')) {
+        if ($code = $code ?: ($time > 0 && (empty($row['expires']) || clock::is_day($row['expires'])) ? '' : 'date-invalid')) {
             return writes::refuse($code);
         }
         $userid = $this->users[$row['user']]->id;

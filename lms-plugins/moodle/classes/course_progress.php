@@ -57,6 +57,33 @@ final class course_progress {
     }
 
     /**
+     * Lets Moodle complete the courses that users have taken although transferred training had completed them.
+     *
+     * Moodle ignores the criteria of a complete course, so the next reset would delete that work. Callers hold the lock.
+     */
+    public static function count_retakes(): void {
+        global $CFG, $DB;
+        require_once($CFG->libdir . '/completionlib.php');
+        $sql = "SELECT cc.id, cc.userid, cc.course, cc.timecompleted
+                  FROM {local_esrbridge_record} r
+                  JOIN {course_completions} cc ON cc.id = r.completionid AND cc.timecompleted = r.timecompleted
+                 WHERE r.state = 'current' AND r.origin = 'bridge'
+                       AND EXISTS (SELECT 1
+                                     FROM {course_completion_crit_compl} m
+                                     JOIN {course_completion_criteria} c ON c.id = m.criteriaid AND c.criteriatype = ?
+                                    WHERE m.userid = r.userid AND m.course = r.courseid AND m.timecompleted * 1000 > r.noticedms)";
+        foreach ($DB->get_records_sql($sql, [COMPLETION_CRITERIA_TYPE_ACTIVITY]) as $completion) {
+            $ledger = new ledger($completion->userid, (object) ['id' => $completion->course]);
+            writes::run_atomically(function () use ($DB, $ledger, $completion): void {
+                aggregate_completions(self::set_time($ledger, 0));
+                if (!$DB->get_field('course_completions', 'timecompleted', ['id' => $completion->id])) {
+                    self::set_time($ledger, $completion->timecompleted);
+                }
+            });
+        }
+    }
+
+    /**
      * Sets the time of completion, and returns the id of the row.
      *
      * Moodle's own function e-mails the learner, and its event lets other plugins issue certificates.

@@ -101,6 +101,9 @@ final class profile_fields {
             }
             $empty = in_array($field->datatype, ['datetime', 'checkbox']) ? '0' : '';
             $data = $value === '' ? $empty : ($field->datatype === 'datetime' ? (string) clock::midnight($value) : $value);
+            if ($field->datatype === 'datetime' && $value !== '' && !clock::is_day($value)) {
+                return 'date-invalid';
+            }
             if ($data !== ($rows[$field->id]->data ?? $empty)) {
                 if ($value !== '' && $code = self::check_value($field, $value)) {
                     return $code;

@@ -70,8 +70,15 @@ class Plugin:
             db.execute("insert or replace into plugin_course values (?, ?)", (course, months))
 
     def run_nightly_task(self) -> None:
-        """Reset the courses whose training is due, and let ratings lapse."""
+        """Count retakes of transferred training, reset the courses whose training is due, and let ratings lapse."""
         with self._open_context() as context:
+            retakes = context.db.execute(
+                "select distinct course, user, r.completed from plugin_record r join criterion c using (course, user) "
+                "join completion using (course, user, completed) where state = 'current' and origin = 'bridge' "
+                "and c.name <> 'date' and c.done * 1000000 > r.noticed"
+            )
+            for retake in retakes.fetchall():
+                courses.complete_again(context.db, *retake)
             users = context.db.execute(
                 'select id from "user" where not deleted and id in (select user from plugin_record union '
                 "select user from completion join plugin_course using (course) where completed > 0 and months > 0)"

@@ -127,7 +127,7 @@ switch ($argv[2]) {
         break;
     case 'complete':
         enrol_quietly($user, $course);
-        if ($DB->get_field('course_completions', 'timecompleted', $key)) {
+        if ($input['resets'] && $DB->get_field('course_completions', 'timecompleted', $key)) {
             reset_course($user, $course);
         }
         $criterion = $DB->get_record('course_completion_criteria', ['course' => $course->id], '*', MUST_EXIST);

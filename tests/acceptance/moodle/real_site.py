@@ -166,8 +166,8 @@ class RealSite(RealProduct, MoodleSite):
     def _edit_account(self, idnumber, values):
         self.act("edit_account", user=idnumber, values=values)
 
-    def _complete(self, idnumber, course, at):
-        self.act("complete", user=idnumber, course=course, time=at)
+    def _complete(self, idnumber, course, at, resets):
+        self.act("complete", user=idnumber, course=course, time=at, resets=resets)
 
 
 def wants_real_site() -> bool:

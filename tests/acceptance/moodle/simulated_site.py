@@ -154,10 +154,10 @@ class SimulatedSite(MoodleSite):
     def _edit_account(self, idnumber, values):
         self.moodle.change(self._require_user(idnumber), **values)
 
-    def _complete(self, idnumber, course, at):
+    def _complete(self, idnumber, course, at, resets):
         pair = self._require_pair(idnumber, course)
         self.moodle.courses.enrol(*pair)
-        if self._read_completion(*pair):
+        if resets and self._read_completion(*pair):
             self.moodle.plugin.reset_by_recompletion(*pair)
         self.moodle.courses.complete_activity(*pair, at=at)
 

@@ -51,12 +51,12 @@ class MoodleSite(ABC):
         """Change fields of ``SiteAccount``."""
         self._edit_account(idnumber, {COLUMNS.get(name, name): value for name, value in values.items()})
 
-    def complete(self, idnumber: Person, course: str, when: date | datetime) -> None:
+    def complete(self, idnumber: Person, course: str, when: date | datetime, *, resets: bool = True) -> None:
         """Let a learner meet the course's criterion, at noon if ``when`` is a day. Moodle e-mails them.
 
-        They are enrolled if need be. A course that is complete is first reset, as the plugin recompletion would do it.
+        They are enrolled if need be. With ``resets``, a complete course is first reset as by the plugin recompletion.
         """
-        self._complete(idnumber, course, to_timestamp(when))
+        self._complete(idnumber, course, to_timestamp(when), resets)
 
     def certified_on(self, idnumber: Person, course: str) -> date | None:
         """Return the day in ``course_completions``, if the person is enrolled, so that they see it."""
@@ -164,7 +164,7 @@ class MoodleSite(ABC):
     def _edit_account(self, idnumber: Person, values: Mapping[str, str | bool]) -> None: ...
 
     @abstractmethod
-    def _complete(self, idnumber: Person, course: str, at: int) -> None: ...
+    def _complete(self, idnumber: Person, course: str, at: int, resets: bool) -> None: ...
 
 
 def build_lms_settings(url: str, token_file: str) -> dict[str, Any]:

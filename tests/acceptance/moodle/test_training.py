@@ -50,6 +50,20 @@ def test_course_is_complete_then_due_then_retaken(trust):
     assert show(trust, person) == (None, False)
 
 
+def test_course_that_is_taken_before_its_transferred_training_expires_counts(trust):
+    person, day, taken = trust.employ(), trust.ago(720), trust.ago(-5)
+    trust.esr.add(person, FIRE, day)
+    trust.run_nights()
+    skip_to(trust, taken)
+
+    trust.lms.complete(account(person), "FIRE", taken, resets=False)
+    skip_to(trust, trust.ago(-20))
+    trust.run_nights(2)
+
+    assert show(trust, person) == (taken, True)
+    assert (trust.received_by_esr(), trust.people_needing_attention()) == ([("NEW", taken)], set())
+
+
 def test_expiry_follows_esr_when_it_is_brought_forward_or_put_back(trust):
     person, day = trust.employ(), trust.ago(100)
     element = trust.esr.add(person, FIRE, day, trust.ago(-300))

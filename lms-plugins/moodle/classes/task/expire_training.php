@@ -55,6 +55,7 @@ final class expire_training extends \core\task\scheduled_task {
             return;
         }
         courses::load(true);
+        writes::run_locked(course_progress::count_retakes(...), self::LOCK_WAIT_SECONDS);
         $sql = "SELECT id
                   FROM {user}
                  WHERE deleted = 0 AND id IN (SELECT userid FROM {local_esrbridge_record}
