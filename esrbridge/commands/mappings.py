@@ -41,7 +41,7 @@ def definitions(target: TargetArgument, trust: Trust = "") -> None:
 
 @app.command()
 def certifications(target: TargetArgument, trust: Trust = "") -> None:
-    """List the LMS's certifications, if it reports them (Moodle, or Totara with the plugin), and what is mapped to each."""
+    """List the LMS's certifications, if it reports them, and what is mapped to each."""
     from shared.contracts import mappings as contract
 
     run_and_print(create_target(target, trust).read(contract.LIST_CERTIFICATIONS))

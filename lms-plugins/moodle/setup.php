@@ -32,8 +32,8 @@ admin_externalpage_setup('local_esrbridge_setup');
 
 $form = new local_esrbridge\form\setup_form();
 if ($data = $form->get_data()) {
-    foreach (courses::load() as $course) {
-        courses::set_months($course->id, (int) ($data->{"months$course->id"} ?? $course->months));
+    foreach ($form::read_months((array) $data) as $courseid => $months) {
+        courses::set_months($courseid, $months);
     }
     set_config('renewaldays', (int) $data->renewaldays, 'local_esrbridge');
     $token = setup::run($data->framework, !empty($data->newtoken));

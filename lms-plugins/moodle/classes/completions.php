@@ -166,12 +166,8 @@ final class completions {
             if ($existing->origin === 'lms' || $existing->timelimit == $timelimit) {
                 return writes::outcome('held');
             }
-            $wasdue = ledger::is_due($existing);
             $existing->timelimit = $timelimit;
             $ledger->update_expiry($existing);
-            if ($existing->state === ledger::RESET && $wasdue && !ledger::is_due($existing)) {
-                $existing->state = ledger::HISTORY;
-            }
             if (!$this->ispreview) {
                 course_progress::apply($ledger);
             }
@@ -205,8 +201,6 @@ final class completions {
         return match (true) {
             $record->timecompleted > time() => 'date-in-future',
             $isnewest && ledger::has_expired($record) => 'run-out',
-            // It would reset a course that is complete.
-            $isnewest && ledger::is_due($record) && $ledger->timeshown > 0 => 'window-passed',
             !$ledger->course->enablecompletion => 'completion-off',
             $enrols && !$this->enrolments->get_instance($ledger->course->id) => 'cannot-enrol',
             default => '',

@@ -84,8 +84,28 @@ final class courses {
             'idnumber' => $course->idnumber,
             'name' => format_string($course->fullname, true, ['context' => \context_system::instance(), 'escape' => false]),
             'period' => $course->period,
-            'renewaldays' => self::get_renewal_days(),
         ], array_filter(self::by_idnumber(), fn($course) => $course->enablecompletion)));
+    }
+
+    /**
+     * Returns a warning for each new period that would shorten existing completions' validity.
+     *
+     * @param array $months the new periods by course id
+     * @return array sentences
+     */
+    public static function warn_of_changes(array $months): array {
+        global $DB;
+        $warnings = [];
+        foreach (array_intersect_key(self::load(), array_filter($months)) as $id => $course) {
+            $isshorter = $months[$id] < $course->months;
+            $where = 'course = ? AND timecompleted > 0 AND timecompleted < ?';
+            $count = $DB->count_records_select('course_completions', $where, [$id, clock::add(time(), "-$months[$id] month")]);
+            if (!$course->recompletiondays && ($isshorter || (!$course->months && $count))) {
+                $values = ['course' => $course->idnumber, 'old' => $course->months, 'new' => $months[$id], 'count' => $count];
+                $warnings[] = get_string($isshorter ? 'warnshorter' : 'warnfirst', 'local_esrbridge', $values);
+            }
+        }
+        return $warnings;
     }
 
     /**

@@ -36,7 +36,7 @@ final class ledger {
     /** @var string The course does not show it, but may if it becomes the newest. */
     public const HISTORY = 'history';
 
-    /** @var string The course has been reset since. The training took place, and is never shown again. */
+    /** @var string The course has been reset since. The training took place, and is not shown again. */
     public const RESET = 'reset';
 
     /** @var string A person deleted or re-dated it. */
@@ -95,13 +95,15 @@ final class ledger {
     }
 
     /**
-     * Returns when the course is to be reset for a record, or 0 for never.
+     * Returns when the course is to be reset for a record, or 0 for never. That is never in the first half of its validity.
      *
      * @param \stdClass $record
      * @return int
      */
     public static function get_reset_time(\stdClass $record): int {
-        return $record->timeexpires ? clock::add($record->timeexpires, (1 - courses::get_renewal_days()) . ' day') : 0;
+        $halfdays = max(0, intdiv($record->timeexpires - $record->timecompleted, 2 * DAYSECS));
+        $days = min(courses::get_renewal_days(), $halfdays);
+        return $record->timeexpires ? clock::add($record->timeexpires, (1 - $days) . ' day') : 0;
     }
 
     /**
@@ -219,11 +221,18 @@ final class ledger {
     /**
      * Sets a record's expiry: the earlier of ESR's and the end of the course's period.
      *
+     * A record that was reset only because its expiry was wrong can be shown again.
+     *
      * @param \stdClass $record
      */
     public function update_expiry(\stdClass $record): void {
+        $wasdue = !empty($record->timeexpires) && self::is_due($record);
         $periodend = $this->course->period ? clock::add($record->timecompleted, $this->course->period) : 0;
         $record->timeexpires = min(array_filter([(int) $record->timelimit, $periodend]) ?: [0]);
+        $isextended = $wasdue && !self::is_due($record) && ($record->timeexpires || $record->origin === 'bridge');
+        if ($isextended && $record->state === self::RESET) {
+            $record->state = self::HISTORY;
+        }
     }
 
     /**

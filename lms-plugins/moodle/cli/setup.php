@@ -30,7 +30,7 @@ define('CLI_SCRIPT', true);
 require(__DIR__ . '/../../../config.php');
 require_once($CFG->libdir . '/clilib.php');
 
-$defaults = ['months' => '', 'renewal-days' => null, 'framework' => '0', 'new-token' => false, 'help' => false];
+$defaults = ['months' => '', 'renewal-days' => null, 'framework' => '0', 'new-token' => false, 'confirm' => false, 'help' => false];
 [$options, $unknown] = cli_get_params($defaults, ['h' => 'help']);
 if ($unknown) {
     cli_error(get_string('cliunknowoption', 'admin', implode(' ', $unknown)));
@@ -38,6 +38,10 @@ if ($unknown) {
 if ($options['help']) {
     cli_writeln(get_string('clihelp', 'local_esrbridge'));
     exit(0);
+}
+$names = array_map(fn($argument) => strtok($argument, '='), $argv);
+if ($repeated = array_diff_key($names, array_unique($names))) {
+    cli_error(get_string('clirepeated', 'local_esrbridge', current($repeated)));
 }
 
 $iswithin = fn($value, int $max) => is_string($value) && ctype_digit($value) && $value <= $max;
@@ -47,6 +51,9 @@ foreach (array_filter(explode(',', $options['months']), 'strlen') as $item) {
         cli_error(get_string('climonths', 'local_esrbridge', ['item' => $item, 'max' => setup::MAX_MONTHS]));
     }
     $course = courses::by_idnumber()[$parts[1]] ?? cli_error(get_string('clicourse', 'local_esrbridge', $parts[1]));
+    if (isset($months[$course->id])) {
+        cli_error(get_string('clirepeated', 'local_esrbridge', $course->idnumber));
+    }
     $months[$course->id] = (int) $parts[2];
 }
 if ($options['renewal-days'] !== null && !$iswithin($options['renewal-days'], setup::MAX_RENEWAL_DAYS)) {
@@ -55,6 +62,9 @@ if ($options['renewal-days'] !== null && !$iswithin($options['renewal-days'], se
 $frameworkid = $iswithin($options['framework'], PHP_INT_MAX) ? (int) $options['framework'] : -1;
 if ($frameworkid && !core_competency\competency_framework::record_exists($frameworkid)) {
     cli_error(get_string('cliframework', 'local_esrbridge'));
+}
+if (!$options['confirm'] && $warnings = courses::warn_of_changes($months)) {
+    cli_error(implode("\n", [...$warnings, get_string('cliconfirm', 'local_esrbridge')]));
 }
 
 core\session\manager::set_user(get_admin());
@@ -66,7 +76,11 @@ $token = setup::run($frameworkid, (bool) $options['new-token']);
 
 cli_writeln(get_string('setupdone', 'local_esrbridge') . "\n");
 foreach (courses::load() as $course) {
-    $period = $course->period ? [get_string('cliperiod', 'local_esrbridge', $course->period . 's')] : [];
+    $period = match (true) {
+        $course->recompletiondays > 0 => [get_string('periodrecompletion', 'local_esrbridge', $course->recompletiondays)],
+        $course->months > 0 => [get_string('cliperiod', 'local_esrbridge', $course->months)],
+        default => [],
+    };
     cli_writeln("$course->idnumber: " . implode(' ', [...$period, ...setup::check_course($course)]));
 }
 cli_writeln(courses::load() ? '' : get_string('nocourses', 'local_esrbridge') . "\n");

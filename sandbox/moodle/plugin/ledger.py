@@ -76,8 +76,9 @@ class Ledger:
         return bool(record.expires) and self.context.add_period(record.expires, days=1) <= self.context.caller.now
 
     def get_reset_time(self, record: Record) -> int:
-        """Return when the course is to be reset for a record, or 0 for never."""
-        return record.expires and self.context.add_period(record.expires, days=1 - self.context.renewal_days)
+        """Return when the course is to be reset for a record, or 0 for never. Half its validity passes first."""
+        days = min(self.context.renewal_days, max(0, (record.expires - record.completed) // (2 * 86_400)))
+        return record.expires and self.context.add_period(record.expires, days=1 - days)
 
     def is_due(self, record: Record) -> bool:
         """Whether it is time to take the course again after a record."""
@@ -110,9 +111,13 @@ class Ledger:
             moved.replaces = self._to_day(record.completed)
 
     def update_expiry(self, record: Record) -> None:
-        """Set a record's expiry to the earlier of ESR's and the end of the course's period."""
+        """Set the expiry to the earlier of ESR's and the end of the course's period. A later one undoes a reset."""
+        was_due = self.is_due(record)
         period_end = self.course.months and self.context.add_period(record.completed, months=self.course.months)
         record.expires = min(filter(None, (record.esr_expires, period_end)), default=0)
+        is_extended = was_due and not self.is_due(record) and (record.expires or record.origin == "bridge")
+        if is_extended and record.state == RESET:
+            record.state = HISTORY
 
     def observe(self, completion: sqlite3.Row | None, archived: Sequence[int]) -> None:
         """Bring the records in line with Moodle's completion and the times that ``local_recompletion`` archived."""

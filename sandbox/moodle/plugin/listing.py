@@ -45,7 +45,6 @@ def list_courses(context: Context) -> list[Json]:
             "idnumber": course.idnumber,
             "name": course.name,
             "period": f"{course.months} month" if course.months else "",
-            "renewaldays": context.renewal_days,
         }
         for course in context.courses_by_idnumber.values()
         if course.tracks_completion

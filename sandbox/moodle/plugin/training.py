@@ -8,7 +8,7 @@ from sandbox.moodle.courses import is_enrolled
 from sandbox.moodle.plugin import competencies
 from sandbox.moodle.plugin.comparison import apply_ledger, compare_users
 from sandbox.moodle.plugin.context import Context, build_outcome, refuse
-from sandbox.moodle.plugin.ledger import CURRENT, HISTORY, RESET, WITHDRAWN, Ledger, Record
+from sandbox.moodle.plugin.ledger import CURRENT, RESET, WITHDRAWN, Ledger, Record
 from shared.common.json_types import Json
 
 _MAX_REFERENCE_LENGTH: Final = 255
@@ -103,10 +103,8 @@ def _record_day(ledger: Ledger, row: Json, *, enrolled: set[tuple[int, int]], is
 def _change_expiry(ledger: Ledger, record: Record, esr_expires: int) -> bool:
     if record.origin == "lms" or record.esr_expires == esr_expires:
         return False
-    was_due, record.esr_expires = ledger.is_due(record), esr_expires
+    record.esr_expires = esr_expires
     ledger.update_expiry(record)
-    if record.state == RESET and was_due and not ledger.is_due(record):
-        record.state = HISTORY
     return True
 
 
@@ -115,7 +113,6 @@ def _check_record(ledger: Ledger, record: Record, *, enrols: bool) -> str:
     refusals = {
         "date-in-future": record.completed > ledger.context.caller.now,
         "run-out": is_newest and ledger.has_expired(record),
-        "window-passed": is_newest and ledger.is_due(record) and ledger.shown > 0,  # it would reset a complete course
         "completion-off": not ledger.course.tracks_completion,
         "cannot-enrol": enrols and not ledger.course.has_manual_enrolment,
     }

@@ -92,7 +92,11 @@ SERVICES_OFF: Final = _finding(
     "Web services or the REST protocol are turned off in Moodle, or a proxy or firewall is blocking the bridge (HTTP "
     "403).",
 )
-NOT_MOODLE: Final = _finding("not-moodle", "The URL did not return JSON, so it is not Moodle's web service.")
+NOT_MOODLE: Final = _finding(
+    "not-moodle",
+    "The URL did not return JSON, so it is not Moodle's web service. Set lms.url to the site's address, without a "
+    "page such as /login/index.php.",
+)
 
 WARNINGS: Final[Mapping[str, str]] = {
     "useremailduplicate": "email-taken",

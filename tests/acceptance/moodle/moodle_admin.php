@@ -83,6 +83,10 @@ switch ($argv[2]) {
         $DB->set_field('enrol', 'customint1', ENROL_SEND_EMAIL_FROM_NOREPLY, ['id' => get_manual_instance($course)->id]);
         local_esrbridge\courses::set_months($course->id, $input['months']);
         break;
+    case 'set_period':
+        local_esrbridge\courses::set_months($course->id, $input['months']);
+        set_config('renewaldays', $input['days'], 'local_esrbridge');
+        break;
     case 'add_competency':
         core_competency\api::create_competency((object) [
             'shortname' => $input['idnumber'], 'idnumber' => $input['idnumber'], 'description' => '',

@@ -115,6 +115,9 @@ class RealSite(RealProduct, MoodleSite):
     def unlock(self, course):
         self.act("unlock", course=course)
 
+    def set_period(self, course, months, renewal_days=0):
+        self.act("set_period", course=course, months=months, days=renewal_days)
+
     def add_competency(self, idnumber):
         self.act("add_competency", idnumber=idnumber)
 

@@ -100,6 +100,10 @@ class SimulatedSite(MoodleSite):
     def unlock(self, course):
         self.moodle.courses.unlock(self._find_course(course))
 
+    def set_period(self, course, months, renewal_days=0):
+        self.moodle.plugin.set_months(self._find_course(course), months)
+        self.moodle.plugin.set_up(framework=self.framework, renewal_days=renewal_days)
+
     def add_competency(self, idnumber):
         self.moodle.competencies.add(self.framework, idnumber)
 

@@ -123,6 +123,10 @@ class MoodleSite(ABC):
         """Unlock a course's completion settings, which deletes everybody's completion and met criteria."""
 
     @abstractmethod
+    def set_period(self, course: str, months: int, renewal_days: int = 0) -> None:
+        """Change a course's period, and the site's days to renew before the expiry."""
+
+    @abstractmethod
     def add_competency(self, idnumber: str) -> None:
         """Add a competency to the framework, as the driver ``moodle-rest`` needs it."""
 

@@ -93,6 +93,38 @@ def test_older_completion_without_an_expiry_does_not_outlast_newer_training(trus
     assert show(trust, person, "OPEN") == (None, False)
 
 
+def test_training_that_is_due_for_renewal_is_still_valid_beside_an_older_completion(trust):
+    trust.lms.set_period("FIRE", 24, renewal_days=30)
+    person, day = complete_and_confirm(trust, trust.ago(2500)), trust.ago(715)
+
+    trust.esr.add(person, FIRE, day)
+    trust.run_nights()
+
+    assert (show(trust, person), trust.lms.evidence(account(person))) == ((None, True), [])
+    assert day in trust.lms.completions(account(person), "FIRE")
+
+
+def test_renewal_days_do_not_reset_a_course_that_has_just_been_taken(trust):
+    trust.lms.set_period("FIRE", 1, renewal_days=60)
+    person = complete_and_confirm(trust, trust.first_day)
+
+    trust.lms.run_cron()
+    assert trust.lms.certified_on(account(person), "FIRE") == trust.first_day
+    skip_to(trust, trust.ago(-20))
+    assert trust.lms.certified_on(account(person), "FIRE") is None
+
+
+def test_correcting_a_mistyped_period_completes_the_course_again(trust):
+    learner, starter = complete_and_confirm(trust, trust.ago(300)), trust.employ()
+    trust.esr.add(starter, FIRE, trust.ago(200))
+    trust.run_nights()
+
+    for months, expected in ((2, [None, None]), (24, [trust.ago(300), trust.ago(200)])):
+        trust.lms.set_period("FIRE", months)
+        trust.lms.run_cron()
+        assert [trust.lms.certified_on(account(person), "FIRE") for person in (learner, starter)] == expected
+
+
 def test_expired_and_unmapped_training_is_evidence_and_enrols_nobody(trust):
     person = trust.employ()
     trust.esr.add(person, RESUSCITATION, trust.ago(400))

@@ -66,7 +66,6 @@ abstract class base extends external_api {
         'reference' => [PARAM_RAW, 'Reference of the evidence, or ID number of the course'],
         'relisted' => [PARAM_BOOL, 'Whether the completion was there when the feed last restarted'],
         'removed' => [PARAM_BOOL, 'Whether a person removed or re-dated the completion'],
-        'renewaldays' => [PARAM_INT, 'Days before the expiry on which the course is reset'],
         'replaces' => [PARAM_RAW, 'Day that the completion had before a person changed it, or empty'],
         'resets' => [PARAM_RAW, 'Day on which the course is reset, or empty'],
         'restarted' => [PARAM_BOOL, 'Whether the cursor was unknown, so that everything is listed again'],

@@ -60,7 +60,7 @@ final class training extends base {
      * @return external_multiple_structure
      */
     public static function list_courses_returns(): external_multiple_structure {
-        return self::rows(['idnumber', 'name', 'period', 'renewaldays']);
+        return self::rows(['idnumber', 'name', 'period']);
     }
 
     /**

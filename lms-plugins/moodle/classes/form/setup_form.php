@@ -62,11 +62,12 @@ final class setup_form extends \moodleform {
                 $form->addElement('static', "notes$course->id", $course->recompletiondays ? $label : '', implode('<br>', $notes));
             }
         }
+        $form->addElement('advcheckbox', 'confirm', get_string('confirm', 'local_esrbridge'));
         $this->add_action_buttons(false, get_string('setuprun', 'local_esrbridge'));
     }
 
     /**
-     * Checks that the numbers are whole and in range.
+     * Checks that the numbers are whole and in range, and that shorter periods are confirmed.
      *
      * @param mixed $data
      * @param mixed $files
@@ -80,7 +81,20 @@ final class setup_form extends \moodleform {
                 $errors[$name] = get_string('numberinvalid', 'local_esrbridge', $max);
             }
         }
+        if (!$errors && empty($data['confirm']) && $warnings = courses::warn_of_changes(self::read_months($data))) {
+            $errors['confirm'] = implode('<br>', array_map('s', $warnings));
+        }
         return $errors;
+    }
+
+    /**
+     * Returns the submitted periods by course id.
+     *
+     * @param array $data
+     * @return array
+     */
+    public static function read_months(array $data): array {
+        return array_map(fn($course) => (int) ($data["months$course->id"] ?? $course->months), courses::load());
     }
 
     /**

@@ -24,6 +24,7 @@
 
 defined('MOODLE_INTERNAL') || die();
 
+$string['cliconfirm'] = 'Nothing was changed. If this is right, add --confirm.';
 $string['clicourse'] = 'No course has the ID number "{$a}". Set it in the course settings first. Nothing was changed.';
 $string['cliframework'] = '--framework: no competency framework has this id. It is in the address of the framework\'s page. Nothing was changed.';
 $string['clihelp'] = 'Sets this site up for ESR Bridge. It can be run again at any time.
@@ -31,15 +32,18 @@ $string['clihelp'] = 'Sets this site up for ESR Bridge. It can be run again at a
 Options:
   --months=FIRE:24,IG:12  How long each course\'s completions are valid, by course ID number; 0 for no limit.
                           Older completions are reset the next night, which deletes their attempts.
+  --confirm               Accept periods that are shorter than before, or that reset existing completions.
   --renewal-days=30       Reset a course this many days before it expires. The default is 0.
   --framework=4           Keep ratings in this existing competency framework.
   --new-token             Replace the token. The old one stops working.
   -h, --help              Show this text.';
 $string['climonths'] = '--months: "{$a->item}" must be a course ID number, a colon, and a number from 0 to {$a->max}. Nothing was changed.';
-$string['cliperiod'] = 'Valid for {$a}.';
+$string['cliperiod'] = 'Months valid: {$a}.';
+$string['clirepeated'] = '{$a} is given twice. Nothing was changed.';
 $string['completed'] = 'Completed';
 $string['completedinesr'] = 'Completed on {$a}, and transferred from ESR.';
 $string['completedon'] = 'Completed on {$a}.';
+$string['confirm'] = 'I have checked the periods, and accept that completions are reset';
 $string['correct'] = 'Correct a completion';
 $string['correctcopy'] = 'This training came from ESR, so correct it there. A change here does not reach ESR, and ESR Bridge reports the difference.';
 $string['correctlink'] = 'correct';
@@ -72,7 +76,7 @@ $string['origin'] = 'Source';
 $string['originbridge'] = 'ESR';
 $string['originlms'] = 'This site';
 $string['originunknown'] = 'Not known';
-$string['periodrecompletion'] = 'Course recompletion resets it after {$a} days.';
+$string['periodrecompletion'] = 'Course recompletion sets its period: {$a} days.';
 $string['periods'] = 'Months for which a completion is valid';
 $string['periodsintro'] = 'The night after a completion expires, the course is reset so that it can be taken again. That deletes the attempts and grades, also for completions that are already older than the period. Training from ESR never lasts longer than ESR says.';
 $string['pluginname'] = 'ESR Bridge';
@@ -101,7 +105,7 @@ $string['renewaldays_help'] = 'Moodle records no new completion while a course i
 $string['scale'] = 'Not valid,Valid';
 $string['settingsintro'] = 'Add this to the trust\'s section of bridge.yaml:';
 $string['setup'] = 'ESR Bridge set-up';
-$string['setupdone'] = 'The site is set up for ESR Bridge.';
+$string['setupdone'] = 'The site is set up for ESR Bridge. The profile fields ninumber and dob are hidden from other users.';
 $string['setupintro'] = 'This turns on REST web services and completion tracking. It creates a role, a service account with its token, a competency framework and the hidden profile fields ninumber, dob and employeenumber. Existing fields named ninumber or dob are hidden. It can be run again at any time.';
 $string['setuprun'] = 'Set up';
 $string['statuscomplete'] = 'Complete';
@@ -121,3 +125,5 @@ Your user name for {$a->sitename} is now: {$a->username}
 
 Your password has not changed. You can sign in at {$a->link}';
 $string['validuntil'] = 'Valid until {$a}.';
+$string['warnfirst'] = '{$a->course}: with {$a->new} months, {$a->count} existing completions have expired. They will be reset tonight, which deletes their attempts.';
+$string['warnshorter'] = '{$a->course}: the period falls from {$a->old} to {$a->new} months. ESR will get the earlier expiries, and {$a->count} completions will be reset tonight, which deletes their attempts.';

@@ -3,6 +3,7 @@
 from collections.abc import Mapping
 from pathlib import Path
 from typing import TYPE_CHECKING
+from zoneinfo import ZoneInfo
 
 from shared.lms.product import Capability, Driver, Feed, FeedContent, Product, ReadLock
 from shared.lms.products.moodle.settings import MoodleSiteSettings
@@ -60,6 +61,13 @@ class PluginDriver(_TokenDriver):
 
         fields = context.fields if context.routing.accounts == self.name else ()
         return MoodlePluginWriter(_create_plugin_client(context), fields, context.settings.time_zone)
+
+    def validate(self, settings: MoodleSiteSettings) -> None:
+        super().validate(settings)
+        try:
+            ZoneInfo(settings.time_zone)
+        except (KeyError, ValueError, OSError):
+            raise ValueError("'time_zone' must be the name of a time zone, such as Europe/London") from None
 
     def get_batch_size(self, settings: MoodleSiteSettings) -> int:
         return 500

@@ -37,8 +37,10 @@ class StatusReader:
 
 
 def _to_certification(course: Course) -> ListedCertification:
-    """Describe a course with a period as a certification that renews from its completion. A window cannot be empty."""
+    """Describe a course with a period as a certification that renews from its completion.
+
+    The window is the shortest possible: unlike Totara, the plugin can store training whose renewal is already due.
+    """
     if not course.period:
         return ListedCertification(course.idnumber, course.name, renewal="", active_period="", window_period="")
-    window = f"{max(course.renewaldays, 1)} day"
-    return ListedCertification(course.idnumber, course.name, "completion", course.period, window)
+    return ListedCertification(course.idnumber, course.name, "completion", course.period, "1 day")

@@ -33,7 +33,6 @@ class Course(msgspec.Struct, frozen=True):
     idnumber: str
     name: str
     period: str
-    renewaldays: int
 
 
 class Outcome(msgspec.Struct, frozen=True, gc=False):

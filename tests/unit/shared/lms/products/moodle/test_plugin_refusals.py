@@ -101,11 +101,11 @@ async def test_refused_completion_has_a_code_and_does_not_stop_the_next(site, wr
     assert site.emails() == []
 
 
-async def test_completion_that_would_reset_a_complete_course_is_refused(site, writer):
+async def test_completion_whose_renewal_is_due_is_not_refused(site, writer):
     site.plugin.set_up(renewal_days=30)
     await writer.record_completion([FIRE])
     due = replace(FIRE, completed_on="2026-10-02", expires_on="2026-11-30")
-    assert await writer.record_completion([due]) == [OperationResult("rejected", "window-passed")]
+    assert await writer.record_completion([due]) == [OperationResult("applied")]
 
 
 @pytest.mark.parametrize(
