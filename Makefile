@@ -133,6 +133,7 @@ bench: .venv/.ready ## run the benchmarks and print ratios (not part of the test
 	@$(RUN)/python -m bench.publish
 	@$(RUN)/python -m bench.commands
 	@$(RUN)/python -m bench.loop
+	@deploy/local/need-rabbitmq
 	@$(RUN)/python -m bench.moodle
 	@$(RUN)/python -m bench.tracing
 	@$(MAKE) --no-print-directory bench-national

@@ -35,8 +35,23 @@ MAX_CALLS_PER_PERSON: Final = 0.1
 MAX_MINUTES: Final = 60
 TIMEOUT_SECONDS: Final = 3 * 3600
 
-REAL_COSTS_MS: Final[dict[str, float]] = {}
-"""The time per row of each function, including each call's own. Measured as docs/performance.md describes."""
+REAL_COSTS_MS: Final = {
+    "add_evidence": 5.10,
+    "find_accounts": 0.49,
+    "get_changes": 669.13,
+    "get_site": 868.26,
+    "link_accounts": 1.08,
+    "list_accounts": 0.83,
+    "list_courses": 16.40,
+    "list_training": 201.76,
+    "record_completions": 14.36,
+    "save_accounts": 6.19,
+    "set_idnumbers": 4.01,
+}
+"""The time per row of each function, including each call's own, as docs/performance.md describes.
+
+The feed and the listing of training return nothing on a first night, so theirs is the time per call.
+"""
 
 _DELIVERED: Final = "SELECT count(*) FROM outbound.deliveries WHERE state = 'delivered'"
 
