@@ -108,7 +108,7 @@ class SandboxMoodle:
         return result
 
     def _read_clock(self) -> float:
-        """Read ``clock`` anew each time, because a test may replace it."""
+        """Read ``clock`` on every call, because a test may replace it."""
         return self.clock()
 
     def _call_plugin(self, db: sqlite3.Connection, caller: Caller, form: Tree) -> object:
