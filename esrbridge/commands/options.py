@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Annotated, Any, NoReturn
 import typer
 
 from esrbridge.exit_codes import FAILED
-from shared.errors import BridgeError
+from shared.errors import BridgeError, DatabaseUnavailableError
 
 if TYPE_CHECKING:
     from esrbridge.targets.target import Target
@@ -66,6 +66,8 @@ def exit_on_error() -> Iterator[None]:
         yield
     except BridgeError as error:
         _fail(str(error))
+    except TimeoutError:  # clients of other systems raise a BridgeError instead
+        _fail(f"{DatabaseUnavailableError.code}: the database did not respond in time. Run the command again")
     except OSError as error:
         _fail(f"{error.filename or 'the system'}: {error.strerror or type(error).__name__}")
     except Exception as error:  # noqa: BLE001 - reported without its text, which may contain personal data

@@ -20,6 +20,8 @@ from shared.db.url import parse_database_url
 STATEMENT_TIMEOUT_SECONDS: Final = 60
 """A statement that takes longer is cancelled and retried, so nothing hangs."""
 
+CONNECT_TIMEOUT_SECONDS: Final = 10.0
+
 _SESSION_SETTINGS: Final = "SET jit = off; SET plan_cache_mode = force_custom_plan"
 """A plan cached while a table was empty would scan the whole table for ever.
 
@@ -67,7 +69,7 @@ def make_engine(
         hide_parameters=True,  # keep row data out of error messages
         connect_args={
             **address.options,
-            "timeout": 10,
+            "timeout": CONNECT_TIMEOUT_SECONDS,
             "command_timeout": statement_seconds,
             "server_settings": {
                 "application_name": name,
@@ -88,7 +90,12 @@ async def _connect(
     **arguments: Any,  # noqa: ANN401 - passed to asyncpg
 ) -> TypeCachingConnection:
     """Open a session. Settings that PgBouncer refuses as startup parameters are set afterwards."""
-    connection: TypeCachingConnection = await asyncpg.connect(**arguments, connection_class=TypeCachingConnection)  # type: ignore[no-untyped-call]
+    connect = partial(asyncpg.connect, **arguments, connection_class=TypeCachingConnection)
+    try:
+        connection: TypeCachingConnection = await connect()
+    except TimeoutError:
+        # One attempt can hang while the server is well, and a one-shot command has no retry loop around it.
+        connection = await connect()
     try:
         await connection.execute(settings)
     except BaseException:

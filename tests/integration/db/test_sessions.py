@@ -1,5 +1,8 @@
 """Database sessions: the type introspection of a new one, and their end at shutdown."""
 
+import asyncio
+
+import asyncpg
 from sqlalchemy import text
 
 from shared.db.engine import make_engine
@@ -38,3 +41,15 @@ async def test_connection_that_is_returned_after_shutdown_is_closed(module_datab
         session = (await connection.get_raw_connection()).driver_connection
         await engine.dispose()
     assert session.is_closed()
+
+
+async def test_connection_attempt_that_is_never_answered_is_repeated(module_database, monkeypatch):
+    ignored, connect = [], asyncpg.connect
+    async with await asyncio.start_server(lambda _, writer: ignored.append(writer), "127.0.0.1") as silent:
+        detours = [{"host": "127.0.0.1", "port": silent.sockets[0].getsockname()[1], "timeout": 0.5}]
+        monkeypatch.setattr(asyncpg, "connect", lambda **given: connect(**given | (detours.pop() if detours else {})))
+        engine = make_engine(module_database, name="test", pool=1)
+        async with engine.connect() as connection:
+            assert await connection.scalar(text("SELECT 1")) == 1
+        await engine.dispose()
+        ignored.pop().close()
