@@ -5,19 +5,20 @@ It is documented in ``docs/cli.md``. Unknown, missing or contradictory settings 
 
 from collections import Counter
 from pathlib import Path
-from typing import Annotated, Literal, Self
+from typing import Literal, Self
 
 from pydantic import (
     BaseModel,
     ConfigDict,
     Field,
-    StringConstraints,
     ValidationError,
     model_validator,
 )
 
 from shared.common.config_types.connections import Connection
 from shared.config.accounts import AccountPolicy
+from shared.config.agreements import Agreement, Purpose, Role
+from shared.config.agreements import Vpd as Vpd  # noqa: PLC0414
 from shared.config.compliance import ComplianceSettings
 from shared.config.console import ConsoleSettings
 from shared.config.lms import LmsSettings
@@ -25,10 +26,6 @@ from shared.config.notifications import NotificationChannel, TimeOfDay
 from shared.config.people import PeopleSettings
 from shared.config.secret_file import Sender
 from shared.config.validation_errors import describe_error
-
-Vpd = Annotated[str, StringConstraints(pattern=r"^[0-9]{3,4}$")]
-"""An employer's Virtual Private Database number: three digits in Generic Outbound files, up to four elsewhere."""
-
 
 Weekday = Literal["mon", "tue", "wed", "thu", "fri", "sat", "sun"]
 
@@ -137,6 +134,8 @@ class TrustConfig(_Section):
     reconciliation: ReconciliationPolicy = ReconciliationPolicy()
     calendar: FileCalendar = FileCalendar()
     compliance: ComplianceSettings = ComplianceSettings()
+    agreements: tuple[Agreement, ...] = ()
+    """Other trusts with which people and their training are shared."""
     notify: tuple[NotificationChannel, ...] = ()
     """Who is notified of issues that need attention."""
     senders: tuple[Sender, ...] = ()
@@ -183,6 +182,12 @@ class TrustConfig(_Section):
         return self
 
     @model_validator(mode="after")
+    def _check_agreements(self) -> Self:
+        if any(agreement.trust == self.vpd for agreement in self.agreements):
+            raise ValueError("'agreements': 'trust' must be the other trust's VPD, not this one's")
+        return self
+
+    @model_validator(mode="after")
     def _require_jobs_driver(self) -> Self:
         if self.accounts.hierarchies and self.lms.jobs_driver is None:
             raise ValueError(
@@ -209,6 +214,19 @@ class BridgeConfig(_Section):
     def trust(self, vpd: str) -> TrustConfig | None:
         """Return the trust with this VPD, or None if it is not configured."""
         return next((trust for trust in self.trusts if trust.vpd == vpd), None)
+
+    def list_partners(self, vpd: str, purpose: Purpose, role: Role = "") -> list[str]:
+        """Return the trusts with which both sides have configured this purpose. ``role`` is that of ``vpd``."""
+        trust = self.trust(vpd)
+        return sorted(
+            {
+                agreement.trust
+                for agreement in (trust.agreements if trust else ())
+                if (agreement.purpose, agreement.role) == (purpose, role)
+                and (other := self.trust(agreement.trust))
+                and agreement.build_counterpart(vpd) in other.agreements
+            }
+        )
 
     @property
     def known(self) -> tuple[TrustConfig, ...]:

@@ -7,7 +7,14 @@ from alembic import op
 
 
 def create_index(
-    name: str, table: str, columns: Sequence[str | sa.TextClause], *, schema: str, where: str = "", unique: bool = False
+    name: str,
+    table: str,
+    columns: Sequence[str | sa.TextClause],
+    *,
+    schema: str,
+    where: str = "",
+    unique: bool = False,
+    using: str | None = None,
 ) -> None:
     """Build an index concurrently with reads and writes.
 
@@ -25,6 +32,7 @@ def create_index(
             list(columns),
             schema=schema,
             unique=unique,
+            postgresql_using=using,
             postgresql_where=sa.text(where) if where else None,
             postgresql_concurrently=True,
         )

@@ -80,7 +80,7 @@ from shared.events.people import (
     NonStaffRegistered,
     PersonEvent,
 )
-from shared.events.terms import NON_STAFF_PREFIX, Cause, Event, Job, Person, PersonState
+from shared.events.terms import NON_STAFF_PREFIX, Cause, Event, Job, Person, PersonState, RecordLink
 
 __all__ = [
     "NAMES",
@@ -147,6 +147,7 @@ __all__ = [
     "PersonLinked",
     "PersonMatchNeeded",
     "PersonState",
+    "RecordLink",
     "SnapshotRequested",
     "SuspensionsHeld",
     "Told",

@@ -36,6 +36,25 @@ class Job(msgspec.Struct, frozen=True, omit_defaults=True, gc=False):
     manager_assignment_id: str = ""
 
 
+class RecordLink(msgspec.Struct, frozen=True, order=True, gc=False):
+    """Another record of the same person, in this trust or in one that it has an agreement with."""
+
+    vpd: str
+    person_id: str
+    purpose: Literal["duplicate", "shared-site", "placement"]
+    """``duplicate`` is within one trust."""
+    state: Literal["proposed", "active", "ended"]
+    """``proposed`` waits for an operator. ``ended``: the agreement is over, and what has crossed stays.
+
+    A link that was a mistake is left out instead, and what has crossed is withdrawn.
+    """
+    start: str = ""
+    end: str = ""
+    """A placement's first and last day, as ISO dates."""
+    is_host: bool = False
+    """Whether the record that has this link is on the host's side of a placement."""
+
+
 class Person(msgspec.Struct, frozen=True, omit_defaults=True, gc=False):
     """A person's derived state on a business day, with the fields needed for accounts and completions."""
 
@@ -82,6 +101,8 @@ class Person(msgspec.Struct, frozen=True, omit_defaults=True, gc=False):
     previous_last_name: str = ""
     has_home_email: bool = False
     """Whether ``email`` is the person's own contact address, because ESR has no office address."""
+    links: tuple[RecordLink, ...] = ()
+    """The person's other records."""
 
 
 class Event(msgspec.Struct, frozen=True, kw_only=True, gc=False):
