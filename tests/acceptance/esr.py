@@ -1,6 +1,7 @@
 """The simulated ESR, in which nothing happens except what a story does."""
 
 from contextlib import contextmanager
+from dataclasses import replace
 from datetime import date
 from pathlib import Path
 from random import Random
@@ -9,25 +10,62 @@ from sandbox.catalogue import COMPETENCES
 from sandbox.esr.format import format_day, parse_day
 from sandbox.esr.hr import HumanResources
 from sandbox.esr.system import SandboxEsr
+from sandbox.fake_people import ascii_slug
 
 BY_ID = {competence.competence_id: competence for competence in COMPETENCES}
+
+COUNTERS = ("person", "assignment", "employee", "applicant", "element")
+NUMBERS_PER_TRUST = 10_000
+
+
+class _Department(HumanResources):
+    """Gives a new record the identity of ``original``, a person record, if there is one."""
+
+    original: dict[str, str] | None = None
+
+    def _new_identity(self):
+        identity, person = super()._new_identity()
+        if original := self.original:
+            names = {name: original[name] for name in ("title", "first_name", "last_name", "ni_number")}
+            slug = f"{ascii_slug(original['first_name'], original['last_name'])}.{person}"
+            identity = replace(identity, **names, date_of_birth=parse_day(original["date_of_birth"]), slug=slug)
+        return identity, person
 
 
 class ScriptedEsr(SandboxEsr):
     """Starts with the national competences and no people. Changes reach the bridge in the next file."""
 
-    def __init__(self, state: Path, vpd: str, clock) -> None:
+    def __init__(self, state: Path, vpd: str, clock, *, beside: "ScriptedEsr | None" = None) -> None:
+        """``beside`` is another trust's ESR. The two then have different numbers and invent different people."""
         super().__init__(state, vpd)
         self._clock = clock
-        self._random = Random(1)
+        self._systems = beside._systems if beside else []
+        self._systems.append(self)
+        self._random = Random(len(self._systems))
         self.populate(0, clock.today())
+        if beside:
+            with self._open() as stores:
+                for name in COUNTERS:
+                    first = stores.ledger.next_number(name) + NUMBERS_PER_TRUST * (len(self._systems) - 1)
+                    stores.ledger.set_setting(f"counter:{name}", str(first))
 
-    def add_employee(self, hired: date) -> str:
-        with self._department() as department:
+    def details(self, person: str) -> dict[str, str] | None:
+        """Return the columns of a person's latest record, such as ``employee_number`` and ``office_email``."""
+        with self._open() as stores:
+            return stores.ledger.get_latest("PRA", person)
+
+    def edit_person(self, person: str, **columns: str) -> None:
+        """Correct columns of a person's latest record."""
+        with self._open() as stores:
+            stores.ledger.put("PRA", stores.ledger.get_latest("PRA", person) | columns)
+
+    def add_employee(self, hired: date, *, same_person_as: str = "") -> str:
+        """``same_person_as`` is a person ID in any trust, whose names, birth date and NI number the record gets."""
+        with self._department(same_person_as) as department:
             return department.add_employee(hired)
 
-    def add_applicant(self, projected_start: date) -> str:
-        with self._department() as department:
+    def add_applicant(self, projected_start: date, *, same_person_as: str = "") -> str:
+        with self._department(same_person_as) as department:
             person = department.add_applicant(self._clock.today(), "Offered Post Conditional")
             (application,) = department.ledger.list_for_person("ASA", person)
             department.ledger.put("ASA", application | {"projected_hire_date": format_day(projected_start)})
@@ -88,6 +126,10 @@ class ScriptedEsr(SandboxEsr):
         pass
 
     @contextmanager
-    def _department(self):
+    def _department(self, same_person_as: str = ""):
+        originals = [esr.details(same_person_as) for esr in self._systems if same_person_as]
+        assert any(originals) or not same_person_as, f"no trust has person {same_person_as}"
         with self._open() as stores:
-            yield HumanResources(stores.ledger, self._vpd, self._random)
+            department = _Department(stores.ledger, self._vpd, self._random)
+            department.original = next(filter(None, originals), None)
+            yield department

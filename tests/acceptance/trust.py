@@ -1,5 +1,6 @@
 """A trust with ESR, an LMS and a one-shot bridge between them, which is run only through its commands."""
 
+import csv
 import json
 import socket
 from collections.abc import Iterator
@@ -23,26 +24,55 @@ CERTIFICATIONS = {FIRE: ("FIRE", 2), SAFEGUARDING: ("SGA", 3), RESUSCITATION: ("
 
 BY_TITLE = {"Fire": FIRE, "Safeguarding": SAFEGUARDING, "Resuscitation": RESUSCITATION}
 
+WHOLE_FOLDER_COMMANDS = ("once", "check")
+
 STORY_DAYS = 15
 """A real site's clock cannot be set, so a story starts this many days ago and must end by today."""
 
 
 class Trust:
-    def __init__(self, folder: Path, site: Site, clock: FixedClock) -> None:
-        self.folder, self.lms, self.clock = folder / "bridge", site, clock
-        self.esr = ScriptedEsr(folder / "esr.sqlite", VPD, clock)
-        self.first_day = clock.today()
+    def __init__(self, folder: Path, site: Site, clock: FixedClock, vpd: str = VPD, beside: "Trust | None" = None):
+        self.folder, self.lms, self.clock, self.vpd = folder / "bridge", site, clock, vpd
+        state = folder / (f"esr-{vpd}.sqlite" if beside else "esr.sqlite")
+        self.esr = ScriptedEsr(state, vpd, clock, beside=beside and beside.esr)
+        self.first_day = beside.first_day if beside else clock.today()
+        self._trusts = beside._trusts if beside else []
         self.settings = {
             "mappings": [{"competence_id": key, "certification": name} for key, (name, _) in CERTIFICATIONS.items()],
             "compliance": {"esr_requirements": "ignored", "rules": [{"competence_id": key} for key in CERTIFICATIONS]},
         }
         """The trust's section of ``bridge.yaml``, as of the next night."""
         self.report = {}
-        self._from_esr, self._to_esr = self.folder / VPD / "from-esr", self.folder / VPD / "to-esr"
-        for name, years in CERTIFICATIONS.values():
-            site.add_certification(name, years)
+        self._from_esr, self._to_esr = self.folder / vpd / "from-esr", self.folder / vpd / "to-esr"
+        if all(trust.lms is not site for trust in self._trusts):
+            for name, years in CERTIFICATIONS.values():
+                site.add_certification(name, years)
         for path in (self._from_esr, self._to_esr):
             path.mkdir(parents=True, exist_ok=True)
+        self._trusts.append(self)
+
+    def add_trust(self, vpd: str, site: Site | None = None) -> "Trust":
+        """Add a trust to this bridge, on this trust's site unless it is given one (the fixture ``another_site``)."""
+        return Trust(self.folder.parent, site or self.lms, self.clock, vpd, beside=self)
+
+    def agree(self, other: "Trust", purpose: str, role: str = "", other_role: str = "") -> None:
+        """Add both halves of an agreement to the two trusts' settings."""
+        for trust, partner, own_role in ((self, other, role), (other, self, other_role)):
+            half = {"trust": partner.vpd, "purpose": purpose} | ({"role": own_role} if own_role else {})
+            trust.settings.setdefault("agreements", []).append(half)
+
+    def account(self, person: str) -> str:
+        """Return the idnumber that this trust gives a person's account."""
+        return f"{self.vpd}-{person}"
+
+    def write_register(self, rows: list[dict[str, object]]) -> None:
+        """Save the trust's list of non-staff. A row's person ID is ``N-`` and its ``reference``."""
+        path = self.folder / self.vpd / "from-trust" / "register.csv"
+        path.parent.mkdir(exist_ok=True)
+        with path.open("w", encoding="utf-8", newline="") as file:
+            writer = csv.DictWriter(file, list(dict.fromkeys(column for row in rows for column in row)))
+            writer.writeheader()
+            writer.writerows(rows)
 
     def ago(self, days: int) -> date:
         """Return a day before the story began."""
@@ -53,21 +83,32 @@ class Trust:
         return self.esr.add_employee(self.ago(3650))
 
     def run_nights(self, count: int = 1, *, esr_runs: bool = True, lms_is_up: bool = True) -> None:
-        """Let ESR load what it was sent and write its file, and then run the bridge, once for each night."""
+        """Let each trust's ESR load what it was sent and write its file, and then run the bridge, once a night."""
         for _ in range(count):
             self.clock.set(datetime.combine(self.clock.today() + timedelta(days=1), time(6), LONDON))
-            if esr_runs:
-                self._run_esr()
+            for trust in self._trusts if esr_runs else ():
+                trust._run_esr()
             with socket.socket() as closed:
                 closed.bind(("127.0.0.1", 0))
                 outage = {} if lms_is_up else {"url": f"http://127.0.0.1:{closed.getsockname()[1]}"}
-                section = {"vpd": VPD, "lms": self.lms.lms_settings | outage} | self.settings
-                (self.folder / "bridge.yaml").write_text(yaml.safe_dump({"trusts": [section]}), encoding="utf-8")
-                self.report = self.run("once", "--json", code=None)
+                self.write_settings(outage)
+                report = self.run("once", "--json", code=None)
+            for trust in self._trusts:
+                trust.report = report
+
+    def write_settings(self, lms_changes: dict[str, str] | None = None) -> None:
+        """Write every trust's settings to ``bridge.yaml`` now. A trust's own ``lms`` section is used as it is."""
+        sections = [
+            {"vpd": trust.vpd, "lms": trust.lms.lms_settings | (lms_changes or {})} | trust.settings
+            for trust in self._trusts
+        ]
+        (self.folder / "bridge.yaml").write_text(yaml.safe_dump({"trusts": sections}), encoding="utf-8")
 
     def run(self, command: str, *options: object, code: int | None = 0):
         """Run a command on the bridge's folder at the story's time, and return the JSON that it prints."""
         now = self.clock.now().astimezone(LONDON).strftime("%Y-%m-%dT%H:%M")
+        if len(self._trusts) > 1 and command not in WHOLE_FOLDER_COMMANDS:
+            options = (*options, "--trust", self.vpd)
         result = run_cli(*command.split(), self.folder, *options, code=code, env={"ESRBRIDGE_NOW": now})
         assert result.exit_code < 2, result.output
         return json.loads(result.stdout)
