@@ -94,7 +94,7 @@ class PeopleCommands:
         known = {row for row in both if await store.get_person(uow.connection, *row)}
         if len(known) < len(both):
             raise DecisionError("one or both of these people have not been received in any file")
-        await store.lock_people(uow.connection, both)
+        await self._deriver.lock_people(uow, both)
 
     async def _preview_effect(self, vpd: str, configured: PeopleSettings, limit: int) -> dict[str, Any]:
         rules = {vpd: self._deriver.build_rules(vpd, configured)}

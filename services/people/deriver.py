@@ -8,19 +8,20 @@ from collections.abc import Iterable, Mapping
 from datetime import date
 from typing import Final
 
-import msgspec
+from msgspec.structs import replace
 
 from services.people import org_units, restriction_store, store
 from services.people.derivation.hierarchy import OrgUnit, OrgUnitDetails
 from services.people.derivation.restriction import Restriction
 from services.people.derivation.result import DerivationRules, DerivedPerson, referenced_org_units, with_cause
-from services.people.derivation.transitions import event_for_change, with_revision
+from services.people.derivation.transitions import event_for_change, event_for_state, with_revision
 from services.people.domain import derive_person
-from services.people.duplicates import pairs
-from services.people.duplicates.detection import detect_duplicates
-from services.people.duplicates.rules import Identity, build_identity, choose_primary
+from services.people.duplicates import detection
+from services.people.duplicates.rules import Identity
+from services.people.links import within_trust
+from services.people.links.locking import LockedRecords, lock_related
 from services.people.org_units import OrgUnitKey, StoredItem
-from services.people.store import PersonKey, PersonRow, StoredPerson
+from services.people.store import PersonKey, PersonRow
 from shared import events
 from shared.config import BridgeConfig
 from shared.config.people import PeopleSettings
@@ -96,17 +97,27 @@ class PersonDeriver:
         """Re-derive these people and publish the changes. ``rules`` must cover all their trusts."""
         if not causes:
             return
-        groups, stored = await self._lock(uow, causes)
-        facts = await self._facts.load_live(uow.connection, stored)
         day = self._work.clock.today()
-        derived = await self.derive_people(uow, rules, {key: facts.get(key, []) for key in stored}, day)
+        records = await self.lock_people(uow, causes)
+        stored, identities = records.stored, records.identities
+        derived = await self.derive_people(uow, rules, records.facts, day)
         derived = {key: with_cause(result, causes.get(key, NO_CAUSE)) for key, result in derived.items()}
-        _mark_duplicates(derived, groups)
-        identities = {key: build_identity(facts.get(key, ()), day) for key in stored}
+        # Links are decided before publishing: a record's first event must already hold back its account.
+        changed_pairs = await detection.compare_pairs(uow.connection, records.to_compare, identities)
+        states = records.pairs | {pair.key: pair.state for pair in changed_pairs}
+        groups = within_trust.build_groups(within_trust.select_pairs(states, "same"))
+        within_trust.mark_duplicates(derived, groups)
+        published = {key for key in stored if _is_published(stored[key].person, derived[key].person)}
+        links = within_trust.build_links(groups, within_trust.select_pairs(states, "open"), identities, published)
+        for key, own_links in links.items():
+            derived[key] = replace(derived[key], person=replace(derived[key].person, links=tuple(sorted(own_links))))
         rows = [_publish_person(uow, key, stored[key].person, derived[key], identities[key]) for key in stored]
         await store.save_people(uow.connection, [row for row in rows if row.as_stored != stored[row.key]])
-        changed = {key: identity for key, identity in identities.items() if identity.digest != stored[key].identity}
-        await detect_duplicates(uow, self._facts, changed, {key: result.cause for key, result in derived.items()}, day)
+        detection.publish_suspicions(uow, changed_pairs, {key: result.cause for key, result in derived.items()})
+
+    async def lock_people(self, uow: UnitOfWork, people: Iterable[PersonKey]) -> LockedRecords:
+        """Lock people together with every record whose links depend on them."""
+        return await lock_related(uow.connection, self._facts, people, self._work.clock.today())
 
     async def derive_people(
         self, uow: UnitOfWork, rules: Mapping[str, DerivationRules], facts: Facts, day: date
@@ -151,30 +162,10 @@ class PersonDeriver:
             mapping.source == "ni_number" for mapping in trust.accounts.fields
         )
 
-    async def _lock(
-        self, uow: UnitOfWork, causes: Iterable[PersonKey]
-    ) -> tuple[dict[PersonKey, tuple[str, ...]], dict[PersonKey, StoredPerson]]:
-        """Lock people together with all their confirmed duplicate records."""
-        keys = set(causes)
-        while True:
-            stored = await store.lock_people(uow.connection, keys)
-            groups = await pairs.load_duplicate_groups(uow.connection, keys)
-            members = {(vpd, member) for (vpd, _), group in groups.items() for member in group}
-            if members <= keys:
-                return groups, stored
-            keys |= members  # rare; if two replicas now deadlock, the database aborts one of them
 
-
-def _mark_duplicates(derived: dict[PersonKey, DerivedPerson], groups: Mapping[PersonKey, tuple[str, ...]]) -> None:
-    """Set ``same_as`` on each duplicate record to its group's primary record."""
-    for (vpd, person_id), members in groups.items():
-        group = [derived[vpd, member] for member in members]
-        primary_id = choose_primary([result.person for result in group])
-        newest = max((result.cause for result in group), key=lambda cause: cause.file_no)
-        own = with_cause(derived[vpd, person_id], newest)
-        same_as = "" if primary_id == person_id else primary_id
-        person = msgspec.structs.replace(own.person, same_as=same_as)
-        derived[vpd, person_id] = msgspec.structs.replace(own, person=person)
+def _is_published(before: Person, after: Person) -> bool:
+    """Return whether the other services know this person, or are about to."""
+    return after.state not in ("unknown", "out_of_scope") or event_for_state(before) is not None
 
 
 def _publish_person(
@@ -201,7 +192,7 @@ def _publish_org_unit(
 
     A deleted unit is published under its last name. One that has never been active is not published.
     """
-    published = item if item.name else msgspec.structs.replace(before.item, active=False)
+    published = item if item.name else replace(before.item, active=False)
     if published.published_fields == before.item.published_fields or not (published.active or before.revision):
         return StoredItem(item, before.revision)
     event = events.HierarchyChanged(

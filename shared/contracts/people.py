@@ -97,6 +97,18 @@ class SourceFact(ResponseModel):
     columns: dict[str, Any]
 
 
+class LinkedRecord(ResponseModel):
+    """Another record of the same person, in this trust or in one that it has an agreement with."""
+
+    vpd: str
+    person_id: str
+    purpose: str
+    state: str
+    start: DayOrEmpty
+    end: DayOrEmpty
+    is_host: bool
+
+
 class PersonDetail(PersonSummary):
     """A person's derived state for today. Empty values are omitted, and masked values appear as ``***``."""
 
@@ -126,6 +138,7 @@ class PersonDetail(PersonSummary):
     applying: bool = False
     kind: str = ""
     jobs: list[JobAssignment] = Field(default_factory=list)
+    links: list[LinkedRecord] = Field(default_factory=list)
     same_human: list[str]
     facts: list[SourceFact]
 

@@ -36,6 +36,7 @@ class Pair:
     key: PairKey
     agree: tuple[str, ...]
     revision: int
+    state: PairState
 
 
 def pair_key(vpd: str, person_id: str, other_id: str) -> PairKey:
@@ -61,14 +62,14 @@ async def find_candidates(
     return {((row.vpd, row.person_id), (row.vpd, row.other)) for row in rows}
 
 
-async def load_pair_keys(connection: AsyncConnection, people: Iterable[PersonKey]) -> set[PairKey]:
-    """Return the keys of all pairs that include any of these people, regardless of state."""
+async def load_pair_states(connection: AsyncConnection, people: Iterable[PersonKey]) -> dict[PairKey, PairState]:
+    """Return the state of every pair that includes any of these people."""
     rows = await connection.execute(_PAIRS_OF, key_columns(people))
-    return {(row.vpd, row.person_id, row.other_person_id) for row in rows}
+    return {(row.vpd, row.person_id, row.other_person_id): row.state for row in rows}
 
 
 async def save_agreements(connection: AsyncConnection, agreements: Mapping[PairKey, tuple[str, ...]]) -> list[Pair]:
-    """Store the columns in which pairs now agree, if any. Return the open pairs that are new or changed.
+    """Store the columns in which pairs now agree, if any. Return the pairs that are new or changed.
 
     Operator decisions are preserved. Pairs are written in key order.
     """
@@ -84,9 +85,7 @@ async def save_agreements(connection: AsyncConnection, agreements: Mapping[PairK
     await connection.execute(_INSERT_NEW, params)
     rows = await connection.execute(_UPDATE_AGREEMENTS, params)
     return [
-        Pair((row.vpd, row.person_id, row.other_person_id), tuple(row.agree), row.revision)
-        for row in rows
-        if row.state == "open"
+        Pair((row.vpd, row.person_id, row.other_person_id), tuple(row.agree), row.revision, row.state) for row in rows
     ]
 
 
@@ -171,10 +170,10 @@ _CANDIDATES: Final = text(
 )
 
 _PAIRS_OF: Final = text("""
-SELECT d.vpd, d.person_id, d.other_person_id FROM people.duplicates d
+SELECT d.vpd, d.person_id, d.other_person_id, d.state FROM people.duplicates d
 JOIN unnest(CAST(:vpd AS text[]), CAST(:person_id AS text[])) AS t(vpd, person_id) USING (vpd, person_id)
 UNION
-SELECT d.vpd, d.person_id, d.other_person_id FROM people.duplicates d
+SELECT d.vpd, d.person_id, d.other_person_id, d.state FROM people.duplicates d
 JOIN unnest(CAST(:vpd AS text[]), CAST(:person_id AS text[])) AS t(vpd, other) ON d.vpd = t.vpd
     AND d.other_person_id = t.other
 """)

@@ -70,6 +70,12 @@ def agreeing_columns(first: Identity, second: Identity) -> tuple[str, ...]:
     return tuple(agree) if len(agree) >= 2 else ()
 
 
+def is_likely(first: Identity, second: Identity) -> bool:
+    """Return whether two identities agree without contradiction. Twins agree too, but have different NI numbers."""
+    is_contradicted = bool(first.ni_number and second.ni_number) and first.ni_number != second.ni_number
+    return bool(agreeing_columns(first, second)) and not is_contradicted
+
+
 def normalise_name(name: str) -> str:
     """Normalise a name by removing case, spaces, hyphens and apostrophes."""
     folded = name.casefold()

@@ -158,7 +158,8 @@ def test_subject_access_export_needs_a_reason(folder: Path, tmp_path: Path) -> N
     parts = {entry["service"]: {part["name"] for part in entry["sections"]} for entry in export["services"]}
     assert {"facts", "people", "duplicates"} <= parts["people"]
     assert "Mockford" in json.dumps(export)
-    assert "N-V2" not in json.dumps([part for part in export["services"][0]["sections"] if part["name"] == "people"])
+    [people] = [part for part in export["services"][0]["sections"] if part["name"] == "people"]
+    assert [row["person_id"] for row in people["rows"]] == ["N-V1"]
     run("file", folder, "N-V1", "--why", "request 12", "--format", "csv", "--output", tmp_path / "file.csv", code=None)
     assert not (tmp_path / "file.csv").stat().st_mode & 0o007
     assert "people,facts,1,data.last_name,Mockford" in (tmp_path / "file.csv").read_text(encoding="utf-8")
