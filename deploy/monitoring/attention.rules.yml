@@ -190,6 +190,17 @@ groups:
           summary: "Trust {{ $labels.vpd }}: pairs of ESR records that may be the same person: {{ $value }}"
           description: "Decide whether they are the same person. If they are, ask for ESR to be corrected."
           runbook_url: docs/operating.md#decisions-that-wait-for-somebody
+      - alert: PlacementsNotLinked
+        expr: >-
+          sum by (vpd) (max by (vpd, code) (esrbridge_attention{what="placements"}
+          unless on (vpd, what, code) esrbridge_attention_acknowledged)) > 0
+        for: 1h
+        labels:
+          severity: warning
+        annotations:
+          summary: "Trust {{ $labels.vpd }}: placements that are not linked to the employer's record: {{ $value }}"
+          description: "List the unlinked placements and follow the advice for each one."
+          runbook_url: docs/agreements.md#a-placement-is-not-linked
       - alert: RestrictionNotApplied
         expr: >-
           max by (vpd) (esrbridge_attention{what="restriction"}

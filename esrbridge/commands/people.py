@@ -2,7 +2,7 @@
 
 import json
 from pathlib import Path
-from typing import TYPE_CHECKING, Annotated, Literal
+from typing import TYPE_CHECKING, Annotated, Any, Literal
 
 import typer
 
@@ -12,6 +12,7 @@ from shared.errors import ConfigurationError
 
 if TYPE_CHECKING:
     from esrbridge.targets.session import Session
+    from esrbridge.targets.target import Target as CommandTarget
 
 app = typer.Typer(
     no_args_is_help=True, help="Show people's status and upcoming changes, and resolve duplicate records."
@@ -23,7 +24,11 @@ Target = Annotated[str, typer.Argument(help="A one-shot folder, or the URL of th
 Reveal = Annotated[bool, typer.Option("--reveal", help="Show personal data unmasked.")]
 Limit = Annotated[int, typer.Option("--limit", min=1, max=1000, help="Maximum number of rows.")]
 PersonId = Annotated[str, typer.Argument(help="Person ID.")]
+OtherTrust = Annotated[
+    str, typer.Option("--other-trust", help="VPD of the trust that has OTHER, if it shares the LMS site with yours.")
+]
 
+LinkState = Literal["active", "proposed", "ended", "unlinked"]
 State = Literal["open", "gone", "same", "different"]
 
 
@@ -93,7 +98,7 @@ def duplicates(
     reveal: Reveal = False,
     limit: Limit = 100,
     after: Annotated[
-        str, typer.Option("--after", help="Continue after this pair of person IDs, written ONE~OTHER.")
+        str, typer.Option("--after", help="Continue after this pair of person IDs, written ONE~OTHER or ONE~OTHER~VPD.")
     ] = "",
 ) -> None:
     """List records that may be the same person, and which details match."""
@@ -107,36 +112,67 @@ def duplicates(
 
 
 @app.command()
-def same(target: Target, one: PersonId, other: PersonId, why: Why, trust: Trust = "", now: Now = None) -> None:
+def same(
+    target: Target,
+    one: PersonId,
+    other: PersonId,
+    why: Why,
+    trust: Trust = "",
+    other_trust: OtherTrust = "",
+    now: Now = None,
+) -> None:
     """Confirm that 2 records are the same person. One of them represents both from now on."""
-    from shared.contracts import people as contract
-
-    destination = create_target(target, trust, now)
-    run_and_print(
-        destination.act(contract.DECIDE_DUPLICATE.at(one, other), who=destination.who, why=why, decision="same")
-    )
+    _decide(create_target(target, trust, now), one, other, other_trust, "same", why)
 
 
 @app.command()
-def different(target: Target, one: PersonId, other: PersonId, why: Why, trust: Trust = "", now: Now = None) -> None:
+def different(
+    target: Target,
+    one: PersonId,
+    other: PersonId,
+    why: Why,
+    trust: Trust = "",
+    other_trust: OtherTrust = "",
+    now: Now = None,
+) -> None:
     """Confirm that 2 records are different people. They are not suggested again."""
-    from shared.contracts import people as contract
-
-    destination = create_target(target, trust, now)
-    run_and_print(
-        destination.act(contract.DECIDE_DUPLICATE.at(one, other), who=destination.who, why=why, decision="different")
-    )
+    _decide(create_target(target, trust, now), one, other, other_trust, "different", why)
 
 
 @app.command()
-def undo(target: Target, one: PersonId, other: PersonId, why: Why, trust: Trust = "", now: Now = None) -> None:
+def undo(
+    target: Target,
+    one: PersonId,
+    other: PersonId,
+    why: Why,
+    trust: Trust = "",
+    other_trust: OtherTrust = "",
+    now: Now = None,
+) -> None:
     """Undo the decision about 2 records."""
+    _decide(create_target(target, trust, now), one, other, other_trust, "undo", why)
+
+
+def _decide(destination: "CommandTarget", one: str, other: str, other_trust: str, decision: str, why: str) -> None:
     from shared.contracts import people as contract
 
-    destination = create_target(target, trust, now)
-    run_and_print(
-        destination.act(contract.DECIDE_DUPLICATE.at(one, other), who=destination.who, why=why, decision="undo")
-    )
+    # An earlier release of the service rejects a field that it does not know.
+    fields: dict[str, Any] = {"decision": decision} | ({"other_trust": other_trust} if other_trust else {})
+    run_and_print(destination.act(contract.DECIDE_DUPLICATE.at(one, other), who=destination.who, why=why, **fields))
+
+
+@app.command()
+def links(
+    target: Target,
+    trust: Trust = "",
+    state: Annotated[LinkState | None, typer.Option("--state", help="Only links in this state.")] = None,
+    limit: Annotated[int, typer.Option("--limit", min=1, max=1000, help="Maximum number of people.")] = 100,
+    after: Annotated[str, typer.Option("--after", help="Continue after this person ID.")] = "",
+) -> None:
+    """List the links to records of other trusts, and the placements that could not be linked."""
+    from shared.contracts import people as contract
+
+    run_and_print(create_target(target, trust).read(contract.LIST_LINKS, state=state or "", limit=limit, after=after))
 
 
 @restriction.command("show")

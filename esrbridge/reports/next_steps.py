@@ -30,6 +30,7 @@ COMMAND_BY_ISSUE_KIND: Final[Mapping[IssueKind, tuple[str, str]]] = {
     IssueKind.DEAD_LETTERS: ("dead groups", "console"),
     IssueKind.REPLAYS: ("dead runs", "console"),
     IssueKind.DUPLICATES: ("people duplicates", "people"),
+    IssueKind.PLACEMENTS: ("people links", "people"),
     IssueKind.FULL_FILE_NEEDED: ("files request", "ingest"),
     IssueKind.COMPLETIONS_PARKED: ("files list", "ingest"),
     IssueKind.NOTHING_MAPPED: ("mappings proposal", "competency"),
@@ -39,6 +40,8 @@ COMMAND_BY_ISSUE_KIND: Final[Mapping[IssueKind, tuple[str, str]]] = {
 }
 """The command and the service that handles it. The report itself shows other kinds of issue."""
 
+_OPTIONS: Final = {IssueKind.FULL_FILE_NEEDED: " --why REASON", IssueKind.PLACEMENTS: " --state unlinked"}
+
 
 def next_step(what: str, target: str, vpd: str) -> str:
     """Return the command to run next, or an empty string. An unknown service URL is a placeholder in capitals."""
@@ -46,5 +49,4 @@ def next_step(what: str, target: str, vpd: str) -> str:
         return ""
     command, service = COMMAND_BY_ISSUE_KIND[IssueKind(what)]
     location = service.upper() if is_url(target) and service != "console" else shlex.quote(target)
-    reason = " --why REASON" if what == IssueKind.FULL_FILE_NEEDED else ""
-    return f"esrbridge {command} {location} --trust {vpd}{reason}"
+    return f"esrbridge {command} {location} --trust {vpd}{_OPTIONS.get(IssueKind(what), '')}"

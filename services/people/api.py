@@ -4,6 +4,7 @@ from fastapi import APIRouter, HTTPException
 
 from services.people import store, views
 from services.people.commands import PeopleCommands
+from services.people.links import views as link_views
 from services.people.schema import SCHEMA
 from shared.common.json_types import Json
 from shared.contracts import people as contract
@@ -18,6 +19,7 @@ def make_router(reader: TrustReader, commands: PeopleCommands) -> APIRouter:
     router = APIRouter(tags=["people"])
     _add_people(router, reader)
     _add_duplicates(router, reader, commands)
+    _add_links(router, reader)
     _add_restriction(router, commands)
     return router
 
@@ -60,7 +62,8 @@ def _add_duplicates(router: APIRouter, reader: TrustReader, commands: PeopleComm
     async def list_duplicates(vpd: Vpd, query: contract.DuplicateQuery) -> list[Json]:
         """List pairs of records that may be the same person. Personal values need ``reveal``.
 
-        For the next page, set ``after`` to ``<person ID>~<other person ID>`` of the last pair.
+        For the next page, set ``after`` to ``<person ID>~<other person ID>`` of the last pair, followed by
+        ``~<other trust>`` if it has one.
         """
         async with reader.trust(vpd) as connection:
             return await views.list_duplicates(
@@ -68,18 +71,41 @@ def _add_duplicates(router: APIRouter, reader: TrustReader, commands: PeopleComm
             )
 
     @handle(router, contract.GET_DUPLICATE)
-    async def get_duplicate(vpd: Vpd, one: str, other: str, query: RevealQuery) -> Json:
+    async def get_duplicate(vpd: Vpd, one: str, other: str, query: contract.PairQuery) -> Json:
         """Show a pair of records; the IDs can be in either order. Set ``reveal`` to see personal values."""
         async with reader.trust(vpd) as connection:
-            pair = await views.get_duplicate(connection, facts, vpd, one, other, reveal=query.reveal)
+            pair = await views.get_duplicate(
+                connection,
+                facts,
+                vpd,
+                one,
+                other,
+                reveal=query.reveal,
+                other_vpd="" if query.other_trust == vpd else query.other_trust,
+            )
         if pair is None:
             raise HTTPException(404, "these 2 records are not suspected duplicates and have no decision")
         return pair
 
     @handle(router, contract.DECIDE_DUPLICATE)
     async def decide_duplicate(vpd: Vpd, one: str, other: str, body: contract.PairDecision) -> Json:
-        """Decide whether two records are the same person, or undo that decision."""
+        """Decide whether two records are the same person, or undo that decision.
+
+        With ``other_trust``, the record ``other`` belongs to that trust, which must share the LMS site.
+        """
+        if body.other_trust not in ("", vpd):
+            return await commands.decide_shared_site(
+                (vpd, one), (body.other_trust, other), body.decision, body.who, body.why
+            )
         return await commands.decide_duplicate(vpd, one, other, body.decision, body.who, body.why)
+
+
+def _add_links(router: APIRouter, reader: TrustReader) -> None:
+    @handle(router, contract.LIST_LINKS)
+    async def list_links(vpd: Vpd, query: contract.LinkQuery) -> list[Json]:
+        """List the links to records of other trusts, and the placements that could not be linked."""
+        async with reader.trust(vpd) as connection:
+            return await link_views.list_links(connection, vpd, query.state, query.limit, query.after)
 
 
 def _add_restriction(router: APIRouter, commands: PeopleCommands) -> None:

@@ -14,11 +14,15 @@ from shared.contracts.issues import Issue, IssueKind
 
 
 async def find_issues(connection: AsyncConnection, trusts: Sequence[TrustConfig], _: datetime) -> list[Issue]:
-    """Return issues for suspected duplicates and for unapplied restriction changes in ``bridge.yaml``."""
+    """Return issues for suspected duplicates, unlinked placements and unapplied restriction changes."""
     configured = {trust.vpd: trust.people for trust in trusts}
     issues = [
         Issue(row.vpd, IssueKind.DUPLICATES, row.number)
         for row in await connection.execute(_OPEN_DUPLICATES, {"vpd": list(configured)})
+    ]
+    issues += [
+        Issue(row.vpd, IssueKind.PLACEMENTS, row.number, row.reason)
+        for row in await connection.execute(_UNLINKED_PLACEMENTS, {"vpd": list(configured)})
     ]
     applied = await connection.execute(select(RESTRICTIONS.c.vpd, RESTRICTIONS.c.content))
     return issues + [
@@ -29,6 +33,12 @@ async def find_issues(connection: AsyncConnection, trusts: Sequence[TrustConfig]
 
 
 _OPEN_DUPLICATES: Final = text("""
-SELECT vpd, count(*) AS number FROM people.duplicates
+SELECT vpd, count(*) AS number
+FROM (SELECT vpd, state FROM people.duplicates UNION ALL SELECT vpd, state FROM people.links) pairs
 WHERE vpd = ANY(CAST(:vpd AS text[])) AND state = 'open' GROUP BY vpd
+""")
+
+_UNLINKED_PLACEMENTS: Final = text("""
+SELECT vpd, reason, count(*) AS number FROM people.unlinked_placements
+WHERE vpd = ANY(CAST(:vpd AS text[])) GROUP BY vpd, reason
 """)

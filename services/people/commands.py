@@ -5,6 +5,10 @@ from typing import Any, Final, Literal
 from services.people import restriction_store, store
 from services.people.deriver import NO_CAUSE, PersonDeriver
 from services.people.duplicates import pairs
+from services.people.links import within_trust
+from services.people.links.decisions import apply_decision
+from services.people.links.model import CrossPair, make_shared_site_key
+from services.people.links.store import save_pairs
 from services.people.store import PersonKey
 from shared.config.people import PeopleSettings
 from shared.db.facts import FactStore
@@ -41,7 +45,8 @@ class PeopleCommands:
         async with self._work.unit() as uow:
             rules = await self._deriver.lock_rules(uow, [vpd])
             both = {(vpd, person_id): NO_CAUSE, (vpd, other_id): NO_CAUSE}
-            await self._lock_existing(uow, both)
+            await self._require_known(uow, both)
+            await self._deriver.lock_people(uow, rules, both)
             before = await pairs.load_duplicate_groups(uow.connection, both)
             state = await pairs.save_decision(uow.connection, key, _STATES[decision], who, why, at)
             if decision == "undo" and state not in ("same", "different"):
@@ -53,6 +58,34 @@ class PeopleCommands:
             group_members = {(vpd, member): NO_CAUSE for group in before.values() for member in group}
             await self._deriver.update_people(uow, rules, both | group_members)
         return {"person_id": key[1], "other_person_id": key[2], "state": _STATES[decision]}
+
+    async def decide_shared_site(
+        self, own: PersonKey, other: PersonKey, decision: PairVerdict, who: str, why: str
+    ) -> dict[str, Any]:
+        """Decide about an own record and one of a trust that shares the site. Raises DecisionError."""
+        _require_reason(who, why)
+        await self._deriver.sync_agreements()
+        at, state = self._work.clock.now(), _STATES[decision]
+        async with self._work.unit() as uow:
+            rules = await self._deriver.lock_rules(uow, [own[0]])
+            if other[0] not in rules[own[0]].partners.shared_site:
+                raise DecisionError(
+                    "there is no shared-site agreement with that trust. Both trusts' settings must name the other "
+                    "under 'agreements'. A placement is corrected in the host's non-staff register"
+                )
+            if not await store.get_person(uow.connection, *own):
+                raise DecisionError("the first person ID must be one of your own trust's, and this one is not known")
+            locked = await self._deriver.lock_people(uow, rules, [own, other])
+            groups = within_trust.build_groups(within_trust.select_pairs(locked.pairs, "same"))
+            verdict = CrossPair(state, decided_by=own[0], who=who, why=why, decided_at=at)
+            key = make_shared_site_key(own, other)
+            await save_pairs(
+                uow.connection, apply_decision(key, verdict, locked.cross_pairs, groups, locked.identities)
+            )
+            details = {"decision": decision, "other_trust": other[0], "other_person_id": other[1]}
+            await restriction_store.record_action(uow.connection, own[0], decision, own[1], who, why, at, details)
+            await self._deriver.update_people(uow, rules, dict.fromkeys(locked.stored, NO_CAUSE))
+        return {"person_id": own[1], "other_person_id": other[1], "other_trust": other[0], "state": state}
 
     async def show_restriction(self, vpd: str, limit: int) -> dict[str, Any]:
         """Return the applied restriction, any pending one, and a preview of its effect.
@@ -89,12 +122,11 @@ class PeopleCommands:
             people = await store.enqueue_trust(uow.connection, vpd)
         return {"applied": content, "people": people}
 
-    async def _lock_existing(self, uow: UnitOfWork, both: dict[PersonKey, Any]) -> None:
-        """Lock two people. Raises DecisionError unless both have appeared in a file."""
+    async def _require_known(self, uow: UnitOfWork, both: dict[PersonKey, Any]) -> None:
+        """Raise DecisionError unless both people have appeared in a file."""
         known = {row for row in both if await store.get_person(uow.connection, *row)}
         if len(known) < len(both):
             raise DecisionError("one or both of these people have not been received in any file")
-        await self._deriver.lock_people(uow, both)
 
     async def _preview_effect(self, vpd: str, configured: PeopleSettings, limit: int) -> dict[str, Any]:
         rules = {vpd: self._deriver.build_rules(vpd, configured)}

@@ -14,12 +14,15 @@ from services.people import org_units, restriction_store, store
 from services.people.derivation.hierarchy import OrgUnit, OrgUnitDetails
 from services.people.derivation.restriction import Restriction
 from services.people.derivation.result import DerivationRules, DerivedPerson, referenced_org_units, with_cause
-from services.people.derivation.transitions import event_for_change, event_for_state, with_revision
+from services.people.derivation.transitions import event_for_change, with_revision
 from services.people.domain import derive_person
 from services.people.duplicates import detection
 from services.people.duplicates.rules import Identity
-from services.people.links import within_trust
+from services.people.links import audit
+from services.people.links.linker import add_links
 from services.people.links.locking import LockedRecords, lock_related
+from services.people.links.partners import NO_PARTNERS, Partners, find_connected_trusts, read_partners
+from services.people.links.store import close_open_pairs
 from services.people.org_units import OrgUnitKey, StoredItem
 from services.people.store import PersonKey, PersonRow
 from shared import events
@@ -48,15 +51,16 @@ class PersonDeriver:
         self._work = work
         self._config = config
         self._facts = facts
+        self._are_agreements_synced = False
 
     def configured_settings(self, vpd: str) -> PeopleSettings:
         """Return a trust's people settings from ``bridge.yaml``. An unconfigured trust includes everyone."""
         trust = self._config.last_said_of(vpd)
         return trust.people if trust else PeopleSettings()
 
-    def build_rules(self, vpd: str, settings: PeopleSettings) -> DerivationRules:
+    def build_rules(self, vpd: str, settings: PeopleSettings, partners: Partners = NO_PARTNERS) -> DerivationRules:
         """Build a trust's derivation rules from the given restriction settings."""
-        return DerivationRules(Restriction(settings), self._needs_ni_numbers(vpd))
+        return DerivationRules(Restriction(settings), self._needs_ni_numbers(vpd), partners)
 
     async def sync_ni_number_setting(self, vpds: Iterable[str]) -> int:
         """Queue everyone in the trusts whose need for NI numbers has changed. Return the number queued.
@@ -72,52 +76,86 @@ class PersonDeriver:
                     people += await store.enqueue_trust(connection, vpd)
         return people
 
+    async def sync_agreements(self) -> None:
+        """Put the configured agreements in force, once, and queue everyone in the trusts whose partners have changed.
+
+        Derivation follows the stored partners, so a replica that still has the earlier settings cannot revive a link.
+        """
+        if self._are_agreements_synced:
+            return
+        async with self._work.engine.begin() as connection:  # one transaction, so both sides always agree
+            stored = await restriction_store.load_partners(connection)
+            configured = {vpd: read_partners(self._config, vpd) for vpd in sorted(stored)}
+            changed = {vpd: partners for vpd, partners in configured.items() if partners != stored[vpd]}
+            for vpd, partners in changed.items():
+                await restriction_store.set_partners(connection, vpd, partners)
+            for vpd, partners in changed.items():
+                await store.enqueue_trust(connection, vpd)
+                await close_open_pairs(connection, vpd, partners)
+        self._are_agreements_synced = True
+
     async def lock_rules(self, uow: UnitOfWork, vpds: Iterable[str]) -> dict[str, DerivationRules]:
-        """Return these trusts' rules, locked until the unit of work ends. Applies a first restriction if needed."""
-        trusts = sorted(set(vpds))
-        stored = await restriction_store.lock_shared(uow.connection, trusts)
-        missing = [vpd for vpd in trusts if vpd not in stored]
-        for vpd in missing:
-            configured = self.configured_settings(vpd)
-            await self.apply_first(uow, vpd, configured)
-        if missing:
-            stored |= await restriction_store.lock_shared(uow.connection, missing)
-        return {vpd: self.build_rules(vpd, configured) for vpd, configured in stored.items()}
+        """Return the rules of these trusts and their partners, locked until the unit of work ends.
+
+        Applies the first restriction of these trusts if needed. A partner's waits for its own first file.
+        """
+        own = set(vpds)
+        rules: dict[str, DerivationRules] = {}
+        trusts = find_connected_trusts(self._config, own)
+        while trusts:
+            stored = await restriction_store.lock_shared(uow.connection, trusts)
+            if missing := sorted((trusts & own) - stored.keys()):
+                for vpd in missing:
+                    await self.apply_first(uow, vpd, self.configured_settings(vpd))
+                stored |= await restriction_store.lock_shared(uow.connection, missing)
+            for vpd in trusts:
+                settings, partners = stored.get(vpd) or (
+                    self.configured_settings(vpd),
+                    read_partners(self._config, vpd),
+                )
+                rules[vpd] = self.build_rules(vpd, settings, partners)
+            # There are more only while another replica has newer settings.
+            trusts = {partner for trust in rules.values() for partner in trust.partners.vpds} - rules.keys()
+        return rules
 
     async def apply_first(self, uow: UnitOfWork, vpd: str, configured: PeopleSettings) -> None:
         """Apply a trust's first restriction, unless it already has one."""
         at, ni = self._work.clock.now(), self._needs_ni_numbers(vpd)
         await restriction_store.apply_first(
-            uow.connection, vpd, configured, *INITIAL_RESTRICTION_AUDIT, at, publish_ni_numbers=ni
+            uow.connection,
+            vpd,
+            configured,
+            *INITIAL_RESTRICTION_AUDIT,
+            at,
+            publish_ni_numbers=ni,
+            partners=read_partners(self._config, vpd),
         )
 
     async def update_people(
         self, uow: UnitOfWork, rules: Mapping[str, DerivationRules], causes: Mapping[PersonKey, Cause]
     ) -> None:
-        """Re-derive these people and publish the changes. ``rules`` must cover all their trusts."""
+        """Re-derive these people and publish the changes. ``rules`` comes from ``lock_rules``."""
         if not causes:
             return
         day = self._work.clock.today()
-        records = await self.lock_people(uow, causes)
-        stored, identities = records.stored, records.identities
-        derived = await self.derive_people(uow, rules, records.facts, day)
+        locked = await self.lock_people(uow, rules, causes)
+        stored = locked.stored
+        derived = await self.derive_people(uow, rules, locked.facts, day)
         derived = {key: with_cause(result, causes.get(key, NO_CAUSE)) for key, result in derived.items()}
         # Links are decided before publishing: a record's first event must already hold back its account.
-        changed_pairs = await detection.compare_pairs(uow.connection, records.to_compare, identities)
-        states = records.pairs | {pair.key: pair.state for pair in changed_pairs}
-        groups = within_trust.build_groups(within_trust.select_pairs(states, "same"))
-        within_trust.mark_duplicates(derived, groups)
-        published = {key for key in stored if _is_published(stored[key].person, derived[key].person)}
-        links = within_trust.build_links(groups, within_trust.select_pairs(states, "open"), identities, published)
-        for key, own_links in links.items():
-            derived[key] = replace(derived[key], person=replace(derived[key].person, links=tuple(sorted(own_links))))
-        rows = [_publish_person(uow, key, stored[key].person, derived[key], identities[key]) for key in stored]
+        changed_pairs = await add_links(uow.connection, locked, derived, day)
+        rows = [_publish_person(uow, key, stored[key].person, derived[key], locked.identities[key]) for key in stored]
         await store.save_people(uow.connection, [row for row in rows if row.as_stored != stored[row.key]])
         detection.publish_suspicions(uow, changed_pairs, {key: result.cause for key, result in derived.items()})
+        people = {row.key: (stored[row.key].person, row.person) for row in rows}
+        await audit.record_changes(uow, people, self._work.clock.now())
 
-    async def lock_people(self, uow: UnitOfWork, people: Iterable[PersonKey]) -> LockedRecords:
+    async def lock_people(
+        self, uow: UnitOfWork, rules: Mapping[str, DerivationRules], people: Iterable[PersonKey]
+    ) -> LockedRecords:
         """Lock people together with every record whose links depend on them."""
-        return await lock_related(uow.connection, self._facts, people, self._work.clock.today())
+        partners = {vpd: trust.partners for vpd, trust in rules.items()}
+        return await lock_related(uow.connection, self._facts, people, partners, self._work.clock.today())
 
     async def derive_people(
         self, uow: UnitOfWork, rules: Mapping[str, DerivationRules], facts: Facts, day: date
@@ -161,11 +199,6 @@ class PersonDeriver:
         return trust.accounts.link.ni_number_field is not None or any(
             mapping.source == "ni_number" for mapping in trust.accounts.fields
         )
-
-
-def _is_published(before: Person, after: Person) -> bool:
-    """Return whether the other services know this person, or are about to."""
-    return after.state not in ("unknown", "out_of_scope") or event_for_state(before) is not None
 
 
 def _publish_person(

@@ -50,6 +50,7 @@ class PeopleHandlers:
 
     async def on_records(self, messages: Sequence[Message]) -> None:
         """Store a batch of records, then derive the affected people and org units."""
+        await self.deriver.sync_agreements()
         batch = records.sort_out(messages, parse_fact, parse_deletion)
         async with self._work.reading() as connection:
             former = await self._assignment_owners(connection, batch.facts)
@@ -74,6 +75,7 @@ class PeopleHandlers:
         if self._trusts_to_sync:  # the handlers are rebuilt whenever the settings change
             await self.deriver.sync_ni_number_setting(self._trusts_to_sync)
             self._trusts_to_sync.clear()
+        await self.deriver.sync_agreements()
         day = self._work.clock.today()
         async with self._work.reading() as connection:
             items = await org_units.list_due_items(connection, day, REDERIVE_BATCH_SIZE, vpd)

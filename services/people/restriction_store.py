@@ -4,21 +4,23 @@ from collections.abc import Iterable
 from datetime import datetime
 from typing import Any, Final
 
-from sqlalchemy import Row, insert, select, text
+import msgspec
+from sqlalchemy import Row, insert, select, text, update
 from sqlalchemy.ext.asyncio import AsyncConnection
 
+from services.people.links.partners import NO_PARTNERS, Partners
 from services.people.schema import ACTIONS, RESTRICTIONS
 from shared.common.credentials import describe_credential
 from shared.config.people import PeopleSettings
 
 
-async def lock_shared(connection: AsyncConnection, vpds: Iterable[str]) -> dict[str, PeopleSettings]:
-    """Return each trust's applied restriction, if any, locked against changes until the transaction ends.
+async def lock_shared(connection: AsyncConnection, vpds: Iterable[str]) -> dict[str, tuple[PeopleSettings, Partners]]:
+    """Return each trust's applied restriction and partners, if any, locked against changes until the transaction ends.
 
     Everyone derived under the old restriction is therefore queued when a new one is applied.
     """
     rows = await connection.execute(_LOCK_SHARED, {"vpds": sorted(set(vpds))})
-    return {row.vpd: parse_settings(row.content) for row in rows}
+    return {row.vpd: (parse_settings(row.content), msgspec.convert(row.partners, Partners)) for row in rows}
 
 
 async def apply_first(
@@ -30,8 +32,9 @@ async def apply_first(
     at: datetime,
     *,
     publish_ni_numbers: bool,
+    partners: Partners = NO_PARTNERS,
 ) -> None:
-    """Store a trust's first restriction and NI number setting, unless it already has one."""
+    """Store a trust's first restriction, NI number setting and partners, unless it already has one."""
     params = {
         "vpd": vpd,
         "content": serialise_settings(settings),
@@ -39,6 +42,7 @@ async def apply_first(
         "why": why,
         "at": at,
         "ni": publish_ni_numbers,
+        "partners": msgspec.json.encode(partners).decode(),
     }
     await connection.execute(_INSERT_FIRST, params)
 
@@ -46,6 +50,18 @@ async def apply_first(
 async def set_publishes_ni_numbers(connection: AsyncConnection, vpd: str, *, enabled: bool) -> bool:
     """Store whether a trust's events include NI numbers. Return whether that changed."""
     return bool((await connection.execute(_SET_NI_NUMBERS, {"vpd": vpd, "ni": enabled})).rowcount)
+
+
+async def load_partners(connection: AsyncConnection) -> dict[str, Partners]:
+    """Return the partners under which each trust's people are derived."""
+    rows = await connection.execute(select(RESTRICTIONS.c.vpd, RESTRICTIONS.c.partners))
+    return {row.vpd: msgspec.convert(row.partners, Partners) for row in rows}
+
+
+async def set_partners(connection: AsyncConnection, vpd: str, partners: Partners) -> None:
+    """Store a trust's partners, waiting for derivations in progress."""
+    content = msgspec.to_builtins(partners)
+    await connection.execute(update(RESTRICTIONS).where(RESTRICTIONS.c.vpd == vpd).values(partners=content))
 
 
 async def get_applied(connection: AsyncConnection, vpd: str) -> Row[Any] | None:
@@ -103,12 +119,14 @@ def serialise_settings(settings: PeopleSettings) -> str:
 
 
 _LOCK_SHARED: Final = text(
-    "SELECT vpd, content FROM people.restrictions WHERE vpd = ANY(CAST(:vpds AS text[])) ORDER BY vpd FOR SHARE"
+    "SELECT vpd, content, partners FROM people.restrictions WHERE vpd = ANY(CAST(:vpds AS text[])) "
+    "ORDER BY vpd FOR SHARE"
 )
 
 _INSERT_FIRST: Final = text(
-    "INSERT INTO people.restrictions (vpd, content, at, who, why, ni_numbers) "
-    "VALUES (:vpd, CAST(:content AS jsonb), :at, :who, :why, :ni) ON CONFLICT (vpd) DO NOTHING"
+    "INSERT INTO people.restrictions (vpd, content, at, who, why, ni_numbers, partners) "
+    "VALUES (:vpd, CAST(:content AS jsonb), :at, :who, :why, :ni, CAST(:partners AS jsonb)) "
+    "ON CONFLICT (vpd) DO NOTHING"
 )
 
 _SET_NI_NUMBERS: Final = text("UPDATE people.restrictions SET ni_numbers = :ni WHERE vpd = :vpd AND ni_numbers <> :ni")

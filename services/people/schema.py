@@ -66,6 +66,7 @@ RESTRICTIONS: Final = Table(
     Column("who", Text, nullable=False),
     Column("why", Text, nullable=False),
     Column("ni_numbers", Boolean, nullable=False, server_default=false(), comment="whether these are told"),
+    Column("partners", JSONB, nullable=False, server_default="{}", comment="the agreements in force"),
 )
 
 DUPLICATES: Final = Table(
@@ -81,6 +82,34 @@ DUPLICATES: Final = Table(
     Column("why", Text, nullable=False, server_default=""),
     Column("decided_at", DateTime(timezone=True)),
     Index("duplicates_by_other", "vpd", "other_person_id"),
+)
+
+LINKS: Final = Table(
+    "links",
+    METADATA,
+    Column("vpd", Text, primary_key=True),
+    Column("person_id", Text, primary_key=True),
+    Column("other_vpd", Text, primary_key=True),
+    Column("other_person_id", Text, primary_key=True),
+    Column("purpose", Text, primary_key=True),
+    Column("is_host", Boolean, nullable=False),
+    Column("state", Text, nullable=False, comment="as in duplicates"),
+    Column("agree", JSONB, nullable=False),
+    Column("employee_number", Text, nullable=False),
+    Column("periods", JSONB, nullable=False, comment="last day of each placement by its first"),
+    Column("decided_by", Text, nullable=False, comment="the deciding operator's trust, or empty"),
+    Column("who", Text, nullable=False),
+    Column("why", Text, nullable=False),
+    Column("decided_at", DateTime(timezone=True)),
+)
+
+UNLINKED_PLACEMENTS: Final = Table(
+    "unlinked_placements",
+    METADATA,
+    Column("vpd", Text, primary_key=True),
+    Column("person_id", Text, primary_key=True),
+    Column("employer_vpd", Text, nullable=False),
+    Column("reason", Text, nullable=False),
 )
 
 ACTIONS: Final = Table(

@@ -4,7 +4,16 @@ from typing import Final
 
 from sqlalchemy import ColumnElement, any_, func
 
-from services.people.schema import ACTIONS, DELETIONS, DUPLICATES, FACTS, PEOPLE, REDERIVE_QUEUE
+from services.people.schema import (
+    ACTIONS,
+    DELETIONS,
+    DUPLICATES,
+    FACTS,
+    LINKS,
+    PEOPLE,
+    REDERIVE_QUEUE,
+    UNLINKED_PLACEMENTS,
+)
 from shared.platform.subject_access import (
     KEPT_INDEFINITELY,
     KEPT_WHILE_CURRENT,
@@ -48,6 +57,18 @@ PERSONAL_DATA: Final = (
         DUPLICATES, "records that may be the same person, and any decisions about them", KEPT_INDEFINITELY, _in_pair
     ),
     PersonalDataTable(
-        ACTIONS, "operators' decisions about the person, with dates and reasons", KEPT_INDEFINITELY, _is_action_subject
+        LINKS, "records in other trusts that are or may be the same person", KEPT_INDEFINITELY, by_person(LINKS)
+    ),
+    PersonalDataTable(
+        UNLINKED_PLACEMENTS,
+        "why a placement is not linked to the employer's record",
+        KEPT_WHILE_CURRENT,
+        by_person(UNLINKED_PLACEMENTS),
+    ),
+    PersonalDataTable(
+        ACTIONS,
+        "decisions about the person and changes of their links to other trusts, with dates and reasons",
+        KEPT_INDEFINITELY,
+        _is_action_subject,
     ),
 )

@@ -3,6 +3,7 @@
 from collections.abc import Mapping, Sequence
 from typing import Any, Final
 
+from sqlalchemy import Row
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.people import store
@@ -19,7 +20,7 @@ _PUBLIC_COLUMNS: Final = frozenset(
         "person_id", "assignment_id", "effective_start", "effective_end", "system_person_type", "employee_number",
         "applicant_number", "hire_date", "actual_termination_date", "assignment_type", "assignment_number",
         "user_assignment_status", "system_assignment_status", "primary_assignment", "position_id", "organisation_id",
-        "assignment_category", "payroll_name", "reference", "kind", "start", "end",
+        "assignment_category", "payroll_name", "reference", "kind", "start", "end", "employer_vpd",
     }
 )  # fmt: skip
 """Columns with no private data. All others are masked."""
@@ -67,25 +68,32 @@ async def list_duplicates(
 ) -> list[dict[str, Any]]:
     """Return a page of suspected duplicates. Personal values are included only with ``reveal``.
 
-    The cursor is ``<person ID>~<other person ID>`` of the last pair.
+    The cursor is ``<person ID>~<other person ID>`` of the last pair, followed by ``~<other trust>`` if it has one.
     """
-    person_id, _, other_id = after.partition("~")
-    rows = await pairs.list_pairs(connection, vpd, state, limit, (person_id, other_id))
+    person_id, other_id, other_vpd, *_ = *after.split("~"), "", ""
+    rows = await pairs.list_pairs(connection, vpd, state, limit, (person_id, other_id, other_vpd))
     return await _describe_pairs(connection, facts, vpd, rows, reveal=reveal)
 
 
 async def get_duplicate(
-    connection: AsyncConnection, facts: FactStore, vpd: str, person_id: str, other_id: str, *, reveal: bool
+    connection: AsyncConnection,
+    facts: FactStore,
+    vpd: str,
+    person_id: str,
+    other_id: str,
+    *,
+    reveal: bool,
+    other_vpd: str = "",
 ) -> dict[str, Any] | None:
     """Return one pair, or None if it was never suspected or decided."""
-    rows = await pairs.get_pair(connection, vpd, person_id, other_id)
+    rows = await pairs.get_pair(connection, vpd, person_id, other_id, other_vpd)
     return next(iter(await _describe_pairs(connection, facts, vpd, rows, reveal=reveal)), None)
 
 
 async def _describe_pairs(
     connection: AsyncConnection, facts: FactStore, vpd: str, rows: Sequence[Any], *, reveal: bool
 ) -> list[dict[str, Any]]:
-    people = {(vpd, member) for row in rows for member in (row.person_id, row.other_person_id)}
+    people = {(vpd, member) for row in rows for member in _list_own_ids(row)}
     live_facts = await facts.load_live(connection, people)
     states = {
         member: (await store.get_person(connection, vpd, member) or {}).get("state", "unknown") for _, member in people
@@ -102,11 +110,17 @@ async def _describe_pairs(
             "people": [
                 {"person_id": member, "state": states[member]}
                 | (_comparison_fields(live_facts.get((vpd, member), ())) if reveal else {})
-                for member in (row.person_id, row.other_person_id)
+                for member in _list_own_ids(row)
             ],
         }
+        | ({"other_trust": row.other_vpd} if row.other_vpd else {})
         for row in rows
     ]
+
+
+def _list_own_ids(pair: Row[Any]) -> tuple[str, ...]:
+    """Return the records of a pair that the trust may see."""
+    return (pair.person_id,) if pair.other_vpd else (pair.person_id, pair.other_person_id)
 
 
 def _comparison_fields(facts: Sequence[Fact]) -> dict[str, Any]:

@@ -143,6 +143,12 @@ class IssueKind(StrEnum):
         "Decide whether they are the same person. If they are, ask for ESR to be corrected.",
         "operating.md#decisions-that-wait-for-somebody",
     )
+    PLACEMENTS = (
+        "placements",
+        "a placement is not linked to the employer's record, so no training crosses",
+        "List the unlinked placements and follow the advice for each one.",
+        "agreements.md#a-placement-is-not-linked",
+    )
     RESTRICTION = (
         "restriction",
         "a restriction was changed in bridge.yaml but has not been applied yet",

@@ -1,7 +1,7 @@
 """HTTP contract of ``people``: derived people, suspected duplicates and the scope restriction."""
 
 from datetime import date
-from typing import Any, Final, Literal
+from typing import Annotated, Any, Final, Literal
 
 from pydantic import Field
 
@@ -21,6 +21,9 @@ from shared.contracts.base import (
 )
 from shared.contracts.operation import Audit, Operation
 
+OtherTrust = Annotated[str, Field(pattern=r"^([0-9]{3,4})?$")]
+"""The VPD of the trust that has the second record of a pair. Empty for a pair within one trust."""
+
 
 class LimitQuery(RequestModel):
     """Limits the number of people returned."""
@@ -37,10 +40,25 @@ class PersonSearch(RequestModel):
 class DuplicateQuery(RevealQuery):
     """Query parameters for a page of suspected duplicates.
 
-    ``after`` is ``<person ID>~<other person ID>`` of the last pair on the previous page.
+    ``after`` is ``<person ID>~<other person ID>`` of the last pair on the previous page, followed by
+    ``~<other trust>`` if it has one.
     """
 
     state: Literal["open", "gone", "same", "different", ""] = "open"
+    limit: Limit = 100
+    after: str = Field(default="", max_length=200, pattern=STORABLE)
+
+
+class PairQuery(RevealQuery):
+    """Query parameters for one pair."""
+
+    other_trust: OtherTrust = ""
+
+
+class LinkQuery(RequestModel):
+    """Query parameters for a page of links. ``limit`` counts people, and ``after`` is the last person ID so far."""
+
+    state: Literal["active", "proposed", "ended", "unlinked", ""] = ""
     limit: Limit = 100
     after: str = Field(default="", max_length=200, pattern=STORABLE)
 
@@ -49,6 +67,7 @@ class PairDecision(Reason):
     """A decision on whether two records are the same person."""
 
     decision: Literal["same", "different", "undo"]
+    other_trust: OtherTrust = ""
 
 
 class DuePerson(ResponseModel):
@@ -155,7 +174,10 @@ class DuplicateCandidate(ResponseModel):
 
 
 class DuplicatePair(ResponseModel):
-    """Two records that may be the same person. ``agree`` lists the columns whose values match."""
+    """Two records that may be the same person. ``agree`` lists the columns whose values match.
+
+    If the second record belongs to ``other_trust``, ``people`` has only the first.
+    """
 
     person_id: str
     other_person_id: str
@@ -165,6 +187,7 @@ class DuplicatePair(ResponseModel):
     why: str
     decided_at: Timestamp | None
     people: list[DuplicateCandidate]
+    other_trust: str = ""
 
 
 class PairState(ResponseModel):
@@ -173,6 +196,22 @@ class PairState(ResponseModel):
     person_id: str
     other_person_id: str
     state: str
+    other_trust: str = ""
+
+
+class TrustLink(ResponseModel):
+    """A link to another trust's record, or a placement that is ``unlinked``, with the reason and advice."""
+
+    person_id: str
+    other_trust: str
+    other_person_id: str
+    purpose: str
+    state: str
+    start: DayOrEmpty
+    end: DayOrEmpty
+    is_host: bool
+    reason: str
+    advice: str
 
 
 class Selection(ResponseModel):
@@ -258,13 +297,14 @@ GET_DUPLICATE: Final = Operation(
     "people",
     "GET",
     _PAIR,
-    RevealQuery,
+    PairQuery,
     DuplicatePair,
     Audit("revealed duplicates", people=("one", "other"), only_if="reveal"),
 )
 DECIDE_DUPLICATE: Final = Operation(
     "people", "POST", _PAIR, PairDecision, PairState, Audit("duplicates: {decision}", people=("one", "other"))
 )
+LIST_LINKS: Final = Operation("people", "GET", f"{TRUST}/links", LinkQuery, list[TrustLink])
 GET_RESTRICTION: Final = Operation("people", "GET", f"{TRUST}/restriction", LimitQuery, Restriction, slow=True)
 APPLY_RESTRICTION: Final = Operation(
     "people", "POST", f"{TRUST}/restriction", Reason, RestrictionResult, Audit("people: restrict", "restriction"), 202

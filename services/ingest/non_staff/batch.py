@@ -6,6 +6,7 @@ from typing import Final
 from services.ingest.lms.batch import Batch, BatchFault, check_date_order, parse_items, to_csv_bytes
 from shared.codes import LmsCode
 from shared.lms.files import NonStaffRowParser, non_staff_profile
+from shared.lms.files.subjects import PLACEMENT_FIELDS
 
 COLUMNS: Final = {field.header: field.name for field in non_staff_profile().fields}
 """Maps the field names used in files and requests to internal names."""
@@ -33,8 +34,11 @@ def read_people(body: bytes) -> Batch | list[BatchFault]:
             faults.append(BatchFault(index, "reference", LmsCode.L106, text))
     if faults:
         return faults
-    rows = [{header: fields.get(name, "") for header, name in COLUMNS.items()} for _, fields in seen.values()]
-    return Batch(len(seen), to_csv_bytes(tuple(COLUMNS), rows))
+    # A batch without placements is stored as earlier releases stored it, so that resending it finds the same receipt.
+    has_placements = any(name in fields for _, fields in seen.values() for name in PLACEMENT_FIELDS)
+    columns = {header: name for header, name in COLUMNS.items() if has_placements or name not in PLACEMENT_FIELDS}
+    rows = [{header: fields.get(name, "") for header, name in columns.items()} for _, fields in seen.values()]
+    return Batch(len(seen), to_csv_bytes(tuple(columns), rows))
 
 
 def _read_item(parser: NonStaffRowParser, index: int, item: object) -> tuple[dict[str, str], list[BatchFault]]:
@@ -46,7 +50,7 @@ def _read_item(parser: NonStaffRowParser, index: int, item: object) -> tuple[dic
         if value is not None and (name not in COLUMNS or not isinstance(value, str))
     ]
     values = {COLUMNS[name]: value for name, value in item.items() if name in COLUMNS and isinstance(value, str)}
-    fields, errors = parser.parse(values)
+    fields, errors = parser.parse({"employer_vpd": ""} | values)
     reported = {fault.field for fault in faults}
     faults += [
         BatchFault(index, error.field, error.code, error.text)

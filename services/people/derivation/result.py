@@ -10,6 +10,7 @@ from msgspec.structs import replace
 
 from services.people.derivation.hierarchy import OrgUnits
 from services.people.derivation.restriction import EVERYONE, Restriction
+from services.people.links.partners import NO_PARTNERS, Partners
 from shared import events
 from shared.facts import Fact, newest
 
@@ -24,6 +25,7 @@ class DerivationRules:
 
     restriction: Restriction = EVERYONE
     publish_ni_number: bool = False
+    partners: Partners = NO_PARTNERS
 
 
 DEFAULT_RULES: Final = DerivationRules()

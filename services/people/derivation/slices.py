@@ -188,6 +188,9 @@ class NonStaff(msgspec.Struct, frozen=True, kw_only=True, gc=False):
     date_of_birth: date | None = None
     organisation_id: str = ""
     position_name: str = ""
+    employer_vpd: str = ""
+    employee_number: str = ""
+    """For a placement, the person's number at the employer."""
 
 
 RecordT = TypeVar("RecordT", bound=msgspec.Struct)

@@ -18,6 +18,9 @@ def event_for_change(before: events.Person | None, after: events.Person) -> _Eve
         event_type = None if same else UPDATE_EVENTS.get(after.state)
     else:
         event_type = TRANSITIONS[old, after.state]
+    if event_type is None and before and before.links != after.links:
+        # A record that was withdrawn or deleted keeps its account and training, so its links still matter.
+        return event_for_state(before) and event_for_state(with_revision(after, before.revision))
     if event_type is events.EmployeeTerminated and after.person_id.startswith(NON_STAFF):
         return events.NonStaffEnded
     return event_type

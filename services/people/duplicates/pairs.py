@@ -5,11 +5,11 @@ from dataclasses import dataclass
 from datetime import datetime
 from typing import Any, Final, Literal
 
-from sqlalchemy import Row, literal, select, text, tuple_
+from sqlalchemy import Row, Subquery, literal, select, text, tuple_, union_all
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.people.duplicates.rules import Identity
-from services.people.schema import DUPLICATES
+from services.people.schema import DUPLICATES, LINKS
 from services.people.store import PersonKey, key_columns
 
 PairState = Literal["open", "gone", "same", "different"]
@@ -60,6 +60,16 @@ async def find_candidates(
                 column.append(value)
     rows = await connection.execute(_CANDIDATES, params)
     return {((row.vpd, row.person_id), (row.vpd, row.other)) for row in rows}
+
+
+async def find_candidates_in(
+    connection: AsyncConnection, vpd: str, identities: Mapping[PersonKey, Identity]
+) -> set[tuple[PersonKey, PersonKey]]:
+    """Return the candidates in the trust ``vpd`` for people of other trusts."""
+    keys = list(identities)
+    # Each is looked up as a record of that trust, under an ID that no record has.
+    stand_ins = {(vpd, f" {index}"): identities[key] for index, key in enumerate(keys)}
+    return {(keys[int(index)], other) for (_, index), other in await find_candidates(connection, stand_ins)}
 
 
 async def load_pair_states(connection: AsyncConnection, people: Iterable[PersonKey]) -> dict[PairKey, PairState]:
@@ -114,20 +124,33 @@ async def save_decision(
 
 
 async def list_pairs(
-    connection: AsyncConnection, vpd: str, state: str, limit: int, after: tuple[str, str] = ("", "")
+    connection: AsyncConnection, vpd: str, state: str, limit: int, after: tuple[str, str, str] = ("", "", "")
 ) -> Sequence[Row[Any]]:
-    """Return a page of a trust's pairs after a pair of person IDs, optionally filtered by state."""
-    sort_key = tuple_(DUPLICATES.c.person_id, DUPLICATES.c.other_person_id)
-    query = select(DUPLICATES).where(DUPLICATES.c.vpd == vpd, sort_key > tuple_(*map(literal, after)))
+    """Return a page of a trust's pairs after two person IDs and the other trust, optionally filtered by state."""
+    listed = _select_listed(vpd)
+    order = (listed.c.person_id, listed.c.other_person_id, listed.c.other_vpd)
+    query = select(listed).where(tuple_(*order) > tuple_(*map(literal, after)))
     if state:
-        query = query.where(DUPLICATES.c.state == state)
-    return (await connection.execute(query.order_by(*DUPLICATES.primary_key.columns).limit(limit))).all()
+        query = query.where(listed.c.state == state)
+    return (await connection.execute(query.order_by(*order).limit(limit))).all()
 
 
-async def get_pair(connection: AsyncConnection, vpd: str, person_id: str, other_id: str) -> Sequence[Row[Any]]:
-    """Return the row for two records, given in either order, as a list of at most one."""
-    key = dict(zip(("vpd", "person_id", "other_person_id"), pair_key(vpd, person_id, other_id), strict=True))
-    return (await connection.execute(select(DUPLICATES).filter_by(**key))).all()
+async def get_pair(
+    connection: AsyncConnection, vpd: str, person_id: str, other_id: str, other_vpd: str = ""
+) -> Sequence[Row[Any]]:
+    """Return the row for two records as a list of at most one. Within a trust they may be given in either order."""
+    if not other_vpd:
+        _, person_id, other_id = pair_key(vpd, person_id, other_id)
+    query = select(_select_listed(vpd)).filter_by(person_id=person_id, other_person_id=other_id, other_vpd=other_vpd)
+    return (await connection.execute(query)).all()
+
+
+def _select_listed(vpd: str) -> Subquery:
+    """Select a trust's own pairs, whose ``other_vpd`` is empty, and its side of the pairs on a shared site."""
+    names = ("person_id", "other_person_id", "state", "agree", "who", "why", "decided_at")
+    own = select(*DUPLICATES.c[names], literal("").label("other_vpd")).where(DUPLICATES.c.vpd == vpd)
+    shared = select(*LINKS.c[names], LINKS.c.other_vpd).where(LINKS.c.vpd == vpd, LINKS.c.purpose == "shared-site")
+    return union_all(own, shared).subquery()
 
 
 def _ascii_letters(name: str) -> str:

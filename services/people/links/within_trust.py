@@ -8,11 +8,9 @@ from msgspec.structs import replace
 from services.people.derivation.result import DerivedPerson, with_cause
 from services.people.duplicates.pairs import PairKey, PairState
 from services.people.duplicates.rules import Identity, choose_primary, is_likely
+from services.people.links.model import Groups
 from services.people.store import PersonKey
 from shared.events import RecordLink
-
-Groups = Mapping[PersonKey, frozenset[PersonKey]]
-"""For each record that has confirmed duplicates, all the records of its group."""
 
 Links = defaultdict[PersonKey, list[RecordLink]]
 

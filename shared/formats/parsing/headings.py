@@ -23,6 +23,8 @@ class Heading:
     needed: bool = True
     aliases: tuple[str, ...] = ()
     """Alternative headings, used only if the table has no column called ``name``."""
+    rejects_similar: bool = True
+    """Whether, in its absence, the policy ``unlike`` takes a similar heading for a misspelling."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -92,7 +94,9 @@ class Headings:
             return ()
         known = set(columns.values())
         absent = {
-            expected.name: _significant_words(expected.name) for expected in self.wanted if expected.name not in columns
+            expected.name: _significant_words(expected.name)
+            for expected in self.wanted
+            if expected.name not in columns and expected.rejects_similar
         }
         unexpected = []
         for index, cell in enumerate(cells):

@@ -28,6 +28,11 @@ _YEAR_RANGE: Final = ("1900", "2100")
 _REFERENCE: Final = re.compile(r"[A-Za-z0-9][A-Za-z0-9._-]{0,39}")
 """The reference becomes part of the account's idnumber, so it allows only characters that every LMS accepts."""
 
+_VPD_DIGITS: Final = 3
+_ASSIGNMENT_SUFFIX: Final = re.compile(r"(?<=[0-9]) ?- ?[0-9]{1,2}$")
+_GROUPED_DIGITS: Final = re.compile(r"[0-9]{1,3}([, ][0-9]{3})+([.]0+)?")
+_SCIENTIFIC: Final = re.compile(r"([0-9])[.]([0-9]+)E[+]?([0-9]{1,2})", re.IGNORECASE)
+
 
 class NonStaffRowParser:
     """Parses non-staff rows according to one profile."""
@@ -46,6 +51,9 @@ class NonStaffRowParser:
         fields = {
             name: text for name, value in values.items() if (text := normalise_typography(value.strip()))
         } | self._fixed
+        if "employer_vpd" not in values:  # no placements: a list of bank staff may have employee numbers of its own
+            fields.pop("employee_number", None)
+        _normalise_placement(fields)
         errors = [self._field_error(RecordCode.R106, name) for name, value in fields.items() if "\0" in value]
         errors += [
             self._field_error(LmsCode.L104, name) for name, value in fields.items() if len(value) > MAX_FIELD_LENGTH
@@ -111,3 +119,24 @@ class NonStaffRowParser:
 
     def _field_error(self, code: Code, name: str) -> FieldError:
         return FieldError(code, self._header(name), f"{self._header(name)}: {code.meaning}")
+
+
+def _normalise_placement(fields: dict[str, str]) -> None:
+    """Restore the employer's VPD and employee number.
+
+    A wrong value is no error here: the person still needs an account, and ``people`` reports the missing link.
+    """
+    if vpd := _restore_number(fields.get("employer_vpd", "")):
+        fields["employer_vpd"] = vpd.lstrip("0").zfill(_VPD_DIGITS) if vpd.isdecimal() else vpd
+    if number := fields.get("employee_number"):
+        fields["employee_number"] = _restore_number(_ASSIGNMENT_SUFFIX.sub("", number))
+
+
+def _restore_number(text: str) -> str:
+    """Undo a spreadsheet's formatting of a whole number, unless digits were lost (``1.23E+07``)."""
+    text = text.removeprefix("'")
+    if _GROUPED_DIGITS.fullmatch(text):
+        text = text.replace(",", "").replace(" ", "")
+    if (match := _SCIENTIFIC.fullmatch(text)) and len(match[2]) == int(match[3]):
+        return match[1] + match[2]
+    return restore_whole_number(text)

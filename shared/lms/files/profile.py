@@ -18,7 +18,7 @@ from shared.formats.file_snapshot import read_snapshot_or_file
 from shared.formats.parsing.headings import ExtraColumnPolicy, Heading, Headings
 from shared.formats.parsing.text import NotTextError
 from shared.lms.files.patterns import has_month_first, read_formats, read_time_zone
-from shared.lms.files.subjects import HISTORY, STATUSES, SUBJECTS, Subject
+from shared.lms.files.subjects import HISTORY, PLACEMENT_FIELDS, STATUSES, SUBJECTS, Subject
 
 NATIVE_PROFILE_NAME: Final = "esrbridge-completions"
 """The name of the profile for the bridge's own format."""
@@ -92,7 +92,7 @@ class LmsProfile:
     def headings(self) -> Headings:
         """The columns expected in this profile's files."""
         columns = [
-            Heading(column.header, column.needed != "nothing", column.aliases)
+            Heading(column.header, column.needed != "nothing", column.aliases, column.name not in PLACEMENT_FIELDS)
             for column in self.fields
             if column.header
         ]

@@ -82,11 +82,16 @@ SUBJECTS: Final = {
             "end",
             "organisation_id",
             "position_name",
+            "employer_vpd",
+            "employee_number",
         ),
         ("reference",),
         ("date_of_birth", "start", "end"),
     ),
 }
+
+PLACEMENT_FIELDS: Final = ("employer_vpd", "employee_number")
+"""The register's columns for a placement. Lists that have a column such as "Employer" must still be accepted."""
 
 STATUSES: Final = ("assigned", "certified", "window-open", "expired")
 """A person's possible statuses in a certification (Totara's four states)."""

@@ -26,6 +26,7 @@ CASES = [
     ("resync FOLDER --why test", 0, "people"),
     ("dead list FOLDER --json", 0, "[]"),
     ("files list FOLDER", 0, "complete  19 records"),
+    ("people links FOLDER", 0, "[]"),
     ("people show FOLDER 9000001", 0, '"state": "employee"'),
     ("accounts show FOLDER 9000001", 0, '"suspended": false'),
     ("accounts unmatched FOLDER", 0, "[]"),

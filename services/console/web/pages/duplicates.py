@@ -3,6 +3,7 @@
 A pair is identified in a posted form, never in a URL, which browser history or logs would retain.
 """
 
+import re
 from typing import Any, Final
 
 from starlette.responses import RedirectResponse, Response
@@ -33,8 +34,10 @@ CHOICES: Final = {
     "different": "They are different people: you will not be asked again",
     "undo": "Undo the decision",
 }
+SHARED_SITE_CHOICES: Final = CHOICES | {"same": "They are the same person: both trusts will use one account"}
 SUCCESS_MESSAGES: Final = {
     "same": "One record is now used for both. Ask for the duplicate to be corrected in ESR too.",
+    "shared-same": "The records now share one account, and training reaches both trusts.",
     "different": "The records will stay separate. You will not be asked again.",
     "undo": "The decision has been undone.",
 }
@@ -63,7 +66,7 @@ async def _render_list(context: PageRequest, state: str, after: str = "") -> Res
         state=state,
         states=STATES,
         paged=bool(after),
-        after=f"{last.person_id}~{last.other_person_id}" if last else "",
+        after=f"{last.person_id}~{last.other_person_id}~{last.other_trust}".rstrip("~") if last else "",
         done=SUCCESS_MESSAGES.get(context.query_param("done"), ""),
     )
 
@@ -84,8 +87,8 @@ async def reveal(context: PageRequest) -> Response:
         problem = ("reveal-why", "Enter why you need to see the values")
         return _render_pair(context, pair, 422, problem=problem, field=field)
     hash_person = await load_person_hasher(context)
-    for person_id in (pair.person_id, pair.other_person_id):
-        subject, who = hash_person(person_id), context.caller.who
+    for person in pair.people:
+        subject, who = hash_person(person.person_id), context.caller.who
         await context.site.sessions.record_audit(context.vpd, who, "revealed", subject=subject, column=field, why=why)
     revealed = await _fetch_pair(context, reveal=True)
     return _render_pair(context, pair, field=field, shown=[getattr(person, field) for person in revealed.people])
@@ -99,19 +102,30 @@ async def decide(context: PageRequest) -> Response:
     if not why:
         return _render_pair(context, pair, 422, problem=("decide-why", REASON_REQUIRED_MESSAGE))
     operation = people.DECIDE_DUPLICATE.at(context.vpd, pair.person_id, pair.other_person_id)
-    fields: dict[str, Any] = {"decision": decision}
+    fields: dict[str, Any] = {"decision": decision} | _read_other_trust(context)
     try:
         await call_action(context, operation, who=context.caller.who, why=why, **fields)
     except RefusedError as error:
         return _render_pair(context, pair, 409, problem=("decide-why", error.sentence))
-    return RedirectResponse(context.path("duplicates", done=decision), 303)
+    return RedirectResponse(
+        context.path("duplicates", done=f"shared-{decision}" if pair.other_trust and decision == "same" else decision),
+        303,
+    )
 
 
 async def _fetch_pair(context: PageRequest, *, reveal: bool = False) -> people.DuplicatePair:
     ids = form_field(context, "one", 60), form_field(context, "other", 60)
     if not all(ids):
         raise PageError(422, "The form does not identify the 2 records.")
-    return await fetch(context, people.GET_DUPLICATE.at(context.vpd, *ids), reveal=reveal)
+    return await fetch(context, people.GET_DUPLICATE.at(context.vpd, *ids), reveal=reveal, **_read_other_trust(context))
+
+
+def _read_other_trust(context: PageRequest) -> dict[str, Any]:
+    """Return the request field that names the second record's trust, if the form has one."""
+    vpd = form_field(context, "other_trust", 60)
+    if vpd and not re.fullmatch(r"[0-9]{3,4}", vpd):
+        raise PageError(422, "The form does not identify the 2 records.")
+    return {"other_trust": vpd} if vpd else {}
 
 
 def _available_decisions(pair: people.DuplicatePair) -> list[str]:
@@ -129,7 +143,9 @@ def _render_pair(context: PageRequest, pair: people.DuplicatePair, status: int =
         pair=pair,
         states=STATES,
         fields=FIELDS,
-        choices=[(name, CHOICES[name]) for name in _available_decisions(pair)],
+        choices=[
+            (name, (SHARED_SITE_CHOICES if pair.other_trust else CHOICES)[name]) for name in _available_decisions(pair)
+        ],
         **variables,
     )
 

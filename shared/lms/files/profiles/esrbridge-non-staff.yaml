@@ -31,3 +31,5 @@ columns:
     aliases: [End date, Last day, Leaving date, Finish date, Termination date, Until, Left, Date left]
   organisation_id: {header: organisation_id, needed: nothing}
   position_name: {header: position_name, needed: nothing}
+  employer_vpd: {header: employer_vpd, needed: nothing, aliases: [Lead employer VPD]}    # these two make a placement
+  employee_number: {header: employee_number, needed: nothing}

@@ -19,7 +19,7 @@ from shared.accounting import Fate
 from shared.db.unit_of_work import UnitOfWork
 from shared.errors import ConfigurationError
 from shared.facts import Fact, Version
-from shared.lms.files import validate_lms_file
+from shared.lms.files import NonStaffRowParser, validate_lms_file
 from shared.lms.files.profile import completions_profile, non_staff_profile
 from shared.messaging.topology import LMS, Topology
 
@@ -210,3 +210,38 @@ def test_non_staff_completion_is_never_sent_to_esr() -> None:
         "N-V1": ("not_staff", Fate.IGNORED_NOT_USED, []),
         "9000001": ("to_esr", None, ["competency.CertificationCompleted"]),
     }
+
+
+PLACED = {"reference": "D1", "kind": "honorary", "first_name": "Orla", "last_name": "Mockford", "start": "2026-01-01"}
+
+
+@pytest.mark.parametrize(
+    ("vpd", "number", "expected"),
+    [
+        ("91", "12345678-2", "12345678"),
+        ("91.0", "12345678.0", "12345678"),
+        ("'091", "12,345,678", "12345678"),
+        ("0091", "1.2345678E+07", "12345678"),
+    ],
+)
+def test_placement_numbers_survive_a_spreadsheet(vpd: str, number: str, expected: str) -> None:
+    parser = NonStaffRowParser(non_staff_profile())
+    fields, errors = parser.parse(PLACED | {"employer_vpd": vpd, "employee_number": number})
+    assert (fields["employer_vpd"], fields["employee_number"], errors) == ("091", expected, [])
+
+
+def test_number_without_an_employer_column_is_no_placement() -> None:
+    parser = NonStaffRowParser(non_staff_profile())
+    fields, errors = parser.parse(PLACED | {"employee_number": "#N/A"})
+    assert ("employee_number" in fields, errors) == (False, [])
+
+
+def test_number_that_has_lost_digits_is_rejected() -> None:
+    _, errors = NonStaffRowParser(non_staff_profile()).parse(
+        PLACED | {"employer_vpd": "991", "employee_number": "1.23E+07"}
+    )
+    assert [(error.field, error.code) for error in errors] == [("employee_number", "L109")]
+
+
+def test_list_with_columns_that_resemble_a_placements_is_still_accepted() -> None:
+    assert non_staff_profile().headings.find([*PLACED, "Employer", "Employee type"]).is_match

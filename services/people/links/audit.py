@@ -1,0 +1,60 @@
+"""Records each change of a link between trusts in the audit trail and in the person's own history."""
+
+from collections.abc import Iterable, Iterator, Mapping
+from datetime import datetime
+from typing import Final
+from uuid import uuid4
+
+import msgspec
+from sqlalchemy import insert
+
+from services.people.links.between_trusts import is_crossing
+from services.people.links.model import RecordKey
+from services.people.schema import ACTIONS, SCHEMA
+from shared.db.unit_of_work import UnitOfWork
+from shared.events import Person, RecordLink
+from shared.messaging.audit import AuditEntry
+
+ACTOR: Final = "ESR Bridge"
+"""An operator's decision has an entry of its own, in the operator's trust only."""
+
+
+async def record_changes(uow: UnitOfWork, people: Mapping[RecordKey, tuple[Person, Person]], at: datetime) -> None:
+    """Audit the differences between each person before and after. Both records list a link, so both trusts get one."""
+    rows = []
+    for (vpd, person_id), (before, after) in people.items():
+        for change, link in _list_changes(before.links, after.links):
+            why = f"{link.purpose} link with trust {link.vpd}"
+            entry = AuditEntry(
+                id=uuid4().hex,
+                vpd=vpd,
+                at=at,
+                service=SCHEMA,
+                request_id="",
+                who=ACTOR,
+                credential="",
+                action=f"links: {change}",
+                outcome="done",
+                why=why,
+                subject="",
+                person_ids=(person_id,),
+            )
+            uow.messages.append(entry.to_message())
+            action = {"action": f"link {change}", "subject": person_id, "content": msgspec.to_builtins(link)}
+            rows.append({"vpd": vpd, "at": at, "who": ACTOR, "why": why} | action)
+    if rows:
+        await uow.connection.execute(insert(ACTIONS), rows)
+
+
+def _list_changes(before: Iterable[RecordLink], after: Iterable[RecordLink]) -> Iterator[tuple[str, RecordLink]]:
+    old, new = _index(before), _index(after)
+    for key, link in new.items():
+        if key not in old or old[key].state != link.state:
+            yield "started" if link.state == "active" else "ended", link
+        elif old[key] != link:
+            yield "dates changed", link
+    yield from (("removed", link) for key, link in old.items() if key not in new)
+
+
+def _index(links: Iterable[RecordLink]) -> dict[tuple[str, str, str, bool], RecordLink]:
+    return {(link.vpd, link.person_id, link.purpose, link.is_host): link for link in links if is_crossing(link)}

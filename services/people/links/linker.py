@@ -1,0 +1,60 @@
+"""Updates the pairs of locked records, and gives each derived person their links."""
+
+from collections.abc import Mapping
+from datetime import date
+
+from msgspec.structs import replace
+from sqlalchemy.ext.asyncio import AsyncConnection
+
+from services.people.derivation.result import DerivedPerson
+from services.people.derivation.transitions import NON_STAFF, event_for_state
+from services.people.duplicates import detection
+from services.people.duplicates.pairs import Pair
+from services.people.links import between_trusts, placements, shared_site, store, within_trust
+from services.people.links.locking import LockedRecords
+from services.people.links.model import CrossPairs, Groups, LinkableRecord, RecordKey
+
+
+async def add_links(
+    connection: AsyncConnection, locked: LockedRecords, derived: dict[RecordKey, DerivedPerson], day: date
+) -> list[Pair]:
+    """Set ``links`` and ``same_as`` in ``derived``. Return the pairs within a trust whose agreement has changed."""
+    changed_pairs = await detection.compare_pairs(connection, locked.to_compare, locked.identities)
+    states = locked.pairs | {pair.key: pair.state for pair in changed_pairs}
+    groups = within_trust.build_groups(within_trust.select_pairs(states, "same"))
+    within_trust.mark_duplicates(derived, groups)
+    records = {
+        key: LinkableRecord(result.person, locked.identities[key], locked.entries.get(key))
+        for key, result in derived.items()
+    }
+    published = {
+        key for key, record in records.items() if record.is_in_scope or event_for_state(locked.stored[key].person)
+    }
+    links = within_trust.build_links(groups, within_trust.select_pairs(states, "open"), locked.identities, published)
+    cross_pairs = await _update_cross_pairs(connection, locked, records, groups, day)
+    for key, link in between_trusts.build_links(cross_pairs, groups):
+        links[key].append(link)
+    for key, before in locked.stored.items():
+        own_links = links[key] + between_trusts.list_ended_links(before.person.links, locked.partners[key[0]])
+        if own_links:
+            derived[key] = replace(derived[key], person=replace(derived[key].person, links=tuple(sorted(own_links))))
+    return changed_pairs
+
+
+async def _update_cross_pairs(
+    connection: AsyncConnection,
+    locked: LockedRecords,
+    records: Mapping[RecordKey, LinkableRecord],
+    groups: Groups,
+    day: date,
+) -> CrossPairs:
+    before = locked.cross_pairs
+    placed, unlinked = placements.update_pairs(before, records, locked.partners, day)
+    after = placed | shared_site.update_pairs(before | placed, records, groups)
+    await store.save_pairs(connection, {key: pair for key, pair in after.items() if pair != before[key]})
+    await store.replace_unlinked(
+        connection,
+        [key for key in records if key[1].startswith(NON_STAFF)],
+        {key: (locked.entries[key].employer_vpd, reason) for key, reason in unlinked.items()},
+    )
+    return after
