@@ -1,5 +1,6 @@
 """CLI command for validating settings."""
 
+from dataclasses import replace
 from pathlib import Path
 from typing import Annotated, Any
 
@@ -18,19 +19,26 @@ def check(
 ) -> None:
     """Check settings, profiles and secrets without changing anything.
 
-    Lists each error with its file, line and remedy.
+    Lists each error with its file, line and remedy. Warnings do not change the exit code.
     """
     from esrbridge.folder import CONFIG
+    from esrbridge.settings.agreements import find_warnings
     from esrbridge.settings.validation import validate_settings
+    from shared.config.loading import read_settings
 
+    file = path / CONFIG if path.is_dir() else path
     with exit_on_error():
-        trusts, errors = validate_settings(path / CONFIG if path.is_dir() else path, secrets=secrets)
+        trusts, errors = validate_settings(file, secrets=secrets)
+        warnings = find_warnings(read_settings(file))
     if json_:
-        print_json({"trusts": trusts, "faults": [_to_json(error) for error in errors]})
+        print_json({"trusts": trusts, "faults": [*map(_to_json, errors)], "warnings": [*map(_to_json, warnings)]})
     else:
         for error in errors:
             typer.echo(str(error))
-        typer.echo(f"trusts: {len(trusts)}, errors: {len(errors)}")
+        for warning in warnings:
+            typer.echo(str(replace(warning, place=f"warning: {warning.place}")))
+        warning_count = f", warnings: {len(warnings)}" if warnings else ""
+        typer.echo(f"trusts: {len(trusts)}, errors: {len(errors)}{warning_count}")
     raise typer.Exit(ATTENTION if errors else SUCCESS)
 
 

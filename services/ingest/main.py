@@ -30,6 +30,7 @@ from services.ingest.splitting.splitter import FileSplitter
 from services.ingest.subject_access import PERSONAL_DATA
 from services.ingest.to_esr.confirmation_writer import ConfirmationWriter
 from services.ingest.to_esr.full_file_requests import FullFileRequester
+from shared.config.shared_sites import list_neighbours
 from shared.config.trust_profiles import load_profiles
 from shared.lms.files.profile import completions_profile
 from shared.lms.registry import list_feeds
@@ -66,7 +67,10 @@ def build(context: Context) -> Component:
         sources[trust.vpd, "esr"] = EsrFileSource(profiles[trust.vpd])
         file_profiles = {name: completions_profile(profile) for name, profile in trust.lms.file_profiles.items()}
         sources[trust.vpd, "lms"] = LmsFileSource(
-            completions_profile(trust.lms.completions_profile), trust.vpd, file_profiles
+            completions_profile(trust.lms.completions_profile),
+            trust.vpd,
+            file_profiles,
+            list_neighbours(context.config, trust),
         )
         sources[trust.vpd, "trust"] = NonStaffFileSource()
     pollers = [FeedPoller(work, trusts, archive.path, feed) for feed in list_feeds()]

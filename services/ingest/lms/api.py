@@ -21,6 +21,7 @@ from shared.accounting import Fate, LineFate
 from shared.common.credentials import get_credential
 from shared.common.json_types import Json
 from shared.config import BridgeConfig
+from shared.config.shared_sites import list_neighbours
 from shared.contracts import ingest as contract
 from shared.db.engine import TrustReader
 from shared.db.ledger import OutcomeLedger
@@ -81,10 +82,11 @@ def _add_batch_route(
     @handle(router, contract.SEND_COMPLETIONS, raw_body=True, openapi_extra=_BODY, responses=BATCH_ERRORS)
     async def accept_completions(vpd: Vpd, request: Request, response: Response) -> Json | Response:
         """Accept a batch of completions atomically. Resending a batch is safe and returns the same receipt."""
-        if config.trust(vpd) is None:
+        trust = config.trust(vpd)
+        if trust is None:
             raise HTTPException(404, "trust not found on this bridge")
         try:
-            batch = read_batch(vpd, await read_body(request), work.clock.today())
+            batch = read_batch(vpd, await read_body(request), work.clock.today(), list_neighbours(config, trust))
         except BatchTooLargeError:
             raise HTTPException(413, f"a request must contain no more than {MAX_BATCH_RECORDS} completions") from None
         return await respond_to_batch(work, archive_path, vpd, "lms", batch, response)
@@ -176,7 +178,7 @@ def _add_receipts(
 def _read_references(path: FilePath, vpd: str, origin: str) -> list[tuple[str, int]]:
     """Return the (reference, line number) pairs in a batch."""
     profile = native_profile() if origin == "lms" else non_staff_profile()
-    return [(record.fields["reference"], record.line) for record in read_completions(path, profile, vpd)]
+    return [(record.fields.get("reference", ""), record.line) for record in read_completions(path, profile, vpd)]
 
 
 def _describe_line(line: int, outcome: LineFate | None, codes: dict[int, str]) -> dict[str, Any]:

@@ -3,7 +3,7 @@
 import csv
 import hashlib
 import io
-from collections.abc import Mapping, Sequence
+from collections.abc import Container, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import date
 from typing import Any, Final
@@ -11,6 +11,7 @@ from typing import Any, Final
 import msgspec
 
 from services.ingest.domain import HTTP_BATCH_PREFIX
+from services.ingest.lms.neighbours import is_neighbours_account
 from shared.codes import LmsCode
 from shared.formats.parsing.dates import MonthFirstDetector
 from shared.formats.parsing.text import BYTE_ORDER_MARKS, decode_text
@@ -20,6 +21,7 @@ MAX_BATCH_RECORDS: Final = 5000
 """The most records allowed in one batch."""
 
 _MAX_FIELD_NAME_CHARS: Final = 64
+_MAX_REFERENCE_CHARS: Final = 255
 _FIELD_NAMES: Final = frozenset({*FIELDS, WITHDRAWN, "person_id"})
 
 
@@ -64,19 +66,24 @@ def file_name(receipt: str) -> str:
     return f"{HTTP_BATCH_PREFIX}{receipt}.csv"
 
 
-def read_batch(vpd: str, body: bytes, today: date | None = None) -> Batch | list[BatchFault]:
+def read_batch(
+    vpd: str, body: bytes, today: date | None = None, neighbours: Container[str] = ()
+) -> Batch | list[BatchFault]:
     """Parse a request body into a batch, or return all of its errors. Raises BatchTooLargeError.
 
     A duplicate completion counts once. Keys other than ``completions`` are ignored, because a webhook's envelope may
-    add some.
+    add some. An item of a trust in ``neighbours`` is not validated, and is ignored when the file is read.
     """
     items = parse_items(body, "completions")
     if items is None:
         return [BatchFault(None, "completions", LmsCode.L005, LmsCode.L005.meaning)]
     parser = RowParser(native_profile(), vpd, today)
     faults = check_date_order(items, native_profile())
-    seen: dict[str, tuple[int, dict[str, str]]] = {}
+    seen: dict[str | int, tuple[int, dict[str, str]]] = {}
     for index, item in enumerate(items):
+        if placeholder := _build_placeholder(item, neighbours):
+            seen[index] = (index, placeholder)
+            continue
         fields, errors = _read_item(parser, vpd, index, item)
         faults += errors
         first, first_fields = seen.setdefault(fields.get("reference", ""), (index, fields))
@@ -84,6 +91,18 @@ def read_batch(vpd: str, body: bytes, today: date | None = None) -> Batch | list
             text = f"reference: {LmsCode.L106.meaning}; see also item {first}"
             faults.append(BatchFault(index, "reference", LmsCode.L106, text))
     return faults or Batch(len(seen), _completions_csv([fields for _, fields in seen.values()]))
+
+
+def _build_placeholder(item: object, neighbours: Container[str]) -> dict[str, str] | None:
+    """Return the row that stands for another trust's item: enough to count it and to list it in the receipt."""
+    if not isinstance(item, Mapping) or item.get("person_id"):
+        return None
+    idnumber, reference = item.get("user_idnumber"), item.get("reference")
+    if not isinstance(idnumber, str) or not is_neighbours_account(idnumber.strip(), neighbours):
+        return None
+    is_storable = isinstance(reference, str) and reference.isprintable() and len(reference) <= _MAX_REFERENCE_CHARS
+    vpd = idnumber.strip().partition("-")[0]
+    return {"reference": str(reference).strip() if is_storable else "", "user_idnumber": f"{vpd}-ignored"}
 
 
 def check_date_order(items: Sequence[object], profile: LmsProfile) -> list[BatchFault]:

@@ -1,6 +1,6 @@
 """Record source for LMS completion files and certification reports, parsed using the trust's profiles."""
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Container, Iterator, Mapping
 from dataclasses import replace
 from fnmatch import fnmatchcase
 from pathlib import Path
@@ -9,6 +9,7 @@ from typing import Final
 from services.ingest.domain import LMS_STREAM as STREAM
 from services.ingest.domain import original_name
 from services.ingest.lms import file_names
+from services.ingest.lms.neighbours import is_neighbours_account
 from services.ingest.source import FileCheckResult, FileOffset, PersonMention, ReportRowKey, SnapshotReport, SourceLine
 from shared.accounting import Fate
 from shared.lms.files import (
@@ -28,14 +29,24 @@ MAX_KEY_BYTES: Final = 2_000
 
 
 class LmsFileSource:
-    """Reads one trust's LMS exports. ``others`` maps file name patterns to further profiles."""
+    """Reads one trust's LMS exports. ``others`` maps file name patterns to further profiles.
+
+    ``neighbours`` are the other trusts on its site. Their rows are ignored.
+    """
 
     exchange = LMS
 
-    def __init__(self, profile: LmsProfile, vpd: str, others: Mapping[str, LmsProfile] | None = None) -> None:
+    def __init__(
+        self,
+        profile: LmsProfile,
+        vpd: str,
+        others: Mapping[str, LmsProfile] | None = None,
+        neighbours: Container[str] = (),
+    ) -> None:
         self._profile = profile
         self._vpd = vpd
         self._others = others or {}
+        self._neighbours = neighbours
 
     def canonical_name(self, name: str) -> str:
         """Return the name unchanged; any name is valid."""
@@ -73,11 +84,16 @@ class LmsFileSource:
         profile = self._profile_for(name)
         rows = read_completions(path, profile, self._vpd, offset=start.offset, line=start.line, position=start.position)
         for row in rows:
+            kind, after = f"{profile.subject.record}.upsert", FileOffset(row.offset, row.last_line, row.position)
+            if is_neighbours_account(row.fields.get("user_idnumber", ""), self._neighbours):
+                # Its faults are that trust's to fix. It has no key, so it takes no part in comparing reports.
+                yield SourceLine(row.line, kind, {}, after, ignored=Fate.IGNORED_NOT_USED)
+                continue
             yield SourceLine(
                 line=row.line,
-                type=f"{profile.subject.record}.upsert",
+                type=kind,
                 fields=row.fields,
-                after=FileOffset(row.offset, row.last_line, row.position),
+                after=after,
                 faults=row.faults,
                 ignored=Fate.IGNORED_NOT_USED if row.ignored else None,
                 key=_row_key(profile, row.fields) if _is_report(profile) else None,

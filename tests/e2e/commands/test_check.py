@@ -4,6 +4,7 @@ import json
 from pathlib import Path
 
 import pytest
+import yaml
 from typer.testing import Result
 
 from tests.support.cli import run_cli
@@ -40,7 +41,7 @@ def test_no_secrets_option_skips_the_secret_files(tmp_path: Path) -> None:
     (tmp_path / "bridge.yaml").write_text(SETTINGS.replace("profile: ours.yaml", "name: First"))
     assert check(tmp_path).exit_code == 1
     result = check(tmp_path / "bridge.yaml", "--no-secrets", "--json")
-    assert (result.exit_code, json.loads(result.stdout)) == (0, {"trusts": ["991"], "faults": []})
+    assert (result.exit_code, json.loads(result.stdout)) == (0, {"trusts": ["991"], "faults": [], "warnings": []})
 
 
 def test_valid_settings_pass(tmp_path: Path) -> None:
@@ -72,3 +73,46 @@ def test_setting_that_the_drivers_would_ignore_is_an_error(tmp_path, lms, accoun
     result = check(tmp_path, "--no-secrets")
     assert result.exit_code == (1 if key else 0), result.stdout
     assert (key or "errors: 0") in result.stdout
+
+
+SITE = "https://learn.example/lms"
+SHARED = {"purpose": "shared-site"}
+OLD, NEW = {"purpose": "merger", "role": "old"}, {"purpose": "merger", "role": "new"}
+HOST, EMPLOYER = {"purpose": "placements", "role": "host"}, {"purpose": "placements", "role": "employer"}
+
+
+@pytest.mark.parametrize(
+    ("url", "first", "second", "expected"),
+    [
+        ("https://LEARN.example:443/lms/", None, None, ["same LMS site as trust 991 without an agreement"]),
+        ("https://learn.example/other", None, None, []),
+        ("https://learn.example:8443/lms", None, None, []),
+        (SITE, SHARED, SHARED, []),
+        (SITE, OLD, NEW, []),
+        (SITE, HOST, EMPLOYER, ["without an agreement"]),
+        (SITE, OLD, None, ['Add {trust: "991", purpose: merger, role: new}', "without an agreement"]),
+        (SITE, OLD, OLD, ["both trusts have 'role: old'", "without an agreement", "Give one of them 'role: new'"]),
+        ("https://other.example", SHARED | {"trust": "993"}, None, ["that trust is not in the settings"]),
+        ("https://other.example", SHARED, SHARED, ["name different sites"]),
+        ("https://other.example", NEW, OLD, ["name different sites"]),
+        ("https://other.example", HOST, EMPLOYER, []),
+        ("", SHARED, SHARED, []),
+    ],
+)
+def test_sites_and_agreements_that_do_not_fit_are_warnings(tmp_path, url, first, second, expected):
+    trusts = [
+        {
+            "vpd": vpd,
+            "lms": {"driver": "sandbox", "url": site} if site else {"driver": "files"},
+            "agreements": [{"trust": other} | half] if half else [],
+        }
+        for vpd, other, site, half in (("991", "992", SITE, first), ("992", "991", url, second))
+    ]
+    (tmp_path / "bridge.yaml").write_text(yaml.safe_dump({"trusts": trusts}, sort_keys=False))
+    result = check(tmp_path, "--no-secrets")
+    *warnings, totals = result.stdout.splitlines()
+    assert (result.exit_code, totals) == (0, "trusts: 2, errors: 0" + f", warnings: {len(expected)}" * bool(expected))
+    for warning, text in zip(warnings, expected, strict=True):
+        assert text in warning
+        assert ": warning: trusts." in warning
+    assert len(json.loads(check(tmp_path, "--no-secrets", "--json").stdout)["warnings"]) == len(expected)

@@ -36,6 +36,14 @@ CONFIG = BridgeConfig.model_validate(
             {"vpd": vpd, "mappings": [{"competence_id": "3100001", "certification": "FIRE"}]}
             for vpd in ("991", "992", *(str(number) for number in range(910, 930)))
         ]
+        + [
+            {
+                "vpd": vpd,
+                "mappings": [{"competence_id": "3100001", "certification": "FIRE"}],
+                "agreements": [{"trust": other, "purpose": "shared-site"}],
+            }
+            for vpd, other in (("931", "932"), ("932", "931"))
+        ]
     }
 )
 FIRE = {"competence_id": "3100001", "competence_name": "NHS|CSTF|Fire Safety - 2 Years|", "date_from": "2020-01-01"}
@@ -483,3 +491,20 @@ async def test_folder_file_named_like_a_receipt_does_not_replace_it(serve: Serve
         files = await running.wait_for_json(path, lambda body: len(body) == 2 and body[0]["status"] != "received")
         assert [(entry["status"], entry["code"]) for entry in files] == [("quarantined", "L002"), ("complete", "")]
         assert (await get(running, result["status_url"]))["status"] == "complete"
+
+
+async def test_items_of_a_trust_on_the_same_site_are_ignored(serve: Serve, rows: Any) -> None:
+    async with run_services(serve, rows, "931", 1) as service:
+        await post(service, "931", item("931", 1), item("991", 2), status=422)
+        accepted = await post(service, "931", item("932", 1), item("931", 1), item("932", 2, reference=None))
+        receipt = await wait_for_outcomes(service, accepted["status_url"])
+    assert [(line["reference"], line["fate"]) for line in receipt["completions"]] == [
+        ("r1", "ignored"),
+        ("r1", "applied"),
+        ("", "ignored"),
+    ]
+    async with rows("competency") as connection:
+        stored = select(competency.FACTS.c.vpd, competency.FACTS.c.owner).where(
+            competency.FACTS.c.entity == "completion"
+        )
+        assert (await connection.execute(stored)).all() == [("931", "9000001")]

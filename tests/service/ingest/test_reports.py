@@ -373,3 +373,18 @@ async def test_unchanged_report_of_110000_rows_publishes_nothing(ingest: ReportR
     assert await ingest.outcomes(name) == {Fate.UNCHANGED: 110_000}
     assert (await ingest.file(name)).status == "complete"
     assert len(rows) > 100 * CHUNK_RECORDS
+
+
+async def test_neighbours_rows_are_ignored_and_do_not_affect_the_comparison(ingest: ReportRig) -> None:
+    ingest.sources["999", "lms"] = LmsFileSource(CURRENT, "999", neighbours={"998"})
+    theirs = [
+        f"998-{number},FIRE,Certified,3 Mar 2026,3 Mar 2027" for number in range(2 * report_diff.MAX_REMOVED_ROWS)
+    ]
+    name = await ingest.add_report(FERN, *theirs, "998-1,SGA,Nonsense,never,", "989-1,FIRE,Assigned,,", ROWAN)
+    await ingest.split()
+    assert len(ingest.broker.take()) == 2
+    assert await ingest.outcomes(name) == {Fate.IGNORED_NOT_USED: len(theirs) + 1, Fate.DEAD_LETTERED: 1}
+    await ingest.mark_complete()
+    # Had their rows counted as missing, the removal would have had to wait for the next report.
+    removed = await ingest.process_report(FERN)
+    assert [(row["user_idnumber"], row["status"]) for row in removed] == [("999-2", "gone")]

@@ -17,7 +17,7 @@ from services.ingest.source import FileOffset, SourceLine
 from shared.codes import LmsCode
 from shared.esr.faults import RecordCode
 from shared.formats.parsing.unicode import normalise_typography
-from shared.lms.files import FIELDS, list_lms_profiles, load_lms_profile
+from shared.lms.files import FIELDS, list_lms_profiles, load_lms_profile, native_profile
 
 ITEM = {
     "reference": "r1",
@@ -234,3 +234,23 @@ def test_withdrawn_column_is_written_only_when_used(tmp_path: Path) -> None:
     assert accepted_batch(ITEM | {"withdrawn": "no"}).receipt == plain.receipt != withdrawn.receipt
     (read,) = read_back(withdrawn, tmp_path)
     assert read.fields["withdrawn"] == "yes"
+
+
+def test_neighbours_items_are_counted_but_neither_validated_nor_stored(tmp_path: Path) -> None:
+    theirs = ITEM | {"user_idnumber": "998-7000001", "completed_at": "nonsense\0"}
+    batch = read_batch("999", body(theirs, ITEM, theirs | {"reference": None}), neighbours={"998"})
+    assert isinstance(batch, Batch)
+    assert (batch.records, b"7000001" in batch.content) == (3, False)
+    path = tmp_path / batch.name
+    path.write_bytes(batch.content)
+    source = LmsFileSource(native_profile(), "999", neighbours={"998"})
+    assert source.check(path, batch.name, "999").faults == ()
+    lines = source.read_records(path, batch.name, FileOffset())
+    assert [(bool(line.ignored), line.faults) for line in lines] == [(True, ()), (False, ()), (True, ())]
+
+
+@pytest.mark.parametrize("idnumber", ["997-7000001", "998-", "998", "9980-1"])
+def test_unknown_prefix_is_refused_on_a_shared_site(idnumber: str) -> None:
+    faults = read_batch("999", body(ITEM | {"user_idnumber": idnumber}), neighbours={"998"})
+    assert isinstance(faults, list)
+    assert [fault.code for fault in faults] == ["L102"]
