@@ -388,3 +388,14 @@ groups:
           summary: "Trust {{ $labels.vpd }}: values that ESR cleared and the LMS still has: {{ $value }}"
           description: "Clear the value in the LMS, then acknowledge this issue."
           runbook_url: docs/accounts.md#values-that-esr-clears
+      - alert: UpcomingSuspensionsOverLimit
+        expr: >-
+          max by (vpd) (esrbridge_attention{what="upcoming-suspensions"}
+          unless on (vpd, what, code) esrbridge_attention_acknowledged) > 0
+        for: 1h
+        labels:
+          severity: warning
+        annotations:
+          summary: "Trust {{ $labels.vpd }}: suspensions that would be held on a coming day: {{ $value }}"
+          description: "Check the leavers with HR, then approve that day's suspensions in advance."
+          runbook_url: docs/accounts.md#rotation-day-approving-in-advance

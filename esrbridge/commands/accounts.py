@@ -1,12 +1,13 @@
 """``esrbridge accounts``: manage LMS accounts through a one-shot folder or the ``outbound`` service."""
 
+from datetime import datetime
 from pathlib import Path
 from typing import Annotated
 
 import typer
 
 from esrbridge.commands.options import Now, Trust, Why, create_target, exit_on_error, run_and_print, run_async
-from shared.contracts.choices import MAX_ROWS
+from shared.contracts.choices import DEFAULT_UPCOMING_DAYS, MAX_ROWS, MAX_UPCOMING_DAYS
 
 app = typer.Typer(no_args_is_help=True, help="Show accounts, match them to people and approve suspensions.")
 
@@ -14,6 +15,9 @@ TargetArgument = Annotated[
     str, typer.Argument(metavar="TARGET", help="A one-shot folder, or the URL of the outbound service.")
 ]
 Person = Annotated[str, typer.Argument(help="ESR person ID.")]
+SuspensionDay = Annotated[
+    datetime, typer.Option("--day", formats=["%Y-%m-%d"], help="The day of the suspensions, as shown by 'upcoming'.")
+]
 Reveal = Annotated[bool, typer.Option("--reveal", help="Show personal data unmasked.")]
 
 
@@ -200,3 +204,47 @@ def release(
 
     destination = create_target(target, trust, now)
     run_and_print(destination.act(contract.RELEASE_SUSPENSIONS, who=destination.who, why=why, expected=expected))
+
+
+@app.command()
+def upcoming(
+    target: TargetArgument,
+    days: Annotated[
+        int, typer.Option("--days", min=1, max=MAX_UPCOMING_DAYS, help="Number of days to look ahead.")
+    ] = DEFAULT_UPCOMING_DAYS,
+    day: Annotated[datetime | None, typer.Option("--day", formats=["%Y-%m-%d"], help="Show only this day.")] = None,
+    limit: Annotated[int, typer.Option(min=0, max=MAX_ROWS, help="Maximum number of people to list for a day.")] = 20,
+    after: Annotated[str, typer.Option("--after", help="List the people after this person ID.")] = "",
+    trust: Trust = "",
+    now: Now = None,
+) -> None:
+    """Show the coming days' suspensions: their count, the daily limit, whether they would be held, and the people."""
+    from shared.contracts.suspensions import LIST_UPCOMING
+
+    source = create_target(target, trust, now)
+    run_and_print(source.read(LIST_UPCOMING, days=days, day=day.date() if day else None, limit=limit, after=after))
+
+
+@app.command()
+def approve(
+    target: TargetArgument,
+    day: SuspensionDay,
+    why: Why,
+    expected: Annotated[int, typer.Option(min=1, help="Number of unapproved suspensions you saw for that day.")],
+    trust: Trust = "",
+    now: Now = None,
+) -> None:
+    """Approve a coming day's suspensions in advance. People added later are not covered."""
+    from shared.contracts.suspensions import APPROVE_UPCOMING
+
+    destination = create_target(target, trust, now)
+    run_and_print(destination.act(APPROVE_UPCOMING, who=destination.who, why=why, day=day.date(), expected=expected))
+
+
+@app.command()
+def revoke(target: TargetArgument, day: SuspensionDay, why: Why, trust: Trust = "", now: Now = None) -> None:
+    """Take back the approval of a day's suspensions."""
+    from shared.contracts.suspensions import REVOKE_UPCOMING
+
+    destination = create_target(target, trust, now)
+    run_and_print(destination.act(REVOKE_UPCOMING, who=destination.who, why=why, day=day.date()))

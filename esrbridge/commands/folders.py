@@ -59,13 +59,16 @@ def status(
 
 def _report_services(url: str, trust: str, *, json_: bool) -> NoReturn:
     from shared.contracts import console as contract
+    from shared.contracts.issues import has_current_issues
 
     destination = create_target(url, trust)
     if trust:
         trusts = {trust: run_async(destination.read(contract.GET_ATTENTION))}
     else:
         trusts = run_async(destination.read(contract.GET_ALL_ATTENTION))
-    needs_attention = any(issues["needs_somebody"] or issues["unread"] for issues in trusts.values())
+    needs_attention = any(
+        has_current_issues(issues["needs_somebody"]) or issues["unread"] for issues in trusts.values()
+    )
     report: dict[str, Any] = {"exit": ATTENTION if needs_attention else SUCCESS, "trusts": trusts}
     if json_:
         print_json(report)

@@ -16,6 +16,7 @@ COMMAND_BY_ISSUE_KIND: Final[Mapping[IssueKind, tuple[str, str]]] = {
     IssueKind.FILE_LOST: ("files list", "ingest"),
     IssueKind.STEP_LATE: ("nights show", "ingest"),
     IssueKind.SUSPENSIONS: ("accounts held", "outbound"),
+    IssueKind.UPCOMING_SUSPENSIONS: ("accounts upcoming", "outbound"),
     IssueKind.ESR_WITHDRAWALS: ("withdrawals held", "outbound"),
     IssueKind.LMS_WITHDRAWALS: ("withdrawals held", "outbound"),
     IssueKind.VALUES_NOT_CLEARED: ("accounts waiting", "outbound"),

@@ -23,7 +23,7 @@ from services.outbound.reconciliation import status as reconciliation
 from services.people import store as people
 from shared.common.clock import Clock
 from shared.config import BridgeConfig, TrustConfig
-from shared.contracts.issues import IssueKind
+from shared.contracts.issues import IssueKind, has_current_issues
 from shared.db.engine import TrustReader
 from shared.platform.scheduler.history import RunHistory
 
@@ -127,7 +127,7 @@ def needs_attention(trust: dict[str, Any]) -> bool:
     Running services report unfinished work only after a grace period. A one-shot run has already ended, so no grace
     period applies.
     """
-    if trust["needs_somebody"]:
+    if has_current_issues(trust["needs_somebody"]):
         return True
     acknowledged = {issue["what"] for issue in trust["acknowledged"]}
     statuses = {file["status"] for file in trust["files"]}

@@ -12,7 +12,7 @@ from esrbridge.reports.report import needs_attention
 from shared.accounting import WORDS
 from shared.codes import AccountCode
 from shared.common.counts import format_count
-from shared.contracts.issues import IssueKind
+from shared.contracts.issues import ADVANCE_KINDS, IssueKind
 from shared.esr.faults import is_warning
 
 NAME_WIDTH: Final = 40
@@ -62,6 +62,9 @@ def _print_trust_summary(trusts: dict[str, dict[str, Any]], screen: Console, tar
     for vpd, trust in needing_attention.items():
         meanings = dict.fromkeys(issue["meaning"] for issue in trust["needs_somebody"])
         screen.print(f"  {vpd}  {'; '.join(meanings) or 'processing is not finished'}", style="red", highlight=False)
+    for vpd, trust in trusts.items():
+        for issue in trust["needs_somebody"] if vpd not in needing_attention else ():
+            screen.print(f"  {vpd}  coming up: {issue['meaning']} ({issue['code']})", style="yellow", highlight=False)
     if needing_attention:
         _print_next_step(f"esrbridge status {shlex.quote(target)} --trust {next(iter(needing_attention))}", screen)
 
@@ -84,8 +87,9 @@ def print_service_report(report: dict[str, Any], screen: Console, target: str) -
 
 def _print_issues(vpd: str, trust: dict[str, Any], screen: Console, target: str) -> None:
     for open_issue in trust["needs_somebody"]:
+        style = "yellow" if open_issue["what"] in ADVANCE_KINDS else "red"
         screen.print(
-            f"  {_describe_issue(open_issue)} {open_issue['advice']} [{open_issue['what']}]", style="red", markup=False
+            f"  {_describe_issue(open_issue)} {open_issue['advice']} [{open_issue['what']}]", style=style, markup=False
         )
         for finding in trust.get("findings", ()) if open_issue["what"] == IssueKind.LMS_WAITS else ():
             screen.print(f"    {finding['code']}: {finding['sentence']}", style="red", markup=False)

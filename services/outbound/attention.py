@@ -9,12 +9,14 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.outbound.accounts.commands import count_pending_decisions
 from services.outbound.accounts.uncleared import find_uncleared_values
+from services.outbound.accounts.upcoming_store import find_days_to_be_held
 from services.outbound.barriers import ACCOUNT_BARRIER
 from services.outbound.lms import connection_state
 from services.outbound.plan.stages import build_stage_condition
 from services.outbound.reconciliation import status as reconciliation
 from services.outbound.schema import COMPLETION_CASES, REFUSED_LEARNING
 from services.outbound.withdrawals_api import find_held_withdrawals
+from shared.common.clock import LONDON
 from shared.config import TrustConfig
 from shared.contracts.issues import Issue, IssueKind
 from shared.errors import LmsBusyError
@@ -39,6 +41,7 @@ async def find_issues(connection: AsyncConnection, trusts: Sequence[TrustConfig]
         questions = await count_pending_decisions(connection, vpd)
         issues.append(Issue(vpd, IssueKind.SUSPENSIONS, questions["suspensions"]))
         issues.append(Issue(vpd, IssueKind.MATCHES, questions["matches"]))
+    issues += await find_days_to_be_held(connection, trusts, now.astimezone(LONDON).date())
     issues += await find_held_withdrawals(connection, [trust.vpd for trust in trusts])
     issues += await find_uncleared_values(connection, [trust.vpd for trust in trusts])
     issues += await reconciliation.find_issues(connection, [trust.vpd for trust in trusts], now)

@@ -40,6 +40,11 @@ USES_ADDRESS: Final = (
 )
 """SQL condition: the person counts as a user of their e-mail address. Leavers and duplicate records do not."""
 
+HAS_LEAVING_DATE: Final = (
+    "(person->>'termination_date' <> '' OR person->'leaving' IS NOT NULL) AND NOT CAST(seen->>'suspended' AS boolean)"
+)
+"""SQL condition: the account is active, and its owner has left or may have a day on which they will."""
+
 ACCOUNTS: Final = Table(
     "accounts",
     METADATA,
@@ -88,6 +93,7 @@ ACCOUNTS: Final = Table(
     Index("accounts_look_on", "look_on", postgresql_where=text("look_on IS NOT NULL")),
     Index("accounts_jobs_dirty", "vpd", "file_no", postgresql_where=text("jobs_dirty AND seen IS NOT NULL")),
     Index("accounts_refers_to", "refers_to", postgresql_using="gin", postgresql_where=text("refers_to <> '{}'")),
+    Index("accounts_leaving", "vpd", postgresql_where=text(HAS_LEAVING_DATE)),
     Index("accounts_closed_on", "vpd", "closed_on"),
     Index("accounts_jobs", "jobs", postgresql_using="gin"),
     Index("accounts_same_as", "vpd", text("(person->>'same_as')"), postgresql_where=text("person->>'same_as' <> ''")),
@@ -340,6 +346,15 @@ GUARDS: Final = Table(
     Column("accounts", Integer, nullable=False, comment="open accounts"),
     Column("held_at", DateTime(timezone=True), nullable=False),
     Column("released_at", DateTime(timezone=True)),
+)
+
+SUSPENSION_APPROVALS: Final = Table(
+    "suspension_approvals",
+    METADATA,
+    Column("vpd", Text, primary_key=True),
+    Column("person_id", Text, primary_key=True),
+    Column("last_day", Text, nullable=False, comment="the termination date that was approved; empty if ESR has none"),
+    Column("day", Date, nullable=False, comment="the day of the suspension, as forecast then"),
 )
 
 POLICIES: Final = Table(

@@ -18,6 +18,7 @@ from services.outbound.schema import (
     OBSERVED_TRAINING,
     SITE_MEMORY,
     SUSPECTED_ECHOES,
+    SUSPENSION_APPROVALS,
     TRAINING_HISTORY,
 )
 from shared.platform.subject_access import KEPT_INDEFINITELY, KEPT_WHILE_CURRENT, PersonalDataTable, by_person
@@ -34,6 +35,12 @@ PERSONAL_DATA: Final = (
     ),
     PersonalDataTable(
         PLAN_ITEMS, "changes that the latest go-live plan lists", KEPT_WHILE_CURRENT, by_person(PLAN_ITEMS), ("before",)
+    ),
+    PersonalDataTable(
+        SUSPENSION_APPROVALS,
+        "the leaving date for which the account's suspension was approved in advance",
+        KEPT_WHILE_CURRENT,
+        by_person(SUSPENSION_APPROVALS),
     ),
     PersonalDataTable(DELIVERIES, "training sent to the LMS", KEPT_WHILE_CURRENT, by_person(DELIVERIES)),
     PersonalDataTable(

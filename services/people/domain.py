@@ -67,7 +67,30 @@ def derive_person(
         person = _build_person(
             _PersonInputs(current, current_assignments(assignments, day), assignments, places, day), rules
         )
+    if person.state == "employee" and any(record.effective_start > day for record in people):
+        person = _add_leaving(person, _forecast_leaving(people, assignments, day))
     return DerivedPerson(person, latest_cause(FEED_STREAM, facts, places), _next_change_day(people, assignments, day))
+
+
+def _forecast_leaving(
+    people: Sequence[PersonSlice], assignments: Sequence[AssignmentSlice], today: date
+) -> events.Leaving:
+    """Return when the slices that ESR has sent so far make an employee a leaver."""
+    day: date | None = today
+    while day and (day := _next_change_day(people, assignments, day)):
+        current = _current_slice(people, day)
+        live = current_assignments(assignments, day)
+        if current and _derive_state(_PersonInputs(current, live, assignments, NO_ORG_UNITS, day)) == "leaver":
+            last_day = current.last_day(day)
+            return events.Leaving(day.isoformat(), last_day.isoformat() if last_day else "")
+    return events.Leaving("", "")
+
+
+def _add_leaving(person: events.Person, leaving: events.Leaving) -> events.Person:
+    """Add the forecast unless ``termination_date`` implies it, so that unrelated future slices publish no change."""
+    eve = (date.fromisoformat(leaving.leaver_from) - timedelta(days=1)).isoformat() if leaving.leaver_from else ""
+    is_implied = eve == leaving.last_day == person.termination_date
+    return person if is_implied else msgspec.structs.replace(person, leaving=leaving)
 
 
 def _build_person(inputs: _PersonInputs, rules: DerivationRules) -> events.Person:

@@ -3,7 +3,7 @@
 Each service reports its own issues, for all trusts at once, in its ``attention`` module.
 """
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
 from enum import StrEnum
@@ -257,6 +257,12 @@ class IssueKind(StrEnum):
         "Clear the value in the LMS, then acknowledge this issue.",
         "accounts.md#values-that-esr-clears",
     )
+    UPCOMING_SUSPENSIONS = (
+        "upcoming-suspensions",
+        "the number of accounts to suspend on a coming day is over the trust's daily limit",
+        "Check the leavers with HR, then approve that day's suspensions in advance.",
+        "accounts.md#rotation-day-approving-in-advance",
+    )
 
 
 URGENT_KINDS: Final = (
@@ -270,6 +276,9 @@ URGENT_KINDS: Final = (
     IssueKind.SUSPENSIONS,
 )
 """Kinds that cannot wait until the next morning."""
+
+ADVANCE_KINDS: Final = (IssueKind.UPCOMING_SUSPENSIONS,)
+"""Kinds that give notice of a later problem. Nothing is wrong yet, so they do not change a command's exit code."""
 
 OPERATOR_DECISION_CODES: Final = frozenset({FileCode.F017.value, FileCode.F018.value})
 """Codes of held files that need an operator's decision. Other held files are waiting for another file."""
@@ -328,3 +337,8 @@ def merge_issues(issues: Iterable[Issue]) -> list[Issue]:
         other = merged.get(issue.cause)
         merged[issue.cause] = replace(other, number=other.number + issue.number) if other else issue
     return list(merged.values())
+
+
+def has_current_issues(issues: Iterable[Mapping[str, object]]) -> bool:
+    """Return whether any of these issues, given as JSON, is more than an advance notice."""
+    return any(issue["what"] not in ADVANCE_KINDS for issue in issues)

@@ -80,7 +80,7 @@ from shared.events.people import (
     NonStaffRegistered,
     PersonEvent,
 )
-from shared.events.terms import NON_STAFF_PREFIX, Cause, Event, Job, Person, PersonState, RecordLink
+from shared.events.terms import NON_STAFF_PREFIX, Cause, Event, Job, Leaving, Person, PersonState, RecordLink
 
 __all__ = [
     "NAMES",
@@ -136,6 +136,7 @@ __all__ = [
     "FullFilesSurplus",
     "HierarchyChanged",
     "Job",
+    "Leaving",
     "ListedCertification",
     "LmsCompletion",
     "MappingMissing",

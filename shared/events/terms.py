@@ -55,6 +55,14 @@ class RecordLink(msgspec.Struct, frozen=True, order=True, gc=False):
     """Whether the record that has this link is on the host's side of a placement."""
 
 
+class Leaving(msgspec.Struct, frozen=True, gc=False):
+    """When an employee's future-dated records make them a leaver, as ISO dates. Both are empty if they never do."""
+
+    leaver_from: str
+    last_day: str
+    """The termination date that the person will have then, if any."""
+
+
 class Person(msgspec.Struct, frozen=True, omit_defaults=True, gc=False):
     """A person's derived state on a business day, with the fields needed for accounts and completions."""
 
@@ -103,6 +111,8 @@ class Person(msgspec.Struct, frozen=True, omit_defaults=True, gc=False):
     """Whether ``email`` is the person's own contact address, because ESR has no office address."""
     links: tuple[RecordLink, ...] = ()
     """The person's other records."""
+    leaving: Leaving | None = None
+    """Set if future-dated records say something other than that the employee leaves after ``termination_date``."""
 
 
 class Event(msgspec.Struct, frozen=True, kw_only=True, gc=False):

@@ -65,3 +65,16 @@ def test_held_suspensions_are_rejected_without_javascript(browser: Browser, axe:
         page.fill("#suspensions-why", "half a file")
         page.get_by_role("button", name="Confirm decision", exact=True).click()
         expect(page.get_by_text("The suspensions will stay on hold until the cause is fixed.")).to_be_visible()
+
+
+def test_upcoming_day_is_approved(browser: Browser, axe: str, holding: RunningConsole) -> None:
+    with open_console_page(browser, axe, holding) as checker:
+        sign_in(holding, checker.page.context, "operator")
+        page = checker.page
+        page.goto(PAGE)
+        page.get_by_role("link", name="5 August 2026").click()
+        checker.check("guards-upcoming")
+        page.get_by_role("radio", name="Approve 112 suspensions").check()
+        page.fill("#upcoming-why", "August rotation")
+        page.get_by_role("button", name="Confirm decision").click()
+        expect(page.get_by_text("This approval does not cover people who are added later.")).to_be_visible()

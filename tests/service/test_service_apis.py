@@ -323,6 +323,8 @@ BODIES = {
     "/completion-files": {"who": "an operator", "why": "a test"},
     "/completion-decisions": {"who": "an operator", "why": "a test", "decision": "resend", "code": "B201"},
     "/completion-numbers": {"who": "an operator", "why": "a test", "last_file": "CS_991_CST_CMP_20260303_00000001.DAT"},
+    "/upcoming-suspensions/approve": {"who": "an operator", "why": "a test", "day": "2099-01-01", "expected": 1},
+    "/upcoming-suspensions/revoke": {"who": "an operator", "why": "a test", "day": "2099-01-01"},
     "/withdrawals/approve": {"who": "an operator", "why": "a test", "system": "esr", "expected": 1},
     "/withdrawals/reject": {"who": "an operator", "why": "a test", "system": "lms", "expected": 1},
     "/release": {"who": "an operator", "why": "a test", "expected": 1},

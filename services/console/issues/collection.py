@@ -28,6 +28,7 @@ PAGES: Final[Mapping[IssueKind, str]] = {
     IssueKind.LMS_WAITS: "lms",
     IssueKind.ACCOUNTS_MISSING: "lms",
     IssueKind.SUSPENSIONS: "guards",
+    IssueKind.UPCOMING_SUSPENSIONS: "guards",
     IssueKind.ESR_WITHDRAWALS: "guards",
     IssueKind.LMS_WITHDRAWALS: "guards",
     IssueKind.MATCHES: "matches",

@@ -32,6 +32,7 @@ from services.console.web.pages import (
     runs,
     settings,
     sign_in,
+    upcoming_suspensions,
     upload,
 )
 from services.console.web.pages.completions import overview as completions
@@ -100,6 +101,7 @@ _PAGES: Final[dict[tuple[str, str], Page]] = {
     **matches.PAGES,
     **duplicates.PAGES,
     **guards.PAGES,
+    **upcoming_suspensions.PAGES,
     **full_file.PAGES,
     **upload.PAGES,
     **lms.PAGES,

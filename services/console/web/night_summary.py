@@ -293,7 +293,8 @@ def summarise_accounts(data: NightData, today: date) -> SummarySection:
     findings = [formatting.capitalise_first(finding.sentence) for finding in site.findings] if site else []
     facts = [("People to match", len(data.matches)), ("Suspensions on hold", held)]
     if issues := data.of("accounts"):
-        page = "guards" if held else "matches" if data.matches else ""
+        is_coming = any(issue.what is IssueKind.UPCOMING_SUSPENSIONS for issue in issues)
+        page = "guards" if held or is_coming else "matches" if data.matches else ""
         return SummarySection("accounts", title, "act", describe_issues(issues), facts, page, notes=findings)
     if site and site.waits:
         note = f"Updates to the LMS are paused ({site.code}). They will be retried automatically."

@@ -7,6 +7,7 @@ from fastapi import APIRouter, HTTPException
 from services.outbound.accounts import commands, guard, match_views
 from services.outbound.accounts.commands import AccountCommands
 from services.outbound.accounts.match_decisions import MatchDecision
+from services.outbound.accounts.upcoming_api import add_upcoming_routes
 from services.outbound.lms import connection_state, refusals
 from services.outbound.reconcile import Reconciler
 from shared.common.json_types import Json
@@ -22,6 +23,7 @@ def make_people_router(work: UnitOfWorkFactory, reader: TrustReader, reconciler:
     router = APIRouter(tags=["accounts"])
     _add_accounts(router, work, reader)
     _add_suspensions(router, work, reader, reconciler)
+    add_upcoming_routes(router, work, reader, reconciler)
     _add_lms(router, work, reader, reconciler)
     return router
 

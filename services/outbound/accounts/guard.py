@@ -11,6 +11,7 @@ from typing import Any, Final
 from sqlalchemy import text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
+from services.outbound.accounts.approval_store import IS_APPROVED
 from services.outbound.accounts.match_store import AuditedDecision, record_decision
 from services.outbound.accounts.pending import UNRELEASED_SUSPENSION
 from services.outbound.barriers import ACCOUNT_BARRIER
@@ -29,6 +30,8 @@ class SuspensionCounts:
     waiting: int
     today: int
     open: int
+    approved_today: int = 0
+    """Suspended today with an advance approval. They still count as active, or they would lower the day's limit."""
 
 
 def should_hold(counts: SuspensionCounts, policy: AccountPolicy) -> bool:
@@ -38,7 +41,8 @@ def should_hold(counts: SuspensionCounts, policy: AccountPolicy) -> bool:
 
 def daily_limit(counts: SuspensionCounts, policy: AccountPolicy) -> int:
     """Return how many suspensions a day are allowed without an operator."""
-    return max(policy.max_suspensions_always, int(counts.open * policy.max_suspensions_percent / 100))
+    accounts = counts.open + counts.approved_today
+    return max(policy.max_suspensions_always, int(accounts * policy.max_suspensions_percent / 100))
 
 
 async def count_suspensions(
@@ -49,7 +53,7 @@ async def count_suspensions(
     if not waiting and not force:
         return SuspensionCounts(0, 0, 0)
     row = (await connection.execute(_ACCOUNTS, {"vpd": vpd, "day": day})).one()
-    return SuspensionCounts(waiting, row.today, row.open)
+    return SuspensionCounts(waiting, row.today, row.open, row.approved_today)
 
 
 async def describe_pending(
@@ -139,8 +143,11 @@ _SAMPLE: Final = text(
     f"WHERE {_PENDING_SUSPENSION} AND (a.dirty OR a.look_on <= :day) ORDER BY a.person_id LIMIT :limit"
 )
 
+_IS_APPROVED: Final = IS_APPROVED.format(row="a")
+
 _ACCOUNTS: Final = text(
-    "SELECT count(*) FILTER (WHERE a.closed_on = :day AND NOT a.released) AS today, "
+    f"SELECT count(*) FILTER (WHERE a.closed_on = :day AND NOT a.released AND NOT {_IS_APPROVED}) AS today, "
+    f"count(*) FILTER (WHERE a.closed_on = :day AND {_IS_APPROVED}) AS approved_today, "
     "count(*) FILTER (WHERE a.seen IS NOT NULL AND NOT (CAST(a.seen->>'suspended' AS boolean))) AS open "
     "FROM outbound.accounts a WHERE a.vpd = :vpd"
 )

@@ -13,6 +13,7 @@ import msgspec
 from sqlalchemy import Row, text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
+from services.outbound.accounts.approval_store import IS_APPROVED
 from services.outbound.accounts.shared_addresses import HAS_SHARED_ADDRESS
 from services.outbound.barriers import ACCOUNT_BARRIER, FILE_BARRIER
 from services.outbound.desired_state import is_retired
@@ -24,9 +25,9 @@ from shared.lms.writer_port import Account
 
 UNRELEASED_SUSPENSION: Final = (
     "{row}.closes_on <= :day AND {row}.seen IS NOT NULL AND NOT (CAST({row}.seen->>'suspended' AS boolean)) "
-    "AND NOT {row}.released AND NOT {row}.lms_suspends"
+    f"AND NOT {{row}}.released AND NOT {{row}}.lms_suspends AND NOT {IS_APPROVED}"
 )
-"""SQL condition: the account is due to be suspended and that has not been released."""
+"""SQL condition: the account is due to be suspended and that was neither released nor approved in advance."""
 
 
 @dataclass(frozen=True, slots=True)

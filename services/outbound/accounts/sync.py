@@ -7,7 +7,7 @@ from datetime import date, timedelta
 from itertools import groupby
 from typing import Final
 
-from services.outbound.accounts import guard, pending, shared_addresses, swaps, taken_values, uncleared
+from services.outbound.accounts import approval_store, guard, pending, shared_addresses, swaps, taken_values, uncleared
 from services.outbound.accounts.directory import Directory
 from services.outbound.accounts.driver_calls import call_driver
 from services.outbound.accounts.linking import CONFLICT_REASONS, NO_CAUSE, NOT_FOUND_CODES, AccountLinker
@@ -105,6 +105,8 @@ class AccountSync:
 
     async def _load_pending(self, day: date) -> list[AccountRow]:
         vpd = self._trust.vpd
+        async with self._work.engine.begin() as connection:
+            await approval_store.delete_lapsed(connection, vpd, day)
         async with self._work.engine.connect() as connection:
             # Count and select from one snapshot, so that a file completing in between cannot bypass the guard.
             await connection.execution_options(isolation_level="REPEATABLE READ")

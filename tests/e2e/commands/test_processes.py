@@ -29,6 +29,7 @@ CASES = [
     ("people links FOLDER", 0, "[]"),
     ("people show FOLDER 9000001", 0, '"state": "employee"'),
     ("accounts show FOLDER 9000001", 0, '"suspended": false'),
+    ("accounts upcoming FOLDER", 0, "[]"),
     ("accounts unmatched FOLDER", 0, "[]"),
     ("reconcile FOLDER", 0, "Accounts and training records not verified"),
     ("plan FOLDER", 2, "set 'mode: plan'"),

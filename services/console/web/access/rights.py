@@ -190,6 +190,8 @@ PAGES: Final[Mapping[tuple[str, str], Right | OpenAccess]] = MappingProxyType(
         ("POST", "/trusts/{vpd}/mappings/undo"): Right.APPLY,
         ("GET", "/trusts/{vpd}/guards"): Right.SEE,
         ("POST", "/trusts/{vpd}/guards/suspensions"): Right.RELEASE,
+        ("GET", "/trusts/{vpd}/guards/upcoming/{day}"): Right.SEE,
+        ("POST", "/trusts/{vpd}/guards/upcoming/{day}"): Right.RELEASE,
         ("POST", "/trusts/{vpd}/guards/withdrawals"): Right.RELEASE,
         ("POST", "/trusts/{vpd}/guards/files/{name}"): Right.RELEASE,
         ("POST", "/trusts/{vpd}/files/{name}"): Right.RELEASE,

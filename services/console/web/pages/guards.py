@@ -17,7 +17,8 @@ from services.console.web.page_helpers import (
     form_reason,
     parse_number,
 )
-from shared.contracts import accounts, ingest, withdrawals
+from shared.contracts import accounts, ingest, suspensions, withdrawals
+from shared.contracts.choices import DEFAULT_UPCOMING_DAYS
 from shared.contracts.operation import AnyOperation
 from shared.network.service_client import RefusedError
 
@@ -40,7 +41,12 @@ SUCCESS_MESSAGES: Final = {
     "reject-lms": "The withdrawals have been rejected. The records will stay in the LMS.",
     **{f"file-{name}": words for name, words in file_decisions.SUCCESS_MESSAGES.items()},
 }
-DECIDED: Final = {"release": "approved", "refuse": "rejected"}
+DECIDED: Final = {
+    "release": "approved",
+    "refuse": "rejected",
+    "approve": "approved in advance",
+    "revoke": "no longer approved",
+}
 CHOICES: Final = (
     ("release", "Approve: the accounts will be suspended"),
     ("refuse", "Reject: the suspensions will stay on hold while the cause is fixed"),
@@ -71,12 +77,13 @@ async def show_approvals(context: PageRequest) -> Response:
 
 
 async def _render(context: PageRequest, status: int = 200, **extra: Any) -> Response:  # noqa: ANN401 - for the template
-    waiting, days, decisions, files, held_withdrawals = await asyncio.gather(
+    waiting, days, decisions, files, held_withdrawals, upcoming = await asyncio.gather(
         fetch_optional(context, accounts.GET_SUSPENSIONS.at(context.vpd), limit=MAX_PEOPLE_SHOWN),
         fetch_optional(context, accounts.LIST_GUARD_DAYS.at(context.vpd)),
         fetch_optional(context, accounts.LIST_DECISIONS.at(context.vpd), subject="suspensions"),
         _fetch_held_files(context),
         fetch_optional(context, withdrawals.GET_WITHDRAWALS.at(context.vpd), limit=MAX_PEOPLE_SHOWN),
+        fetch_optional(context, suspensions.LIST_UPCOMING.at(context.vpd), limit=0),
     )
     variables = {"problem": None, "done": "", "place": ""} | extra
     return context.page(
@@ -87,6 +94,8 @@ async def _render(context: PageRequest, status: int = 200, **extra: Any) -> Resp
         share=_suspension_share(waiting),
         days=(days or [])[:MAX_HISTORY_ROWS],
         decisions=(decisions or [])[:MAX_HISTORY_ROWS],
+        upcoming=upcoming,
+        upcoming_days=DEFAULT_UPCOMING_DAYS,
         files=files,
         withdrawals=held_withdrawals,
         withdrawal_texts=WITHDRAWAL_TEXTS,

@@ -65,6 +65,7 @@ HEALTHY_RESPONSES: dict[str, Any] = {
     "competency/compliance/people": {"day": "2026-03-04", "status": "due", "total": 0, "rows": []},
     "confirmations/completions/refused": [],
     "outbound/guards": [],
+    "outbound/guards/upcoming-suspensions": [],
     "outbound/matches": [],
     "outbound/site": {"waits": False, "code": "", "failures": 0, "findings": []},
     **{f"{name}/attention": [] for name in ("ingest", "people", "competency", "outbound", "confirmations")},

@@ -23,7 +23,20 @@ HELD_SUSPENSIONS = {
 NO_SUSPENSIONS = HELD_SUSPENSIONS | {"suspensions": 0, "held": False, "people": []}
 NO_WITHDRAWALS = {"withdrawals": 0, "records": 4000, "allowed": 80, "items": []}
 WITHDRAWAL = {"person_id": "9000002", "key": "k", "competence_name": "Fire <Safety>", "achieved_on": "2026-03-01"}
+DAY_PAGE = f"{PAGE}/upcoming/2026-08-05"
+ROTATION_DAY = {
+    "day": "2026-08-05", "suspensions": 212, "approved": 100, "unapproved": 112, "accounts": 4000, "allowed": 80,
+    "held": True,
+    "people": [
+        {"person_id": "9000003", "state": "employee", "last_day": "2026-08-04", "approved": True},
+        {"person_id": "N-17", "state": "non_staff", "last_day": "", "approved": False},
+    ],
+}  # fmt: skip
+QUIET_DAY = ROTATION_DAY | {"day": "2026-09-01", "suspensions": 3, "approved": 0, "unapproved": 3, "held": False}
 RESPONSES: dict[str, Any] = {
+    "outbound/guards/upcoming-suspensions": [ROTATION_DAY, QUIET_DAY],
+    "POST outbound/guards/upcoming-suspensions/approve": {"day": "2026-08-05", "approved": 112},
+    "POST outbound/guards/upcoming-suspensions/revoke": {"day": "2026-08-05", "revoked": 100},
     "outbound/guards/withdrawals": {"esr": NO_WITHDRAWALS, "lms": NO_WITHDRAWALS},
     "POST outbound/guards/withdrawals/approve": {"approved": 90},
     "POST outbound/guards/withdrawals/reject": {"rejected": 90, "restoring": 0},
@@ -37,6 +50,8 @@ RESPONSES: dict[str, Any] = {
     "outbound/decisions?subject=suspensions": [
         {"subject": "suspensions", "decision": "refuse", "who": "sam", "why": "half a file",
          "at": "2026-03-04T07:00:00+00:00", "details": {"suspensions": 200}},
+        {"subject": "suspensions", "decision": "approve", "who": "sam", "why": "rotation",
+         "at": "2026-03-03T07:00:00+00:00", "details": {"suspensions": 100, "day": "2026-08-05"}},
     ],
     "POST outbound/guards/suspensions/release": {"released": 212},
     "POST outbound/guards/suspensions/refuse": {"refused": 212},
@@ -167,6 +182,8 @@ async def test_only_an_operator_decides(site: ConsoleRig) -> None:
         assert response.status_code == 403
         fields = {"system": "esr", "decision": "approve", "why": "a test", "expected": "90"}
         assert (await site.form(PAGE, f"{PAGE}/withdrawals", **fields)).status_code == 403
+        assert 'type="radio"' not in await get_page(site, DAY_PAGE)
+        assert (await site.form(PAGE, DAY_PAGE, **fields)).status_code == 403
     assert site.posted == []
 
 
@@ -178,9 +195,38 @@ async def test_page_works_against_the_real_outbound_and_ingest(serve: Serve, sit
         for decision in ("release", "refuse"):
             response = await site.form(PAGE, f"{PAGE}/suspensions", decision=decision, why="a test", expected="5")
             assert (response.status_code, "The number of suspensions on hold is not 5" in response.text) == (409, True)
+        assert "No suspensions are known for the next 90 days." in body
+        assert "No suspensions are coming up on this day." in await get_page(site, DAY_PAGE)
+        response = await site.form(PAGE, f"{PAGE}/upcoming/2099-01-01", decision="approve", why="a test", expected="5")
+        assert (response.status_code, "No suspensions on 2099-01-01 need approval" in response.text) == (409, True)
         assert "No withdrawals from ESR need approval." in body
         fields = {"system": "lms", "decision": "reject", "why": "a test", "expected": "5"}
         response = await site.form(PAGE, f"{PAGE}/withdrawals", **fields)
         assert (response.status_code, "The number of withdrawals on hold is not 5" in response.text) == (409, True)
         response = await site.form(PAGE, f"{PAGE}/files/{FILE}", decision="release", why="a test", sha256="")
         assert (response.status_code, "0 files in trust 991 match" in response.text) == (409, True)
+
+
+async def test_upcoming_days_and_their_people_are_shown(site: ConsoleRig) -> None:
+    body = await get_page(site, PAGE)
+    for expected in (DAY_PAGE, "Would be held", "Within the limit", "100 approved in advance for 5 August 2026"):
+        assert expected in body
+    body = await get_page(site, DAY_PAGE)
+    for expected in ("9000003", "4 August 2026", "Approve 112 suspensions", "Take back the approval of 100"):
+        assert expected in body
+    assert "Next page" not in body
+    people = [{"person_id": str(n), "state": "leaver", "last_day": "", "approved": False} for n in range(101)]
+    site.responses["outbound/guards/upcoming-suspensions"] = [ROTATION_DAY | {"people": people}]
+    assert f"{DAY_PAGE}?after=99" in await get_page(site, DAY_PAGE)
+    assert (await site.browser.get(f"{PAGE}/upcoming/2026-02-30")).status_code == 404
+
+
+@pytest.mark.parametrize(("decision", "more"), [("approve", {"expected": 112}), ("revoke", {})])
+async def test_decision_on_an_upcoming_day_is_sent_and_audited(site: ConsoleRig, decision: str, more: Any) -> None:
+    for fields in ({"why": "agreed"}, {"decision": decision, "expected": "112"}):
+        assert (await site.form(DAY_PAGE, DAY_PAGE, **fields)).status_code == 422
+    response = await site.form(DAY_PAGE, DAY_PAGE, decision=decision, why="agreed", expected="112")
+    assert response.headers["location"] == f"{DAY_PAGE}?done={decision}"
+    sent = {"who": "person-1", "why": "agreed", "day": "2026-08-05"} | more
+    assert site.posted == [(f"outbound/guards/upcoming-suspensions/{decision}", sent)]
+    assert (await site.audit_events())[-1][2].startswith(f"guards: {decision} ")

@@ -452,3 +452,34 @@ def test_event_is_published_for_every_change_and_only_for_changes(facts: Sequenc
         assert event is None
     elif {before.state, after.state} - {"unknown", "out_of_scope"}:
         assert event is not None
+
+
+# Leaving dates that ESR sends in advance
+
+LAST_DAY, DAY_AFTER = date(2026, 3, 9), date(2026, 3, 10)
+
+
+@pytest.mark.parametrize(
+    ("facts", "termination_date", "leaving"),
+    [
+        ([person(left=LAST_DAY)], "2026-03-09", None),
+        ([person(end=LAST_DAY, left=LAST_DAY), person("EX_EMP", DAY_AFTER, left=LAST_DAY)], "2026-03-09", None),
+        ([person(end=LAST_DAY), person("EX_EMP", DAY_AFTER, left=LAST_DAY)], "", ("2026-03-10", "2026-03-09")),
+        ([person(end=TODAY), person("EMP", TOMORROW, left=LAST_DAY)], "", ("2026-03-10", "2026-03-09")),
+        ([person(end=LAST_DAY), person("EX_EMP", DAY_AFTER)], "", ("2026-03-10", "")),
+        ([person(end=LAST_DAY), person("EMP", DAY_AFTER, last_name="Married")], "", None),
+        (
+            [person(end=LAST_DAY, left=LAST_DAY), person("EMP", DAY_AFTER, left=LAST_DAY, hire_date="2026-03-10")],
+            "2026-03-09",
+            ("", ""),
+        ),
+        ([person(end=LAST_DAY), person("EX_EMP_APL", DAY_AFTER, left=LAST_DAY), application()], "", None),
+    ],
+    ids=["current", "both", "later", "later and employed", "undated", "no leaving", "rehired", "has an offer"],
+)
+def test_future_leaving_date_is_published_whichever_slice_has_it(
+    facts: list[Fact], termination_date: str, leaving: tuple[str, str] | None
+) -> None:
+    derived = derive_on(TODAY, *facts).person
+    assert (derived.state, derived.termination_date) == ("employee", termination_date)
+    assert derived.leaving == (leaving and events.Leaving(*leaving))

@@ -1,0 +1,93 @@
+"""HTTP contract of ``outbound`` for upcoming suspensions and their approval in advance."""
+
+from datetime import date
+from typing import Final
+
+from pydantic import Field
+
+from shared.contracts.accounts import StrictReason
+from shared.contracts.base import TRUST, DayOrEmpty, Identifier, RequestModel, ResponseModel, SampleLimit
+from shared.contracts.choices import DEFAULT_UPCOMING_DAYS, MAX_UPCOMING_DAYS
+from shared.contracts.operation import Audit, Operation
+
+
+class UpcomingQuery(RequestModel):
+    """How many ``days`` to look ahead, or one ``day``. ``limit`` people are listed a day, after the ID ``after``."""
+
+    days: int = Field(default=DEFAULT_UPCOMING_DAYS, ge=1, le=MAX_UPCOMING_DAYS)
+    day: date | None = None
+    limit: SampleLimit = 20
+    after: Identifier = ""
+
+
+class ApprovalRevocation(StrictReason):
+    """A request to take back the approval of a day's suspensions."""
+
+    day: date
+
+
+class AdvanceApproval(StrictReason):
+    """An approval of a day's suspensions. ``expected`` is the number of unapproved ones that the operator reviewed."""
+
+    day: date
+    expected: int = Field(ge=1)
+
+
+class UpcomingSuspension(ResponseModel):
+    """A person whose account will be suspended. ``last_day`` is empty if ESR has no termination date."""
+
+    person_id: str
+    state: str
+    last_day: DayOrEmpty
+    approved: bool
+
+
+class UpcomingDay(ResponseModel):
+    """A day's suspensions. ``held``: the ``unapproved`` ones are more than ``allowed``, and would all be held.
+
+    ``accounts`` is the number of active accounts that the earlier days will leave.
+    """
+
+    day: date
+    suspensions: int
+    approved: int
+    unapproved: int
+    accounts: int
+    allowed: int
+    held: bool
+    people: list[UpcomingSuspension]
+
+
+class ApprovedSuspensions(ResponseModel):
+    """The number of suspensions approved."""
+
+    day: date
+    approved: int
+
+
+class RevokedSuspensions(ResponseModel):
+    """The number of suspensions that are no longer approved."""
+
+    day: date
+    revoked: int
+
+
+_UPCOMING: Final = f"{TRUST}/guards/upcoming-suspensions"
+
+LIST_UPCOMING: Final = Operation("outbound", "GET", _UPCOMING, UpcomingQuery, list[UpcomingDay])
+APPROVE_UPCOMING: Final = Operation(
+    "outbound",
+    "POST",
+    f"{_UPCOMING}/approve",
+    AdvanceApproval,
+    ApprovedSuspensions,
+    Audit("guards: approve in advance", "suspensions on {day}"),
+)
+REVOKE_UPCOMING: Final = Operation(
+    "outbound",
+    "POST",
+    f"{_UPCOMING}/revoke",
+    ApprovalRevocation,
+    RevokedSuspensions,
+    Audit("guards: revoke approval", "suspensions on {day}"),
+)
