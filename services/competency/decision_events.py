@@ -99,7 +99,7 @@ def _build_withdrawal_event(
         person_id=key[1],
         key=decision.key,
         revision=revision,
-        withdraw=withdraws,
+        withdraw=withdraws or bool(decision.provenance.shared_from),
         copies=copies,
     )
 

@@ -15,8 +15,12 @@ from services.competency.compliance.holdings import Holding, compute_holdings
 from services.competency.decision_events import line_outcome, publish_decision, publish_ended_mirror, publish_history
 from services.competency.domain import Catalogue, Decision, decide
 from services.competency.mappings import versions
+from services.competency.sharing.exporter import export_training
+from services.competency.sharing.store import note_updates
 from services.competency.store import PersonKey, StoredDecision
 from services.competency.translation.history import TrainingHistory, summarise_history
+from services.competency.translation.lms_records import read_lms_records
+from services.competency.translation.shared_exports import TrainingSource
 from shared.accounting import Fate
 from shared.common.clock import Clock
 from shared.config import BridgeConfig
@@ -88,6 +92,11 @@ class DecisionDeriver:
             changes.holdings[key] = compute_holdings(catalogues[key[0]], decided)
             withdraws = mappings[key[0]].on_removal == "withdraw"
             _apply_decisions(uow, key, decided, stored, _latest_cause(affected[key], person_facts), withdraws, changes)
+            if known.links.links or known.shared_with:
+                completions = read_lms_records(person_facts, day).live
+                source = TrainingSource("-".join(key), list(decided.values()), completions, catalogues[key[0]])
+                await export_training(uow, self._config, key, known, source)
+        await note_updates(uow.connection, [key for key, known in states.items() if known.awaits_file])
         await store.save_decisions(uow.connection, changes.changed)
         await store.mark_removed(uow.connection, changes.removed)
         await store.schedule_reviews(uow.connection, changes.reviews)

@@ -11,6 +11,7 @@ from datetime import date, timedelta
 
 import msgspec
 
+from services.competency.translation import shared_imports
 from services.competency.translation.acceptance import PersonState
 from services.competency.translation.achievements import Achievement, PersonContext, parse_achievement
 from services.competency.translation.catalogue import Catalogue, Definition, version_family
@@ -65,7 +66,9 @@ def decide(
     lineage, lms = Lineage(before), read_lms_records(all_facts, None if day == date.min else day)
     copies = {record.completion.key for record in lms.live if lineage.is_copy(record)}
     own = [record for record in lms.live if record.completion.key not in copies]
-    context = PersonContext(person, catalogue, lineage, own, lineage.assign_identities(lms.live), day)
+    imports = shared_imports.read_imports(all_facts, person, catalogue)
+    shared_days = {(item.definition.competence_id, item.day) for item in imports}
+    context = PersonContext(person, catalogue, lineage, own, lineage.assign_identities(lms.live), day, shared_days)
     parsed = [
         parse_achievement(fact, msgspec.convert(fact.data, Element), context)
         for fact in all_facts
@@ -74,16 +77,21 @@ def decide(
     decided = [item for item in parsed if isinstance(item, Decision)]
     achievements = [item for item in parsed if isinstance(item, Achievement)]
     counting = [item for item in achievements if context.is_plausible_date(item.day) and not item.is_outdated_copy]
-    certifications = _describe_certifications(counting, lms, context)
+    imported = shared_imports.parse_imports(imports, achievements, context) if imports else []
+    shared = [item for _, item in imported if context.is_plausible_date(item.day)]
+    certifications = _describe_certifications([*counting, *shared], lms, context)
     for achievement in achievements:
         decided += decide_achievement(achievement, context, certifications)
-    if lms.live:
+    for item, achievement in imported:
+        decided += shared_imports.decide_for_lms(item, achievement, context, certifications)
+    if lms.live or imported:
         in_esr = _group_by_competence(counting)
         completions = [
             decision
             for record in lms.live
             for decision in decide_completion(record, context, in_esr, is_copy=record.completion.key in copies)
         ]
+        completions += shared_imports.decide_for_esr(imported, context, in_esr, before)
         by_day = sorted(achievements, key=lambda item: item.day)
         newest = {item.definition.competence_id: item.day.isoformat() for item in by_day}
         completions = [

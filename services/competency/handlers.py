@@ -17,6 +17,7 @@ from services.competency.deriver import NO_CAUSE, DecisionDeriver, Mappings
 from services.competency.mappings import lms_certifications, versions
 from services.competency.mappings.commands import MappingCommands
 from services.competency.record_parsing import parse_deletion, parse_fact
+from services.competency.sharing import store as sharing
 from services.competency.store import PersonKey
 from services.competency.translation.catalogue import competence_names
 from services.competency.uploads.verifier import UploadVerifier
@@ -117,6 +118,7 @@ class CompetencyHandlers:
             async with self._work.engine.begin() as connection:
                 await queue.enqueue_reviews(connection, today)
             self._reviewed_on = today
+        await self._queue_shared_updates()
         async with self._work.reading() as connection:
             trusts = [
                 trust_vpd for trust_vpd in await versions.list_due_trusts(connection, today) if vpd in ("", trust_vpd)
@@ -130,6 +132,15 @@ class CompetencyHandlers:
                 taken = await queue.claim(uow.connection, waiting)
                 await self.deriver.derive_people(uow, mappings, dict.fromkeys(taken, NO_CAUSE))
         return configured + len(trusts) + len(waiting)
+
+    async def _queue_shared_updates(self) -> None:
+        async with self._work.reading() as connection:
+            if not await sharing.has_updates(connection):
+                return
+        async with self._work.engine.begin() as connection:
+            await self.comparer.barrier.open_ready(connection, self._work.metrics)
+        async with self._work.engine.begin() as connection:
+            await queue.enqueue_people(connection, await sharing.claim_updates(connection))
 
     async def _on_certifications_listed(self, listings: Sequence[events.CertificationsListed]) -> None:
         """Store the LMS's certifications and queue the people affected by changed renewal terms."""

@@ -52,8 +52,19 @@ PEOPLE: Final = Table(
     Column("file_no", BigInteger, nullable=False, server_default="0", comment="newest ESR file behind the state"),
     Column("history_revision", BigInteger, nullable=False, server_default="0"),
     Column("review_on", Date, comment="business day on which a decision may change by itself"),
+    Column("links", JSONB, comment="the person's other records; null if there are none"),
+    Column("shared_with", ARRAY(Text), comment="keys of the records that hold its training"),
     Index("people_review_on", "review_on", postgresql_where=text("review_on IS NOT NULL")),
 )
+
+SHARED_UPDATES: Final = Table(
+    "shared_updates",
+    METADATA,
+    Column("vpd", Text, primary_key=True),
+    Column("number", BigInteger, Identity(always=True), primary_key=True),
+    Column("person_id", Text, nullable=False),
+)
+"""People whose shared training has changed since they were last derived."""
 
 DECISIONS: Final = Table(
     "decisions",

@@ -12,9 +12,10 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 from services.competency.domain import Catalogue, Decision, Definition, PersonState
 from services.competency.mappings.lms_certifications import load_certifications
 from services.competency.schema import DECISIONS, FACTS, METADATA, PEOPLE, SCHEMA
+from services.competency.translation.shared_training import NO_LINKS, PersonLinks
 from shared.config.mappings import MappingSet
 from shared.db.bulk import build_bulk_insert
-from shared.events import PersonEvent
+from shared.events import Person, PersonEvent
 
 __all__ = ["DECISIONS", "FACTS", "METADATA", "PEOPLE", "SCHEMA", "PersonKey", "StoredDecision"]
 
@@ -37,7 +38,7 @@ async def lock_people(connection: AsyncConnection, keys: Iterable[PersonKey]) ->
     columns = {"vpd": [vpd for vpd, _ in ordered], "person_id": [person_id for _, person_id in ordered]}
     await connection.execute(_CREATE, columns)
     rows = await connection.execute(_LOCK, columns)
-    return {(vpd, person_id): PersonState(*state) for vpd, person_id, *state in rows.all()}
+    return {(vpd, person_id): _to_state(*state) for vpd, person_id, *state in rows.all()}
 
 
 async def load_people(connection: AsyncConnection, keys: Iterable[PersonKey]) -> dict[PersonKey, PersonState]:
@@ -45,7 +46,22 @@ async def load_people(connection: AsyncConnection, keys: Iterable[PersonKey]) ->
     ordered = sorted(set(keys))
     columns = {"vpd": [vpd for vpd, _ in ordered], "person_id": [person_id for _, person_id in ordered]}
     rows = await connection.execute(_KNOWN, columns)
-    return {(vpd, person_id): PersonState(*state) for vpd, person_id, *state in rows.all()}
+    return {(vpd, person_id): _to_state(*state) for vpd, person_id, *state in rows.all()}
+
+
+def _to_state(
+    state: str, hire_date: str, file_no: int, links: object, shared_with: Sequence[str] | None, awaits_file: bool
+) -> PersonState:
+    parsed = msgspec.convert(links, PersonLinks) if links else NO_LINKS
+    return PersonState(state, hire_date, file_no, parsed, tuple(shared_with or ()), awaits_file)
+
+
+def _encode_links(person: Person) -> str | None:
+    links = tuple(link for link in person.links if link.state != "proposed")
+    if not links:
+        return None
+    left_on = person.termination_date if person.state == "leaver" else ""
+    return msgspec.json.encode(PersonLinks(links, bool(person.same_as), left_on)).decode()
 
 
 async def upsert_people(connection: AsyncConnection, received: Mapping[PersonKey, PersonEvent]) -> None:
@@ -61,6 +77,7 @@ async def upsert_people(connection: AsyncConnection, received: Mapping[PersonKey
             "hire_date": [people[key].hire_date for key in ordered],
             "projected_hire_date": [people[key].projected_hire_date for key in ordered],
             "file_no": [received[key].cause.file_no for key in ordered],
+            "links": [_encode_links(people[key]) for key in ordered],
         },
     )
 
@@ -175,9 +192,16 @@ _CREATE: Final = text(
     "ORDER BY 1, 2 ON CONFLICT (vpd, person_id) DO NOTHING"
 )
 
+AWAITS_FILE: Final = (
+    "(p.links IS NOT NULL AND p.file_no > COALESCE((SELECT max(g.upto) FROM competency.gates g "
+    "WHERE g.vpd = p.vpd AND g.stream <> 'lms'), 0))"
+)
+"""SQL condition: the linked record ``p`` may be about to get, from its own ESR, the training that it would be sent."""
+
 _PEOPLE: Final = (
     "SELECT p.vpd, p.person_id, p.state, "
-    "CASE WHEN p.state = 'applicant' THEN GREATEST(p.hire_date, p.projected_hire_date) ELSE p.hire_date END, p.file_no "
+    "CASE WHEN p.state = 'applicant' THEN GREATEST(p.hire_date, p.projected_hire_date) ELSE p.hire_date END, "
+    f"p.file_no, p.links, p.shared_with, {AWAITS_FILE} "
     f"FROM (SELECT * FROM {_KEYS} ORDER BY 1, 2) t CROSS JOIN LATERAL ("
     "SELECT * FROM competency.people p WHERE (p.vpd, p.person_id) = (t.vpd, t.person_id) {lock}) p"
 )
@@ -188,7 +212,7 @@ _LOCK: Final = text(_PEOPLE.replace("{lock}", "FOR UPDATE"))
 
 _UPSERT_PEOPLE: Final = build_bulk_insert(
     PEOPLE,
-    ("vpd", "person_id", "state", "revision", "hire_date", "projected_hire_date", "file_no"),
+    ("vpd", "person_id", "state", "revision", "hire_date", "projected_hire_date", "file_no", "links"),
     on_conflict="update",
     update_if="held.revision < excluded.revision",
 )

@@ -13,6 +13,7 @@ from services.competency.schema import (
     HOLDINGS,
     PEOPLE,
     REDERIVE_QUEUE,
+    SHARED_UPDATES,
     STAFF,
     UPLOADS,
 )
@@ -65,5 +66,11 @@ PERSONAL_DATA: Final = (
         "a queue entry to recalculate the person's training",
         "for a few seconds",
         by_person(REDERIVE_QUEUE),
+    ),
+    PersonalDataTable(
+        SHARED_UPDATES,
+        "a note that training on another of the person's records has changed",
+        "until the current file is processed",
+        by_person(SHARED_UPDATES),
     ),
 )

@@ -54,6 +54,11 @@ class RecordLink(msgspec.Struct, frozen=True, order=True, gc=False):
     is_host: bool = False
     """Whether the record that has this link is on the host's side of a placement."""
 
+    @property
+    def key(self) -> str:
+        """The other record as ``<trust>-<person ID>``."""
+        return f"{self.vpd}-{self.person_id}"
+
 
 class Leaving(msgspec.Struct, frozen=True, gc=False):
     """When an employee's future-dated records make them a leaver, as ISO dates. Both are empty if they never do."""

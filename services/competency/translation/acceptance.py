@@ -10,6 +10,7 @@ from typing import Final
 
 import msgspec
 
+from services.competency.translation.shared_training import NO_LINKS, PersonLinks
 from shared.config.mappings import Acceptance, TrainingSource
 
 
@@ -21,6 +22,11 @@ class PersonState(msgspec.Struct, frozen=True, gc=False):
     """An ISO date. For an applicant it is the projected one, if ESR has any."""
     file_no: int = 0
     """The newest ESR file that this state derives from."""
+    links: PersonLinks = NO_LINKS
+    shared_with: tuple[str, ...] = ()
+    """The keys of the records that hold this one's training."""
+    awaits_file: bool = False
+    """For a linked record, whether that file may still have achievements to come."""
 
 
 class AcceptanceBasis(msgspec.Struct, frozen=True, array_like=True, gc=False):

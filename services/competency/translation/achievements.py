@@ -1,6 +1,6 @@
 """Parses ESR's competency elements into achievements, with their provenance, acceptance and validity. No I/O."""
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import date
 
@@ -38,6 +38,8 @@ class PersonContext:
     identities: Mapping[str, str]
     """The identity of each live completion, by its key."""
     day: date
+    shared_days: Collection[tuple[str, date]] = ()
+    """The competence and day of the training that the person's other records share."""
 
     def is_plausible_date(self, day: date) -> bool:
         """Whether ``day`` is not in the future; future dates outrank nothing. ``date.min`` means no business day."""
@@ -81,6 +83,11 @@ class Achievement(msgspec.Struct, frozen=True, gc=False):
     is_outdated_copy: bool = False
     """Whether the LMS has since removed that completion, or given it another date."""
 
+    @property
+    def is_accepted(self) -> bool:
+        """Whether the trust counts it: a mapping accepts it, or there is none to refuse it."""
+        return bool(self.accepted) or not self.rows
+
     def find_written_expiry(self) -> str:
         """Return the expiry with which it was written to the LMS, if ESR has since set an earlier *Date To*."""
         day, ends_on = self.day.isoformat(), self.element.date_to
@@ -110,6 +117,7 @@ def parse_achievement(fact: Fact, element: Element, context: PersonContext) -> A
     basis = choose_basis(stored, context.person, fact.version.file_no, element.last_update)
     is_own = context.was_completed_in_lms(definition.competence_id, day)
     is_copy = context.lineage.was_sent_to_esr(definition.competence_id, day.isoformat())
+    is_outdated_copy = is_copy and not is_own and (definition.competence_id, day) not in context.shared_days
     origin = OWN_TRAINING if is_own or is_copy else determine_origin(day, basis)
     expiry = Expiry(element.date_to, f"ESR shows {element.date_to}") if element.date_to else (
         catalogue.esr_expiry(definition, day)
@@ -121,7 +129,7 @@ def parse_achievement(fact: Fact, element: Element, context: PersonContext) -> A
         if origin.meets(catalogue.acceptance_for(row, definition))
     ]
     return Achievement(
-        fact, element, definition, day, expiry, basis, rows, accepted, previous, is_copy, is_copy and not is_own
+        fact, element, definition, day, expiry, basis, rows, accepted, previous, is_copy, is_outdated_copy
     )
 
 

@@ -27,13 +27,14 @@ class Lineage:
             if decision.source == "esr":
                 self.by_element[decision.key.partition("|")[0]][decision.key] = decision
                 self._copied_days.update((copy.certification, copy.day) for copy in provenance.copies)
-            elif provenance.identity:
+                continue
+            if provenance.identity:
                 self.by_identity[provenance.identity][decision.key] = decision
                 self._by_completion.setdefault(provenance.completion, provenance)
                 self._by_day[decision.certification, provenance.day].append(provenance)
-                if decision.was_sent:
-                    days = (decision.achieved_on, *provenance.earlier_days)
-                    self._sent_days.update((decision.competence_id, day) for day in days)
+            if decision.was_sent and (provenance.identity or provenance.shared_from):
+                days = (decision.achieved_on, *provenance.earlier_days)
+                self._sent_days.update((decision.competence_id, day) for day in days)
 
     def was_sent_to_esr(self, competence_id: str, day: str) -> bool:
         """Whether an ESR record with this competence and day is the bridge's copy, in any version ever sent."""

@@ -32,6 +32,8 @@ class Provenance(msgspec.Struct, frozen=True, omit_defaults=True, gc=False):
     """The code and message of a disagreement that a person must resolve."""
     review_on: str = ""
     """The day on which the decision may change without a new fact."""
+    shared_from: str = ""
+    """The key of the record that it came from, if that is another record of the same person."""
 
     # ESR achievements
     copies: tuple[LmsCopy, ...] = ()

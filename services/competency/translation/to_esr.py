@@ -141,16 +141,18 @@ def _decide_competence(
         outgoing = replace(outgoing, expires_on=expires_on, reason=expiry.reason, warnings=warnings if is_own else ())
     achievements = in_esr.get(version_family(definition), ())
     if sent is not None:  # ESR's record may be the one that we sent
-        return _check_esr_copy(outgoing, sent, achievements, context.day)
+        return check_esr_copy(outgoing, sent, achievements, context.day)
     if base.provenance.is_copy:
         return replace(
             outgoing, verdict="held_by_esr", why="brought", reason="the bridge copied it from ESR to the LMS"
         )
-    code, reason = _reason_not_to_send(record.day, achievements, catalogue)
+    if not context.person.links.is_current_for(record.day):
+        return replace(outgoing, verdict="not_for_esr", why="other_record", reason="another record is the current one")
+    code, reason = find_reason_not_to_send(record.day, achievements, catalogue)
     return replace(outgoing, verdict="held_by_esr", why=code, reason=reason) if code else outgoing
 
 
-def _check_esr_copy(outgoing: Decision, sent: Decision, in_esr: Sequence[EsrAchievement], today: date) -> Decision:
+def check_esr_copy(outgoing: Decision, sent: Decision, in_esr: Sequence[EsrAchievement], today: date) -> Decision:
     """Note that ESR shows the record that was sent, or that someone has since deleted or changed it there."""
     day = date.fromisoformat(outgoing.achieved_on)
     expires = date.fromisoformat(outgoing.expires_on) if outgoing.expires_on else None
@@ -175,7 +177,7 @@ def _check_esr_copy(outgoing: Decision, sent: Decision, in_esr: Sequence[EsrAchi
     return replace(outgoing, provenance=provenance)
 
 
-def _reason_not_to_send(day: date, in_esr: Sequence[EsrAchievement], catalogue: Catalogue) -> tuple[str, str]:
+def find_reason_not_to_send(day: date, in_esr: Sequence[EsrAchievement], catalogue: Catalogue) -> tuple[str, str]:
     """Return the code and reason for not sending a completion to ESR. Both are empty if it should be sent."""
     dates = catalogue.mapping_set.dates
     tolerance = timedelta(days=dates.same_within_days)

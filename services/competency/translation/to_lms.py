@@ -157,6 +157,9 @@ def _find_mirror(
     """Return the decision if the LMS has, or has removed, the same training. Its own copy does not count."""
     if achieved.is_outdated_copy:
         return _as_taken_back(decision, achieved.day)
+    if achieved.is_copy and (decision.competence_id, achieved.day) in context.shared_days:
+        reason = "the bridge sent it to ESR from another of the person's records"
+        return replace(decision, verdict="mirror", completed_at=decision.achieved_on, reason=reason)
     if day := _matching_day(achieved.day, status.own_days if was_published else status.days, context):
         return replace(
             decision,

@@ -1,0 +1,142 @@
+"""What a record shares with the person's other records, and what they do with it."""
+
+from datetime import date
+
+import msgspec
+import pytest
+from msgspec.structs import replace
+
+from services.competency.compliance.holdings import compute_holdings
+from services.competency.domain import PersonState, decide
+from services.competency.translation.history import summarise_history
+from services.competency.translation.lms_records import read_lms_records
+from services.competency.translation.shared_exports import TrainingSource, list_exports
+from services.competency.translation.shared_training import ENTITY, PersonLinks
+from shared.events import RecordLink
+from shared.facts import Fact, Version
+from tests.unit.services.competency.test_domain import (
+    DAY,
+    FIRE_NAME,
+    MAPPED,
+    MOVING_NAME,
+    catalogue,
+    completion,
+    definition,
+    element,
+    mapped,
+)
+
+TODAY, SOURCE = date(2026, 3, 10), "999-9000001"
+DUPLICATE = RecordLink("999", "9000001", "duplicate", "active")
+SHARED_SITE = replace(DUPLICATE, purpose="shared-site")
+AT_EMPLOYER = replace(DUPLICATE, purpose="placement", start="2026-02-01", end="2026-03-05")
+AT_HOST = replace(AT_EMPLOYER, is_host=True)
+
+
+def export(*facts, link=DUPLICATE, mappings=MAPPED, earlier=()):
+    decisions = list(decide(PersonState("employee"), facts, mappings, {}, TODAY).values())
+    return list_exports(TrainingSource(SOURCE, decisions, read_lms_records(facts).live, mappings), link, earlier)
+
+
+class Recipient:
+    """Decides again and again, keeping removed decisions as the service does."""
+
+    def __init__(self, link=DUPLICATE, state="employee", mappings=MAPPED, **place):
+        self.person = PersonState(state, links=PersonLinks((link,), **place))
+        self.mappings, self.stored, self.active = mappings, {}, {}
+
+    def receive(self, exports, *facts):
+        shared = [
+            Fact("999", ENTITY, item.element_id, "", "9000002", Version("", 0, 0), msgspec.to_builtins(item))
+            for item in exports
+        ]
+        self.active = decide(self.person, [*shared, *facts], self.mappings, self.stored, TODAY)
+        self.stored = {key: replace(item, verdict="removed") for key, item in self.stored.items()} | self.active
+        return self
+
+    def list_days(self, verdict):
+        return sorted(item.achieved_on for item in self.active.values() if item.verdict == verdict)
+
+    @property
+    def counted(self):
+        return [holding.achieved_on for holding in compute_holdings(self.mappings, self.active)]
+
+
+def test_completion_goes_to_the_account_and_to_esr_and_is_not_the_accounts_own():
+    recipient = Recipient().receive(export(completion()))
+    assert (recipient.list_days("certification"), recipient.list_days("to_esr")) == ([str(DAY)], [str(DAY)])
+    assert (recipient.counted, summarise_history(recipient.active.values()).completions) == ([DAY], ())
+
+
+def test_copies_are_not_shared_again_and_count_no_longer_than_their_source():
+    exports = export(completion())
+    copies = (element("777"), completion(at=f"{DAY}T00:00:00"))
+    recipient = Recipient().receive(exports).receive(exports, *copies)
+    source = TrainingSource("999-9000002", list(recipient.active.values()), read_lms_records(copies).live, MAPPED)
+    assert list_exports(source, DUPLICATE, ()) == []
+    assert len(recipient.list_days("to_esr")) == 1
+    recipient.receive([], *copies)
+    assert (recipient.counted, recipient.list_days("to_esr")) == ([], [])
+
+
+def test_only_the_newest_is_sent_and_nothing_that_esr_has():
+    exports = export(element("1", day=date(2026, 1, 1)), element("2"))
+    assert Recipient().receive(exports).list_days("to_esr") == [str(DAY)]
+    assert Recipient().receive(exports, element("3")).list_days("to_esr") == []
+
+
+def test_nothing_is_sent_while_the_recipients_own_file_may_still_bring_it():
+    recipient = Recipient()
+    recipient.person = replace(recipient.person, awaits_file=True)
+    assert recipient.receive(export(element())).list_days("to_esr") == []
+
+
+def test_unmapped_achievement_becomes_evidence_once_and_is_not_sent():
+    exports = export(element("1", MOVING_NAME))
+    assert Recipient().receive(exports).list_days("to_esr") == []
+    assert Recipient().receive(exports).list_days("evidence") == [str(DAY)]
+    assert Recipient().receive(exports, element("2", MOVING_NAME)).list_days("evidence") == [str(DAY)]
+
+
+@pytest.mark.parametrize(
+    "recipient",
+    [
+        Recipient(is_duplicate=True),
+        Recipient(SHARED_SITE, "leaver", left_on="2026-03-02"),
+        Recipient(AT_HOST, "non_staff"),
+    ],
+    ids=["earlier record", "former employer", "host"],
+)
+def test_record_that_is_not_current_gets_it_in_the_lms_only(recipient):
+    recipient.receive(export(element()))
+    assert (recipient.list_days("certification"), recipient.list_days("to_esr")) == ([str(DAY)], [])
+
+
+def test_training_from_a_record_that_is_not_linked_is_ignored():
+    assert Recipient(replace(DUPLICATE, person_id="9000003")).receive(export(element())).active == {}
+
+
+def test_host_shares_only_what_was_completed_during_the_placement():
+    days = ("2026-01-31", "2026-02-01", "2026-03-05", "2026-03-06")
+    exports = export(*(completion(at=f"{day}T10:00:00") for day in days), element(day=date(2026, 2, 9)), link=AT_HOST)
+    assert [(item.achieved_on, item.certification) for item in exports] == [(days[1], ""), (days[2], "")]
+
+
+def test_employer_shares_only_what_is_valid_during_the_placement():
+    expired = element("1", day=date(2025, 1, 1), date_to="2026-01-31")
+    valid = element("2", day=date(2025, 2, 1), date_to="2026-02-01")
+    exports = export(expired, valid, element("3", day=date(2026, 3, 6)), link=AT_EMPLOYER)
+    assert [item.identity for item in exports] == ["2"]
+
+
+def test_other_trust_uses_its_own_version_of_the_competence_and_its_own_certification():
+    known = {"61": definition("61", FIRE_NAME.replace("1 Year", "2 Years"))}
+    host = Recipient(AT_HOST, "non_staff", catalogue(mapped("FS", key="61"), known=known))
+    (decision,) = host.receive(export(element(), element("2", MOVING_NAME), link=AT_EMPLOYER)).active.values()
+    assert (decision.verdict, decision.certification, decision.competence_id) == ("certification", "FS", "61")
+
+
+def test_mapping_that_ends_withdraws_nothing():
+    earlier = export(completion())
+    assert export(completion(), mappings=catalogue(), earlier=earlier) == earlier
+    assert export(completion(), mappings=catalogue()) == []
