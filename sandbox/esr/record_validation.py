@@ -47,6 +47,9 @@ _MANDATORY: Final = (
 _DATES: Final = ("date_of_birth", "date_from", "date_to", "certification_date", "next_certification_date")
 _COPIED: Final = ("proficiency_level", "certification_date", "certification_method", "next_certification_date")
 
+ACCEPTS_EARLIER_TRAINING: Final = "accepts_earlier_training"
+"""A ledger setting. Whether ESR loads training dated before a record's first assignment is not published."""
+
 
 @dataclass(frozen=True, slots=True)
 class RecordResult:
@@ -159,9 +162,11 @@ class RecordLoader:
     def _check_scope(self, record: RecordValues) -> RecordResult | None:
         if self._has_left(record["person_id"]):
             return None
+        accepts_earlier = bool(self._ledger.get_setting(ACCEPTS_EARLIER_TRAINING))
         for slice_ in self._ledger.list_for_person("ASA", record["person_id"]):
             in_scope = slice_["system_assignment_status"] not in {"ACTIVE_APL", "TERM_ASSIGN"}
-            if in_scope and slice_["effective_start"] <= record["date_from"] <= slice_["effective_end"]:
+            has_begun = accepts_earlier or slice_["effective_start"] <= record["date_from"]
+            if in_scope and has_begun and record["date_from"] <= slice_["effective_end"]:
                 return None
         return _fail("B203", f"No assignment or application in scope on {record['date_from']}")
 

@@ -38,26 +38,6 @@ async def upsert_people(
     )
 
 
-async def redeliver_on_relink(connection: AsyncConnection, received: Sequence[events.PersonEvent]) -> None:
-    """Redeliver the training of people whose record has been linked to, or unlinked from, a duplicate.
-
-    It now belongs in another account. Call this before ``upsert_people``.
-    """
-    newest = {
-        (event.vpd, event.person.person_id): event.person
-        for event in sorted(received, key=lambda item: item.person.revision)
-    }
-    people = [(vpd, person) for (vpd, _), person in newest.items()]
-    columns = {
-        "vpd": [vpd for vpd, _ in people],
-        "person_id": [person.person_id for _, person in people],
-        "revision": [person.revision for _, person in people],
-        "same_as": [person.same_as for _, person in people],
-    }
-    for vpd, person_id in (await connection.execute(_RELINKED, columns)).all():
-        await connection.execute(REDELIVER, {"vpd": vpd, "person_id": person_id})
-
-
 async def upsert_hierarchies(connection: AsyncConnection, received: Sequence[events.HierarchyChanged]) -> None:
     """Store the latest state of each organisation and position."""
     newest: dict[tuple[str, ...], events.HierarchyChanged] = {}
@@ -130,7 +110,8 @@ SELECT vpd, person_id, revision, file_no, stream, CAST(person AS jsonb), closes_
 FROM unnest(CAST(:vpd AS text[]), CAST(:person_id AS text[]), CAST(:revision AS bigint[]), CAST(:file_no AS bigint[]),
     CAST(:stream AS text[]), CAST(:person AS text[]), CAST(:closes_on AS date[]))
     AS t(vpd, person_id, revision, file_no, stream, person, closes_on)
-ON CONFLICT (vpd, person_id) DO UPDATE SET revision = excluded.revision, file_no = excluded.file_no,
+ON CONFLICT (vpd, person_id) DO UPDATE SET revision = GREATEST(held.revision + 1, excluded.revision),
+    own_person = CASE WHEN held.own_person IS NOT NULL THEN excluded.person END, file_no = excluded.file_no,
     stream = excluded.stream, person = excluded.person, closes_on = excluded.closes_on, look_on = excluded.look_on,
     dirty = true, jobs_dirty = true, refused = '', jobs_refused = '',
     released = held.released AND excluded.closes_on IS NOT NULL,
@@ -138,16 +119,9 @@ ON CONFLICT (vpd, person_id) DO UPDATE SET revision = excluded.revision, file_no
         THEN '' ELSE held.directory_name END,
     matched = CASE WHEN held.matched = 'asked' OR held.matched = 'new' AND held.seen IS NULL AND held.not_before IS NULL
         THEN '' ELSE held.matched END
-WHERE held.revision < excluded.revision
+WHERE COALESCE(CAST(held.own_person->>'revision' AS bigint), held.revision) < excluded.revision
 """)
-
-_RELINKED: Final = text("""
-SELECT t.vpd, t.person_id FROM unnest(CAST(:vpd AS text[]), CAST(:person_id AS text[]), CAST(:revision AS bigint[]),
-    CAST(:same_as AS text[])) AS t(vpd, person_id, revision, same_as) CROSS JOIN LATERAL (
-    SELECT a.person->>'same_as' AS same_as FROM outbound.accounts a
-    WHERE (a.vpd, a.person_id) = (t.vpd, t.person_id) AND a.revision < t.revision LIMIT 1) a
-WHERE COALESCE(a.same_as, '') <> t.same_as ORDER BY 1, 2
-""")
+"""The row of a record in a group also changes with the other records, so its revision may be ahead of its own."""
 
 REDELIVER: Final = text(
     "UPDATE outbound.deliveries SET state = 'wanted', code = '', there = false, written = '[]' "

@@ -21,11 +21,12 @@ class AccountStep:
     account: Account
     is_temporary: bool = False
     """Whether it only frees the account's user name or e-mail address for another account."""
+    precedes_suspension: bool = False
 
     @property
     def is_final(self) -> bool:
         """Whether the account is then in its desired state. A reactivated one may still need updating."""
-        return self.operation != "reactivate" and not self.is_temporary
+        return self.operation != "reactivate" and not (self.is_temporary or self.precedes_suspension)
 
 
 def next_step(desired: Account, current: Account | None, *, reactivates: bool = True) -> AccountStep | None:

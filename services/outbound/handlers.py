@@ -5,6 +5,7 @@ from typing import Final, TypeVar
 
 from services.outbound import desired_state_store
 from services.outbound.barriers import BarrierOpener
+from services.outbound.groups.store import regroup_people
 from services.outbound.learning import store as delivery_store
 from services.outbound.learning.copies import DeliveryEvent
 from services.outbound.to_esr import event_store
@@ -23,7 +24,6 @@ _SEPARATE_WRITERS: Final[tuple[tuple[Callable[..., Awaitable[None]], tuple[type[
     (event_store.mark_overdue, (events.ConfirmationOverdue,)),
     (event_store.save_file_confirmations, (events.CompletionFileAnswered,)),
     (desired_state_store.upsert_mirrors, (events.CompetenceMirrored,)),
-    (desired_state_store.redeliver_on_relink, (events.PersonEvent,)),
 )
 """Writers that run first, each in its own transaction.
 
@@ -50,6 +50,7 @@ class OutboundHandlers:
                     await write(connection, matching)
         async with self._work.engine.begin() as connection:
             await desired_state_store.upsert_people(connection, _of_type(received, events.PersonEvent), self._policies)
+            await regroup_people(connection, _of_type(received, events.PersonEvent), self._policies)
             await desired_state_store.upsert_hierarchies(connection, _of_type(received, events.HierarchyChanged))
             await delivery_store.upsert_achievements(
                 connection, [event for event in received if isinstance(event, DeliveryEvent)]

@@ -87,6 +87,7 @@ ACCOUNTS: Final = Table(
     Column("own_person", JSONB, comment="the record as published, if it has ever had links"),
     Column("holder", Text, nullable=False, server_default="", comment="key of the group's account"),
     Column("related", ARRAY(Text), nullable=False, server_default="{}", comment="keys it links to"),
+    Column("borrowed_email", Text, nullable=False, server_default="", comment="from another record"),
     Index("accounts_related", "related", postgresql_using="gin", postgresql_where=text("related <> '{}'")),
     Index("accounts_uncleared", "vpd", "person_id", postgresql_where=text("uncleared <> '{}'")),
     Index("accounts_dirty", "vpd", "file_no", postgresql_where=text("dirty")),

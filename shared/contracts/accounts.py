@@ -237,6 +237,10 @@ class Account(ResponseModel):
     warnings: list[str] = Field(default_factory=list)
     uncleared: dict[str, date] = Field(default_factory=dict)
     """Values that ESR cleared but the LMS still has, with the day on which each was cleared."""
+    uses_account: str | None = None
+    """The key of the account that the person uses, if another of their records holds it."""
+    may_be_same_as: str | None = None
+    """A likely duplicate. No account is created until an operator has decided."""
 
 
 class LmsFinding(ResponseModel):

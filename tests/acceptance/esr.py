@@ -9,6 +9,7 @@ from random import Random
 from sandbox.catalogue import COMPETENCES
 from sandbox.esr.format import format_day, parse_day
 from sandbox.esr.hr import HumanResources
+from sandbox.esr.record_validation import ACCEPTS_EARLIER_TRAINING
 from sandbox.esr.system import SandboxEsr
 from sandbox.fake_people import ascii_slug
 
@@ -48,6 +49,11 @@ class ScriptedEsr(SandboxEsr):
                 for name in COUNTERS:
                     first = stores.ledger.next_number(name) + NUMBERS_PER_TRUST * (len(self._systems) - 1)
                     stores.ledger.set_setting(f"counter:{name}", str(first))
+
+    def accept_earlier_training(self) -> None:
+        """Load training that is dated before a record's first assignment, instead of rejecting it with B203."""
+        with self._open() as stores:
+            stores.ledger.set_setting(ACCEPTS_EARLIER_TRAINING, "yes")
 
     def details(self, person: str) -> dict[str, str] | None:
         """Return the columns of a person's latest record, such as ``employee_number`` and ``office_email``."""

@@ -8,6 +8,7 @@ from services.outbound.accounts import commands, guard, match_views
 from services.outbound.accounts.commands import AccountCommands
 from services.outbound.accounts.match_decisions import MatchDecision
 from services.outbound.accounts.upcoming_api import add_upcoming_routes
+from services.outbound.groups.store import Policies
 from services.outbound.lms import connection_state, refusals
 from services.outbound.reconcile import Reconciler
 from shared.common.json_types import Json
@@ -21,14 +22,14 @@ from shared.platform.service.routing import Vpd, handle
 def make_people_router(work: UnitOfWorkFactory, reader: TrustReader, reconciler: Reconciler) -> APIRouter:
     """Return the routes."""
     router = APIRouter(tags=["accounts"])
-    _add_accounts(router, work, reader)
+    _add_accounts(router, work, reader, {vpd: item.trust.accounts for vpd, item in reconciler.trusts.items()})
     _add_suspensions(router, work, reader, reconciler)
     add_upcoming_routes(router, work, reader, reconciler)
     _add_lms(router, work, reader, reconciler)
     return router
 
 
-def _add_accounts(router: APIRouter, work: UnitOfWorkFactory, reader: TrustReader) -> None:
+def _add_accounts(router: APIRouter, work: UnitOfWorkFactory, reader: TrustReader, policies: Policies) -> None:
     @handle(router, contract.LIST_MATCHES)
     async def list_matches(vpd: Vpd, query: RevealQuery) -> list[Json]:
         """List people with uncertain matches and their candidate accounts. Set ``reveal`` to see personal values."""
@@ -38,13 +39,15 @@ def _add_accounts(router: APIRouter, work: UnitOfWorkFactory, reader: TrustReade
     @handle(router, contract.DECIDE_MATCH, refusal_code=False)
     async def decide_match(vpd: Vpd, person_id: str, body: contract.MatchDecision) -> Json:
         """Link an account, create a new one or undo a link. Returns 409 if the match's state does not allow it."""
-        return await AccountCommands(work, body.who).decide_match(vpd, person_id, body.decision, body.why, body.lms_id)
+        return await AccountCommands(work, body.who, policies).decide_match(
+            vpd, person_id, body.decision, body.why, body.lms_id
+        )
 
     @handle(router, contract.DECIDE_MATCHES, refusal_code=False)
     async def decide_matches(vpd: Vpd, body: contract.MatchDecisions) -> list[Json]:
         """Decide several matches. Returns 409, and stores nothing, if any decision is not possible."""
         decisions = [MatchDecision(item.person_id, item.decision, item.lms_id) for item in body.decisions]
-        return await AccountCommands(work, body.who).decide_matches(vpd, decisions, body.why)
+        return await AccountCommands(work, body.who, policies).decide_matches(vpd, decisions, body.why)
 
     @handle(router, contract.LIST_UNMATCHED_ACCOUNTS)
     async def list_unmatched_accounts(vpd: Vpd, query: contract.UnmatchedQuery) -> list[Json]:

@@ -9,6 +9,7 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 from services.outbound.accounts import guard
 from services.outbound.accounts.match_decisions import MatchDecision, MatchVerdict, decide_matches
 from services.outbound.accounts.match_views import list_open_matches as list_open_matches  # noqa: PLC0414
+from services.outbound.groups.store import Policies
 from services.outbound.schema import DECISIONS, GUARDS
 from shared.common.credentials import describe_credential
 from shared.contracts.choices import MAX_ROWS
@@ -22,7 +23,9 @@ MAX_LISTED: Final = MAX_ROWS
 class AccountCommands:
     """Carries out and audits an operator's decisions."""
 
-    def __init__(self, work: UnitOfWorkFactory, who: str) -> None:
+    def __init__(self, work: UnitOfWorkFactory, who: str, policies: Policies | None = None) -> None:
+        """``policies`` is needed to decide for people with several records."""
+        self._policies = policies or {}
         self._work = work
         self._who = who
 
@@ -30,12 +33,14 @@ class AccountCommands:
         self, vpd: str, person_id: str, verdict: MatchVerdict, why: str, lms_id: str = ""
     ) -> dict[str, Any]:
         """Decide which account belongs to a person. Raises DecisionError if the decision is not possible."""
-        (result,) = await decide_matches(self._work, vpd, [MatchDecision(person_id, verdict, lms_id)], self._who, why)
+        (result,) = await decide_matches(
+            self._work, vpd, [MatchDecision(person_id, verdict, lms_id)], self._who, why, policies=self._policies
+        )
         return result
 
     async def decide_matches(self, vpd: str, decisions: Sequence[MatchDecision], why: str) -> list[dict[str, Any]]:
         """Store all the decisions, or raise DecisionError and store none."""
-        return await decide_matches(self._work, vpd, decisions, self._who, why, is_bulk=True)
+        return await decide_matches(self._work, vpd, decisions, self._who, why, policies=self._policies, is_bulk=True)
 
     async def release_suspensions(self, vpd: str, expected: int, why: str) -> dict[str, Any]:
         """Release the held suspensions. Raises DecisionError if their number is no longer ``expected``."""
@@ -142,13 +147,19 @@ def _status_json(row: RowMapping) -> dict[str, Any]:
 
 _QUESTIONS: Final = text("SELECT count(*) FROM outbound.matches WHERE vpd = :vpd AND state = 'asked'")
 
-_SHOWN: Final = """
+_POSSIBLE_DUPLICATE: Final = (
+    "CASE WHEN own_person IS NOT NULL AND holder IN ('', vpd || '-' || person_id) "
+    "THEN NULLIF(person->>'same_as', COALESCE(own_person->>'same_as', '')) END"
+)
+
+_SHOWN: Final = f"""
 SELECT person_id, person->>'state' AS state, seen->>'idnumber' AS idnumber, seen IS NOT NULL AS made,
     CAST(seen->>'suspended' AS boolean) AS suspended, seen->>'account_type' AS account_type, dirty AS waiting, refused,
     matched, closes_on, jobs_refused, (SELECT array_agg(key) FROM jsonb_object_keys(jobs) AS key) AS jobs,
-    string_to_array(warnings, ' ') AS warnings, uncleared
+    string_to_array(warnings, ' ') AS warnings, uncleared,
+    NULLIF(NULLIF(holder, ''), vpd || '-' || person_id) AS uses_account, {_POSSIBLE_DUPLICATE} AS may_be_same_as
 FROM outbound.accounts WHERE vpd = :vpd
-"""
+"""  # noqa: S608 - constants
 
 _ACCOUNT: Final = text(f"{_SHOWN} AND person_id = :person_id")
 
@@ -159,5 +170,6 @@ _WITH_WARNINGS: Final = text(
 
 _WAITING: Final = text(
     f"{_SHOWN} AND person_id > :after AND (refused <> '' OR uncleared <> '{{}}' "
-    "OR seen IS NULL AND (dirty OR matched = 'asked')) ORDER BY person_id LIMIT :limit"
+    f"OR seen IS NULL AND (dirty OR matched = 'asked' OR {_POSSIBLE_DUPLICATE} IS NOT NULL)) "
+    "ORDER BY person_id LIMIT :limit"
 )

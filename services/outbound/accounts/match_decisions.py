@@ -2,6 +2,7 @@
 
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
+from datetime import UTC, datetime
 from typing import Any, Final, Literal
 
 from sqlalchemy import Row, text
@@ -9,6 +10,9 @@ from sqlalchemy import Row, text
 from services.outbound.accounts import match_store
 from services.outbound.accounts.linking import CONFLICT_REASONS, NO_CAUSE
 from services.outbound.accounts.match_store import SECOND_ACCOUNT, AuditedDecision, StoredMatch
+from services.outbound.desired_state import make_idnumber
+from services.outbound.groups.decisions import apply_to_group
+from services.outbound.groups.store import Policies, find_grouped
 from shared.common.json_types import Json
 from shared.db.unit_of_work import UnitOfWork, UnitOfWorkFactory
 from shared.errors import DecisionError
@@ -34,16 +38,25 @@ class MatchDecision:
 
 
 async def decide_matches(
-    work: UnitOfWorkFactory, vpd: str, decisions: Sequence[MatchDecision], who: str, why: str, *, is_bulk: bool = False
+    work: UnitOfWorkFactory,
+    vpd: str,
+    decisions: Sequence[MatchDecision],
+    who: str,
+    why: str,
+    *,
+    policies: Policies,
+    is_bulk: bool = False,
 ) -> list[Json]:
     """Store all the decisions or none. Raises DecisionError, which names every decision that is not possible.
 
     A bulk list may be old or sent twice, so it skips what is decided that way already, and never replaces an account.
     """
-    people = [decision.person_id for decision in decisions]
-    results, problems = [], []
     decided: set[str] = set()
     async with work.unit() as uow:
+        decisions, results, problems = await _apply_to_groups(
+            uow, vpd, decisions, policies, (who, why), is_bulk=is_bulk
+        )
+        people = [decision.person_id for decision in decisions]
         accounts = {row.person_id: row for row in await uow.connection.execute(_LOCK, {"vpd": vpd, "people": people})}
         stored = await match_store.load_matches(uow.connection, vpd, people)
         owners = await match_store.find_owners(uow.connection, vpd, [decision.lms_id for decision in decisions])
@@ -80,6 +93,39 @@ async def decide_matches(
         if problems:
             raise DecisionError(_join_problems(problems) if is_bulk else problems[0])
     return results
+
+
+async def _apply_to_groups(
+    uow: UnitOfWork,
+    vpd: str,
+    decisions: Sequence[MatchDecision],
+    policies: Policies,
+    actor: tuple[str, str],
+    *,
+    is_bulk: bool,
+) -> tuple[list[MatchDecision], list[Json], list[str]]:
+    """Carry out the choices between a person's own accounts. Return the other decisions, the results and problems."""
+    results: list[Json] = []
+    problems: list[str] = []
+    now = datetime.fromtimestamp(uow.timestamp, UTC)
+    remaining = []
+    grouped = await find_grouped(uow.connection, [make_idnumber(vpd, item.person_id) for item in decisions])
+    for decision in decisions:
+        if make_idnumber(vpd, decision.person_id) not in grouped:
+            remaining.append(decision)
+            continue
+        try:
+            outcome = await apply_to_group(uow.connection, vpd, decision.person_id, decision.lms_id, policies)
+        except DecisionError as error:
+            problems.append(f"person {decision.person_id}: {error.sentence}" if is_bulk else error.sentence)
+            continue
+        if not outcome.is_done:
+            remaining.append(replace(decision, person_id=outcome.person_id))
+            continue
+        entry = AuditedDecision(decision.person_id, "choose", *actor, {"lms_id": decision.lms_id})
+        await match_store.record_decision(uow.connection, vpd, entry, now)
+        results.append({"person_id": decision.person_id, "decision": "link", "state": "linked", "note": ""})
+    return remaining, results, problems
 
 
 def _join_problems(problems: Sequence[str]) -> str:

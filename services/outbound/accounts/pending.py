@@ -17,7 +17,7 @@ from services.outbound.accounts.approval_store import IS_APPROVED
 from services.outbound.accounts.shared_addresses import HAS_SHARED_ADDRESS
 from services.outbound.barriers import ACCOUNT_BARRIER, FILE_BARRIER
 from services.outbound.desired_state import is_retired
-from services.outbound.learning.pending import IS_AWAITING_HISTORY, IS_DUE
+from services.outbound.learning.pending import HAS_ACCOUNT, IS_AWAITING_HISTORY, IS_DUE
 from services.outbound.plan.stages import build_stage_condition, build_trust_condition, build_write_condition
 from shared.config import TrustConfig
 from shared.events import Person
@@ -52,6 +52,10 @@ class AccountRow:
     """See ``taken_values``."""
     has_shared_address: bool = False
     """Whether several people have the person's e-mail address."""
+    has_been_grouped: bool = False
+    """Whether the account may have been written from another of the person's records."""
+    borrowed_email: str = ""
+    """The last address that it was given from such a record."""
     is_refreshed: bool = False
     """Whether ``seen`` has values from the LMS that are not stored yet."""
 
@@ -175,6 +179,8 @@ def _to_account_row(row: Row[Any]) -> AccountRow:
         row.file_no,
         row.taken,
         row.has_shared_address,
+        row.has_been_grouped,
+        row.borrowed_email,
     )
 
 
@@ -235,8 +241,8 @@ _IS_READY: Final = f"(a.not_before IS NULL OR a.not_before <= :now) AND {ACCOUNT
 
 _SELECT_ACCOUNTS: Final = (
     "SELECT a.person_id, a.revision, a.person, a.seen, a.matched, a.directory_name, a.closes_on, a.closed_on, "
-    f"a.refused, a.stream, a.file_no, a.taken, a.dirty, {HAS_SHARED_ADDRESS} AS has_shared_address "
-    "FROM outbound.accounts a"
+    f"a.refused, a.stream, a.file_no, a.taken, a.dirty, {HAS_SHARED_ADDRESS} AS has_shared_address, "
+    "a.own_person IS NOT NULL AS has_been_grouped, a.borrowed_email FROM outbound.accounts a"
 )
 
 _IS_OPEN: Final = build_write_condition("accounts", "a")
@@ -302,7 +308,7 @@ OR {build_trust_condition("training", "t.vpd", "t.is_planning")}
     AND (SELECT true FROM outbound.deliveries d JOIN outbound.accounts a USING (vpd, person_id)
         WHERE d.vpd = t.vpd AND {IS_DUE.format(day="to_char(CAST(:day AS date), 'YYYY-MM-DD')")}
         AND NOT {IS_AWAITING_HISTORY.format(row="a")} AND {build_stage_condition("training", "a", "t.is_planning")}
-        AND (a.seen IS NOT NULL OR a.person->>'same_as' <> '') AND {FILE_BARRIER.format(row="d")} ORDER BY d.file_no
+        AND {HAS_ACCOUNT.format(row="a")} AND {FILE_BARRIER.format(row="d")} ORDER BY d.file_no
             LIMIT 1)
 """)
 """Runs after every batch of events, so it must be cheap.

@@ -29,7 +29,11 @@ def build_desired_account(trust: TrustConfig, row: AccountRow, directory_name: s
     is_name_unusable = desired.username != source.username
     if row.seen is not None:
         owned = list_lms_owned(trust, row)
-        desired = ownership.keep_lms_values(desired, row.seen, owned, is_linked=row.is_linked)
+        current = row.seen
+        if "email" not in owned and current.email.casefold() == row.borrowed_email.casefold() != "":
+            # It is not kept as the better address, because after an undo it is someone else's.
+            current = replace(current, email="", has_work_email=False)
+        desired = ownership.keep_lms_values(desired, current, owned, is_linked=row.is_linked)
         if _has_shared_address(row, desired) and not row.is_linked and "email" not in owned:
             # A password reset would hand the account to whoever reads that mailbox.
             desired = replace(desired, email=make_stand_in_address(desired.idnumber), has_work_email=False)
@@ -46,7 +50,28 @@ def choose_step(trust: TrustConfig, row: AccountRow, desired: Account) -> Accoun
     lms_suspends = "suspended" in list_lms_owned(trust, row)
     reactivates = trust.accounts.reactivate_on_rehire and not is_suspended_by_lms(trust, row)
     step = next_step(desired, row.seen, reactivates=reactivates)
-    return None if step is not None and step.operation == "suspend" and lms_suspends else step
+    if step is not None and step.operation == "suspend" and lms_suspends:
+        return None
+    # After a refusal the suspension goes ahead, because it matters more.
+    if desired.suspended and row.seen and row.has_been_grouped and not row.refused:
+        final = _build_final_values(trust, row, row.seen, desired)
+        if final != row.seen:
+            return AccountStep("update_account", final, precedes_suspension=step is not None)
+    return step
+
+
+def _build_final_values(trust: TrustConfig, row: AccountRow, current: Account, desired: Account) -> Account:
+    """Return the values that a closing account is left with. It gives up those that another record's account needs."""
+    has_own_values = bool(row.person.last_name) and not current.suspended
+    final = replace(desired, suspended=False) if has_own_values else current
+    if not row.person.same_as and (has_own_values or current.suspended):
+        return final
+    owned = list_lms_owned(trust, row)
+    if "username" not in owned:
+        final = replace(final, username=final.idnumber.lower())
+    if "email" not in owned:
+        final = replace(final, email=make_stand_in_address(final.idnumber), has_work_email=False)
+    return final
 
 
 def is_suspended_by_lms(trust: TrustConfig, row: AccountRow) -> bool:

@@ -297,7 +297,7 @@ class AccountSync:
         self, result: AccountResult, row: AccountRow, step: AccountStep, *, can_send: bool
     ) -> AccountResult:
         """Queue the messages that a change calls for, or list the person if the LMS cannot send them."""
-        messages = [] if step.is_temporary else list_login_messages(row, step.account)
+        messages = [] if step.is_temporary or step.precedes_suspension else list_login_messages(row, step.account)
         if can_send:
             return replace(result, login_messages=messages)
         if messages and Capability.VALIDATES_ACCOUNTS in self._trust.lms.accounts_capabilities:
@@ -322,7 +322,7 @@ class AccountSync:
         created = None
         if step and result.account_exists and row.seen is None:
             created = replace(step.account, email="", has_work_email=False, fields=(), lms_id=result.lms_id)
-        is_suspension = step is not None and step.operation == "suspend"
+        is_suspension = step is not None and (step.operation == "suspend" or step.precedes_suspension)
         if is_suspension:
             look_on = self._work.clock.today() + timedelta(days=1)
         return AccountResult(

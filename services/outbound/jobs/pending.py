@@ -77,6 +77,14 @@ class JobHolder:
     claimed_by: int | None
 
 
+@dataclass(frozen=True, slots=True)
+class ManagerJobs:
+    """A manager's account, which another of their records may hold, and its jobs' idnumbers, primary job first."""
+
+    account: str
+    jobs: tuple[str, ...]
+
+
 async def load_pending_items(connection: AsyncConnection, trust: TrustConfig) -> list[HierarchyRow]:
     """Return hierarchy items that may be out of date, organisations first."""
     return [_to_hierarchy_row(row) for row in await connection.execute(_ITEMS, _build_params(trust))]
@@ -163,17 +171,18 @@ def _to_jobs_row(trust: TrustConfig, row: Row[Any]) -> JobsRow:
     )
 
 
-async def load_active_jobs(connection: AsyncConnection, vpd: str, people: Sequence[str]) -> dict[str, list[str]]:
-    """Return the idnumbers of these people's jobs that are in the LMS, primary job first.
+async def load_active_jobs(connection: AsyncConnection, vpd: str, people: Sequence[str]) -> dict[str, ManagerJobs]:
+    """Return these people's accounts and the jobs that are in the LMS.
 
     Leavers are omitted because they cannot be managers, although their jobs stay in the LMS.
     """
-    by_person: dict[str, list[str]] = {}
+    by_person: dict[str, ManagerJobs] = {}
     for row in await connection.execute(_ACTIVE_JOBS, {"vpd": vpd, "person_id": sorted(set(people))}):
         person = msgspec.convert(row.person, Person)
         if person.state == "employee" and not row.closed:
             desired = [f"{vpd}-{job.assignment_id}" for job in person.jobs]
-            by_person[row.person_id] = [job for job in desired if job in row.jobs]
+            jobs = tuple(job for job in desired if job in row.jobs)
+            by_person[row.person_id] = ManagerJobs(f"{vpd}-{person.person_id}", jobs)
     return by_person
 
 
@@ -212,6 +221,8 @@ async def save_job_results(connection: AsyncConnection, vpd: str, results: Seque
         },
     )
     moved = {name for result in ordered for job in result.moved for name in (job.idnumber, f"manager/{job.account}")}
+    if managers := [result.person_id for result in ordered if result.moved]:
+        moved.update(await connection.scalars(_OTHER_MANAGER_NAMES, {"vpd": vpd, "person_id": managers}))
     await requeue_dependents(connection, vpd, sorted(moved))
 
 
@@ -272,9 +283,16 @@ _BY_PERSON: Final = text(f"{_SELECT_PEOPLE} AND a.person_id = ANY(CAST(:people A
 _ALL_ITEMS: Final = text("SELECT said, seen, refused FROM outbound.hierarchy WHERE vpd = :vpd ORDER BY kind, key")
 
 _ACTIVE_JOBS: Final = text(
-    "SELECT a.person_id, a.person, COALESCE(CAST(a.seen->>'suspended' AS boolean), true) AS closed, "
-    "ARRAY(SELECT jsonb_object_keys(a.jobs)) AS jobs FROM outbound.accounts a "
-    "WHERE a.vpd = :vpd AND a.person_id = ANY(CAST(:person_id AS text[]))"
+    "SELECT m.person_id, a.person, COALESCE(CAST(a.seen->>'suspended' AS boolean), true) AS closed, "
+    "ARRAY(SELECT jsonb_object_keys(a.jobs)) AS jobs FROM outbound.accounts m CROSS JOIN LATERAL ("
+    "SELECT * FROM outbound.accounts a WHERE a.vpd = m.vpd "
+    "AND a.person_id = COALESCE(NULLIF(m.person->>'same_as', ''), m.person_id) LIMIT 1) a "
+    "WHERE m.vpd = :vpd AND m.person_id = ANY(CAST(:person_id AS text[]))"
+)
+
+_OTHER_MANAGER_NAMES: Final = text(
+    "SELECT 'manager/' || unnest(related) FROM outbound.accounts "
+    "WHERE vpd = :vpd AND person_id = ANY(CAST(:person_id AS text[]))"
 )
 
 _HOLDERS: Final = text(

@@ -12,7 +12,7 @@ from services.outbound.accounts import uncleared
 from services.outbound.desired_state import desired_hierarchy_item, desired_jobs, ended_jobs
 from services.outbound.jobs import pending as due_jobs
 from services.outbound.jobs.existing import AdoptableJobs, find_adoptable_jobs, record_earlier_jobs
-from services.outbound.jobs.pending import HierarchyRow, JobHolder, JobsResult, JobsRow
+from services.outbound.jobs.pending import HierarchyRow, JobHolder, JobsResult, JobsRow, ManagerJobs
 from services.outbound.lms import refusals
 from shared import events
 from shared.config import TrustConfig
@@ -202,7 +202,7 @@ class JobSync:
             manager_jobs = await due_jobs.load_active_jobs(connection, vpd, sorted(managers)) if managers else {}
         return _ExistingReferences(
             frozenset(f"{kind}/{vpd}-{key}" for kind, key in items),
-            {f"{vpd}-{person}": tuple(job_keys) for person, job_keys in manager_jobs.items()},
+            {f"{vpd}-{person}": manager for person, manager in manager_jobs.items()},
         )
 
     async def _save_results(self, updates: Sequence[JobsResult]) -> None:
@@ -234,7 +234,7 @@ def list_desired_jobs(trust: TrustConfig, row: JobsRow) -> Mapping[str, JobAssig
 class _ExistingReferences:
     """The job references that exist in the LMS: items by kind and idnumber, and jobs by account."""
 
-    def __init__(self, items: frozenset[str], jobs: Mapping[str, tuple[str, ...]]) -> None:
+    def __init__(self, items: frozenset[str], jobs: Mapping[str, ManagerJobs]) -> None:
         self.items = items
         self.jobs = jobs
 
@@ -254,10 +254,10 @@ def _without_missing_references(job: JobAssignment, existing: _ExistingReference
         key = getattr(job, kind)
         if key and f"{kind}/{key}" not in existing.items:
             job = replace(job, **{kind: ""})
-    manager_jobs = existing.jobs.get(job.manager, ())
-    if not manager_jobs or (job.manager_job and job.manager_job not in manager_jobs):
+    manager = existing.jobs.get(job.manager)
+    if manager is None or not manager.jobs or (job.manager_job and job.manager_job not in manager.jobs):
         return replace(job, manager="", manager_job="")
-    return replace(job, manager_job=job.manager_job or manager_jobs[0])
+    return replace(job, manager=manager.account, manager_job=job.manager_job or manager.jobs[0])
 
 
 def _dependencies(jobs: Iterable[JobAssignment]) -> tuple[str, ...]:

@@ -28,6 +28,9 @@ IS_DUE: Final = (
 Training dated later waits, because an LMS would refuse it or certify too early. The copies it replaces do not.
 """
 
+HAS_ACCOUNT: Final = "{row}.seen IS NOT NULL AND (COALESCE({row}.person->>'same_as', '') = '' OR d.withdrawals <> '[]')"
+"""SQL condition: delivery ``d`` has an account to go to. A merged record's training reaches the holder's as its own."""
+
 IS_READ: Final = "(o.training_read_for IS NOT DISTINCT FROM COALESCE(o.seen->>'lms_id', ''))"
 """SQL condition: the training of account ``o`` was read, and the person has not been linked to another since."""
 
@@ -39,25 +42,23 @@ IS_AWAITING_HISTORY: Final = """({row}.awaited_until IS NOT NULL AND {row}.await
 
 @dataclass(frozen=True, slots=True)
 class DeliveryRow:
-    """An achievement to deliver to the LMS or withdraw from it.
-
-    ``owner`` is the person ID of the account it goes to, which differs for a duplicate record.
-    """
+    """An achievement to deliver to the LMS or withdraw from it."""
 
     person_id: str
-    owner: str
     key: str
     content: dict[str, Any]
     delivery: Delivery
     needs_approval: bool = False
     """Whether it is a withdrawal that has not passed the guard."""
     is_account_read: bool = True
+    is_merged: bool = False
+    """Whether the person now uses another account, so that this one only has wrong copies withdrawn."""
 
     def to_certification(self, vpd: str, needed: Set[TrainingCopy]) -> Certification:
         """Return the completion to send. ``needed`` holds the certifications that the account should have."""
         content = self.content
         return Certification(
-            make_idnumber(vpd, self.owner),
+            make_idnumber(vpd, self.person_id),
             content["certification"],
             content["achieved_on"],
             content.get("expires_on", ""),
@@ -84,7 +85,9 @@ async def load_pending_deliveries(connection: AsyncConnection, trust: TrustConfi
     params = {"vpd": trust.vpd, "day": now.date().isoformat(), "now": now, "rows": trust.lms.learning_rows}
     params["is_planning"] = trust.is_planning
     return [
-        DeliveryRow(row.person_id, row.owner, row.key, row.content, parse_delivery(row), row.is_guarded, row.is_read)
+        DeliveryRow(
+            row.person_id, row.key, row.content, parse_delivery(row), row.is_guarded, row.is_read, row.is_merged
+        )
         for row in await connection.execute(_PENDING, params)
     ]
 
@@ -102,7 +105,7 @@ async def load_due_deliveries(connection: AsyncConnection, vpd: str, owners: Col
 
 async def _load_for_accounts(connection: AsyncConnection, vpd: str, owners: Collection[str]) -> list[DeliveryRow]:
     rows = await connection.execute(_FOR_ACCOUNTS, {"vpd": vpd, "owners": sorted(owners)})
-    return [DeliveryRow(row.person_id, row.owner, row.key, row.content, parse_delivery(row)) for row in rows]
+    return [DeliveryRow(row.person_id, row.key, row.content, parse_delivery(row)) for row in rows]
 
 
 async def load_lms_completions(
@@ -112,7 +115,7 @@ async def load_lms_completions(
     completions: defaultdict[str, set[TrainingCopy]] = defaultdict(set)
     if owners:
         for row in await connection.execute(_LMS_COMPLETIONS, {"vpd": vpd, "owners": sorted(owners)}):
-            completions[row.owner] |= parse_copies(row.completions)
+            completions[row.person_id] |= parse_copies(row.completions)
     return completions
 
 
@@ -129,7 +132,7 @@ async def load_needed_certifications(
             valid = set(delivery.written - delivery.retired)
             if not delivery.ended:
                 valid.add(make_copy(delivery.kind, row.certification or "", row.achieved_on))
-            needed[row.owner] |= {copy for copy in valid if copy.certification}
+            needed[row.person_id] |= {copy for copy in valid if copy.certification}
     return needed
 
 
@@ -139,45 +142,39 @@ async def requeue_for_accounts(connection: AsyncConnection, vpd: str, owners: Se
 
 
 _PENDING: Final = text(
-    f"SELECT d.person_id, o.person_id AS owner, d.key, d.content, {STATE_COLUMNS.format(row='d')}, "
-    f"{NEEDS_APPROVAL} AS is_guarded, o.is_read "
+    f"SELECT d.person_id, d.key, d.content, {STATE_COLUMNS.format(row='d')}, "
+    f"{NEEDS_APPROVAL} AS is_guarded, o.is_read, o.is_merged "
     "FROM outbound.deliveries d CROSS JOIN LATERAL ("
-    "SELECT COALESCE(NULLIF(a.person->>'same_as', ''), a.person_id) AS person_id FROM outbound.accounts a "
-    "WHERE (a.vpd, a.person_id) = (d.vpd, d.person_id) LIMIT 1) a CROSS JOIN LATERAL ("
-    f"SELECT o.person_id, {IS_READ} AS is_read FROM outbound.accounts o "
-    "WHERE (o.vpd, o.person_id) = (d.vpd, a.person_id) AND o.seen IS NOT NULL "
+    f"SELECT {IS_READ} AS is_read, COALESCE(o.person->>'same_as', '') <> '' AS is_merged FROM outbound.accounts o "
+    f"WHERE (o.vpd, o.person_id) = (d.vpd, d.person_id) AND {HAS_ACCOUNT.format(row='o')} "
     f"AND NOT {IS_AWAITING_HISTORY.format(row='o')} AND {build_write_condition('training', 'o')} LIMIT 1) o "
     f"WHERE {build_trust_condition('training', ':vpd')} "
     f"AND d.vpd = :vpd AND {IS_DUE.format(day=':day')} AND {FILE_BARRIER.format(row='d')} "
     "ORDER BY d.person_id, d.state DESC, d.withdrawals = '[]', d.kind, d.content->>'achieved_on', d.key LIMIT :rows"
 )
 
-ACCOUNT_PEOPLE: Final = """unnest(CAST(:owners AS text[])) AS o(owner) CROSS JOIN LATERAL (
-    SELECT o.owner AS person_id UNION ALL SELECT a.person_id FROM outbound.accounts a
-    WHERE a.vpd = :vpd AND a.person->>'same_as' <> '' AND a.person->>'same_as' = o.owner) p"""
-"""SQL: for each ``o.owner`` in ``owners``, the people ``p.person_id`` whose training goes to that account."""
+_PEOPLE: Final = "unnest(CAST(:owners AS text[])) AS p(person_id)"
 
 _LMS_COMPLETIONS: Final = text(f"""
-SELECT o.owner, h.completions FROM {ACCOUNT_PEOPLE} CROSS JOIN LATERAL (
+SELECT p.person_id, h.completions FROM {_PEOPLE} CROSS JOIN LATERAL (
     SELECT completions FROM outbound.training_history WHERE (vpd, person_id) = (:vpd, p.person_id) LIMIT 1) h
 """)
 
 _ACCOUNT_DELIVERIES: Final = text(f"""
-SELECT o.owner, d.* FROM {ACCOUNT_PEOPLE} CROSS JOIN LATERAL (
+SELECT p.person_id, d.* FROM {_PEOPLE} CROSS JOIN LATERAL (
     SELECT {STATE_COLUMNS.format(row="d")} FROM outbound.deliveries d
     WHERE (d.vpd, d.person_id) = (:vpd, p.person_id) OFFSET 0) d
 """)
 
 _FOR_ACCOUNTS: Final = text(f"""
-SELECT o.owner, d.* FROM {ACCOUNT_PEOPLE} CROSS JOIN LATERAL (
+SELECT d.* FROM {_PEOPLE} CROSS JOIN LATERAL (
     SELECT d.person_id, d.key, d.content, {STATE_COLUMNS.format(row="d")} FROM outbound.deliveries d
     WHERE (d.vpd, d.person_id) = (:vpd, p.person_id) AND d.content <> '{{}}' OFFSET 0) d
-ORDER BY o.owner, d.achieved_on, d.key
+ORDER BY d.person_id, d.achieved_on, d.key
 """)
 
 _REQUEUE: Final = text(
-    "UPDATE outbound.deliveries d SET state = 'wanted', code = '' FROM outbound.accounts a "
-    "WHERE d.vpd = :vpd AND (a.vpd, a.person_id) = (d.vpd, d.person_id) "
+    "UPDATE outbound.deliveries d SET state = 'wanted', code = '' WHERE d.vpd = :vpd "
     "AND d.state = 'refused' AND d.code IN ('account-suspended', 'unknown-account') "
-    "AND COALESCE(NULLIF(a.person->>'same_as', ''), d.person_id) = ANY(CAST(:owners AS text[]))"
+    "AND d.person_id = ANY(CAST(:owners AS text[]))"
 )

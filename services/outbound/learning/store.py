@@ -125,7 +125,7 @@ WITH locked AS (
     RETURNING held.*, held.xmax <> 0 AS existed
 )
 SELECT d.vpd, d.person_id, d.key, d.content, {STATE_COLUMNS.format(row="d")}, COALESCE((
-    SELECT a.seen IS NOT NULL OR a.person->>'same_as' <> '' FROM outbound.accounts a
+    SELECT a.seen IS NOT NULL FROM outbound.accounts a
     WHERE (a.vpd, a.person_id) = (d.vpd, d.person_id)), false) AS has_account
 FROM locked d WHERE d.existed
 """)

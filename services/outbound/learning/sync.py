@@ -65,14 +65,15 @@ class TrainingSync:
         if await self._prepare(rows):
             return await self.run()
         async with self._work.reading() as connection:
-            corrected_owners = {row.owner for row in rows if row.delivery.retired}
+            corrected_owners = {row.person_id for row in rows if row.delivery.retired}
             needed = await due_learning.load_needed_certifications(connection, self._trust.vpd, corrected_owners)
         unsettled_owners = await self._withdraw([row for row in rows if row.delivery.withdrawals], needed)
         wanted = [
             row
             for row in rows
             if row.delivery.state == "wanted"
-            and row.owner not in unsettled_owners
+            and not row.is_merged
+            and row.person_id not in unsettled_owners
             and row.content["achieved_on"] <= day.isoformat()
         ]
         await self._record_for_rollback(wanted)
@@ -89,7 +90,7 @@ class TrainingSync:
     async def _prepare(self, rows: Sequence[DeliveryRow]) -> bool:
         """Read new accounts and apply the withdrawal guard. Return whether either may have held some of the rows."""
         driver = self._learning
-        unread = {row.owner for row in rows if not row.is_account_read}
+        unread = {row.person_id for row in rows if not row.is_account_read}
         if unread and isinstance(driver, SupportsTrainingListing) and driver.lists_lms_completions:
             await first_read.read_new_accounts(self._work, self._trust.vpd, driver, unread)
             return True
@@ -103,7 +104,7 @@ class TrainingSync:
         if self._trust.is_planning:
             values = [
                 EarlierValue(
-                    row.owner, "training", row.key, record_id=row.person_id, copies=tuple(row.delivery.written)
+                    row.person_id, "training", row.key, record_id=row.person_id, copies=tuple(row.delivery.written)
                 )
                 for row in rows
             ]
@@ -118,7 +119,7 @@ class TrainingSync:
             (row, copy)
             for row in rows
             for copy in sorted(row.delivery.withdrawals)
-            if not copies.is_needed(copy, row.delivery, needed[row.owner])
+            if not copies.is_needed(copy, row.delivery, needed[row.person_id])
         ]
         results = await self._send_withdrawals("certification", [pair for pair in unneeded if pair[1].certification])
         results |= await self._send_withdrawals("evidence", [pair for pair in unneeded if not pair[1].certification])
@@ -133,11 +134,11 @@ class TrainingSync:
                     if (result := results.get((key, copy))) and not result.is_successful
                 }
                 if any(result.status == "unknown" for result in failed.values()):
-                    unsettled_owners.add(row.owner)
+                    unsettled_owners.add(row.person_id)
                     continue
                 day = row.content["achieved_on"]
                 refused = frozenset(
-                    copy for copy in failed if not copies.is_harmless(copy, delivery, day, needed[row.owner])
+                    copy for copy in failed if not copies.is_harmless(copy, delivery, day, needed[row.person_id])
                 )
                 code = next((failed[copy].code for copy in sorted(refused & delivery.written)), "")
                 if code:
@@ -175,7 +176,7 @@ class TrainingSync:
             return []
         started = time.time_ns()
         results = await self._learning.record_completion(
-            [row.to_certification(self._trust.vpd, needed[row.owner]) for row in rows]
+            [row.to_certification(self._trust.vpd, needed[row.person_id]) for row in rows]
         )
         TRACER.record_operation("deliver certification", map(self._trace, rows), started)
         writes = [Write(row, "certification", result) for row, result in zip(rows, results, strict=True)]
@@ -201,11 +202,13 @@ class TrainingSync:
         if not mapped:
             return list(rows)
         async with self._work.engine.begin() as connection:
-            own = await due_learning.load_lms_completions(connection, self._trust.vpd, {row.owner for row in mapped})
+            own = await due_learning.load_lms_completions(
+                connection, self._trust.vpd, {row.person_id for row in mapped}
+            )
             changes: dict[store.DeliveryKey, store.Change] = {
                 self._get_key(row): partial(copies.record_duplicate, revision=row.delivery.revision)
                 for row in mapped
-                if row.has_certification_in_lms(own[row.owner])
+                if row.has_certification_in_lms(own[row.person_id])
             }
             await store.change_deliveries(connection, changes)
         return [row for row in rows if self._get_key(row) not in changes]
@@ -226,7 +229,7 @@ class TrainingSync:
             await self._followers.retry_resolved(uow.connection, previous_codes, today)
             if self._trust.lms.imports_accounts:
                 return  # the account is not imported yet; the import's result will requeue it
-            missing_owners = [row.owner for row, _, result in known if result.code == "unknown-account"]
+            missing_owners = [row.person_id for row, _, result in known if result.code == "unknown-account"]
             # Tomorrow rather than now, or the two sync passes could trigger each other endlessly.
             await due_accounts.schedule_search(
                 uow.connection, self._trust.vpd, today + timedelta(days=1), missing_owners
@@ -251,7 +254,7 @@ class TrainingSync:
         return (self._trust.vpd, row.person_id, row.key)
 
     def _get_account(self, row: DeliveryRow) -> str:
-        return make_idnumber(self._trust.vpd, row.owner)
+        return make_idnumber(self._trust.vpd, row.person_id)
 
     def _to_evidence(self, row: DeliveryRow) -> Evidence:
         content = row.content

@@ -105,9 +105,9 @@ FROM outbound.accounts a WHERE a.vpd = :vpd AND {build_stage_condition("accounts
 SELECT count(*) FILTER (WHERE {IS_DUE.format(day="to_char(CAST(:day AS date), 'YYYY-MM-DD')")}),
     count(*) FILTER (WHERE {REFUSED_LEARNING})
 FROM outbound.deliveries d WHERE d.vpd = :vpd AND d.person_id IN (
-    SELECT a.person_id FROM outbound.accounts a JOIN outbound.accounts o
-        ON (o.vpd, o.person_id) = (a.vpd, COALESCE(NULLIF(a.person->>'same_as', ''), a.person_id))
-    WHERE a.vpd = :vpd AND o.seen IS NOT NULL AND {build_stage_condition("training", "o")})
+    SELECT o.person_id FROM outbound.accounts o
+    WHERE o.vpd = :vpd AND o.seen IS NOT NULL AND COALESCE(o.person->>'same_as', '') = ''
+        AND {build_stage_condition("training", "o")})
 """),
     "completions": text(f"""
 SELECT count(*) FILTER (WHERE c.look_on <= :day AND c.state = 'waiting'), count(*) FILTER (WHERE {COMPLETION_CASES})

@@ -81,8 +81,8 @@ async def preview_training(
         async for page in pages:
             items = list(page.withdrawals)
             for row, preview in zip(page.wanted, await _preview_completions(trust, site, page.wanted), strict=True):
-                is_duplicate = row.has_certification_in_lms(page.lms_completions[row.owner])
-                items += ((row.owner, item) for item in _describe_delivery(row, preview, is_duplicate=is_duplicate))
+                is_duplicate = row.has_certification_in_lms(page.lms_completions[row.person_id])
+                items += ((row.person_id, item) for item in _describe_delivery(row, preview, is_duplicate=is_duplicate))
             yield [_to_change("training", page.forecasts[owner].row, item) for owner, item in items]
 
 
@@ -95,13 +95,13 @@ async def _load_training_pages(
         async with work.reading() as connection:
             rows = await due_learning.load_due_deliveries(connection, trust.vpd, owners)
             own = await due_learning.load_lms_completions(connection, trust.vpd, owners)
-            corrected = {row.owner for row in rows if row.delivery.retired}
+            corrected = {row.person_id for row in rows if row.delivery.retired}
             needed = await due_learning.load_needed_certifications(connection, trust.vpd, corrected)
         withdrawals = [
-            (row.owner, Item("withdrawal", copy.certification or row.content["competence_name"], copy.completed_on))
+            (row.person_id, Item("withdrawal", copy.certification or row.content["competence_name"], copy.completed_on))
             for row in rows
             for copy in sorted(row.delivery.withdrawals & row.delivery.written)
-            if not copies.is_needed(copy, row.delivery, needed[row.owner])
+            if not copies.is_needed(copy, row.delivery, needed[row.person_id])
         ]
         wanted = [row for row in rows if row.delivery.state == "wanted" and row.content["achieved_on"] <= today]
         yield _TrainingPage(forecasts, withdrawals, wanted, own)

@@ -141,12 +141,10 @@ class LmsChecker:
         blank = ObservedState(
             not read.accounts_reason, training=None if read.training_reason else (), has_lms_completions=has_own
         )
-        async with self._work.reading() as connection:
-            duplicates = await state_store.load_duplicates(connection, self._vpd)
         accounts, training, after = 0, 0, ""
         while True:
             async with self._work.reading() as connection:
-                page = await state_store.load_page(connection, self._vpd, duplicates, after, PAGE_SIZE)
+                page = await state_store.load_page(connection, self._vpd, after, PAGE_SIZE)
             if not page:
                 break
             changes = await self._compare_page(page, blank)

@@ -146,26 +146,22 @@ FROM outbound.differences WHERE vpd {_OF_TRUSTS} AND state NOT IN ('noted', 'ign
 
 _FROM_DELIVERIES: Final = f"""
 SELECT d.vpd, 'delivery', left(md5(concat_ws('/', d.person_id, d.key, c.certification, c.completed_on)), 16),
-    d.state, o.owner, CASE WHEN d.state = 'withdrawn' THEN '{DifferenceCode.COPY_KEPT}'
+    d.state, d.person_id, CASE WHEN d.state = 'withdrawn' THEN '{DifferenceCode.COPY_KEPT}'
         ELSE '{DifferenceCode.COPY_NOT_WITHDRAWN}' END,
     'conflict', CASE WHEN c.certification = '' THEN 'evidence' ELSE 'certification' END, r.reference, c.completed_on,
     '', CASE WHEN d.state = 'withdrawn' THEN '' ELSE d.code END, '', d.person_id, d.key
 FROM (SELECT * FROM outbound.deliveries WHERE vpd {_OF_TRUSTS} AND {UNWANTED_IN_LMS}) d
 CROSS JOIN LATERAL jsonb_to_recordset({UNWANTED_COPIES}) AS c(certification text, completed_on text)
 CROSS JOIN LATERAL (SELECT COALESCE(NULLIF(c.certification, ''), d.key) AS reference) r
-CROSS JOIN LATERAL (SELECT COALESCE(NULLIF(a.person->>'same_as', ''), a.person_id) AS owner FROM outbound.accounts a
-    WHERE (a.vpd, a.person_id) = (d.vpd, d.person_id) LIMIT 1) o
-CROSS JOIN LATERAL (SELECT o.owner || ARRAY(SELECT a.person_id FROM outbound.accounts a
-    WHERE a.vpd = d.vpd AND a.person->>'same_as' <> '' AND a.person->>'same_as' = o.owner) AS people) p
 WHERE COALESCE(CAST(NULLIF(d.content->>'expires_on', '') AS date) - CAST(d.content->>'achieved_on' AS date)
         + CAST(NULLIF(c.completed_on, '') AS date) >= :day, true)
-    AND NOT EXISTS (SELECT FROM outbound.deliveries n WHERE n.vpd = d.vpd AND n.person_id = ANY(p.people)
+    AND NOT EXISTS (SELECT FROM outbound.deliveries n WHERE n.vpd = d.vpd AND n.person_id = d.person_id
         AND {IS_LIVE.format(row="n")} AND n.kind = 'certification' AND n.content->>'certification' = c.certification
         AND n.content->>'achieved_on' >= c.completed_on)
     AND NOT EXISTS (SELECT FROM outbound.training_history h, jsonb_array_elements(h.completions) own
-        WHERE h.vpd = d.vpd AND h.person_id = ANY(p.people) AND own->>'certification' = c.certification
+        WHERE h.vpd = d.vpd AND h.person_id = d.person_id AND own->>'certification' = c.certification
         AND own->>'completed_on' >= c.completed_on)
-    AND NOT EXISTS (SELECT FROM outbound.differences g WHERE (g.vpd, g.person_id) = (d.vpd, o.owner)
+    AND NOT EXISTS (SELECT FROM outbound.differences g WHERE (g.vpd, g.person_id) = (d.vpd, d.person_id)
         AND g.code = '{DifferenceCode.COPY_GONE}' AND g.change->>'reference' = r.reference
         AND g.change->>'completed_on' = c.completed_on)
 """  # noqa: S608 - made of constants

@@ -79,10 +79,8 @@ _FORGET_ACCOUNT: Final = (
     text(f"""
 WITH locked AS MATERIALIZED (
     SELECT d.vpd, d.person_id, d.key FROM outbound.deliveries d
-    WHERE d.vpd = :vpd AND (d.there OR d.state IN ('delivered', 'refused')) AND d.person_id = ANY(ARRAY(
-        SELECT a.person_id FROM outbound.accounts a WHERE a.vpd = :vpd AND (
-            a.person_id = ANY(CAST(:people AS text[])) AND COALESCE(a.person->>'same_as', '') = ''
-            OR a.person->>'same_as' <> '' AND a.person->>'same_as' = ANY(CAST(:people AS text[])))))
+    WHERE d.vpd = :vpd AND (d.there OR d.state IN ('delivered', 'refused'))
+        AND d.person_id = ANY(CAST(:people AS text[]))
     ORDER BY 2, 3 FOR UPDATE
 )
 UPDATE outbound.deliveries d SET there = false, written = '[]', code = '',

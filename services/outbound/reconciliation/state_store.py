@@ -38,7 +38,7 @@ class _StoredPerson(msgspec.Struct, array_like=True, gc=False):
 
 @dataclass(frozen=True, slots=True)
 class PersonRecords:
-    """Everything stored about one account. ``deliveries`` includes those of the person's duplicate records."""
+    """Everything stored about one account. A merged record has no ``deliveries``."""
 
     row: AccountRow
     is_disputed: bool
@@ -49,17 +49,9 @@ class PersonRecords:
     observed_training: list[ObservedTraining]
 
 
-async def load_duplicates(connection: AsyncConnection, vpd: str) -> dict[str, str]:
-    """Return the person whose account receives each duplicate record's training."""
-    return {row.person_id: row.same_as for row in await connection.execute(_DUPLICATES, {"vpd": vpd})}
-
-
-async def load_page(
-    connection: AsyncConnection, vpd: str, duplicates: dict[str, str], after: str, limit: int
-) -> list[PersonRecords]:
+async def load_page(connection: AsyncConnection, vpd: str, after: str, limit: int) -> list[PersonRecords]:
     """Return the next people in order of ID."""
-    owners = {"duplicate": list(duplicates), "owner": list(duplicates.values())}
-    params = {"vpd": vpd, "after": after, "limit": limit, **owners}
+    params = {"vpd": vpd, "after": after, "limit": limit}
     return [_to_records(_DECODER.decode(row)) for row in await connection.scalars(_PAGE, params)]
 
 
@@ -96,11 +88,6 @@ def _to_records(stored: _StoredPerson) -> PersonRecords:
 
 _DECODER: Final = msgspec.json.Decoder(_StoredPerson)
 
-_DUPLICATES: Final = text(
-    "SELECT person_id, person->>'same_as' AS same_as FROM outbound.accounts "
-    "WHERE vpd = :vpd AND person->>'same_as' <> ''"
-)
-
 _OBSERVED_TRAINING: Final = text(
     "SELECT person_id, records FROM outbound.observed_training "
     "WHERE vpd = :vpd AND person_id = ANY(CAST(:people AS text[]))"
@@ -121,10 +108,8 @@ SELECT CAST(json_build_array(a.person_id, a.revision, a.person, a.seen, a.matche
         CASE WHEN {UNWANTED_IN_LMS} THEN {UNWANTED_COPIES} END,
         CASE WHEN d.ended = 'superseded' THEN (SELECT jsonb_agg(c) FROM jsonb_array_elements(d.written) c
             WHERE NOT d.retired @> jsonb_build_array(c)) END))
-    FROM outbound.deliveries d WHERE d.vpd = a.vpd AND d.person_id = ANY(
-        ARRAY(SELECT t.duplicate FROM unnest(CAST(:duplicate AS text[]), CAST(:owner AS text[])) AS t(duplicate, owner)
-            WHERE t.owner = a.person_id)
-        || CASE WHEN a.person->>'same_as' <> '' THEN NULL ELSE ARRAY[a.person_id] END)),
+    FROM outbound.deliveries d
+    WHERE (d.vpd, d.person_id) = (a.vpd, a.person_id) AND COALESCE(a.person->>'same_as', '') = ''),
     h.completions, h.removed,
     (SELECT o.account FROM outbound.observed_accounts o WHERE (o.vpd, o.person_id) = (a.vpd, a.person_id)),
     (SELECT o.records FROM outbound.observed_training o WHERE (o.vpd, o.person_id) = (a.vpd, a.person_id))) AS text)

@@ -30,7 +30,7 @@ async def revert_training(
         for row in rows
         if earlier is None or (row.person_id, row.key) in earlier
     ]
-    items = [(row, copy) for row, written in gained for copy in sorted(written - own[row.owner])]
+    items = [(row, copy) for row, written in gained for copy in sorted(written - own[row.person_id])]
     results = await _withdraw(vpd, driver, items)
     report_failures(vpd, results)
     stayed = {
@@ -54,12 +54,12 @@ async def _withdraw(vpd: str, driver: object, items: list[tuple[DeliveryRow, Tra
     # Newest first, so that each withdrawal brings back the state that its write had replaced.
     items.sort(key=lambda item: (bool(item[1].certification), item[1].completed_on), reverse=True)
     certifications = [
-        Certification(make_idnumber(vpd, row.owner), copy.certification, copy.completed_on, "")
+        Certification(make_idnumber(vpd, row.person_id), copy.certification, copy.completed_on, "")
         for row, copy in items
         if copy.certification
     ]
     evidence = [
-        Evidence(make_idnumber(vpd, row.owner), row.key, row.content["competence_name"], copy.completed_on, "")
+        Evidence(make_idnumber(vpd, row.person_id), row.key, row.content["competence_name"], copy.completed_on, "")
         for row, copy in items
         if not copy.certification
     ]

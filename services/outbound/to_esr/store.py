@@ -190,7 +190,8 @@ _UNDECIDED: Final = text(
 # OFFSET 0 forces a lookup by key for each row, even before the table has statistics.
 _CASES: Final = text(f"""
 SELECT c.person_id, c.key, c.revision, c.content, c.withdrawn, c.barred, c.given_up, c.asked, c.state, c.code,
-    c.approved_revision, a.person, {IS_ROLLING_BACK} AS is_rolling_back,
+    c.approved_revision, COALESCE(a.own_person, a.person) AS person,
+    {IS_ROLLING_BACK} AS is_rolling_back,
     {history.IS_OUTDATED_HISTORY} AS is_outdated_history,
     EXISTS (SELECT FROM outbound.mirrors m WHERE (m.vpd, m.person_id, m.competence_id, m.completed_on) =
         (c.vpd, c.person_id, c.content->>'competence_id', c.content->>'achieved_on') AND NOT m.ended) AS mirrored,

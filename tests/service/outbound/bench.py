@@ -139,7 +139,7 @@ class OutboundBench:
     @property
     def commands(self) -> AccountCommands:
         """The account commands, run as an operator."""
-        return AccountCommands(self.work, "a.nother")
+        return AccountCommands(self.work, "a.nother", {VPD: self.reconciler.trusts[VPD].trust.accounts})
 
 
 @asynccontextmanager

@@ -162,13 +162,12 @@ async def test_no_fallback_evidence_for_a_completion_that_the_lms_has(
 
 @pytest.mark.parametrize(
     "other",
-    [history(WRONG), achieved(1, WRONG, key="2"), achieved(1, WRONG, key="2", person_id="9000002")],
-    ids=["own completion", "other achievement", "duplicate record"],
+    [history(WRONG), achieved(1, WRONG, key="2")],
+    ids=["own completion", "other achievement"],
 )
 async def test_record_that_is_still_needed_stays(bench: BenchFactory, other: events.Event) -> None:
     async with bench() as outbound:
         await set_up(outbound)
-        await outbound.sync_people(make_person("9000002", same_as=PERSON))
         await sync(outbound, achieved(1, WRONG), other, achieved(2, EARLY, WRONG_COPY))
         assert list_copies(outbound) == [("FIRE", EARLY), ("FIRE", WRONG)]
         assert (await states(outbound))["1"] == ("delivered", "")

@@ -9,7 +9,6 @@ from shared import events
 from shared.lms.products.sandbox.writer import SandboxDriver
 from shared.lms.writer_port import Certification, Evidence, Finding, OperationResult
 from tests.service.outbound.bench import FEED, VPD, OutboundBench, make_person, outbound_bench
-from tests.service.outbound.conftest import BenchFactory
 
 
 class RejectsSuspendedDriver:
@@ -84,18 +83,3 @@ async def test_rejected_training_is_resent_after_reactivation(
         assert [certification["completed_on"] for certification in outbound.lms.certifications()["current"]] == [
             "2026-02-01"
         ]
-
-
-async def test_training_follows_a_person_when_duplicates_are_merged(bench: BenchFactory) -> None:
-    async with bench() as outbound:
-        outbound.lms.add_certification("FIRE", "Fire", 12)
-        leaver = {"state": "leaver", "termination_date": "2026-03-01"}
-        await outbound.sync_people(make_person(), make_person("9000777", email="new@trust.example"))
-        await outbound.handle_events(achieved())
-        await outbound.reconcile()
-        await outbound.sync_people(make_person(revision=2, same_as="9000777", **leaver))
-        assert {certification["idnumber"] for certification in outbound.lms.certifications()["current"]} == {
-            "999-9000001", "999-9000777",
-        }  # fmt: skip
-        work_done = await outbound.reconcile()
-        assert work_done == 0

@@ -71,23 +71,6 @@ async def test_non_staff_get_permanent_accounts(bench: BenchFactory) -> None:
         assert outbound.account("N-77")["account_type"] == "PERM"
 
 
-async def test_duplicate_is_suspended_and_training_goes_to_the_primary(
-    bench: BenchFactory,
-) -> None:
-    async with bench() as outbound:
-        old = make_person("9000002", "applicant", email="second@trust.example")
-        await outbound.sync_people(make_person(), old)
-        achieved = events.EvidenceRecorded(
-            vpd=VPD, cause=FEED, person_id="9000002", key="12000001", revision=1, competence_name="Local|Course|",
-            achieved_on="2026-02-01",
-        )  # fmt: skip
-        await outbound.sync_people(make_person("9000002", "applicant", revision=2, same_as="9000001"))
-        await outbound.handle_events(achieved)
-        await outbound.reconcile()
-        assert outbound.account("9000002")["suspended"]
-        assert [item["idnumber"] for item in outbound.lms.evidence()] == [f"{VPD}-9000001"]
-
-
 async def test_profile_fields_follow_the_trust_settings(bench: BenchFactory) -> None:
     fields = [
         {"from": "account_type", "to": "accounttype", "kind": "menu", "options": ["Temporary", "Permanent"],

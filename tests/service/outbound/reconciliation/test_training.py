@@ -40,15 +40,6 @@ async def test_copies_lost_in_a_restore_are_written_again(outbound) -> None:
     assert (days(outbound), len(outbound.site.evidence(IDNUMBER))) == ({JANUARY}, 1)
 
 
-async def test_training_of_a_duplicate_record_is_checked_in_the_main_account(outbound) -> None:
-    backup = outbound.site.back_up()
-    await outbound.receive(outbound.person("2", same_as="9000001"), outbound.achieved(person_id="2"))
-    assert (await outbound.reconcile()).repairs == {}
-    outbound.site.restore(backup)
-    assert (await outbound.reconcile()).repaired == 1
-    assert days(outbound) == {JANUARY}
-
-
 async def test_lost_copy_that_has_expired_is_not_a_lasting_difference(outbound) -> None:
     backup = outbound.site.back_up()
     await outbound.receive(outbound.achieved("2025-06-01"))

@@ -1,0 +1,1 @@
+"""Gives the records of one person a single account."""
