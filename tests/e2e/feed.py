@@ -23,6 +23,7 @@ def person(person_id: int, **columns: str) -> tuple[str, dict[str, str]]:
         "last_name": "Invented",
         "first_name": "Staff",
         "date_of_birth": "1980-01-01",
+        "ni_number": f"QQ{person_id % 1_000_000:06}A",  # without one, namesakes would wait for a decision
         "hire_date": "2020-01-06",
         "system_person_type": "EMP",
         "user_person_type": "Employee",
