@@ -3,6 +3,7 @@
 import re
 from collections.abc import Mapping
 from typing import Final
+from unicodedata import normalize
 
 from shared.codes import Code, LmsCode
 from shared.esr.faults import RecordCode
@@ -30,7 +31,7 @@ _REFERENCE: Final = re.compile(r"[A-Za-z0-9][A-Za-z0-9._-]{0,39}")
 
 _VPD_DIGITS: Final = 3
 _ASSIGNMENT_SUFFIX: Final = re.compile(r"(?<=[0-9]) ?- ?[0-9]{1,2}$")
-_GROUPED_DIGITS: Final = re.compile(r"[0-9]{1,3}([, ][0-9]{3})+([.]0+)?")
+_GROUPED_DIGITS: Final = re.compile(r"([0-9]{1,3}(?:[,. ][0-9]{3})+|[0-9]+)(?:[,.]0{1,2})?")
 _SCIENTIFIC: Final = re.compile(r"([0-9])[.]([0-9]+)E[+]?([0-9]{1,2})", re.IGNORECASE)
 
 
@@ -126,7 +127,7 @@ def _normalise_placement(fields: dict[str, str]) -> None:
 
     A wrong value is no error here: the person still needs an account, and ``people`` reports the missing link.
     """
-    if vpd := _restore_number(fields.get("employer_vpd", "")):
+    if vpd := _restore_number(restore_whole_number(fields.get("employer_vpd", ""))):
         fields["employer_vpd"] = vpd.lstrip("0").zfill(_VPD_DIGITS) if vpd.isdecimal() else vpd
     if number := fields.get("employee_number"):
         fields["employee_number"] = _restore_number(_ASSIGNMENT_SUFFIX.sub("", number))
@@ -134,9 +135,9 @@ def _normalise_placement(fields: dict[str, str]) -> None:
 
 def _restore_number(text: str) -> str:
     """Undo a spreadsheet's formatting of a whole number, unless digits were lost (``1.23E+07``)."""
-    text = text.removeprefix("'")
-    if _GROUPED_DIGITS.fullmatch(text):
-        text = text.replace(",", "").replace(" ", "")
+    text = normalize("NFKC", text).removeprefix("'")
+    if match := _GROUPED_DIGITS.fullmatch(text):
+        return "".join(filter(str.isdecimal, match[1]))
     if (match := _SCIENTIFIC.fullmatch(text)) and len(match[2]) == int(match[3]):
         return match[1] + match[2]
     return restore_whole_number(text)

@@ -170,3 +170,23 @@ def test_subject_access_export_needs_a_reason(folder: Path, tmp_path: Path) -> N
     assert {entry["what"] for entry in json.loads(result.stdout)["trusts"][VPD]["needs_somebody"]} <= {
         "duplicates", "feed-silent", "file-late",
     }  # fmt: skip
+
+
+def test_record_of_another_trust_is_decided_only_under_an_agreement(tmp_path: Path) -> None:
+    halves = {VPD: "992", "992": VPD}
+    trusts = [{"vpd": vpd, "agreements": [{"trust": other, "purpose": "shared-site"}]} for vpd, other in halves.items()]
+    (tmp_path / "bridge.yaml").write_text(json.dumps({"trusts": trusts}))
+    header, *rows = NON_STAFF_CSV.splitlines()
+    for vpd, row in zip(halves, rows, strict=True):
+        (tmp_path / vpd / "from-trust").mkdir(parents=True)
+        (tmp_path / vpd / "from-trust" / "list.csv").write_text(f"{header}\n{row}\n")
+    run_cli("once", str(tmp_path), "--now", "2026-03-03T06:00", code=None)
+    ours = (tmp_path, "--trust", VPD)
+    assert [(pair["other_trust"], pair["other_person_id"]) for pair in run("duplicates", *ours)] == [("992", "N-V2")]
+    decision = ("same", *ours, "N-V1", "N-V2", "--why", "asked her", "--other-trust")
+    assert "no shared-site agreement" in run(*decision, "993", code=2)
+    assert run(*decision, "992")["state"] == "same"
+    (link,) = run("links", tmp_path, "--trust", "992")
+    assert (link["person_id"], link["other_person_id"], link["state"]) == ("N-V2", "N-V1", "active")
+    export = json.dumps(run("file", tmp_path, "N-V2", "--trust", "992", "--why", "request 12"))
+    assert ("link started" in export, "asked her" in export) == (True, False)

@@ -4,8 +4,12 @@ import asyncio
 from collections.abc import AsyncIterator, Mapping
 
 import pytest
+from alembic import command
+from sqlalchemy import text
 
+from shared.db.migrate import build_alembic_config, migrate
 from shared.events import PersonEvent, RecordLink
+from tests.integration.db.test_migrations import engine_of
 from tests.service.people.rig import VPD, PeopleRig, deletion, people_rigs, person
 from tests.service.people.test_duplicates import WHO, same_person
 
@@ -69,3 +73,30 @@ async def test_replicas_that_each_receive_one_record_of_a_pair_do_not_deadlock(
                 other.people.on_records(other.messages(person(f"2{number}", **same), file_no=number + 1)),
             )
             assert (await first.person(f"1{number}")).links == (RecordLink(VPD, f"2{number}", "duplicate", "proposed"),)
+
+
+async def test_undo_reaches_a_record_that_esr_has_deleted(rig: PeopleRig) -> None:
+    await rig.process(person("1"), person("2"))
+    await rig.process(deletion("person", "person_id", "1"))
+    await rig.people.commands.decide_duplicate(VPD, "1", "2", "same", **WHO)
+    assert published_links(rig) == {"1": ["2 active"], "2": ["1 active"]}
+    await rig.people.commands.decide_duplicate(VPD, "1", "2", "undo", **WHO)
+    assert published_links(rig) == {"1": [], "2": []}
+
+
+async def test_groups_confirmed_before_an_upgrade_publish_their_links(
+    rig: PeopleRig, database: str, passwords: Mapping[str, str]
+) -> None:
+    await rig.process(person("1"), person("2"))
+    await rig.people.commands.decide_duplicate(VPD, "1", "2", "same", **WHO)
+    async with engine_of(database) as engine:
+        async with engine.begin() as connection:
+            await connection.execute(text("UPDATE people.people SET person = person - 'links'"))
+            await connection.run_sync(
+                lambda sync: command.downgrade(build_alembic_config("people", sync), "people_0008")
+            )
+        await migrate(engine, passwords, ["people"])
+    rig.published.clear()
+    await rig.work.engine.dispose()  # its prepared statements predate the migration
+    await rig.run_until_idle()
+    assert published_links(rig) == {"1": ["2 active"], "2": ["1 active"]}

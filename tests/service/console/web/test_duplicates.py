@@ -166,3 +166,21 @@ async def test_stubbed_pair_has_the_same_shape_as_a_real_one(database: str, pass
     assert revealed is not None
     assert revealed["people"][0].keys() == REVEALED["people"][0].keys()
     assert "Placeholder" not in str(all_pairs)
+
+
+async def test_pair_with_another_trust_shows_one_record_and_is_decided_for_both(site: ConsoleRig) -> None:
+    shared = PAIR | {"people": PEOPLE[:1], "other_trust": "992"}
+    site.responses |= {
+        "people/duplicates": [shared],
+        f"people/duplicates/{FIRST_ID}/{SECOND_ID}": 404,
+        f"people/duplicates/{FIRST_ID}/{SECOND_ID}?other_trust=992": shared,
+    }
+    hidden_field, form = 'name="other_trust" value="992"', PAIR_FORM | {"other_trust": "992"}
+    listed = await get_page(site, PAGE)
+    assert ("at trust 992" in listed, hidden_field in listed) == (True, True)
+    body = (await site.form(PAGE, f"{PAGE}/pair", **form)).text
+    assert (body.count(">hidden<"), body.count(">View data<"), hidden_field in body) == (4, 1, True)
+    assert (await site.form(PAGE, f"{PAGE}/pair", **PAIR_FORM, other_trust="x")).status_code == 422
+    response = await site.form(PAGE, f"{PAGE}/decide", **form, decision="same", why="asked her")
+    assert site.posted[-1][1]["other_trust"] == "992"
+    assert "share one account" in await get_page(site, response.headers["location"])
