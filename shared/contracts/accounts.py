@@ -37,7 +37,10 @@ MATCH_REASONS: Final = {
     "likely-account": "The account may belong to this person, but the evidence is not enough to link it automatically.",
     "account-not-found": "The LMS has no account with the ID that was chosen.",
     "link-refused": "The LMS refused to link the account.",
-    "belongs-to-another": "The account is already linked to someone else.",
+    "belongs-to-another": (
+        "The account is already linked to someone else. If it is the same person's account in another trust, the "
+        "trusts need a 'shared-site' agreement, and the 2 records are then joined with 'esrbridge people same'."
+    ),
     "account-gone": "The account can no longer be found. It has been deleted or its ID number has changed.",
     "username-taken": "A new account could not be created because the username is already in use.",
     "email-taken": "A new account could not be created because the e-mail address is already in use.",

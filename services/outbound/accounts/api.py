@@ -7,11 +7,12 @@ from fastapi import APIRouter, HTTPException
 from services.outbound.accounts import commands, guard, match_views
 from services.outbound.accounts.commands import AccountCommands
 from services.outbound.accounts.match_decisions import MatchDecision
+from services.outbound.accounts.neighbour_store import refuse_neighbours_accounts
 from services.outbound.accounts.upcoming_api import add_upcoming_routes
-from services.outbound.groups.store import Policies
 from services.outbound.lms import connection_state, refusals
 from services.outbound.reconcile import Reconciler
 from shared.common.json_types import Json
+from shared.config import BridgeConfig
 from shared.contracts import accounts as contract
 from shared.contracts.base import RevealQuery
 from shared.db.engine import TrustReader
@@ -22,14 +23,16 @@ from shared.platform.service.routing import Vpd, handle
 def make_people_router(work: UnitOfWorkFactory, reader: TrustReader, reconciler: Reconciler) -> APIRouter:
     """Return the routes."""
     router = APIRouter(tags=["accounts"])
-    _add_accounts(router, work, reader, {vpd: item.trust.accounts for vpd, item in reconciler.trusts.items()})
+    _add_accounts(router, work, reader, BridgeConfig(trusts=tuple(item.trust for item in reconciler.trusts.values())))
     _add_suspensions(router, work, reader, reconciler)
     add_upcoming_routes(router, work, reader, reconciler)
     _add_lms(router, work, reader, reconciler)
     return router
 
 
-def _add_accounts(router: APIRouter, work: UnitOfWorkFactory, reader: TrustReader, policies: Policies) -> None:
+def _add_accounts(router: APIRouter, work: UnitOfWorkFactory, reader: TrustReader, config: BridgeConfig) -> None:
+    policies = {trust.vpd: trust.accounts for trust in config.trusts}
+
     @handle(router, contract.LIST_MATCHES)
     async def list_matches(vpd: Vpd, query: RevealQuery) -> list[Json]:
         """List people with uncertain matches and their candidate accounts. Set ``reveal`` to see personal values."""
@@ -39,6 +42,7 @@ def _add_accounts(router: APIRouter, work: UnitOfWorkFactory, reader: TrustReade
     @handle(router, contract.DECIDE_MATCH, refusal_code=False)
     async def decide_match(vpd: Vpd, person_id: str, body: contract.MatchDecision) -> Json:
         """Link an account, create a new one or undo a link. Returns 409 if the match's state does not allow it."""
+        await refuse_neighbours_accounts(work, config, vpd, [MatchDecision(person_id, body.decision, body.lms_id)])
         return await AccountCommands(work, body.who, policies).decide_match(
             vpd, person_id, body.decision, body.why, body.lms_id
         )
@@ -47,6 +51,7 @@ def _add_accounts(router: APIRouter, work: UnitOfWorkFactory, reader: TrustReade
     async def decide_matches(vpd: Vpd, body: contract.MatchDecisions) -> list[Json]:
         """Decide several matches. Returns 409, and stores nothing, if any decision is not possible."""
         decisions = [MatchDecision(item.person_id, item.decision, item.lms_id) for item in body.decisions]
+        await refuse_neighbours_accounts(work, config, vpd, decisions)
         return await AccountCommands(work, body.who, policies).decide_matches(vpd, decisions, body.why)
 
     @handle(router, contract.LIST_UNMATCHED_ACCOUNTS)

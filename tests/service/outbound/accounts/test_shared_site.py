@@ -1,0 +1,147 @@
+"""A trust cannot link an account of another trust on the same simulated Totara or Moodle site."""
+
+from contextlib import asynccontextmanager
+from functools import partial
+
+import pytest
+
+from esrbridge.embedded import as_role
+from services.outbound.accounts.commands import AccountCommands, get_account_status, list_open_matches
+from services.outbound.accounts.match_decisions import MatchDecision
+from services.outbound.accounts.neighbour_store import refuse_neighbours_accounts
+from services.outbound.handlers import OutboundHandlers
+from services.outbound.lms.driver_store import DriverStore
+from services.outbound.lms.drivers import create_drivers
+from services.outbound.reconcile import Reconciler
+from services.outbound.trust_reconciler import TrustReconciler
+from shared import events
+from shared.common.clock import FixedClock
+from shared.config import BridgeConfig
+from shared.db.engine import make_engine
+from shared.db.unit_of_work import UnitOfWorkFactory
+from shared.errors import DecisionError
+from shared.messaging.memory import MemoryBroker
+from shared.messaging.message import Message
+from shared.messaging.topology import EVENTS
+from tests.acceptance import simulated_totara
+from tests.acceptance.moodle import simulated_site as simulated_moodle
+from tests.service.outbound.bench import FEED, NOON, make_person
+
+OWNER, OTHER = "991", "992"
+SITES = {"totara": simulated_totara.open_simulated_site, "moodle": simulated_moodle.open_simulated_site}
+
+
+class SharedSite:
+    """Two trusts on one site. The owner has created one account and linked another."""
+
+    def __init__(self, work, config, site, folder):
+        self.work, self.config, self.site = work, config, site
+        self._handlers = OutboundHandlers(work, {trust.vpd: trust.accounts for trust in config.trusts})
+        self.reconciler = Reconciler(
+            work,
+            [
+                TrustReconciler(
+                    work,
+                    trust,
+                    partial(create_drivers, trust, folder, work.clock, DriverStore(work.engine, trust.vpd)),
+                    lambda: None,
+                )
+                for trust in config.trusts
+            ],
+        )
+
+    async def send(self, vpd, *people):
+        hired = [events.EmployeeHired(vpd=vpd, cause=FEED, person=person) for person in people]
+        for batch in (hired, [events.FileCompleted(vpd=vpd, cause=FEED, status="completed", records=len(people))]):
+            await self._handlers.on_events(
+                [
+                    Message(
+                        exchange=EVENTS,
+                        type=events.NAMES[type(event)],
+                        message_id=str(number),
+                        vpd=vpd,
+                        body=events.encode(event),
+                    )
+                    for number, event in enumerate(batch)
+                ]
+            )
+
+    async def sync(self):
+        while await self.reconciler.run():
+            pass
+
+    async def link(self, vpd, person, lms_id):
+        """Store a link without the check that the API makes first."""
+        await AccountCommands(self.work, "a.nother").decide_match(vpd, person, "link", "a test", lms_id)
+
+
+@pytest.fixture
+def open_shared_site(database, passwords, tmp_path):
+    @asynccontextmanager
+    async def open_(owner_driver, other_driver):
+        clock, broker = FixedClock(NOON), MemoryBroker()
+        await broker.start()
+        engine = make_engine(as_role(database, "outbound", passwords["outbound"]), name="tests", pool=6)
+        keeps_idnumber = owner_driver.endswith("plugin")
+        with SITES[owner_driver.partition("-")[0]](tmp_path, clock) as site:
+            settings = site.lms_settings
+            if owner_driver.startswith("moodle"):
+                site.add_account("permanent")
+                settings |= {"moodle": {"known_user": "permanent"}}
+            owners = {"idnumber": "lms"} if keeps_idnumber else {}
+            trusts = [
+                {"vpd": OWNER, "lms": settings | {"driver": owner_driver}, "accounts": {"owners": owners}},
+                {"vpd": OTHER, "lms": settings | {"driver": other_driver}},
+            ]
+            work = UnitOfWorkFactory("outbound", engine, broker, clock)
+            shared = SharedSite(work, BridgeConfig.model_validate({"trusts": trusts}), site, tmp_path)
+            try:
+                linked = site.add_account("EMP-17", "old.login", "Fern", "Placeholder", "p2@trust.example")
+                await shared.send(OWNER, make_person("1", last_name="Mockford"), make_person("2"))
+                await shared.link(OWNER, "2", str(linked))
+                await shared.sync()
+                assert site.account(linked).idnumber == ("EMP-17" if keeps_idnumber else f"{OWNER}-2")
+                yield shared, [site.account(f"{OWNER}-1").id, linked]
+            finally:
+                await shared.reconciler.stop()
+                await engine.dispose()
+
+    return open_
+
+
+@pytest.mark.parametrize("driver", ["totara-plugin", "totara-graphql", "moodle-plugin", "moodle-rest"])
+async def test_sync_refuses_another_trusts_account_and_leaves_it_alone(open_shared_site, driver):
+    async with open_shared_site(driver, driver) as (shared, accounts):
+        before = [shared.site.account(lms_id) for lms_id in accounts]
+        people = [
+            make_person(str(number), first_name="Rowan", last_name=f"Other{'abcd'[number - 5]}")
+            for number in range(5, 9)
+        ]
+        await shared.send(OTHER, *people)
+        for person, lms_id in zip(("5", "6"), accounts, strict=True):  # they have no account yet
+            await shared.link(OTHER, person, str(lms_id))
+        await shared.sync()
+        for person, lms_id in zip(("7", "8"), accounts, strict=True):  # they have one
+            await shared.link(OTHER, person, str(lms_id))
+        await shared.sync()
+
+        assert [shared.site.account(lms_id) for lms_id in accounts] == before
+        assert [shared.site.account(f"{OTHER}-{person}").suspended for person in "78"] == [False, False]
+        async with shared.work.engine.connect() as connection:
+            questions = await list_open_matches(connection, OTHER, reveal=False)
+            refused = [(await get_account_status(connection, OTHER, person))["refused"] for person in "78"]
+        reasons = {question["person_id"]: question["reason"] for question in questions}
+        assert (reasons, refused) == (dict.fromkeys("56", "belongs-to-another"), ["belongs-to-another"] * 2)
+        await shared.send(OWNER, *(make_person(person, revision=2, first_name="Renamed") for person in "12"))
+        await shared.sync()
+        assert [shared.site.account(lms_id).first_name for lms_id in accounts] == ["Renamed"] * 2
+
+
+@pytest.mark.parametrize("drivers", [("totara-plugin", "totara-graphql"), ("moodle-plugin", "moodle-rest")])
+async def test_operator_is_refused_at_once_even_if_the_driver_cannot_see_the_link(open_shared_site, drivers):
+    async with open_shared_site(*drivers) as (shared, (_, linked)):
+        await shared.send(OTHER, make_person("5", first_name="Rowan", last_name="Other"))
+        check = partial(refuse_neighbours_accounts, shared.work, shared.config, OTHER)
+        with pytest.raises(DecisionError, match=r"belongs to trust 991.*'shared-site'.*'esrbridge people same'"):
+            await check([MatchDecision("5", "link", str(linked))])
+        await check([MatchDecision("5", "link", str(shared.site.add_account("nobodys")))])
