@@ -147,6 +147,7 @@ def _extend_employment(person: Person, elsewhere: Sequence[Person]) -> Person:
         person,
         state="employee" if person.employee_number else other.state,  # an applicant's user name would be another
         termination_date=other.termination_date,
+        leaving=other.leaving,
         first_name=other.first_name,
         middle_names=other.middle_names,
         last_name=other.last_name,
