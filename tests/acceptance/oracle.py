@@ -24,6 +24,8 @@ class Oracle:
         self.used_days: set[tuple[str, date]] = set()
         self.contested: set[str] = set()
         """People for whom the two sides have been made to disagree, which only a person can settle."""
+        self.merged: dict[str, str] = {}
+        """For each record that is merged, the other record of that person."""
         self._read: list[Training] = []
         self._ever_read: set[Training] = set()
         self._backup: list[Training] = []
@@ -67,7 +69,13 @@ class Oracle:
         return [training for training in self.training if training.origin == origin]
 
     def days(self, person: str, competence: str) -> set[date]:
-        return {item.day for item in self.training if (item.person, item.competence) == (person, competence)}
+        """Return the days of the person's training, on whichever of their records it began."""
+        records = self.list_records(person)
+        return {item.day for item in self.training if item.person in records and item.competence == competence}
+
+    def list_records(self, person: str) -> list[str]:
+        """Return a person's records, the current one first. All were hired on one day, so that is the lowest."""
+        return sorted({person, self.merged.get(person, person)})
 
     def expiry(self, competence: str, day: date) -> date:
         return day.replace(year=day.year + self._years[competence])

@@ -1,4 +1,4 @@
-"""After any history of changes, delays and restores, ESR, the LMS and compliance all agree with an oracle."""
+"""After any history of changes, delays, merges and restores, ESR, the LMS and compliance all agree with an oracle."""
 
 import tempfile
 from contextlib import ExitStack
@@ -43,6 +43,8 @@ class TrainingMachine(RuleBasedStateMachine):
         self.oracle = Oracle({key: CERTIFICATIONS[key][1] for key in COMPETENCES})
         self.people = [self.trust.employ() for _ in range(PEOPLE)]
         self.subjects = [(person, competence) for person in self.people for competence in COMPETENCES]
+        self.pairs = list(zip(self.people[0:6:2], self.people[1:6:2], strict=True))
+        self.ever_merged = set()
         self.backup, self.restores, self.steps_today = None, 0, 0
         self.removes_copies = self.is_mapped = self.lms_is_up = True
 
@@ -55,6 +57,21 @@ class TrainingMachine(RuleBasedStateMachine):
         self.back_up_lms()
         self.add_in_esr(in_esr)
         self.complete_in_lms(in_lms)
+        self.run_night("")
+        self.merge_or_unmerge({0, 1})
+
+    @rule(choices=st.sets(st.integers(0, 2), min_size=1, max_size=2))
+    def merge_or_unmerge(self, choices):
+        for first, second in (self.pairs[choice] for choice in sorted(choices)):
+            if first in self.oracle.merged:
+                self.trust.run("people undo", first, second, "--why", "a mistake")
+                del self.oracle.merged[first], self.oracle.merged[second]
+            else:
+                self.trust.run("people same", first, second, "--why", "one person")
+                self.oracle.merged |= {first: second, second: first}
+            self.ever_merged |= {first, second}
+        if self.lms_is_up:
+            self.oracle.note_lms_read()
 
     @rule(changes=CHANGES)
     def add_in_esr(self, changes):
@@ -145,6 +162,8 @@ class TrainingMachine(RuleBasedStateMachine):
     def teardown(self):
         with self._stack:
             if self.oracle.used_days:
+                if self.oracle.merged:  # every history has an undo, however few rules it uses
+                    self.merge_or_unmerge({self.people.index(min(self.oracle.merged)) // 2})
                 self._check_after_quiet_nights()
 
     def _check_after_quiet_nights(self):
@@ -157,23 +176,35 @@ class TrainingMachine(RuleBasedStateMachine):
         flagged = {entry["person_id"] for entry in entries if entry["code"] != "not-current"}
         today = self.trust.clock.today()
         # The same loss twice in a row looks like another writer, and is reported instead of repaired.
-        assert flagged <= self.oracle.contested or self.restores > 1
+        contested = self.oracle.contested | {
+            key for pair in self.pairs if self.oracle.contested & {*pair} for key in pair
+        }
+        # A restore can suspend an account that an undo had reopened, which only an operator can tell from a choice.
+        is_resuspended = {entry["person_id"] for entry in entries if entry["code"] == "rehire-suspended"}
+        assert flagged <= contested | (is_resuspended & self.ever_merged) or self.restores > 1
         for person in self.people:
+            records = self.oracle.list_records(person)
+            open_accounts = [key for key in map(account, records) if not self.trust.lms.account(key).suspended]
+            is_flagged = bool(flagged.intersection(records))
+            assert len(open_accounts) == 1 or is_flagged
             for competence in COMPETENCES:
                 days, name = self.oracle.days(person, competence), CERTIFICATIONS[competence][0]
                 newest = self.oracle.newest_valid(competence, days, today)
                 in_esr = self.trust.esr.days(person, competence)
-                in_lms = self.trust.lms.completions(account(person), name)
+                user = open_accounts[0] if open_accounts else account(person)
+                in_lms = self.trust.lms.completions(user, name)
                 note(f"{person} {name}: true {sorted(days)}, in ESR {in_esr}, in the LMS {sorted(in_lms)}")
-                assert compliance.get((person, competence)) == (newest and self.oracle.expiry(competence, newest))
                 assert len(in_esr) == len(set(in_esr))
                 assert set(in_esr) <= days
+                if person != records[0]:
+                    continue
+                assert compliance.get((person, competence)) == (newest and self.oracle.expiry(competence, newest))
                 assert self.oracle.newest_valid(competence, set(in_esr), today) == newest
-                if person not in flagged:
+                if not is_flagged:
                     assert self.oracle.newest_valid(competence, in_lms, today) == newest
-                    is_current = self.trust.lms.certified_on(account(person), name) == newest
-                    assert is_current == ((person, name) not in not_current)
-                    assert in_lms <= days or person in self.oracle.contested
+                    is_current = self.trust.lms.certified_on(user, name) == newest
+                    assert is_current == ((user.partition("-")[2], name) not in not_current)
+                    assert in_lms <= days or person in contested
 
     def _apply_mappings(self):
         mappings = [row for row in self.trust.settings["mappings"] if self.is_mapped or row["certification"] != "RESUS"]
@@ -186,8 +217,10 @@ class TrainingMachine(RuleBasedStateMachine):
 
     def _unused_day(self, person, age):
         """Two records of one day are the same training, which the oracle does not model."""
-        while (person, day := self.trust.ago(age)) in self.oracle.used_days:
+        records = next((pair for pair in self.pairs if person in pair), (person,))
+        while any((record, self.trust.ago(age)) in self.oracle.used_days for record in records):
             age += 1
+        day = self.trust.ago(age)
         self.oracle.used_days.add((person, day))
         return day
 

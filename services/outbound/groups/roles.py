@@ -10,7 +10,7 @@ from typing import Final
 from msgspec.structs import replace
 
 from services.outbound.desired_state import make_idnumber
-from shared.events import Person
+from shared.events import Leaving, Person
 
 _STATE_RANKS: Final = {"employee": 4, "applicant": 3, "non_staff": 2, "leaver": 1}
 _ACTIVE_STATES: Final = ("employee", "applicant", "non_staff")
@@ -136,9 +136,11 @@ def _assign_within(holder: Member, group: Sequence[Member]) -> dict[str, Role]:
 
 def _extend_employment(person: Person, elsewhere: Sequence[Person]) -> Person:
     """Keep the account open, and reachable, for someone whom only another trust still employs."""
-    if person.state in _ACTIVE_STATES:
-        return person
     other = max(elsewhere, key=lambda record: (_STATE_RANKS.get(record.state, 0), record.termination_date))
+    if person.state in _ACTIVE_STATES:
+        outlasts = other.state in _ACTIVE_STATES and not "" < other.termination_date <= person.termination_date
+        is_leaving = person.termination_date or person.leaving
+        return replace(person, leaving=Leaving("", "")) if outlasts and is_leaving else person
     if other.state == "leaver" and other.termination_date > person.termination_date:
         return replace(person, state="leaver", termination_date=other.termination_date)
     if other.state not in _ACTIVE_STATES:

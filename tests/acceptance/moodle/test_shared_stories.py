@@ -30,6 +30,10 @@ from tests.acceptance.test_established_accounts import (
 from tests.acceptance.test_first_load import (
     test_training_that_the_lms_already_has_is_not_written_again,
 )
+from tests.acceptance.test_one_person import (
+    test_hired_volunteer_with_two_accounts_keeps_the_one_with_the_history,
+    test_leaver_who_returns_under_a_new_person_id_gets_the_old_account_back,
+)
 from tests.acceptance.test_restored_lms import (
     test_mass_removal_waits_and_is_undone_when_it_is_rejected,
     test_new_empty_lms_is_filled_after_one_approval,
