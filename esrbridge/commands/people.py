@@ -121,7 +121,7 @@ def same(
     other_trust: OtherTrust = "",
     now: Now = None,
 ) -> None:
-    """Confirm that 2 records are the same person. One of them represents both from now on."""
+    """Confirm that 2 records are the same person. They get one account and one training history."""
     _decide(create_target(target, trust, now), one, other, other_trust, "same", why)
 
 

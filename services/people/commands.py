@@ -36,7 +36,7 @@ class PeopleCommands:
     ) -> dict[str, Any]:
         """Decide that two records are the same person or are not, or undo that. Raises DecisionError.
 
-        Both are re-derived at once. Nothing is merged: one becomes the primary record.
+        Both are re-derived at once. Both records stay, and one becomes the primary record.
         """
         _require_reason(who, why)
         if person_id == other_id:
