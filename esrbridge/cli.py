@@ -39,6 +39,7 @@ GROUPS: Final = {
     "files": "files",
     "people": "people",
     "accounts": "accounts",
+    "merger": "merger",
     "reconciliation": "reconciliation",
     "mappings": "mappings",
     "nights": "nights",

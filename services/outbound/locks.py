@@ -3,10 +3,14 @@
 import asyncio
 from collections.abc import AsyncIterator, Awaitable, Callable
 from contextlib import asynccontextmanager
+from typing import Final
 
 from sqlalchemy.ext.asyncio import AsyncConnection, AsyncEngine
 
 from shared.db import locks
+
+SYNC_LOCK: Final = "reconcile"
+"""The purpose of the lock that a trust's sync pass holds."""
 
 
 @asynccontextmanager

@@ -12,6 +12,8 @@ from services.outbound.delivery.deliverer import JOB, FileDeliverer
 from services.outbound.handlers import OutboundHandlers
 from services.outbound.lms.driver_store import DriverStore
 from services.outbound.lms.drivers import DriverFactory, create_drivers
+from services.outbound.mergers.api import make_merger_router
+from services.outbound.mergers.partners import find_partners
 from services.outbound.plan.api import make_plan_router
 from services.outbound.reconcile import Reconciler
 from services.outbound.reconciliation.api import make_reconciliation_router
@@ -52,7 +54,8 @@ def build(context: Context, site: DriverFactory = create_drivers) -> Component:
     def build_trust_reconciler(trust: TrustConfig) -> TrustReconciler:
         records = DriverStore(context.work.engine, trust.vpd)
         create_drivers = partial(site, trust, context.files, context.clock, records)
-        return TrustReconciler(context.work, trust, create_drivers, partial(make_directory, trust))
+        partners = find_partners(context.config, trust.vpd)
+        return TrustReconciler(context.work, trust, create_drivers, partial(make_directory, trust), partners)
 
     outbound = OutboundHandlers(context.work, {trust.vpd: trust.accounts for trust in context.config.known})
     reconciler = Reconciler(
@@ -76,6 +79,7 @@ def build(context: Context, site: DriverFactory = create_drivers) -> Component:
         router.include_router(make_people_router(context.work, context.reader, reconciler))
         router.include_router(make_reconciliation_router(context.work, context.reader, reconciler))
         router.include_router(make_plan_router(context.work, context.reader, trusts))
+        router.include_router(make_merger_router(context.work, context.reader, context.config))
         return add_export_route(router, NAME, context.reader, PERSONAL_DATA)
 
     async def write_now() -> int:

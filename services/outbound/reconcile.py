@@ -13,7 +13,7 @@ from typing import Final
 from services.outbound.accounts import pending
 from services.outbound.lms import connection_state
 from services.outbound.lms.connection_state import LmsConnectionState
-from services.outbound.locks import TrustLocks
+from services.outbound.locks import SYNC_LOCK, TrustLocks
 from services.outbound.trust_reconciler import TrustReconciler
 from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.platform.service.loops import SHUTDOWN_GRACE_SECONDS
@@ -56,7 +56,7 @@ class Reconciler:
         self.trusts = {reconciler.trust.vpd: reconciler for reconciler in trusts}
         self._holder_id = secrets.token_hex(8)
         self._claim_seconds = claim_seconds
-        self._locks = TrustLocks(work.engine, JOB)
+        self._locks = TrustLocks(work.engine, SYNC_LOCK)
         self._states: dict[str, LmsConnectionState] = {}
         self._tasks: dict[str, asyncio.Task[int]] = {}
         self._last_started: dict[str, float] = {}

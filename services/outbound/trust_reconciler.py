@@ -3,6 +3,7 @@
 from collections.abc import Awaitable, Callable, Sequence
 from dataclasses import dataclass
 from datetime import date
+from functools import partial
 from time import monotonic
 from typing import Final
 
@@ -23,6 +24,9 @@ from services.outbound.lms.connection_state import LmsConnectionState
 from services.outbound.lms.credentials import CredentialFingerprint, hash_credentials, verify_credentials
 from services.outbound.lms.deferred_results import DeferredResultHandler
 from services.outbound.lms.drivers import LmsDrivers
+from services.outbound.mergers.handover import AccountHandover
+from services.outbound.mergers.leavers import keep_accounts_open
+from services.outbound.mergers.partners import NO_MERGER, MergerPartners
 from services.outbound.plan.planner import Planner
 from services.outbound.reconciliation.checker import LmsChecker
 from services.outbound.reverting.reverter import Reverter
@@ -73,11 +77,13 @@ class TrustReconciler:
         trust: TrustConfig,
         make_site: Callable[[], Awaitable[LmsDrivers]],
         make_directory: Callable[[], Directory | None] = lambda: None,
+        partners: MergerPartners = NO_MERGER,
     ) -> None:
         self.trust = trust
         self._work = work
         self._make_site = make_site
         self._make_directory = make_directory
+        self._partners = partners
         self._credentials = CredentialFingerprint(trust)
         self._session: LmsSession | None = None
 
@@ -214,11 +220,13 @@ class TrustReconciler:
         directory, site = self._make_directory(), await self._make_site()
         if site.transport is not None:
             site.transport.inherit_backlog(None if state.calls_until is None else state.calls_until - monotonic())
-        accounts = AccountSync(self._work, self.trust, site.accounts, directory)
+        handover = AccountHandover(self._work, self.trust, site.accounts, site.jobs, self._partners.old_trusts)
+        keep_open = partial(keep_accounts_open, self._work, self.trust, self._partners.new_trusts)
+        accounts = AccountSync(self._work, self.trust, site.accounts, directory, handover, keep_open)
         parts = [accounts.run, LoginMessenger(self._work, self.trust, site.accounts).run]
         if site.jobs is not None and self.trust.syncs_jobs:
             parts.insert(0, JobSync(self._work, self.trust, site.jobs).run)
-        parts.insert(0, Reverter(self._work, self.trust, site).run)
+        parts[:0] = [Reverter(self._work, self.trust, site, handover).run, keep_open]
         learning = TrainingSync(self._work, self.trust, site.learning) if site.learning is not None else None
         return LmsSession(
             site,
@@ -227,7 +235,7 @@ class TrustReconciler:
             learning,
             DeferredResultHandler(self._work, self.trust.vpd, site.channels),
             LmsChecker(self._work, self.trust, site),
-            Planner(self._work, self.trust, site, accounts.refresh_matches),
+            Planner(self._work, self.trust, site, accounts.refresh_matches, self._partners.old_trusts),
             credentials,
         )
 

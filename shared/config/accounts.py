@@ -76,6 +76,8 @@ class AccountPolicy(_Section):
     suspend_on_termination: bool = True
     suspend_after_days: int = Field(default=0, ge=0, le=3650)
     """Days that an account stays open after the last day of employment; with 0 it is suspended the day after."""
+    merger_wait_days: int = Field(default=14, ge=0, le=365)
+    """In the old trust of a merger, the days that a suspension waits for the new trust to claim the account."""
     reactivate_on_rehire: bool = True
     """Whether a suspended account is reactivated automatically on rehire; otherwise an operator does it."""
     max_suspensions_percent: float = Field(default=2.0, ge=0, le=100)

@@ -41,6 +41,7 @@ MATCH_REASONS: Final = {
         "The account is already linked to someone else. If it is the same person's account in another trust, the "
         "trusts need a 'shared-site' agreement, and the 2 records are then joined with 'esrbridge people same'."
     ),
+    "cannot-hand-over": "The account is the old trust's. To hand it over, install the ESR Bridge plugin in the LMS.",
     "account-gone": "The account can no longer be found. It has been deleted or its ID number has changed.",
     "username-taken": "A new account could not be created because the username is already in use.",
     "email-taken": "A new account could not be created because the e-mail address is already in use.",

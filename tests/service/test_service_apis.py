@@ -320,6 +320,7 @@ BODIES = {
     "/differences/decision": {"who": "an operator", "why": "a test", "decision": "accept", "id": "1"},
     "/decision": {"who": "an operator", "why": "a test", "decision": "new"},
     "/matches/decisions": {"who": "an operator", "why": "a test", "decisions": [{"person_id": "1", "decision": "new"}]},
+    "/merger/numbers": {"who": "an operator", "why": "a test", "rows": [{"old_person_id": "1", "new_person_id": "2"}]},
     "/completion-files": {"who": "an operator", "why": "a test"},
     "/completion-decisions": {"who": "an operator", "why": "a test", "decision": "resend", "code": "B201"},
     "/completion-numbers": {"who": "an operator", "why": "a test", "last_file": "CS_991_CST_CMP_20260303_00000001.DAT"},

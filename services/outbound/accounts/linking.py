@@ -6,7 +6,8 @@ from dataclasses import replace
 import structlog
 
 from services.outbound.accounts import match_queue, match_store
-from services.outbound.accounts.driver_calls import reattach
+from services.outbound.accounts.driver_calls import get_link_driver, reattach
+from services.outbound.accounts.match_evidence import FormerPeople
 from services.outbound.accounts.match_store import AuditedDecision, MatchAttempt, StoredMatch
 from services.outbound.accounts.match_survey import NamesLookup as NamesLookup  # noqa: PLC0414
 from services.outbound.accounts.match_survey import SiteSurvey, build_criteria, get_link_settings
@@ -15,7 +16,6 @@ from services.outbound.accounts.matching import (
     Match,
     MatchReason,
     explain_candidates,
-    has_bridge_idnumber,
     match_conflict,
     normalise_name,
 )
@@ -26,7 +26,7 @@ from shared import events
 from shared.config import TrustConfig
 from shared.db.unit_of_work import UnitOfWork, UnitOfWorkFactory
 from shared.errors import LmsUnavailableError
-from shared.lms.linking_port import AccountLink, SupportsLinks
+from shared.lms.linking_port import AccountLink
 from shared.lms.writer_port import Account, Accounts, AccountSearchCriteria, Candidate, OperationResult
 
 NOT_FOUND_CODES = frozenset({"unknown-account"})
@@ -49,7 +49,10 @@ log = structlog.get_logger(__name__)
 class AccountLinker:
     """Matches one trust's people to its LMS accounts."""
 
-    def __init__(self, work: UnitOfWorkFactory, trust: TrustConfig, accounts: Accounts) -> None:
+    def __init__(
+        self, work: UnitOfWorkFactory, trust: TrustConfig, accounts: Accounts, old_trusts: Sequence[str] = ()
+    ) -> None:
+        self._old_trusts = old_trusts
         self._work = work
         self._trust = trust
         self._accounts = accounts
@@ -65,7 +68,7 @@ class AccountLinker:
                 return 0
             stored = await match_store.load_matches(connection, vpd, [row.person_id for row in rows])
         if survey is None or survey.is_expired:
-            survey = SiteSurvey(self._work, self._trust, self._accounts)
+            survey = SiteSurvey(self._work, self._trust, self._accounts, old_trusts=self._old_trusts)
         decided = {key: match for key, match in stored.items() if _is_decided(match)}
         undecided = [row for row in rows if row.person_id not in decided]
         matches = await survey.match(undecided, stored, names_lookup)
@@ -90,14 +93,14 @@ class AccountLinker:
             links = {link.person_id: link for link in await match_store.list_unwritten_links(connection, vpd)}
             rows = list((await match_queue.lock_unwritten(connection, vpd, list(links))).values())
         by_rule = {key for key, link in links.items() if link.reason == "all-agree"}
-        survey = SiteSurvey(self._work, self._trust, self._accounts, by_rule)
+        survey = SiteSurvey(self._work, self._trust, self._accounts, by_rule, old_trusts=self._old_trusts)
         changes = {}
         for row, match in zip(rows, await survey.match(rows, links, names_lookup, is_forced=True), strict=True):
             link = links[row.person_id]
             if row.person_id in by_rule and match.lms_id != link.lms_id:
                 changes[row.person_id] = replace(link, state="returning", reason="evidence-changed")
             elif (account := survey.accounts.get(link.lms_id)) and account != link.candidate(link.lms_id):
-                changes[row.person_id] = self._with_account(row, link, account)
+                changes[row.person_id] = self._with_account(row, link, account, survey.former)
         await self._save_unless_changed([row for row in rows if row.person_id in changes], links, changes)
         self._survey = survey
         while await self.run(names_lookup):
@@ -196,19 +199,26 @@ class AccountLinker:
             return
         unread = [row for row in rows if matches[row.person_id].lms_id not in survey.accounts]
         is_listed = await survey.read_accounts(unread, {row.person_id: row.directory_name for row in unread})
-        changes = {}
+        driver = await get_link_driver(self._accounts)
+        changes, links = {}, []
         for row in rows:
             match = matches[row.person_id]
             account = survey.accounts.get(match.lms_id) or (None if is_listed else match.candidate(match.lms_id))
             if account is None:
                 changes[row.person_id] = _reopen(match, "account-not-found")
-            elif has_bridge_idnumber(account) and account.idnumber != make_idnumber(vpd, row.person_id):
-                changes[row.person_id] = _reopen(self._with_account(row, match, account), "belongs-to-another")
+                continue
+            match = self._with_account(row, match, account, survey.former)
+            if not survey.is_claimable(account) and account.idnumber != make_idnumber(vpd, row.person_id):
+                changes[row.person_id] = _reopen(match, "belongs-to-another")
+            elif account.idnumber in survey.former:  # it keeps the old trust's key until it is taken over
+                changes[row.person_id] = (
+                    replace(match, state="linked") if driver else _reopen(match, "cannot-hand-over")
+                )
             else:
-                changes[row.person_id] = replace(self._with_account(row, match, account), state="linked")
-        links = [match for match in changes.values() if match.state == "linked"]
-        if links and isinstance(self._accounts, SupportsLinks) and await self._accounts.can_link():
-            results = await self._accounts.link_accounts(
+                changes[row.person_id] = replace(match, state="linked")
+                links.append(changes[row.person_id])
+        if links and driver:
+            results = await driver.link_accounts(
                 [AccountLink(make_idnumber(vpd, link.person_id), link.lms_id) for link in links]
             )
             for link, result in zip(links, results, strict=True):
@@ -219,17 +229,21 @@ class AccountLinker:
                     log.warning("LMS refused a link", vpd=vpd, code=result.code)
         await self._save_unless_changed(rows, matches, changes)
 
-    def _with_account(self, row: AccountRow, match: StoredMatch, account: Candidate) -> StoredMatch:
+    def _with_account(
+        self, row: AccountRow, match: StoredMatch, account: Candidate, former: FormerPeople
+    ) -> StoredMatch:
         """Return the match with this account as a candidate, as it is now."""
         if match.candidate(account.lms_id) != account:
             others = [other for other in match.candidates if other.lms_id != account.lms_id]
-            evidence = {**match.evidence, **self._explain(row, Match("ask", ""), [account]).match.evidence}
-            match = replace(match, candidates=(account, *others), evidence=evidence)
+            evidence = explain_candidates(self._to_claimant(row), [account], get_link_settings(self._trust), former)
+            match = replace(match, candidates=(account, *others), evidence={**match.evidence, **evidence})
         return replace(match, idnumber_before=account.lms_idnumber)
 
+    def _to_claimant(self, row: AccountRow) -> Claimant:
+        return Claimant(make_idnumber(self._trust.vpd, row.person_id), row.person, row.directory_name)
+
     def _explain(self, row: AccountRow, match: Match, candidates: Sequence[Candidate]) -> MatchAttempt:
-        claimant = Claimant(make_idnumber(self._trust.vpd, row.person_id), row.person, row.directory_name)
-        evidence = explain_candidates(claimant, candidates, get_link_settings(self._trust))
+        evidence = explain_candidates(self._to_claimant(row), candidates, get_link_settings(self._trust))
         return MatchAttempt(row.person_id, row.revision, replace(match, evidence=evidence), candidates)
 
     async def _save_unless_changed(

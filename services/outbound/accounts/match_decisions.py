@@ -138,6 +138,8 @@ def _check_subject(
 ) -> None:
     if decision.person_id not in accounts:
         raise DecisionError("this person is not known. Use the ESR person ID")
+    if accounts[decision.person_id].is_handed_over:
+        raise DecisionError("this person's account was handed over in a merger. Undo the link in the new trust first")
     if decision.person_id in decided:
         raise DecisionError("this person has more than one decision")
     if decision.verdict != "link":
@@ -200,6 +202,7 @@ async def _save(
 
 
 _LOCK: Final = text(
-    "SELECT person_id, revision, seen IS NOT NULL AS has_account, seen->>'lms_id' AS lms_id FROM outbound.accounts "
+    "SELECT person_id, revision, seen IS NOT NULL AS has_account, seen->>'lms_id' AS lms_id, "
+    "handover IS NOT NULL AS is_handed_over FROM outbound.accounts "
     "WHERE vpd = :vpd AND person_id = ANY(CAST(:people AS text[])) ORDER BY person_id FOR UPDATE"
 )

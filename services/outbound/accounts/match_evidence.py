@@ -2,8 +2,8 @@
 
 import re
 from collections import Counter
-from collections.abc import Iterator, Sequence
-from dataclasses import dataclass
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass, replace
 from datetime import date, timedelta
 from typing import Final
 
@@ -31,6 +31,9 @@ _MIN_SHARE_OF_EMPLOYEE_NUMBERS: Final = 0.1
 _DAYS_OF_USE_AFTER_LEAVING: Final = timedelta(days=31)
 
 IndexKey = tuple[str, ...]
+
+FormerPeople = Mapping[str, Person]
+"""The people of a merger's old trusts whose accounts may be claimed, by the accounts' keys."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -109,7 +112,7 @@ def describe_person(person: Person, directory_name: str) -> Details:
 
 
 def describe_accounts(
-    accounts: Sequence[Candidate], settings: LinkSettings, known_numbers: frozenset[str]
+    accounts: Sequence[Candidate], settings: LinkSettings, known_numbers: frozenset[str], former: FormerPeople
 ) -> list[Details]:
     """Return the accounts' normalised details. ``known_numbers`` are the employee numbers of the trust's people.
 
@@ -125,7 +128,9 @@ def describe_accounts(
         if total >= _MIN_NUMBERS_TO_JUDGE and known[place] < total * _MIN_SHARE_OF_EMPLOYEE_NUMBERS
     } - {settings.employee_number_field}
     return [
-        _describe_account(account, settings, {number for place, number in pairs if place not in unrelated})
+        _describe_former_person(former[account.idnumber], account)
+        if account.idnumber in former
+        else _describe_account(account, settings, {number for place, number in pairs if place not in unrelated})
         for account, pairs in zip(accounts, numbers, strict=True)
     ]
 
@@ -184,6 +189,14 @@ def _describe_account(account: Candidate, settings: LinkSettings, numbers: set[s
         local_parts=frozenset(email.partition("@")[0] for email in emails),
         username=account.username.casefold(),
     )
+
+
+def _describe_former_person(person: Person, account: Candidate) -> Details:
+    """Describe an account by the old trust's ESR record. A merger may change the number, so no other contradicts it."""
+    details = describe_person(person, account.username)
+    emails = details.emails | _parse_emails(account.email)
+    local_parts = frozenset(email.partition("@")[0] for email in emails)
+    return replace(details, employee_numbers=frozenset(), emails=emails, local_parts=local_parts)
 
 
 def _find_numbers(account: Candidate, settings: LinkSettings) -> set[tuple[str, str]]:

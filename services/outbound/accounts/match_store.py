@@ -173,7 +173,8 @@ _CLAIMS: Final = text(
 
 _UNWRITTEN_LINKS: Final = text(
     f"SELECT {_COLUMNS} FROM outbound.matches WHERE vpd = :vpd AND state = 'linked' AND person_id IN "
-    "(SELECT person_id FROM outbound.accounts WHERE vpd = :vpd AND seen IS NULL) ORDER BY person_id"
+    "(SELECT person_id FROM outbound.accounts WHERE vpd = :vpd AND seen IS NULL AND handover IS NULL) "
+    "ORDER BY person_id"
 )
 
 _OWNERS: Final = text(

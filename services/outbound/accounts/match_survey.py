@@ -11,8 +11,10 @@ from services.outbound.accounts.match_store import StoredMatch
 from services.outbound.accounts.matching import Claimant, Match, has_bridge_idnumber, match_people
 from services.outbound.accounts.pending import AccountRow
 from services.outbound.desired_state import make_idnumber
+from services.outbound.mergers.store import load_former_owners
 from shared.config import TrustConfig
 from shared.db.unit_of_work import UnitOfWorkFactory
+from shared.events import Person
 from shared.lms.account_settings import LinkSettings
 from shared.lms.linking_port import SupportsSiteListing
 from shared.lms.writer_port import Accounts, AccountSearchCriteria, Candidate, ListingUnsupportedError
@@ -27,12 +29,19 @@ class SiteSurvey:
     """One reading of a site, and the matches made from it. It serves the batches of one burst of work.
 
     A site that cannot be listed is searched for each batch instead. The links of the people in ``reconsidered`` are
-    ignored, so that they are matched afresh.
+    ignored, so that they are matched afresh. The accounts of ``old_trusts`` may be claimed too.
     """
 
     def __init__(
-        self, work: UnitOfWorkFactory, trust: TrustConfig, driver: Accounts, reconsidered: Collection[str] = ()
+        self,
+        work: UnitOfWorkFactory,
+        trust: TrustConfig,
+        driver: Accounts,
+        reconsidered: Collection[str] = (),
+        *,
+        old_trusts: Sequence[str] = (),
     ) -> None:
+        self._old_trusts = old_trusts
         self._work = work
         self._trust = trust
         self._driver = driver
@@ -43,16 +52,25 @@ class SiteSurvey:
         self._is_listed: bool | None = None
         self.accounts: dict[str, Candidate] = {}
         """The accounts read so far, by LMS ID."""
+        self.former: dict[str, Person] = {}
+        """The old trusts' people, by the keys of their accounts."""
 
     @property
     def is_expired(self) -> bool:
         """Whether the site should be read again."""
         return monotonic() - self._started > MAX_AGE_SECONDS
 
+    def is_claimable(self, account: Candidate) -> bool:
+        """Whether the account is nobody's yet, or belongs to a trust that is merging into this one."""
+        return not has_bridge_idnumber(account) or account.idnumber in self.former
+
     async def read_accounts(self, rows: Sequence[AccountRow], names: Mapping[str, str]) -> bool:
         """Read the accounts that may belong to these people, and return whether the whole site has been read."""
         if self._is_listed is None:
             self._is_listed = await self._list_site()
+            async with self._work.reading() as connection:
+                owners = await load_former_owners(connection, self._trust.vpd, self._old_trusts)
+            self.former = {key: owner.person for key, owner in owners.items()}
         if not self._is_listed and rows:
             criteria = [build_criteria(self._trust.vpd, row, names.get(row.person_id, "")) for row in rows]
             criteria += [
@@ -100,7 +118,7 @@ class SiteSurvey:
         async with self._work.reading() as connection:
             stored = await match_store.load_claims(connection, vpd) | dict(batch_matches)
             holders = {match.lms_id: make_idnumber(vpd, match.person_id) for match in stored.values() if match.lms_id}
-            has_rivals = any(key in holders or not has_bridge_idnumber(item) for key, item in self.accounts.items())
+            has_rivals = any(key in holders or self.is_claimable(item) for key, item in self.accounts.items())
             everyone = await match_queue.load_everyone(connection, vpd) if has_rivals else {}
         in_batch = {row.person_id: row for row in batch}
         waiting = [row for key, row in everyone.items() if is_listed and not row.matched and key not in in_batch]
@@ -118,7 +136,8 @@ class SiteSurvey:
         ]
         holders = {lms_id: key for lms_id, key in holders.items() if key not in self._reconsidered_keys}
         accounts = [self._hide_reconsidered_link(account) for account in self.accounts.values()]
-        matches = await asyncio.to_thread(match_people, claimants, accounts, get_link_settings(self._trust), holders)
+        settings = get_link_settings(self._trust)
+        matches = await asyncio.to_thread(match_people, claimants, accounts, settings, holders, self.former)
         results = [(row, matches[claimant.key]) for row, claimant in zip(rows, claimants, strict=True)]
         self._results = {
             _to_result_key(row, stored): match for row, match in results if is_listed or row.person_id in in_batch

@@ -8,13 +8,15 @@ alone never link: a large trust has hundreds of namesakes.
 import re
 from collections import Counter, defaultdict
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from datetime import date, timedelta
+from types import MappingProxyType
 from typing import Final, Literal
 
 from services.outbound.accounts.match_evidence import (
     Details,
     Evidence,
+    FormerPeople,
     IndexKey,
     compare,
     describe_accounts,
@@ -58,7 +60,10 @@ MatchReason = Literal[
     "account-gone",
     "account-not-found",
     "link-refused",
+    "cannot-hand-over",
 ]
+
+_NOBODY: Final[FormerPeople] = MappingProxyType({})
 
 _BRIDGE_IDNUMBER: Final = re.compile(r"[0-9]{3,4}-\S+")
 """Matches idnumbers assigned by the bridge (``<vpd>-<person ID>``)."""
@@ -120,6 +125,8 @@ class _Claim:
     is_sufficient: bool
     """Whether the claim would be beyond doubt if nothing contradicted it."""
     has_rare_name: bool
+    is_from_old_trust: bool = False
+    """Whether the evidence compares two ESR records, so that the trust's rule for LMS accounts does not apply."""
 
     @property
     def is_confident(self) -> bool:
@@ -127,16 +134,22 @@ class _Claim:
 
 
 def match_people(
-    claimants: Sequence[Claimant], accounts: Sequence[Candidate], settings: LinkSettings, holders: Mapping[str, str]
+    claimants: Sequence[Claimant],
+    accounts: Sequence[Candidate],
+    settings: LinkSettings,
+    holders: Mapping[str, str],
+    former: FormerPeople = _NOBODY,
 ) -> dict[str, Match]:
     """Match all of a trust's people to a site's accounts, and return the results by key.
 
     ``holders`` has the key of the person to whom each linked account belongs, by LMS ID. Such an account, or one with
-    the bridge's idnumber for another person of any trust, is never given to anyone else.
+    the bridge's idnumber for another person of any trust, is never given to anyone else, unless it is in ``former``.
     """
     by_idnumber = {account.idnumber: account for account in reversed(accounts) if has_bridge_idnumber(account)}
     open_accounts = [account for account in accounts if account.lms_id in holders or not has_bridge_idnumber(account)]
-    claims = _list_claims(claimants, open_accounts, settings) if open_accounts else []
+    old_accounts = [account for account in accounts if account.idnumber in former and account.lms_id not in holders]
+    claimable = open_accounts + old_accounts
+    claims = _list_claims(claimants, claimable, settings, former) if claimable else []
     by_account: dict[str, list[_Claim]] = defaultdict(list)
     for claim in claims:
         by_account[claim.account.lms_id].append(claim)
@@ -179,20 +192,23 @@ def match_conflict(criteria: AccountSearchCriteria, reason: MatchReason, candida
 
 
 def explain_candidates(
-    claimant: Claimant, candidates: Sequence[Candidate], settings: LinkSettings
+    claimant: Claimant, candidates: Sequence[Candidate], settings: LinkSettings, former: FormerPeople = _NOBODY
 ) -> dict[str, Evidence]:
     """Return the evidence for each of these accounts by LMS ID, however little it has in common with the person."""
     ours = describe_person(claimant.person, claimant.directory_name)
+    described = describe_accounts(candidates, settings, ours.numbers, former)
     return {
         account.lms_id: compare(claimant.person, ours, account, theirs)
-        for account, theirs in zip(candidates, describe_accounts(candidates, settings, ours.numbers), strict=True)
+        for account, theirs in zip(candidates, described, strict=True)
     }
 
 
-def _list_claims(claimants: Sequence[Claimant], accounts: Sequence[Candidate], settings: LinkSettings) -> list[_Claim]:
+def _list_claims(
+    claimants: Sequence[Claimant], accounts: Sequence[Candidate], settings: LinkSettings, former: FormerPeople
+) -> list[_Claim]:
     people = [describe_person(claimant.person, claimant.directory_name) for claimant in claimants]
     known_numbers = frozenset(number for details in people for number in details.numbers)
-    described = describe_accounts(accounts, settings, known_numbers)
+    described = describe_accounts(accounts, settings, known_numbers, former)
     index: dict[IndexKey, list[int]] = defaultdict(list)
     for position, details in enumerate(described):
         for key in details.list_index_keys():
@@ -213,10 +229,18 @@ def _list_claims(claimants: Sequence[Claimant], accounts: Sequence[Candidate], s
             if _is_plausible(evidence):
                 has_other_number = bool((theirs.employee_numbers - ours.numbers) & known_numbers)
                 is_rare = ours.full_name in rare_names
-                claims.append(
-                    _weigh(claimant.key, account, evidence, is_rare=is_rare, has_other_number=has_other_number)
-                )
+                claim = _weigh(claimant.key, account, evidence, is_rare=is_rare, has_other_number=has_other_number)
+                owner = former.get(account.idnumber)
+                claims += [claim] if owner is None else _list_merger_claims(claim, claimant.person, owner)
     return claims
+
+
+def _list_merger_claims(claim: _Claim, person: Person, owner: Person) -> list[_Claim]:
+    """Return the claim on an old trust's account, unless a handover would close an account that is in use."""
+    if person.state not in ("employee", "applicant", "non_staff"):
+        return []
+    is_doubtful = person.state != "employee" and owner.state == "employee"  # an offer can be withdrawn
+    return [replace(claim, is_contradicted=claim.is_contradicted or is_doubtful, is_from_old_trust=True)]
 
 
 def _list_last_resorts(
@@ -327,6 +351,8 @@ def _decide(
     lms_id = best.account.lms_id
     evidence = {claim.account.lms_id: claim.evidence for claim in (best, *others)[:_MAX_CANDIDATES]}
     reason: MatchReason
+    if best.is_from_old_trust:
+        settings = settings.model_copy(update={"by": "auto"})
     if others:
         reason = "several-candidates"
     elif holders.get(lms_id, best.key) != best.key:

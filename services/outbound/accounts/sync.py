@@ -1,7 +1,7 @@
 """One sync pass over a trust's accounts: each out-of-date account takes its next step."""
 
 import time
-from collections.abc import Mapping, Sequence
+from collections.abc import Awaitable, Callable, Mapping, Sequence
 from dataclasses import replace
 from datetime import date, timedelta
 from itertools import groupby
@@ -28,6 +28,7 @@ from services.outbound.desired_state import needs_directory_lookup
 from services.outbound.domain import AccountStep
 from services.outbound.learning import pending as due_learning
 from services.outbound.lms import refusals
+from services.outbound.mergers.handover import AccountHandover
 from shared import events
 from shared.codes import AccountCode
 from shared.config import TrustConfig
@@ -43,14 +44,22 @@ class AccountSync:
     """Synchronises one trust's accounts with their desired state."""
 
     def __init__(
-        self, work: UnitOfWorkFactory, trust: TrustConfig, accounts: Accounts, directory: Directory | None
+        self,
+        work: UnitOfWorkFactory,
+        trust: TrustConfig,
+        accounts: Accounts,
+        directory: Directory | None,
+        handover: AccountHandover,
+        keep_open: Callable[[], Awaitable[int]],
     ) -> None:
+        """``keep_open`` puts off the suspensions that wait for a merger, and returns their number."""
+        self._keep_open = keep_open
         self._work = work
         self._trust = trust
         self._accounts = accounts
         self._reader = AccountReader(work, trust, accounts, directory)
-        self._linker = AccountLinker(work, trust, accounts)
-        self._takeover = AccountTakeover(work, trust, accounts)
+        self._linker = AccountLinker(work, trust, accounts, handover.old_trusts)
+        self._takeover = AccountTakeover(work, trust, accounts, handover)
         self._second_accounts = SecondAccountFinder(work, trust, accounts)
         self._are_addresses_checked = False
         self._followers = refusals.RefusalRetrier(trust.vpd, "accounts", accounts)
@@ -69,6 +78,8 @@ class AccountSync:
         rows = await self._load_pending(day)
         if not rows:
             return await self._check_addresses()
+        if kept_open := await self._keep_open():  # the rows may include leavers who have arrived during this pass
+            return kept_open
         self._are_addresses_checked = False
         names = await self._reader.look_up_usernames(rows)
         refreshed = await self._write_idnumbers(await self._reader.refresh(rows, names, day))

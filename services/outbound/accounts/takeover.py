@@ -9,6 +9,7 @@ from services.outbound.accounts.driver_calls import CANNOT_KEEP_IDNUMBER, get_li
 from services.outbound.accounts.pending import AccountRow
 from services.outbound.accounts.steps import build_linked_account
 from services.outbound.desired_state import make_idnumber
+from services.outbound.mergers.handover import AccountHandover
 from services.outbound.reverting import earlier_store
 from services.outbound.reverting.earlier_store import EarlierValue
 from shared.config import TrustConfig
@@ -25,7 +26,10 @@ Outcome = Account | OperationResult
 class AccountTakeover:
     """Takes over one trust's linked accounts."""
 
-    def __init__(self, work: UnitOfWorkFactory, trust: TrustConfig, accounts: Accounts) -> None:
+    def __init__(
+        self, work: UnitOfWorkFactory, trust: TrustConfig, accounts: Accounts, handover: AccountHandover
+    ) -> None:
+        self._handover = handover
         self._work = work
         self._trust = trust
         self._accounts = accounts
@@ -37,9 +41,12 @@ class AccountTakeover:
         candidates = {
             person_id: candidate for person_id, match in matches.items() if (candidate := match.candidate(match.lms_id))
         }
-        known = [row for row in rows if row.person_id in candidates]
+        refusals = await self._handover.release(candidates)
+        known = [row for row in rows if row.person_id in candidates and row.person_id not in refusals]
         links = await get_link_driver(self._accounts)
         outcomes = await (self._link(links, known, candidates) if links else self._adopt(known, candidates))
+        await self._finish_handovers(known, outcomes)
+        outcomes |= refusals
         return {row.person_id: outcomes.get(row.person_id, _NO_ACCOUNT) for row in rows}
 
     async def write_idnumbers(self, accounts: Mapping[str, Account]) -> dict[str, Outcome]:
@@ -64,6 +71,20 @@ class AccountTakeover:
             values = [EarlierValue(person_id, "account", account=account) for person_id, account in accounts.items()]
             async with self._work.engine.begin() as connection:
                 await earlier_store.record(connection, self._trust.vpd, "accounts", values)
+
+    async def _finish_handovers(self, rows: Sequence[AccountRow], outcomes: Mapping[str, Outcome]) -> None:
+        """Carry over the jobs of accounts from an old trust. One that could not be linked goes back to that trust."""
+        await self._handover.give_back(
+            [key for key, item in outcomes.items() if isinstance(item, OperationResult) and item.status == "rejected"]
+        )
+        await self._handover.carry_jobs_over(
+            [
+                row
+                for row in rows
+                if isinstance(account := outcomes.get(row.person_id), Account)
+                and "jobs" not in ownership.list_lms_owned(self._trust, account, is_linked=True)
+            ]
+        )
 
     async def _link(
         self, links: SupportsLinks, rows: Sequence[AccountRow], candidates: Mapping[str, Candidate]

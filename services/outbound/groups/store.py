@@ -117,7 +117,8 @@ SELECT vpd || '-' || person_id FROM outbound.accounts WHERE related <> '{{}}' AN
 
 _LOCK: Final = text(f"""
 SELECT a.vpd, a.person_id, a.person, COALESCE(a.own_person, a.person) AS own_person, a.holder, a.related, a.file_no,
-    a.stream, a.matched, a.seen IS NOT NULL OR a.not_before IS NOT NULL OR a.matched = 'linked' AS has_account,
+    a.stream, a.matched,
+    a.seen IS NOT NULL OR a.not_before IS NOT NULL OR a.matched IN ('linked', 'handed-over') AS has_account,
     CAST(a.seen->>'suspended' AS boolean) AS is_suspended,
     a.lms_suspends OR a.matched = 'linked' AND a.closed_on IS NULL AS is_locked_by_lms,
     COALESCE(NULLIF(a.seen->>'lms_id', ''), (SELECT m.lms_id FROM outbound.matches m

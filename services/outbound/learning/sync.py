@@ -15,6 +15,7 @@ from services.outbound.learning import pending as due_learning
 from services.outbound.learning.copies import Delivery, Kind
 from services.outbound.learning.pending import DeliveryRow
 from services.outbound.lms import refusals
+from services.outbound.mergers.training import skip_inherited
 from services.outbound.reverting import earlier_store
 from services.outbound.reverting.earlier_store import EarlierValue
 from shared import events
@@ -189,7 +190,7 @@ class TrainingSync:
         return [write for write in writes if write.result.code not in EXPIRED_CODES] + fallbacks
 
     async def _write_evidence(self, rows: Sequence[DeliveryRow]) -> list[Write]:
-        if not rows:
+        if not (rows := await skip_inherited(self._work, self._trust.vpd, rows)):
             return []
         started = time.time_ns()
         results = await self._learning.add_evidence([self._to_evidence(row) for row in rows])

@@ -9,6 +9,7 @@ from services.outbound.accounts import ownership, steps
 from services.outbound.accounts.driver_calls import CANNOT_KEEP_IDNUMBER
 from services.outbound.accounts.pending import AccountRow
 from services.outbound.domain import AccountStep
+from services.outbound.mergers.preview import PendingHandover
 from shared.codes import AccountCode
 from shared.config import TrustConfig
 from shared.lms.product import Capability
@@ -34,6 +35,7 @@ class AccountForecast:
     items: tuple[Item, ...] = ()
     account: Account | None = None
     lms_owns_jobs: bool = False
+    handover: PendingHandover | None = None
 
 
 def forecast_account(

@@ -1,6 +1,6 @@
 """Carries out a requested plan. It runs between sync passes, under the LMS lease."""
 
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Sequence
 
 import msgspec
 import structlog
@@ -30,7 +30,9 @@ class Planner:
         trust: TrustConfig,
         site: LmsDrivers,
         refresh_matches: Callable[[], Awaitable[object]],
+        old_trusts: Sequence[str] = (),
     ) -> None:
+        self._old_trusts = old_trusts
         self._work = work
         self._trust = trust
         self._vpd = trust.vpd
@@ -75,8 +77,8 @@ class Planner:
         position = 1
         for source in (
             preview_matches(work, trust),
-            preview_accounts(work, trust, site),
-            preview_training(work, trust, site),
+            preview_accounts(work, trust, site, self._old_trusts),
+            preview_training(work, trust, site, self._old_trusts),
             preview_completions(work, trust),
         ):
             async with read_ahead(source) as pages:

@@ -20,13 +20,16 @@ from services.outbound.learning import pending as due_learning
 from services.outbound.learning.pending import DeliveryRow
 from services.outbound.learning.sync import EXPIRED_CODES
 from services.outbound.lms.drivers import LmsDrivers
+from services.outbound.mergers.jobs import pair_old_jobs
+from services.outbound.mergers.preview import load_pending_handovers
+from services.outbound.mergers.training import InheritedCopy, load_inherited
 from services.outbound.plan.forecast import AccountForecast, Item, describe_job, forecast_account
 from services.outbound.plan.stages import Stage
 from shared.common.read_ahead import read_ahead
 from shared.config import TrustConfig
 from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.events import TrainingCopy
-from shared.lms.linking_port import CompletionPreview, SupportsCompletionPreview
+from shared.lms.linking_port import CompletionPreview, ExistingJob, SupportsCompletionPreview
 from shared.lms.writer_port import Jobs, ListingUnsupportedError
 
 PAGE_SIZE: Final = 500
@@ -56,16 +59,17 @@ class _TrainingPage:
     withdrawals: Sequence[tuple[str, Item]]
     wanted: Sequence[DeliveryRow]
     lms_completions: Mapping[str, set[TrainingCopy]]
+    inherited: Mapping[str, Sequence[InheritedCopy]]
 
 
 async def preview_accounts(
-    work: UnitOfWorkFactory, trust: TrustConfig, site: LmsDrivers
+    work: UnitOfWorkFactory, trust: TrustConfig, site: LmsDrivers, old_trusts: Sequence[str] = ()
 ) -> AsyncGenerator[list[PlannedChange], None]:
     """Yield pages of the changes to hierarchies, accounts and jobs, and of the e-mails that they cause."""
     jobs = site.jobs if trust.syncs_jobs else None
     if jobs is not None and trust.accounts.hierarchies:
         yield await _preview_hierarchy(work, trust)
-    async for forecasts in _forecast_pages(work, trust, site, reads_lms=True):
+    async for forecasts in _forecast_pages(work, trust, site, old_trusts, reads_lms=True):
         items = {person_id: list(forecast.items) for person_id, forecast in forecasts.items()}
         if jobs is not None:
             for person_id, item in await _preview_jobs(work, trust, jobs, forecasts):
@@ -74,27 +78,29 @@ async def preview_accounts(
 
 
 async def preview_training(
-    work: UnitOfWorkFactory, trust: TrustConfig, site: LmsDrivers
+    work: UnitOfWorkFactory, trust: TrustConfig, site: LmsDrivers, old_trusts: Sequence[str] = ()
 ) -> AsyncGenerator[list[PlannedChange], None]:
     """Yield pages of the training that would be written or withdrawn once the accounts exist."""
-    async with read_ahead(_load_training_pages(work, trust, site)) as pages:  # while the LMS answers
+    async with read_ahead(_load_training_pages(work, trust, site, old_trusts)) as pages:  # while the LMS answers
         async for page in pages:
             items = list(page.withdrawals)
-            for row, preview in zip(page.wanted, await _preview_completions(trust, site, page.wanted), strict=True):
+            for row, preview in zip(page.wanted, await _preview_completions(trust, site, page), strict=True):
                 is_duplicate = row.has_certification_in_lms(page.lms_completions[row.person_id])
+                is_duplicate |= any(copy.is_copy_of(row.content) for copy in page.inherited[row.person_id])
                 items += ((row.person_id, item) for item in _describe_delivery(row, preview, is_duplicate=is_duplicate))
             yield [_to_change("training", page.forecasts[owner].row, item) for owner, item in items]
 
 
 async def _load_training_pages(
-    work: UnitOfWorkFactory, trust: TrustConfig, site: LmsDrivers
+    work: UnitOfWorkFactory, trust: TrustConfig, site: LmsDrivers, old_trusts: Sequence[str] = ()
 ) -> AsyncGenerator[_TrainingPage, None]:
     today = work.clock.today().isoformat()
-    async for forecasts in _forecast_pages(work, trust, site, reads_lms=False):
+    async for forecasts in _forecast_pages(work, trust, site, old_trusts, reads_lms=False):
         owners = [key for key, forecast in forecasts.items() if forecast.account and not forecast.row.person.same_as]
         async with work.reading() as connection:
             rows = await due_learning.load_due_deliveries(connection, trust.vpd, owners)
             own = await due_learning.load_lms_completions(connection, trust.vpd, owners)
+            inherited = await load_inherited(connection, trust.vpd, owners)
             corrected = {row.person_id for row in rows if row.delivery.retired}
             needed = await due_learning.load_needed_certifications(connection, trust.vpd, corrected)
         withdrawals = [
@@ -104,11 +110,12 @@ async def _load_training_pages(
             if not copies.is_needed(copy, row.delivery, needed[row.person_id])
         ]
         wanted = [row for row in rows if row.delivery.state == "wanted" and row.content["achieved_on"] <= today]
-        yield _TrainingPage(forecasts, withdrawals, wanted, own)
+        inherited |= {key: list(item.handover.training) for key, item in forecasts.items() if item.handover}
+        yield _TrainingPage(forecasts, withdrawals, wanted, own, inherited)
 
 
 async def _forecast_pages(
-    work: UnitOfWorkFactory, trust: TrustConfig, site: LmsDrivers, *, reads_lms: bool
+    work: UnitOfWorkFactory, trust: TrustConfig, site: LmsDrivers, old_trusts: Sequence[str], *, reads_lms: bool
 ) -> AsyncIterator[dict[str, AccountForecast]]:
     reader, day, after = AccountReader(work, trust, site.accounts), work.clock.today(), ""
     can_link = await get_link_driver(site.accounts) is not None
@@ -118,6 +125,7 @@ async def _forecast_pages(
             rows = await pending.load_page(connection, trust.vpd, after, PAGE_SIZE)
             untouched = [row.person_id for row in rows if row.seen is None and row.matched == "linked"]
             matches = await match_store.load_matches(connection, trust.vpd, untouched)
+            handovers = await load_pending_handovers(connection, matches, old_trusts)
         if not rows:
             return
         after = rows[-1].person_id
@@ -128,7 +136,10 @@ async def _forecast_pages(
             match = matches.get(row.person_id)
             candidate = match.candidate(match.lms_id) if match else None
             current = replace(row, seen=build_linked_account(trust, row, candidate, day)) if candidate else row
-            forecasts[row.person_id] = forecast_account(trust, current, day, can_link=can_link, can_send=can_send)
+            if handover := handovers.get(row.person_id):
+                current = replace(current, closed_on=handover.closed_on)
+            forecast = forecast_account(trust, current, day, can_link=can_link, can_send=can_send)
+            forecasts[row.person_id] = replace(forecast, handover=handover) if handover else forecast
         yield forecasts
 
 
@@ -157,6 +168,10 @@ async def _preview_jobs(
     adoptable = await find_adoptable_jobs(driver, trust.vpd, rows, desired, work.clock.today())
     items = []
     for row in rows:
+        if handover := forecasts[row.person_id].handover:
+            old_jobs = [ExistingJob("", job, "") for job in handover.jobs]
+            pairs = pair_old_jobs(row.person, desired[row.person_id], old_jobs, work.clock.today())
+            adoptable |= {(row.person_id, key): job for key, job in pairs.items()}
         for key in sorted(desired[row.person_id].keys() | row.jobs.keys()):
             existing = adoptable.get((row.person_id, key))
             before = describe_job(existing.job if existing else row.jobs.get(key))
@@ -167,10 +182,16 @@ async def _preview_jobs(
 
 
 async def _preview_completions(
-    trust: TrustConfig, site: LmsDrivers, rows: Sequence[DeliveryRow]
+    trust: TrustConfig, site: LmsDrivers, page: _TrainingPage
 ) -> list[CompletionPreview | None]:
     """Return what the LMS would do with each certification, and None for evidence."""
-    certifications = [row.to_certification(trust.vpd, set()) for row in rows if row.delivery.kind == "certification"]
+    rows = page.wanted
+    certifications = [
+        replace(item, idnumber=handover.old_key) if (handover := page.forecasts[row.person_id].handover) else item
+        for row in rows
+        if row.delivery.kind == "certification"
+        for item in (row.to_certification(trust.vpd, set()),)
+    ]
     previews = [_CERTIFIED] * len(certifications)
     driver: object = site.learning
     if certifications and isinstance(driver, SupportsCompletionPreview):

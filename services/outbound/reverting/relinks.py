@@ -8,7 +8,6 @@ from collections.abc import Sequence
 from services.outbound.accounts import match_store, pending
 from services.outbound.accounts.match_store import AuditedDecision, StoredMatch
 from services.outbound.accounts.match_survey import SiteSurvey
-from services.outbound.accounts.matching import has_bridge_idnumber
 from services.outbound.lms import refusals
 from services.outbound.reverting import state_store
 from shared.config import TrustConfig
@@ -17,7 +16,11 @@ from shared.lms.writer_port import Accounts
 
 
 async def cancel_impossible_relinks(
-    work: UnitOfWorkFactory, trust: TrustConfig, driver: Accounts, matches: Sequence[StoredMatch]
+    work: UnitOfWorkFactory,
+    trust: TrustConfig,
+    driver: Accounts,
+    matches: Sequence[StoredMatch],
+    old_trusts: Sequence[str],
 ) -> int:
     """Cancel the changes of account whose new account is missing or someone else's, and return their number."""
     relinks = {match.person_id: match for match in matches if match.next_lms_id and match.reason == "decided"}
@@ -25,13 +28,13 @@ async def cancel_impossible_relinks(
         return 0
     async with work.reading() as connection:
         rows = [row for row in await pending.load_accounts(connection, trust.vpd, relinks) if row.seen]
-    survey = SiteSurvey(work, trust, driver)
+    survey = SiteSurvey(work, trust, driver, old_trusts=old_trusts)
     is_listed = bool(rows) and await survey.read_accounts(rows, {})
     cancelled = 0
     for row in rows:
         match, now = relinks[row.person_id], work.clock.now()
         account = survey.accounts.get(match.next_lms_id) or (None if is_listed else match.candidate(match.next_lms_id))
-        if account is not None and not has_bridge_idnumber(account):
+        if account is not None and survey.is_claimable(account):
             continue
         code = "account-not-found" if account is None else "belongs-to-another"
         async with work.unit() as uow:

@@ -12,6 +12,7 @@ from services.outbound.accounts.pending import AccountRow
 from services.outbound.accounts.steps import build_linked_account
 from services.outbound.desired_state import make_idnumber
 from services.outbound.lms.drivers import LmsDrivers
+from services.outbound.mergers.handover import AccountHandover
 from services.outbound.reverting import earlier_store, state_store
 from services.outbound.reverting.accounts import (
     NOT_IMPORTED_YET,
@@ -37,7 +38,10 @@ EarlierByPerson = Mapping[str, Sequence[EarlierValue]]
 class Reverter:
     """Reverts the bridge's writes in one trust's LMS."""
 
-    def __init__(self, work: UnitOfWorkFactory, trust: TrustConfig, site: LmsDrivers) -> None:
+    def __init__(
+        self, work: UnitOfWorkFactory, trust: TrustConfig, site: LmsDrivers, handover: AccountHandover
+    ) -> None:
+        self._handover = handover
         self._work = work
         self._trust = trust
         self._vpd = trust.vpd
@@ -54,7 +58,8 @@ class Reverter:
                 await state_store.list_stages_to_roll_back(connection, self._vpd) if self._trust.is_planning else []
             )
         matches = [match for match in returning if match.person_id not in self._retry_at]
-        if cancelled := await cancel_impossible_relinks(self._work, self._trust, self._site.accounts, matches):
+        driver, old_trusts = self._site.accounts, self._handover.old_trusts
+        if cancelled := await cancel_impossible_relinks(self._work, self._trust, driver, matches, old_trusts):
             return cancelled  # the next pass reads the remaining matches afresh
         done = await self._undo_links(matches) if matches else 0
         return done + (await self._roll_back(stages[0], limit) if stages else 0)
@@ -76,6 +81,7 @@ class Reverter:
         unfinished = await self._revert_accounts(reversals)
         finished = [match for match in matches if match.person_id not in unfinished]
         await self._remove_links(finished, {row.person_id: row.seen.lms_id for row in rows if row.seen})
+        await self._handover.give_back([match.person_id for match in finished])
         async with self._work.engine.begin() as connection:
             for match in finished:
                 await match_store.finish_unlink(connection, self._vpd, match, self._work.clock.now())
@@ -118,8 +124,11 @@ class Reverter:
                 report_failures(self._vpd, await driver.unlink_accounts(links, retracts_training=was_linked))
 
     async def _roll_back(self, stage: Cause, limit: int) -> int:
-        async with self._work.engine.begin() as connection:
+        async with self._work.reading() as connection:
             remaining = await earlier_store.list_people(connection, self._vpd, stage, limit)
+        if not remaining and stage == "accounts":
+            await self._handover.give_back(None)  # also those whose handover was interrupted
+        async with self._work.engine.begin() as connection:
             if not remaining:
                 await state_store.finish_rollback(connection, self._vpd, stage)
                 return 1
@@ -156,6 +165,7 @@ class Reverter:
             await state_store.save_accounts(connection, self._vpd, accounts)
             await earlier_store.delete(connection, self._vpd, ("link",), untouched)
             await earlier_store.delete(connection, self._vpd, ("accounts",), earlier.keys() - unfinished.keys())
+        await self._handover.give_back(untouched)
 
     async def _revert_jobs(self, earlier: EarlierByPerson, *, removes_all: bool) -> None:
         """Revert the recorded jobs. With ``removes_all``, also remove those that have no record."""

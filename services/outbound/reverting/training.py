@@ -6,6 +6,7 @@ from functools import partial
 from services.outbound.desired_state import make_idnumber
 from services.outbound.learning import copies, pending, store
 from services.outbound.learning.pending import DeliveryRow
+from services.outbound.mergers.training import add_inherited_certifications
 from services.outbound.reverting.accounts import report_failures
 from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.events import TrainingCopy
@@ -25,6 +26,7 @@ async def revert_training(
     async with work.reading() as connection:
         rows = await pending.load_written_deliveries(connection, vpd, owners)
         own = await pending.load_lms_completions(connection, vpd, owners)
+        await add_inherited_certifications(connection, vpd, owners, own)
     gained = [
         (row, row.delivery.written.difference(earlier[row.person_id, row.key] if earlier else ()))
         for row in rows

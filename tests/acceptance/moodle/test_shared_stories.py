@@ -41,6 +41,10 @@ from tests.acceptance.test_restored_lms import (
     test_restore_does_not_undo_corrections,
     test_restored_lms_is_repaired_by_the_next_night,
 )
+from tests.acceptance.test_trust_merger import (
+    test_matching_hands_accounts_over_although_the_old_trust_has_ended_everyone,
+    test_plan_with_a_table_of_numbers_hands_accounts_over_and_can_be_reversed,
+)
 from tests.acceptance.test_validity import (
     test_accepted_training_stays_accepted_when_esr_saves_it_again_after_the_hire,
     test_age_of_transferred_training_counts_to_the_projected_hire_date,

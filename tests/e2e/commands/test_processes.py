@@ -31,6 +31,7 @@ CASES = [
     ("accounts show FOLDER 9000001", 0, '"suspended": false'),
     ("accounts upcoming FOLDER", 0, "[]"),
     ("accounts unmatched FOLDER", 0, "[]"),
+    ("merger show FOLDER", 0, '"handed_over": 0'),
     ("reconcile FOLDER", 0, "Accounts and training records not verified"),
     ("plan FOLDER", 2, "set 'mode: plan'"),
     ("reconciliation list FOLDER", 0, "[]"),

@@ -1,0 +1,1 @@
+"""Hands accounts over from the old trusts of a merger to the new one."""
