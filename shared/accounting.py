@@ -88,7 +88,7 @@ REASONS: Final = {
     Fate.IGNORED_UNKNOWN_TYPE: "the record type is not in the profile (R105)",
     Fate.IGNORED_HELD_BY_ESR: "ESR already has this achievement, so it is not sent back",
     Fate.IGNORED_UNMAPPED_CERTIFICATION: "the certification is not mapped to an ESR competence",
-    Fate.IGNORED_NOT_USED: "the bridge does not use this type of record, or it belongs to another trust",
+    Fate.IGNORED_NOT_USED: "the bridge does not use it, or not for this record or trust",
     Fate.DEAD_LETTERED: "could not be processed (see the failed record)",
 }
 

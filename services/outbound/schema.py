@@ -87,7 +87,7 @@ ACCOUNTS: Final = Table(
     Column("own_person", JSONB, comment="the record as published, if it has ever had links"),
     Column("holder", Text, nullable=False, server_default="", comment="key of the group's account"),
     Column("related", ARRAY(Text), nullable=False, server_default="{}", comment="keys it links to"),
-    Column("borrowed_email", Text, nullable=False, server_default="", comment="from another record"),
+    Column("borrowed_emails", ARRAY(Text), comment="from other records, in lower case"),
     Column("handover", JSONB, comment="who has the account since a merger, and its state before"),
     Column("inherited", JSONB, comment="whose account it was before a merger, and its training"),
     Column("kept_open_since", Date, comment="its suspension waits for a merger"),

@@ -7,7 +7,7 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.outbound.accounts import match_schema  # noqa: F401 - adds its tables to METADATA
 from services.outbound.plan import schema as plan_schema  # noqa: F401
-from services.outbound.schema import COMPLETIONS, DELIVERIES, METADATA, SCHEMA
+from services.outbound.schema import COMPLETIONS, METADATA, SCHEMA
 
 __all__ = ["METADATA", "SCHEMA", "count_account_warnings", "count_by_state"]
 
@@ -16,11 +16,7 @@ async def count_by_state(connection: AsyncConnection, vpd: str) -> dict[str, dic
     """Count a trust's accounts, deliveries and completions by state."""
     number = func.count().label("number")
     accounts = await connection.execute(_ACCOUNT_STATES, {"vpd": vpd})
-    deliveries = await connection.execute(
-        select(DELIVERIES.c.kind, DELIVERIES.c.state, number)
-        .where(DELIVERIES.c.vpd == vpd)
-        .group_by(DELIVERIES.c.kind, DELIVERIES.c.state)
-    )
+    deliveries = await connection.execute(_DELIVERY_STATES, {"vpd": vpd})
     completions = await connection.execute(
         select(COMPLETIONS.c.state, number).where(COMPLETIONS.c.vpd == vpd).group_by(COMPLETIONS.c.state)
     )
@@ -45,9 +41,16 @@ _ACCOUNT_WARNINGS: Final = text(
     "WHERE vpd = :vpd AND warnings <> '' AND NOT (seen->>'suspended')::boolean GROUP BY 1 ORDER BY 1"
 )
 
+_DELIVERY_STATES: Final = text("""
+SELECT kind, state, count(*) AS number FROM outbound.deliveries WHERE vpd = :vpd AND NOT (state = 'wanted'
+    AND person_id IN (SELECT person_id FROM outbound.accounts WHERE vpd = :vpd AND person->>'same_as' <> ''))
+GROUP BY 1, 2
+""")
+"""A merged record's pending training is left out, because the holder's record delivers it."""
+
 _ACCOUNT_STATES: Final = text(
     "SELECT CASE WHEN refused <> '' THEN 'refused' WHEN seen IS NULL AND dirty THEN 'waiting' "
-    "WHEN seen IS NULL THEN 'none' "
+    "WHEN seen IS NULL AND holder NOT IN ('', vpd || '-' || person_id) THEN 'merged' WHEN seen IS NULL THEN 'none' "
     "WHEN (seen->>'suspended')::boolean THEN 'suspended' "
     "WHEN seen->>'account_type' = 'TEMP' THEN 'temporary' ELSE 'permanent' END AS state, count(*) AS number "
     "FROM outbound.accounts WHERE vpd = :vpd GROUP BY 1"

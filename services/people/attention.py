@@ -7,6 +7,7 @@ from typing import Final
 from sqlalchemy import select, text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
+from services.people.duplicates.pairs import IS_IMPLIED
 from services.people.restriction_store import parse_settings
 from services.people.schema import RESTRICTIONS
 from shared.config import TrustConfig
@@ -32,11 +33,12 @@ async def find_issues(connection: AsyncConnection, trusts: Sequence[TrustConfig]
     ]
 
 
-_OPEN_DUPLICATES: Final = text("""
+_OPEN_DUPLICATES: Final = text(f"""
 SELECT vpd, count(*) AS number
-FROM (SELECT vpd, state FROM people.duplicates UNION ALL SELECT vpd, state FROM people.links) pairs
+FROM (SELECT vpd, state FROM people.duplicates WHERE NOT {IS_IMPLIED}
+    UNION ALL SELECT vpd, state FROM people.links) pairs
 WHERE vpd = ANY(CAST(:vpd AS text[])) AND state = 'open' GROUP BY vpd
-""")
+""")  # noqa: S608 - a constant
 
 _UNLINKED_PLACEMENTS: Final = text("""
 SELECT vpd, reason, count(*) AS number FROM people.unlinked_placements

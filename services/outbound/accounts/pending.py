@@ -54,8 +54,8 @@ class AccountRow:
     """Whether several people have the person's e-mail address."""
     has_been_grouped: bool = False
     """Whether the account may have been written from another of the person's records."""
-    borrowed_email: str = ""
-    """The last address that it was given from such a record."""
+    borrowed_emails: Sequence[str] = ()
+    """The addresses that it was given from such records, in lower case."""
     is_refreshed: bool = False
     """Whether ``seen`` has values from the LMS that are not stored yet."""
 
@@ -180,7 +180,7 @@ def _to_account_row(row: Row[Any]) -> AccountRow:
         row.taken,
         row.has_shared_address,
         row.has_been_grouped,
-        row.borrowed_email,
+        row.borrowed_emails or (),
     )
 
 
@@ -242,7 +242,7 @@ _IS_READY: Final = f"(a.not_before IS NULL OR a.not_before <= :now) AND {ACCOUNT
 _SELECT_ACCOUNTS: Final = (
     "SELECT a.person_id, a.revision, a.person, a.seen, a.matched, a.directory_name, a.closes_on, a.closed_on, "
     f"a.refused, a.stream, a.file_no, a.taken, a.dirty, {HAS_SHARED_ADDRESS} AS has_shared_address, "
-    "a.own_person IS NOT NULL AS has_been_grouped, a.borrowed_email FROM outbound.accounts a"
+    "a.own_person IS NOT NULL AS has_been_grouped, a.borrowed_emails FROM outbound.accounts a"
 )
 
 _IS_OPEN: Final = build_write_condition("accounts", "a")

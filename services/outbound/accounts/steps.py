@@ -30,7 +30,7 @@ def build_desired_account(trust: TrustConfig, row: AccountRow, directory_name: s
     if row.seen is not None:
         owned = list_lms_owned(trust, row)
         current = row.seen
-        if "email" not in owned and current.email.casefold() == row.borrowed_email.casefold() != "":
+        if "email" not in owned and current.email.lower() in row.borrowed_emails:
             # It is not kept as the better address, because after an undo it is someone else's.
             current = replace(current, email="", has_work_email=False)
         desired = ownership.keep_lms_values(desired, current, owned, is_linked=row.is_linked)

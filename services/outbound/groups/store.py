@@ -87,12 +87,13 @@ def _to_member(row: Row[Any], policy: AccountPolicy) -> Member:
 async def _save_person(
     connection: AsyncConnection, row: Row[Any], role: Role, current: Row[Any], policy: AccountPolicy | None
 ) -> None:
+    borrowed = {*(row.borrowed_emails or ()), role.person.email.lower()} - {"", row.own_person.get("email", "").lower()}
     values = {
         "vpd": row.vpd,
         "person_id": row.person_id,
         "person": msgspec.json.encode(role.person).decode(),
         "closes_on": policy and suspension_date(role.person, policy),
-        "borrowed_email": role.person.email if role.person.email != row.own_person.get("email", "") else "",
+        "borrowed_emails": sorted(borrowed),
         "file_no": current.file_no,
         "stream": current.stream,
         # An operator merges a trust's own records one by one. Between trusts a rule does, so the guard applies.
@@ -117,7 +118,7 @@ SELECT vpd || '-' || person_id FROM outbound.accounts WHERE related <> '{{}}' AN
 
 _LOCK: Final = text(f"""
 SELECT a.vpd, a.person_id, a.person, COALESCE(a.own_person, a.person) AS own_person, a.holder, a.related, a.file_no,
-    a.stream, a.matched,
+    a.borrowed_emails, a.stream, a.matched,
     a.seen IS NOT NULL OR a.not_before IS NOT NULL OR a.matched IN ('linked', 'handed-over') AS has_account,
     CAST(a.seen->>'suspended' AS boolean) AS is_suspended,
     a.lms_suspends OR a.matched = 'linked' AND a.closed_on IS NULL AS is_locked_by_lms,
@@ -140,7 +141,7 @@ _SAVE_PERSON: Final = text("""
 UPDATE outbound.accounts SET own_person = COALESCE(own_person, person), person = CAST(:person AS jsonb),
     revision = revision + 1, file_no = :file_no, stream = :stream, closes_on = :closes_on, look_on = :closes_on,
     dirty = true, jobs_dirty = true, refused = '', jobs_refused = '', directory_name = '',
-    borrowed_email = COALESCE(NULLIF(:borrowed_email, ''), borrowed_email),
+    borrowed_emails = :borrowed_emails,
     released = :is_released OR released AND CAST(:closes_on AS date) IS NOT NULL,
     matched = CASE WHEN matched = 'asked' OR matched = 'new' AND seen IS NULL AND not_before IS NULL
         THEN '' ELSE matched END

@@ -47,6 +47,8 @@ class JobsRow:
     is_linked: bool = False
     is_lms_owned: bool = False
     """Whether the LMS owns the account's jobs, so that the bridge leaves them alone."""
+    has_been_grouped: bool = False
+    """Whether the account may have been given the jobs of another of the person's records."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -168,6 +170,7 @@ def _to_jobs_row(trust: TrustConfig, row: Row[Any]) -> JobsRow:
         row.jobs_refused,
         is_linked,
         "jobs" in list_lms_owned(trust, account, is_linked=is_linked),
+        row.has_been_grouped,
     )
 
 
@@ -269,8 +272,8 @@ _REQUEUE_CHILDREN: Final = text(
 )
 
 _SELECT_PEOPLE: Final = (
-    "SELECT a.person_id, a.revision, a.file_no, a.person, a.seen, a.matched, a.jobs, a.jobs_refused "
-    "FROM outbound.accounts a WHERE a.vpd = :vpd"
+    "SELECT a.person_id, a.revision, a.file_no, a.person, a.seen, a.matched, a.jobs, a.jobs_refused, "
+    "a.own_person IS NOT NULL AS has_been_grouped FROM outbound.accounts a WHERE a.vpd = :vpd"
 )
 
 _PEOPLE: Final = text(

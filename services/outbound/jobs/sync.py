@@ -227,7 +227,9 @@ def list_desired_jobs(trust: TrustConfig, row: JobsRow) -> Mapping[str, JobAssig
     if row.is_lms_owned:
         return row.jobs
     if row.closed or row.person.state in _ENDED_STATES:
-        return ended_jobs(row.jobs, row.person)
+        # After a merge is undone, a job that began after this record's last day is the other record's.
+        last_day = row.person.termination_date if row.has_been_grouped else ""
+        return ended_jobs({key: job for key, job in row.jobs.items() if not "" < last_day < job.start}, row.person)
     return desired_jobs(trust.vpd, row.person, trust.accounts)
 
 

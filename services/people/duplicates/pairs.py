@@ -26,6 +26,12 @@ It identifies nobody, and comparing all such pairs would be too expensive.
 MAX_FACTS_SCANNED: Final = 100
 """The most date slices scanned to find those records."""
 
+IS_IMPLIED: Final = """(duplicates.state = 'open' AND (
+    SELECT count(DISTINCT COALESCE(NULLIF(p.person->>'same_as', ''), p.person_id)) = 1 AND count(*) = 2
+    FROM people.people p
+    WHERE p.vpd = duplicates.vpd AND p.person_id IN (duplicates.person_id, duplicates.other_person_id)))"""
+"""SQL condition: an open pair needs no decision, because both records are merged with a third."""
+
 _A_TO_Z: Final = frozenset("abcdefghijklmnopqrstuvwxyz")
 
 
@@ -148,7 +154,9 @@ async def get_pair(
 def _select_listed(vpd: str) -> Subquery:
     """Select a trust's own pairs, whose ``other_vpd`` is empty, and its side of the pairs on a shared site."""
     names = ("person_id", "other_person_id", "state", "agree", "who", "why", "decided_at")
-    own = select(*DUPLICATES.c[names], literal("").label("other_vpd")).where(DUPLICATES.c.vpd == vpd)
+    own = select(*DUPLICATES.c[names], literal("").label("other_vpd")).where(
+        DUPLICATES.c.vpd == vpd, text(f"NOT {IS_IMPLIED}")
+    )
     shared = select(*LINKS.c[names], LINKS.c.other_vpd).where(LINKS.c.vpd == vpd, LINKS.c.purpose == "shared-site")
     return union_all(own, shared).subquery()
 

@@ -109,9 +109,8 @@ def _find_employee(
 
 def _details_agree(host: LinkableRecord, employee: LinkableRecord) -> bool:
     """A number alone is not enough: a typing error, or a guess, would fetch a stranger's training."""
-    if host.identity.birth_date and employee.identity.birth_date:
-        return host.identity.birth_date == employee.identity.birth_date
-    return bool(host.identity.names & employee.identity.names)
+    birth_dates = {host.identity.birth_date, employee.identity.birth_date} - {""}
+    return len(birth_dates) < 2 and bool(host.identity.names & employee.identity.names)
 
 
 def _get_period(entry: NonStaff) -> dict[str, str]:

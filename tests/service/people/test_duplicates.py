@@ -7,7 +7,9 @@ from typing import Any
 import pytest
 from sqlalchemy import text
 
+from services.people.attention import find_issues
 from services.people.duplicates import pairs
+from shared.config import TrustConfig
 from shared.errors import DecisionError
 from shared.events import DuplicatePersonSuspected, PersonEvent
 from tests.service.people.rig import (
@@ -191,6 +193,9 @@ async def test_latest_hire_is_the_primary_of_three_records(rig: PeopleRig) -> No
     await rig.people.commands.decide_duplicate(VPD, "20", "21", "same", **WHO)
     await rig.people.commands.decide_duplicate(VPD, "21", "22", "same", **WHO)
     assert [(await rig.person(person_id)).same_as for person_id in ("20", "21", "22")] == ["22", "22", ""]
+    async with rig.work.reading() as connection:  # 20 and 22 need no decision of their own
+        assert await pairs.list_pairs(connection, VPD, "open", 10) == []
+        assert await find_issues(connection, [TrustConfig(vpd=VPD)], rig.work.clock.now()) == []
     await rig.people.commands.decide_duplicate(VPD, "21", "22", "undo", **WHO)
     assert [(await rig.person(person_id)).same_as for person_id in ("20", "21", "22")] == ["21", "", ""]
 

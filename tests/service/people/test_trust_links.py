@@ -301,6 +301,7 @@ async def test_corrected_number_removes_the_link_but_a_later_engagement_does_not
         ({"employee_number": "87654321"}, "unknown-number"),
         ({"employee_number": ""}, "unknown-number"),
         ({"last_name": "Rowan"}, "details-differ"),
+        ({"last_name": "Rowan", "date_of_birth": "1990-01-15"}, "details-differ"),
         ({"date_of_birth": "1991-02-02"}, "details-differ"),
     ],
 )
@@ -315,5 +316,5 @@ async def test_entry_that_cannot_be_linked_is_published_and_needs_attention(
     async with host.work.engine.connect() as connection:
         [listed] = await list_links(connection, OURS, "unlinked", 10, "")
     assert (listed["person_id"], listed["reason"], bool(listed["advice"])) == ("N-D1", reason, True)
-    await host.process(placement(date_of_birth="1990-01-15", last_name=columns.get("last_name", "Mockford")))
+    await host.process(placement(date_of_birth="1990-01-15"))
     assert (cross_links(host), await issues(host)) == (placed("2026-01-01 2026-06-30"), set())

@@ -16,7 +16,7 @@ COLUMNS: tuple[sa.Column[Any], ...] = (
     sa.Column("own_person", postgresql.JSONB, comment="the record as published, if it has ever had links"),
     sa.Column("holder", sa.Text, nullable=False, server_default="", comment="key of the group's account"),
     sa.Column("related", postgresql.ARRAY(sa.Text), nullable=False, server_default="{}", comment="keys it links to"),
-    sa.Column("borrowed_email", sa.Text, nullable=False, server_default="", comment="from another record"),
+    sa.Column("borrowed_emails", postgresql.ARRAY(sa.Text), comment="from other records, in lower case"),
 )
 
 

@@ -3,7 +3,9 @@
 from itertools import permutations
 
 import pytest
+from msgspec.structs import replace
 
+from services.outbound.store import count_by_state
 from shared import events
 from shared.errors import DecisionError
 from shared.events import RecordLink
@@ -116,3 +118,29 @@ async def test_reports_follow_their_manager_to_the_kept_account(bench, manager_j
         await outbound.sync_people(make_person(OLD, "applicant", revision=2, same_as=NEW, links=link(NEW)))
         jobs = {row["idnumber"]: (row["account"], row["manager"]) for row in outbound.lms.jobs()}
         assert jobs == {"999-42": (f"999-{OLD}", ""), "999-43": (f"999-{REPORT}", f"999-{OLD}")}
+
+
+async def test_undo_takes_the_address_and_job_of_the_record_that_leaves_a_group(bench):
+    async with bench(accounts={"jobs": True}) as outbound:
+        await outbound.sync_people(make_person(OLD))
+        later_job = replace(job("42"), start="2026-02-20")
+        await outbound.sync_people(
+            make_person(OLD, revision=2, same_as=NEW, **LEFT),
+            make_person(REPORT, "applicant", same_as=NEW, has_home_email=True),
+            make_person(NEW, jobs=(later_job,)),
+        )
+        assert [row["account"] for row in outbound.lms.jobs()] == [f"{VPD}-{OLD}"]
+        await outbound.handle_events(evidence(NEW))
+        async with outbound.work.reading() as connection:
+            counts = await count_by_state(connection, VPD)
+        assert (counts["accounts"], counts["evidence"]) == ({"permanent": 1, "merged": 2}, {})
+
+        await outbound.sync_people(
+            make_person(OLD, revision=3, same_as=REPORT, **LEFT),
+            make_person(REPORT, "applicant", revision=2, has_home_email=True),
+            make_person(NEW, revision=2, jobs=(later_job,), links=link(OLD, "proposed")),
+        )
+        assert outbound.account(OLD)["email"] == f"p{REPORT}@trust.example"
+        await outbound.sync_people(make_person(OLD, revision=4, same_as=NEW, **LEFT))
+        await outbound.sync_people(make_person(OLD, revision=5, **LEFT))
+        assert (outbound.account(OLD)["email"], outbound.lms.jobs()) == (f"p{OLD}@trust.example", [])
