@@ -7,6 +7,7 @@ mutations stay committed.
 import threading
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
+from functools import lru_cache
 from typing import Any, Final
 
 from graphql import (
@@ -122,6 +123,7 @@ class GraphQlEngine:
         return shape
 
 
+@lru_cache(maxsize=256)  # a client repeats a few queries, and validating one costs more than running it
 def _parse_and_validate(schema: GraphQLSchema, query: str) -> tuple[DocumentNode | None, list[GraphQLError]]:
     """Return the parsed document, or its errors."""
     try:

@@ -19,7 +19,7 @@ from sqlalchemy.ext.asyncio import AsyncConnection, AsyncEngine
 from shared.common.transient_errors import classify_error, get_sqlstate
 from shared.db import locks
 from shared.db.engine import make_engine
-from shared.db.releases import MIGRATION_PACKAGES, SERVICES, SETTINGS
+from shared.db.releases import MIGRATION_PACKAGES, SERVICES, SETTINGS, is_schema_current
 from shared.db.rights import grants
 from shared.db.rights.roles import DEFAULT_ROLES, Roles, claim_roles
 from shared.errors import ConfigurationError, DatabaseBusyError
@@ -84,7 +84,7 @@ async def _migrate_service(engine: AsyncEngine, roles: Roles, service: str, pass
             await grants.prepare_roles(connection, roles, service, password)
 
     async def upgrade(connection: AsyncConnection) -> None:
-        await connection.run_sync(_upgrade, service)
+        await _upgrade_if_behind(connection, service)
 
     async def grant_missing(connection: AsyncConnection) -> None:
         async with connection.begin():
@@ -107,7 +107,7 @@ async def _migrate_settings(engine: AsyncEngine, roles: Roles) -> None:
                 await connection.execute(text(f"CREATE SCHEMA {SETTINGS}"))
 
     async def upgrade(connection: AsyncConnection) -> None:
-        await connection.run_sync(_upgrade, SETTINGS)
+        await _upgrade_if_behind(connection, SETTINGS)
 
     async def share(connection: AsyncConnection) -> None:
         async with connection.begin():
@@ -181,6 +181,14 @@ def build_alembic_config(schema: str, connection: Connection | None = None) -> C
     if connection is not None:
         config.attributes["connection"] = connection
     return config
+
+
+async def _upgrade_if_behind(connection: AsyncConnection, schema: str) -> None:
+    """Alembic would import every migration to find that there is nothing to do, at each command on a folder."""
+    async with connection.begin():
+        is_behind = not await is_schema_current(connection, schema)
+    if is_behind:
+        await connection.run_sync(_upgrade, schema)
 
 
 def _upgrade(connection: Connection, schema: str) -> None:

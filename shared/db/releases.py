@@ -4,7 +4,7 @@ from importlib import resources
 from typing import Final
 
 from sqlalchemy import text
-from sqlalchemy.ext.asyncio import AsyncEngine
+from sqlalchemy.ext.asyncio import AsyncConnection, AsyncEngine
 
 SERVICES: Final = ("ingest", "people", "competency", "outbound", "confirmations", "console")
 
@@ -28,10 +28,15 @@ async def is_current(engine: AsyncEngine) -> bool:
     """Return whether every schema is at this release's latest migration."""
     async with engine.connect() as connection:
         for schema in MIGRATION_PACKAGES:
-            table = f"{schema}.alembic_version"
-            if await connection.scalar(text("SELECT to_regclass(:table)"), {"table": table}) is None:
-                return False
-            revisions = (await connection.scalars(text(f"SELECT version_num FROM {table}"))).all()
-            if revisions != [get_head_revision(schema)]:
+            if not await is_schema_current(connection, schema):
                 return False
     return True
+
+
+async def is_schema_current(connection: AsyncConnection, schema: str) -> bool:
+    """Return whether a schema is at this release's latest migration."""
+    table = f"{schema}.alembic_version"
+    if await connection.scalar(text("SELECT to_regclass(:table)"), {"table": table}) is None:
+        return False
+    revisions = (await connection.scalars(text(f"SELECT version_num FROM {table}"))).all()
+    return revisions == [get_head_revision(schema)]

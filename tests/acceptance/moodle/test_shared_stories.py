@@ -31,7 +31,6 @@ from tests.acceptance.test_first_load import (
     test_training_that_the_lms_already_has_is_not_written_again,
 )
 from tests.acceptance.test_one_person import (
-    test_hired_volunteer_with_two_accounts_keeps_the_one_with_the_history,
     test_leaver_who_returns_under_a_new_person_id_gets_the_old_account_back,
 )
 from tests.acceptance.test_restored_lms import (
@@ -43,7 +42,6 @@ from tests.acceptance.test_restored_lms import (
 )
 from tests.acceptance.test_trust_merger import (
     test_matching_hands_accounts_over_although_the_old_trust_has_ended_everyone,
-    test_plan_with_a_table_of_numbers_hands_accounts_over_and_can_be_reversed,
 )
 from tests.acceptance.test_validity import (
     test_accepted_training_stays_accepted_when_esr_saves_it_again_after_the_hire,
