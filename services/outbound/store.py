@@ -50,6 +50,7 @@ GROUP BY 1, 2
 
 _ACCOUNT_STATES: Final = text(
     "SELECT CASE WHEN refused <> '' THEN 'refused' WHEN seen IS NULL AND dirty THEN 'waiting' "
+    "WHEN matched = 'handed-over' THEN matched "
     "WHEN seen IS NULL AND holder NOT IN ('', vpd || '-' || person_id) THEN 'merged' WHEN seen IS NULL THEN 'none' "
     "WHEN (seen->>'suspended')::boolean THEN 'suspended' "
     "WHEN seen->>'account_type' = 'TEMP' THEN 'temporary' ELSE 'permanent' END AS state, count(*) AS number "

@@ -192,12 +192,14 @@ class PersonDeriver:
         await org_units.enqueue_members(uow.connection, changed)
 
     def _needs_ni_numbers(self, vpd: str) -> bool:
-        """Return whether NI numbers are needed to link accounts or to fill an LMS profile field."""
+        """Return whether NI numbers are needed to link accounts, also in a merger, or to fill an LMS profile field."""
         trust = self._config.last_said_of(vpd)
         if trust is None:
             return False
-        return trust.accounts.link.ni_number_field is not None or any(
-            mapping.source == "ni_number" for mapping in trust.accounts.fields
+        return (
+            trust.accounts.link.ni_number_field is not None
+            or any(mapping.source == "ni_number" for mapping in trust.accounts.fields)
+            or any(agreement.purpose == "merger" for agreement in trust.agreements)
         )
 
 

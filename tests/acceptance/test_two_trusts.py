@@ -8,6 +8,7 @@ from tests.acceptance.trust import FIRE, RESUSCITATION, SAFEGUARDING
 def test_someone_who_works_for_two_trusts_on_one_site_has_one_account(trust):
     other = trust.add_trust("902")
     trust.agree(other, "shared-site")
+    trust.settings["accounts"] = {"jobs": True}
     other.esr.accept_earlier_training()
     first, colleague = trust.employ(), trust.employ()
     other.employ()
@@ -40,6 +41,7 @@ def test_someone_who_works_for_two_trusts_on_one_site_has_one_account(trust):
 
     kept = trust.lms.account(user.id)
     assert (kept.suspended, kept.username) == (False, user.username)
+    assert len(trust.lms.jobs(user.id)) == 1
     assert kept.email == other.esr.details(second)["office_email"]
     assert (trust.esr.days(first, FIRE), other.esr.days(second, FIRE)) == ([days[0]], [days[0], renewed])
 

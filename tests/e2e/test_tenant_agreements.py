@@ -88,8 +88,8 @@ def list_trained_today(folder: Path, vpd: str) -> set[str]:
     return {row["idnumber"] for row in current if row["completed_on"] == COMPLETED_ON}
 
 
-async def list_link_audits(building: TwoTrustBridge) -> list[tuple[str, str]]:
-    query = select(AUDIT_EVENTS.c.vpd, AUDIT_EVENTS.c.deed).where(AUDIT_EVENTS.c.deed.startswith("links"))
+async def list_audits(building: TwoTrustBridge, subject: str) -> list[tuple[str, str]]:
+    query = select(AUDIT_EVENTS.c.vpd, AUDIT_EVENTS.c.deed).where(AUDIT_EVENTS.c.deed.startswith(subject))
     async with building.bridge.components["console"].work.engine.connect() as connection:
         return sorted((row.vpd, row.deed) for row in await connection.execute(query))
 
@@ -100,7 +100,7 @@ async def test_nothing_crosses_without_a_mutual_agreement(tmp_path: Path) -> Non
     async with run_trusts(tmp_path, agreements) as building:
         for vpd in ID_PREFIXES:
             assert await find_foreign_values(building, vpd) == set()
-        assert await list_link_audits(building) == []
+        assert await list_audits(building, "links") == await list_audits(building, "training") == []
     assert list_trained_today(tmp_path, PARTNER) == list_trained_today(tmp_path, THIRD) == set()
 
 
@@ -109,6 +109,10 @@ async def test_only_the_person_concerned_crosses_and_a_third_trust_sees_nothing(
         assert await find_foreign_values(building, PARTNER) == {FERN[OURS]}
         assert await find_foreign_values(building, OURS) == set()
         assert await find_foreign_values(building, THIRD) == set()
-        assert await list_link_audits(building) == [(PARTNER, "links: started"), (OURS, "links: started")]
+        assert await list_audits(building, "links") == [(PARTNER, "links: started"), (OURS, "links: started")]
+        assert set(await list_audits(building, "training")) == {
+            (OURS, f"training: shared with trust {PARTNER}"),
+            (PARTNER, f"training: received from trust {OURS}"),
+        }
     assert list_trained_today(tmp_path, PARTNER) == {f"{PARTNER}-N-D1"}
     assert list_trained_today(tmp_path, THIRD) == set()

@@ -240,6 +240,7 @@ def _list_merger_claims(claim: _Claim, person: Person, owner: Person) -> list[_C
     if person.state not in ("employee", "applicant", "non_staff"):
         return []
     is_doubtful = person.state != "employee" and owner.state == "employee"  # an offer can be withdrawn
+    is_doubtful |= bool(person.ni_number) and not owner.ni_number  # the old trust's may not have arrived yet
     return [replace(claim, is_contradicted=claim.is_contradicted or is_doubtful, is_from_old_trust=True)]
 
 

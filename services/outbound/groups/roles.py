@@ -5,6 +5,7 @@ An account keeps the key of its holder, so nothing in the LMS has to move and a 
 
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
+from datetime import date, timedelta
 from typing import Final
 
 from msgspec.structs import replace
@@ -148,8 +149,7 @@ def _extend_employment(person: Person, elsewhere: Sequence[Person]) -> Person:
     return replace(
         person,
         state="employee" if person.employee_number else other.state,  # an applicant's user name would be another
-        termination_date=other.termination_date,
-        leaving=other.leaving,
+        leaving=other.leaving or _forecast_leaving(other.termination_date),
         first_name=other.first_name,
         middle_names=other.middle_names,
         last_name=other.last_name,
@@ -158,6 +158,10 @@ def _extend_employment(person: Person, elsewhere: Sequence[Person]) -> Person:
         has_home_email=other.has_home_email if other.email else person.has_home_email,
         jobs=(),
     )
+
+
+def _forecast_leaving(last_day: str) -> Leaving:
+    return Leaving((date.fromisoformat(last_day) + timedelta(days=1)).isoformat() if last_day else "", last_day)
 
 
 def _without_account(member: Member, other: Member) -> Person:

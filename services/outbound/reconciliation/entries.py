@@ -155,6 +155,8 @@ CROSS JOIN LATERAL jsonb_to_recordset({UNWANTED_COPIES}) AS c(certification text
 CROSS JOIN LATERAL (SELECT COALESCE(NULLIF(c.certification, ''), d.key) AS reference) r
 WHERE COALESCE(CAST(NULLIF(d.content->>'expires_on', '') AS date) - CAST(d.content->>'achieved_on' AS date)
         + CAST(NULLIF(c.completed_on, '') AS date) >= :day, true)
+    AND NOT EXISTS (SELECT FROM outbound.accounts a
+        WHERE (a.vpd, a.person_id) = (d.vpd, d.person_id) AND a.matched = 'handed-over')
     AND NOT EXISTS (SELECT FROM outbound.deliveries n WHERE n.vpd = d.vpd AND n.person_id = d.person_id
         AND {IS_LIVE.format(row="n")} AND n.kind = 'certification' AND n.content->>'certification' = c.certification
         AND n.content->>'achieved_on' >= c.completed_on)

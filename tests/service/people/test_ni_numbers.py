@@ -2,6 +2,8 @@
 
 from collections.abc import Mapping
 
+import pytest
+
 from shared.events import EmployeeChanged
 from tests.service.people.rig import assignment, people_rigs, person
 
@@ -37,8 +39,14 @@ async def test_a_trust_that_links_by_ni_number_from_the_first_day_is_derived_onc
         assert await later.people.tick() == 0
 
 
-async def test_auto_linking_gets_all_the_details_it_can_compare(database, passwords):
-    settings = {"accounts": {"link": {"by": "auto", "ni_number_field": "ni"}}}
+@pytest.mark.parametrize(
+    "settings",
+    [
+        {"accounts": {"link": {"by": "auto", "ni_number_field": "ni"}}},
+        {"agreements": [{"trust": "902", "purpose": "merger", "role": "old"}]},
+    ],
+)
+async def test_auto_linking_gets_all_the_details_it_can_compare(database, passwords, settings):
     details = {"ni_number": "QQ123456C", "previous_last_name": "Mockford"}
     async with people_rigs(database, passwords, settings) as (rig,):
         await rig.process(person("1", office_email="", contact_email="f@home.example", **details), assignment("1"))

@@ -14,9 +14,13 @@ FERN = {"first_name": "Fern", "last_name": "Placeholder", "birth_date": "1990-02
 ACCOUNT = Candidate("4", "901-1", "29900001", "Fern", "Placeholder", "fern@old.example", last_login="2026-03-01")
 
 
-def match(former_state="employee", **changes):
+def match(former_state="employee", former_ni="", **changes):
     details = FERN | {"state": "employee", "employee_number": "31100007", "hire_date": "2026-04-01"} | changes
-    former = {"901-1": Person("1", former_state, employee_number="29900001", **FERN)} if former_state else {}
+    former = (
+        {"901-1": Person("1", former_state, employee_number="29900001", ni_number=former_ni, **FERN)}
+        if former_state
+        else {}
+    )
     return match_people([Claimant("902-7", Person("7", **details))], [ACCOUNT], LinkSettings(), {}, former)["902-7"]
 
 
@@ -31,6 +35,9 @@ def match(former_state="employee", **changes):
         ("employee", {"birth_date": "1961-07-08"}, "new"),
         ("employee", {"state": "leaver"}, "new"),
         ("", {}, "new"),
+        ("leaver", {"former_ni": "QQ000505A", "ni_number": "QQ999999B"}, "ask"),
+        ("leaver", {"former_ni": "QQ000505A", "ni_number": "QQ000505A", "last_name": "Married"}, "link"),
+        ("employee", {"ni_number": "QQ000505A"}, "ask"),
     ],
 )
 def test_old_trusts_record_is_the_evidence_for_its_account(former_state, changes, verdict):
