@@ -101,6 +101,9 @@ EXAMPLES = {
         [("console.operations", {"state": state})] for state in ("proposed", "halted")
     ],
     "person: perhaps a duplicate": [[("people.duplicates", {"state": "open"})]],
+    "person: on a placement that is not linked to the employer": [
+        [("people.unlinked_placements", {"reason": "unknown-number"})]
+    ],
     "person: under a changed restriction": [[("people.restrictions", {"content": {"exclude": {"payrolls": ["B"]}}})]],
     "account: waiting for a day": [[("outbound.accounts", {"file_no": 0, "dirty": True})]],
     "account: LMS unavailable or misconfigured": [[("outbound.sites", {"code": "LMS_MISCONFIGURED"})]],
