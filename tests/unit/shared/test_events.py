@@ -29,6 +29,8 @@ def strategy(kind: Any) -> st.SearchStrategy[Any]:
         return st.booleans()
     if get_origin(kind) is Literal:
         return st.sampled_from(get_args(kind))
+    if type(None) in get_args(kind):
+        return st.none() | strategy(get_args(kind)[0])
     if get_origin(kind) is tuple:
         return st.lists(strategy(get_args(kind)[0]), max_size=3).map(tuple)
     assert issubclass(kind, msgspec.Struct), kind
