@@ -21,12 +21,9 @@ ALL_EVENTS = list(TYPES.items())
 
 def strategy(kind: Any) -> st.SearchStrategy[Any]:
     """Return values for a field of an event."""
-    if kind is str:
-        return st.text()
-    if kind is int:
-        return st.integers(0, 2**53)
-    if kind is bool:
-        return st.booleans()
+    scalars = {str: st.text(), int: st.integers(0, 2**53), bool: st.booleans()}
+    if kind in scalars:
+        return scalars[kind]
     if get_origin(kind) is Literal:
         return st.sampled_from(get_args(kind))
     if type(None) in get_args(kind):
