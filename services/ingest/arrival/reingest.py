@@ -23,7 +23,7 @@ from services.ingest.arrival.archive import Archive
 from services.ingest.arrival.inbox_scanner import INBOX_FOLDERS
 from services.ingest.arrival.records import ArrivalRecord
 from services.ingest.lms.batch import file_name, to_csv_bytes
-from services.ingest.non_staff.batch import COLUMNS
+from services.ingest.non_staff.batch import COLUMNS, COLUMNS_WITHOUT_PLACEMENTS
 from services.ingest.schema import FILES
 from services.ingest.store import Arrival
 from shared import events
@@ -41,6 +41,7 @@ RETRY_SECONDS: Final = 60.0
 _BATCH_HEADERS: Final = {
     to_csv_bytes(FIELDS, []): "lms",
     to_csv_bytes((*FIELDS, WITHDRAWN), []): "lms",
+    to_csv_bytes(tuple(COLUMNS_WITHOUT_PLACEMENTS), []): "trust",
     to_csv_bytes(tuple(COLUMNS), []): "trust",
 }
 """Maps the header line of an HTTP batch to its origin."""

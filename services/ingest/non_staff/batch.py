@@ -11,6 +11,9 @@ from shared.lms.files.subjects import PLACEMENT_FIELDS
 COLUMNS: Final = {field.header: field.name for field in non_staff_profile().fields}
 """Maps the field names used in files and requests to internal names."""
 
+COLUMNS_WITHOUT_PLACEMENTS: Final = {header: name for header, name in COLUMNS.items() if name not in PLACEMENT_FIELDS}
+"""A batch without placements is stored as earlier releases stored it, so that resending it finds the same receipt."""
+
 _MAX_FIELD_NAME_CHARS: Final = 64
 
 
@@ -34,9 +37,8 @@ def read_people(body: bytes) -> Batch | list[BatchFault]:
             faults.append(BatchFault(index, "reference", LmsCode.L106, text))
     if faults:
         return faults
-    # A batch without placements is stored as earlier releases stored it, so that resending it finds the same receipt.
     has_placements = any(name in fields for _, fields in seen.values() for name in PLACEMENT_FIELDS)
-    columns = {header: name for header, name in COLUMNS.items() if has_placements or name not in PLACEMENT_FIELDS}
+    columns = COLUMNS if has_placements else COLUMNS_WITHOUT_PLACEMENTS
     rows = [{header: fields.get(name, "") for header, name in columns.items()} for _, fields in seen.values()]
     return Batch(len(seen), to_csv_bytes(tuple(columns), rows))
 
