@@ -12,6 +12,7 @@ from sqlalchemy import text
 from sqlalchemy.ext.asyncio import AsyncConnection, AsyncEngine
 
 from shared.db import migrate as module
+from shared.db import releases
 from shared.db.engine import make_engine
 from shared.db.migrate import migrate
 from shared.db.releases import SERVICES, get_head_revision
@@ -107,6 +108,9 @@ def one_migration_more(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
         return config
 
     monkeypatch.setattr(module, "build_alembic_config", config_for)
+    monkeypatch.setattr(
+        releases, "get_head_revision", lambda schema: "people_9999" if schema == "people" else get_head_revision(schema)
+    )
 
 
 @pytest.mark.usefixtures("one_migration_more")
