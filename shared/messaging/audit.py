@@ -2,6 +2,7 @@
 
 from datetime import datetime
 from typing import Final, Literal, get_args
+from uuid import uuid4
 
 import msgspec
 
@@ -40,6 +41,26 @@ class AuditEntry(msgspec.Struct, frozen=True, kw_only=True):
             body=msgspec.json.encode(self),
             timestamp=int(self.at.timestamp()),
         )
+
+
+def build_person_entry(
+    *, service: str, vpd: str, person_id: str, who: str, action: str, why: str, at: datetime
+) -> AuditEntry:
+    """Return the entry for something that a service did to one person outside a request."""
+    return AuditEntry(
+        id=uuid4().hex,
+        vpd=vpd,
+        at=at,
+        service=service,
+        request_id="",
+        who=who,
+        credential="",
+        action=action,
+        outcome="done",
+        why=why,
+        subject="",
+        person_ids=(person_id,),
+    )
 
 
 def append_outcome(action: str, outcome: Outcome) -> str:

@@ -2,7 +2,6 @@
 
 from collections.abc import Sequence
 from datetime import UTC, datetime
-from uuid import uuid4
 
 from services.competency.sharing import store
 from services.competency.store import PersonKey
@@ -12,7 +11,7 @@ from services.competency.translation.shared_training import SharedTraining
 from shared.config import BridgeConfig
 from shared.db.unit_of_work import UnitOfWork
 from shared.events import RecordLink
-from shared.messaging.audit import AuditEntry
+from shared.messaging.audit import build_person_entry
 
 
 async def export_training(
@@ -62,18 +61,13 @@ def _describe_change(before: Sequence[SharedTraining], after: Sequence[SharedTra
 def _audit(uow: UnitOfWork, source: PersonKey, recipient: PersonKey, change: str) -> None:
     sides = ((source, f"shared with trust {recipient[0]}"), (recipient, f"received from trust {source[0]}"))
     for (vpd, person_id), action in sides:
-        entry = AuditEntry(
-            id=uuid4().hex,
-            vpd=vpd,
-            at=datetime.now(UTC),
+        entry = build_person_entry(
             service="competency",
-            request_id="",
+            vpd=vpd,
+            person_id=person_id,
             who="agreement",
-            credential="",
             action=f"training: {action}",
-            outcome="done",
             why=change,
-            subject="",
-            person_ids=(person_id,),
+            at=datetime.now(UTC),
         )
         uow.messages.append(entry.to_message())

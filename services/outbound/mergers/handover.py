@@ -8,7 +8,6 @@ from collections.abc import Collection, Mapping, Sequence
 from datetime import UTC, datetime
 from time import monotonic
 from typing import Final
-from uuid import uuid4
 
 from sqlalchemy.ext.asyncio import AsyncConnection
 
@@ -28,7 +27,7 @@ from shared.db.unit_of_work import UnitOfWork, UnitOfWorkFactory
 from shared.errors import LmsBusyError
 from shared.lms.linking_port import AccountLink
 from shared.lms.writer_port import Accounts, Candidate, Jobs, OperationResult
-from shared.messaging.audit import AuditEntry
+from shared.messaging.audit import AuditEntry, build_person_entry
 
 LOCK_WAIT_SECONDS: Final = 30.0
 LOCK_POLL_SECONDS: Final = 0.05
@@ -130,19 +129,14 @@ class AccountHandover:
                 uow.messages += [self._to_audit_entry(vpd, decision).to_message() for decision in decisions]
 
     def _to_audit_entry(self, vpd: str, decision: AuditedDecision) -> AuditEntry:
-        return AuditEntry(
-            id=uuid4().hex,
-            vpd=vpd,
-            at=datetime.now(UTC),
+        return build_person_entry(
             service=self._work.service,
-            request_id="",
+            vpd=vpd,
+            person_id=decision.subject,
             who=decision.who,
-            credential="",
             action=f"merger: {decision.decision}",
-            outcome="done",
             why=decision.why,
-            subject="",
-            person_ids=(decision.subject,),
+            at=datetime.now(UTC),
         )
 
 

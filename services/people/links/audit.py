@@ -3,7 +3,6 @@
 from collections.abc import Iterable, Iterator, Mapping
 from datetime import datetime
 from typing import Final
-from uuid import uuid4
 
 import msgspec
 from sqlalchemy import insert
@@ -13,7 +12,7 @@ from services.people.links.model import RecordKey
 from services.people.schema import ACTIONS, SCHEMA
 from shared.db.unit_of_work import UnitOfWork
 from shared.events import Person, RecordLink
-from shared.messaging.audit import AuditEntry
+from shared.messaging.audit import build_person_entry
 
 ACTOR: Final = "ESR Bridge"
 """An operator's decision has an entry of its own, in the operator's trust only."""
@@ -25,19 +24,8 @@ async def record_changes(uow: UnitOfWork, people: Mapping[RecordKey, tuple[Perso
     for (vpd, person_id), (before, after) in people.items():
         for change, link in _list_changes(before.links, after.links):
             why = f"{link.purpose} link with trust {link.vpd}"
-            entry = AuditEntry(
-                id=uuid4().hex,
-                vpd=vpd,
-                at=at,
-                service=SCHEMA,
-                request_id="",
-                who=ACTOR,
-                credential="",
-                action=f"links: {change}",
-                outcome="done",
-                why=why,
-                subject="",
-                person_ids=(person_id,),
+            entry = build_person_entry(
+                service=SCHEMA, vpd=vpd, person_id=person_id, who=ACTOR, action=f"links: {change}", why=why, at=at
             )
             uow.messages.append(entry.to_message())
             action = {"action": f"link {change}", "subject": person_id, "content": msgspec.to_builtins(link)}
