@@ -24,6 +24,8 @@ from shared.contracts.operation import Audit, Operation
 
 MAX_DECISIONS: Final = 2_000
 
+_NOT_SHOWN: Final = "If no account is shown, it may be another trust's."
+
 MATCH_REASONS: Final = {
     "ni-number-agrees-alone": "The NI number matches, but the date of birth or last name is different or missing.",
     "ni-number-differs": (
@@ -43,8 +45,8 @@ MATCH_REASONS: Final = {
     ),
     "cannot-hand-over": "The account is the old trust's. To hand it over, install the ESR Bridge plugin in the LMS.",
     "account-gone": "The account can no longer be found. It has been deleted or its ID number has changed.",
-    "username-taken": "A new account could not be created because the username is already in use.",
-    "email-taken": "A new account could not be created because the e-mail address is already in use.",
+    "username-taken": f"A new account could not be created because the username is already in use. {_NOT_SHOWN}",
+    "email-taken": f"A new account could not be created because the e-mail address is already in use. {_NOT_SHOWN}",
     "second-account": "This may be a second account of the same person. If you link it, the first is suspended.",
     "undone": "A previous link was undone.",
 }

@@ -16,6 +16,7 @@ from services.outbound.accounts.matching import (
     Match,
     MatchReason,
     explain_candidates,
+    has_bridge_idnumber,
     match_conflict,
     normalise_name,
 )
@@ -172,7 +173,7 @@ class AccountLinker:
             people = [attempt.person_id for attempt in attempts]
             stored = await match_store.load_matches(uow.connection, self._trust.vpd, people)
             questions = [
-                _to_stored_match(attempt, stored.get(attempt.person_id))
+                self._hide_other_trusts(_to_stored_match(attempt, stored.get(attempt.person_id)))
                 for attempt in attempts
                 if attempt.person_id not in stored or stored[attempt.person_id].state != "returning"
             ]
@@ -239,6 +240,22 @@ class AccountLinker:
             match = replace(match, candidates=(account, *others), evidence={**match.evidence, **evidence})
         return replace(match, idnumber_before=account.lms_idnumber)
 
+    def _hide_other_trusts(self, match: StoredMatch) -> StoredMatch:
+        """Leave out the accounts of other trusts on the site. They cannot be linked, and their details are private."""
+        visible = (self._trust.vpd, *self._old_trusts)
+        hidden = {
+            account.lms_id
+            for account in match.candidates
+            if has_bridge_idnumber(account) and account.idnumber.partition("-")[0] not in visible
+        }
+        if match.state != "asked" or not hidden:
+            return match
+        return replace(
+            match,
+            candidates=tuple(account for account in match.candidates if account.lms_id not in hidden),
+            evidence={lms_id: evidence for lms_id, evidence in match.evidence.items() if lms_id not in hidden},
+        )
+
     def _to_claimant(self, row: AccountRow) -> Claimant:
         return Claimant(make_idnumber(self._trust.vpd, row.person_id), row.person, row.directory_name)
 
@@ -260,7 +277,7 @@ class AccountLinker:
                 key, match = row.person_id, after[row.person_id]
                 if key in locked and locked[key].revision == row.revision and current.get(key) == before.get(key):
                     is_free = owners.get(match.lms_id, key) == key
-                    saved[key] = match if is_free else _reopen(match, "belongs-to-another")
+                    saved[key] = self._hide_other_trusts(match if is_free else _reopen(match, "belongs-to-another"))
             changed = [
                 match
                 for key, match in saved.items()

@@ -117,7 +117,7 @@ async def test_sync_refuses_another_trusts_account_and_leaves_it_alone(open_shar
             make_person(str(number), first_name="Rowan", last_name=f"Other{'abcd'[number - 5]}")
             for number in range(5, 9)
         ]
-        await shared.send(OTHER, *people)
+        await shared.send(OTHER, *people, make_person("9", last_name="Othere", email="p1@trust.example"))
         for person, lms_id in zip(("5", "6"), accounts, strict=True):  # they have no account yet
             await shared.link(OTHER, person, str(lms_id))
         await shared.sync()
@@ -131,10 +131,14 @@ async def test_sync_refuses_another_trusts_account_and_leaves_it_alone(open_shar
             questions = await list_open_matches(connection, OTHER, reveal=False)
             refused = [(await get_account_status(connection, OTHER, person))["refused"] for person in "78"]
         reasons = {question["person_id"]: question["reason"] for question in questions}
-        assert (reasons, refused) == (dict.fromkeys("56", "belongs-to-another"), ["belongs-to-another"] * 2)
+        assert reasons == {"5": "belongs-to-another", "6": "belongs-to-another", "9": "email-taken"}
+        assert refused == ["belongs-to-another"] * 2
+        assert [question["candidates"] for question in questions] == [[], [], []]
+        await AccountCommands(shared.work, "a.nother").decide_match(OTHER, "9", "new", "someone else's address")
         await shared.send(OWNER, *(make_person(person, revision=2, first_name="Renamed") for person in "12"))
         await shared.sync()
         assert [shared.site.account(lms_id).first_name for lms_id in accounts] == ["Renamed"] * 2
+        assert shared.site.account(f"{OTHER}-9").email.endswith("no-mail.invalid")
 
 
 @pytest.mark.parametrize("drivers", [("totara-plugin", "totara-graphql"), ("moodle-plugin", "moodle-rest")])
