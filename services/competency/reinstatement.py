@@ -12,6 +12,7 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.competency import store
 from services.competency.store import PersonKey
+from services.competency.translation.decision import Decision
 from services.competency.translation.lms_records import REJECTED, find_removal_facts
 from shared.db.facts import FactStore
 from shared.events import WithdrawalRejected
@@ -27,18 +28,28 @@ async def reject_removals(
     """
     people = {(rejection.vpd, rejection.person_id) for rejection in rejections}
     decisions = await store.load_decisions(connection, people)
-    facts = await fact_store.load_live(connection, people)
-    marked: dict[tuple[str, str, str, str], Version] = {}
+    rejected: list[tuple[PersonKey, Decision]] = []
     for rejection in rejections:
         person = (rejection.vpd, rejection.person_id)
         stored = decisions[person].get(("lms", rejection.key))
         if stored is not None and stored.revision == rejection.revision:  # otherwise it has come back since
-            day = (stored.decision.certification, date.fromisoformat(stored.decision.achieved_on))
-            marked |= {fact.identity: fact.version for fact in find_removal_facts(facts[person], day)}
+            rejected.append((_find_source(person, stored.decision), stored.decision))
+    people |= {source for source, _ in rejected}
+    facts = await fact_store.load_live(connection, people)
+    marked: dict[tuple[str, str, str, str], Version] = {}
+    for source, decision in rejected:
+        day = (decision.certification, date.fromisoformat(decision.achieved_on))
+        marked |= {fact.identity: fact.version for fact in find_removal_facts(facts[source], day)}
     for (vpd, entity, key, fact_slice), version in sorted(marked.items()):
         params = {"vpd": vpd, "entity": entity, "key": key, "slice": fact_slice}
         await connection.execute(_MARK, params | {"file_no": version.file_no, "line": version.line})
     return people
+
+
+def _find_source(person: PersonKey, decision: Decision) -> PersonKey:
+    """Return the record whose account had the completion. Another trust's record is for its own operators to decide."""
+    vpd, _, person_id = decision.provenance.shared_from.partition("-")
+    return (vpd, person_id) if vpd == person[0] else person
 
 
 _MARK: Final = text(

@@ -89,6 +89,33 @@ def test_hired_volunteer_with_two_accounts_keeps_the_one_with_the_history(trust)
     assert (len(trust.received_by_esr()), trust.people_needing_attention()) == (3, set())
 
 
+def test_rejected_withdrawal_brings_back_training_that_came_from_the_other_record(trust):
+    trust.settings["reconciliation"] = {"max_changes_always": 1}
+    employee, days = trust.employ(), {"FIRE": trust.ago(30), "SGA": trust.ago(20)}
+    trust.write_register(
+        [{"reference": "V1", "kind": "volunteer", "first_name": "Sam", "last_name": "Maiden", "start": "2020-01-01"}]
+    )
+    trust.run_nights()
+    kept = account("N-V1")
+    for name, day in days.items():
+        trust.lms.complete(kept, name, day)
+    trust.run_nights()
+    trust.run("people same", "N-V1", employee, *WHY)
+    trust.run_nights(2)
+    counted = trust.compliance()
+    for name, day in days.items():
+        trust.lms.remove(kept, name, day)
+    trust.run_nights()
+
+    trust.run("withdrawals reject", "--from", "esr", "--expected", 2, "--why", "a script deleted them by mistake")
+    trust.run_nights(2)
+
+    assert (len(counted), trust.compliance()) == (2, counted)
+    assert {name: trust.lms.certified_on(kept, name) for name in days} == days
+    assert sorted(trust.received_by_esr()) == [("NEW", day) for day in days.values()]
+    assert trust.report["exit"] == 0
+
+
 def test_leaver_who_returns_under_a_new_person_id_gets_the_old_account_back(trust):
     has_jobs = isinstance(trust.lms, Site)
     trust.settings["accounts"] = {"jobs": has_jobs}

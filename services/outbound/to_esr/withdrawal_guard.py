@@ -85,11 +85,14 @@ async def reject(uow: UnitOfWork, trust: TrustConfig) -> int:
         )
         uow.emit(rejected, row.person_id, row.key, row.revision)
     if trust.lms.learning_driver is not None:
+        people = sorted({row.person_id for row in rows})
+        merged = await uow.connection.execute(_HOLDERS, {"vpd": trust.vpd, "people": people})
+        holders = {row.person_id: row.holder.partition("-")[2] for row in merged}
         restored = [
             events.CompetenceAchieved(
                 vpd=trust.vpd,
                 cause=NO_CAUSE,
-                person_id=row.person_id,
+                person_id=holders.get(row.person_id, row.person_id),
                 key=f"{RESTORE_KEY_PREFIX}{row.key}",
                 revision=row.revision,
                 competence_name=row.content["competence_name"],
@@ -102,6 +105,12 @@ async def reject(uow: UnitOfWork, trust: TrustConfig) -> int:
         await delivery_store.upsert_achievements(uow.connection, restored)
     return len(rows)
 
+
+_HOLDERS: Final = text(
+    "SELECT person_id, holder FROM outbound.accounts "
+    "WHERE vpd = :vpd AND person_id = ANY(CAST(:people AS text[])) AND starts_with(holder, vpd || '-')"
+)
+"""The record that holds the account, for people with several records in the trust."""
 
 _UPDATE: Final = """
 UPDATE outbound.completions c SET {change}
