@@ -66,7 +66,7 @@ def decide(
     lineage, lms = Lineage(before), read_lms_records(all_facts, None if day == date.min else day)
     copies = {record.completion.key for record in lms.live if lineage.is_copy(record)}
     own = [record for record in lms.live if record.completion.key not in copies]
-    imports = shared_imports.read_imports(all_facts, person, catalogue)
+    imports = shared_imports.read_imports(all_facts, person, catalogue, before)
     shared_days = {(item.definition.competence_id, item.day) for item in imports}
     context = PersonContext(person, catalogue, lineage, own, lineage.assign_identities(lms.live), day, shared_days)
     parsed = [

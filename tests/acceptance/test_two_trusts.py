@@ -9,6 +9,7 @@ def test_someone_who_works_for_two_trusts_on_one_site_has_one_account(trust):
     other = trust.add_trust("902")
     trust.agree(other, "shared-site")
     trust.settings["accounts"] = {"jobs": True}
+    trust.settings["mappings"] = [row for row in trust.settings["mappings"] if row["certification"] != "RESUS"]
     other.esr.accept_earlier_training()
     first, colleague = trust.employ(), trust.employ()
     other.employ()
@@ -27,9 +28,9 @@ def test_someone_who_works_for_two_trusts_on_one_site_has_one_account(trust):
     assert (trust.lms.account(user.id), trust.lms.account(other.account(second))) == (user, None)
     days = [trust.ago(200), trust.ago(100), completed]
     assert [trust.lms.certified_on(user.id, name) for name in ("FIRE", "SGA", "RESUS")] == days
-    for employer, person in ((trust, first), (other, second)):
-        in_esr = [employer.esr.days(person, key) for key in (FIRE, SAFEGUARDING, RESUSCITATION)]
-        assert in_esr == [[day] for day in days]
+    # Only the other trust maps resuscitation.
+    assert [trust.esr.days(first, key) for key in (FIRE, SAFEGUARDING, RESUSCITATION)] == [days[:1], days[1:2], []]
+    assert [other.esr.days(second, key) for key in (FIRE, SAFEGUARDING, RESUSCITATION)] == [[day] for day in days]
     assert other.received_by_esr() == [("NEW", completed)]
     assert set(other.compliance()) == {(second, key) for key in (FIRE, SAFEGUARDING, RESUSCITATION)}
 

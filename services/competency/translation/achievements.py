@@ -113,6 +113,14 @@ def parse_achievement(fact: Fact, element: Element, context: PersonContext) -> A
     definition = catalogue.find(element.competence_id, element.competency_name)
     if definition is None:
         return _undecided(fact, "parked_competence", previous, element.competence_id or element.competency_name)
+    return build_achievement(fact, element, definition, day, context)
+
+
+def build_achievement(
+    fact: Fact, element: Element, definition: Definition, day: date, context: PersonContext
+) -> Achievement:
+    """Return the achievement of a known person and competence."""
+    catalogue, previous = context.catalogue, context.lineage.by_element.get(element.competency_element_id, {})
     stored = next((item.provenance.basis for item in previous.values() if item.provenance.basis), None)
     basis = choose_basis(stored, context.person, fact.version.file_no, element.last_update)
     is_own = context.was_completed_in_lms(definition.competence_id, day)

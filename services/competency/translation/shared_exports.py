@@ -6,7 +6,10 @@ Only training that began on this record is shared. A copy is not, so nothing can
 import hashlib
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass
+from datetime import date
 from typing import Final
+
+from msgspec.structs import replace
 
 from services.competency.translation.catalogue import Catalogue, Definition, version_family
 from services.competency.translation.decision import Decision
@@ -57,7 +60,7 @@ def _list_achievements(source: TrainingSource, link: RecordLink) -> Iterable[Sha
                 source=source.key,
                 identity=element,
                 # Within a trust the ID is unique, and keeping it finds evidence that an earlier release wrote.
-                element_id=element if link.purpose == "duplicate" else _make_element_id(source.key, element),
+                element_id=element if link.purpose == "duplicate" else make_element_id(source.key, element),
                 competence_id=decision.competence_id,
                 competence_name=decision.competence_name,
                 achieved_on=decision.achieved_on,
@@ -79,43 +82,54 @@ def _list_completions(
         completion, identity = record.completion, identities.get(record.completion.key)
         if identity is None:
             continue
-        shared_as = [training.competence_id for training in earlier if training.identity == identity]
-        for row, definition in _find_competences(record, shared_as, source.catalogue):
+        is_shared_site = link.purpose == "shared-site"
+        training = SharedTraining(
+            source=source.key,
+            identity=identity,
+            element_id=make_element_id(source.key, identity),
+            competence_id="",
+            competence_name="",
+            achieved_on=record.day.isoformat(),
+            certification="" if link.purpose == "placement" else completion.certification_idnumber,
+            lms_expiry=record.last_expiry.isoformat() if is_shared_site and record.last_expiry else "",
+            completed_at=completion.local_time.isoformat(),
+            method=completion.method,
+            course=completion.course_idnumber,
+        )
+        shared_as = [item.competence_id for item in earlier if item.identity == identity]
+        competences = find_competences(completion.certification_idnumber, record.day, shared_as, source.catalogue)
+        if is_shared_site and not competences:
+            yield training  # the other trust may map the certification
+        for row, definition in competences:
             expiry = source.catalogue.expiry(row, definition, record.day, record.last_expiry).day
-            yield SharedTraining(
-                source=source.key,
-                identity=identity,
-                element_id=_make_element_id(source.key, identity, definition.competence_id),
+            yield replace(
+                training,
+                element_id=make_element_id(source.key, identity, definition.competence_id),
                 competence_id=definition.competence_id,
                 competence_name=definition.competence_name,
-                achieved_on=record.day.isoformat(),
                 expires_on=expiry.isoformat() if expiry else "",
-                certification="" if link.purpose == "placement" else completion.certification_idnumber,
-                completed_at=completion.local_time.isoformat(),
-                method=completion.method,
-                course=completion.course_idnumber,
             )
 
 
-def _find_competences(
-    record: LmsRecord, shared_as: Sequence[str], catalogue: Catalogue
-) -> Iterable[tuple[MappingRow, Definition]]:
-    """Return a completion's competences. It keeps those it was shared as, so a changed mapping withdraws nothing."""
-    certification = record.completion.certification_idnumber
+def find_competences(
+    certification: str, day: date, earlier_ids: Iterable[str], catalogue: Catalogue
+) -> list[tuple[MappingRow, Definition]]:
+    """Return a completion's competences. It keeps those that it had, so a changed mapping withdraws nothing."""
     targets = {
         version_family(definition): (row, definition)
-        for row, definition in catalogue.competences_for(certification, record.day)
+        for row, definition in catalogue.competences_for(certification, day)
         if definition is not None
     }
-    for competence_id in shared_as:
+    for competence_id in earlier_ids:
         if definition := catalogue.definitions.get(competence_id):
             family, default = (
                 version_family(definition),
                 MappingRow(competence_id=competence_id, certification=certification),
             )
             targets[family] = (targets[family][0] if family in targets else default, definition)
-    return targets.values()
+    return list(targets.values())
 
 
-def _make_element_id(*parts: str) -> str:
+def make_element_id(*parts: str) -> str:
+    """Return a stable ID for shared training, which cannot collide with one of ESR's."""
     return "shared-" + hashlib.blake2b("|".join(parts).encode(), digest_size=8).hexdigest()

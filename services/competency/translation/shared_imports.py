@@ -4,7 +4,7 @@ For the LMS it is an achievement, and for ESR a completion. Both results are cop
 corrections, and are never shared again.
 """
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from datetime import date
 
@@ -12,10 +12,11 @@ import msgspec
 from msgspec.structs import replace
 
 from services.competency.translation.acceptance import PersonState
-from services.competency.translation.achievements import Achievement, PersonContext, parse_achievement
+from services.competency.translation.achievements import Achievement, PersonContext, build_achievement
 from services.competency.translation.catalogue import Catalogue, Definition, version_family
 from services.competency.translation.decision import Decision, PreviousDecisions
 from services.competency.translation.provenance import Provenance
+from services.competency.translation.shared_exports import find_competences, make_element_id
 from services.competency.translation.shared_training import ENTITY, SharedTraining
 from services.competency.translation.to_esr import EsrAchievements, check_esr_copy, find_reason_not_to_send
 from services.competency.translation.to_lms import CertificationContext, decide_achievement
@@ -41,16 +42,22 @@ class Import:
         return date.fromisoformat(self.training.achieved_on)
 
 
-def read_imports(facts: Iterable[Fact], person: PersonState, catalogue: Catalogue) -> list[Import]:
-    """Return the shared training from records that this one links to, if the trust knows its competence."""
-    imports = []
+def read_imports(
+    facts: Iterable[Fact], person: PersonState, catalogue: Catalogue, before: PreviousDecisions
+) -> list[Import]:
+    """Return the shared training from records that this one links to, once for each competence that it stands for."""
+    imports: dict[str, Import] = {}
     for fact in facts:
-        if fact.entity == ENTITY:
-            training = msgspec.convert(fact.data, SharedTraining)
-            link = person.links.find(training.source)
-            if link and (definition := _find_definition(training, link, catalogue)):
-                imports.append(Import(fact, training, link, definition))
-    return imports
+        training = msgspec.convert(fact.data, SharedTraining) if fact.entity == ENTITY else None
+        if training is None or (link := person.links.find(training.source)) is None:
+            continue
+        if training.competence_id:
+            definition = _find_definition(training, link, catalogue) or _make_foreign_definition(training, link)
+            imports[training.element_id] = Import(fact, training, link, definition)
+        if training.certification and link.purpose == "shared-site":
+            for mapped, definition in _apply_own_mappings(training, catalogue, before):
+                imports.setdefault(mapped.element_id, Import(fact, mapped, link, definition))
+    return list(imports.values())
 
 
 def parse_imports(
@@ -97,6 +104,7 @@ def decide_for_esr(
     before: PreviousDecisions,
 ) -> list[Decision]:
     """Return the decisions that send imports to ESR: the newest of each competence, and those already sent."""
+    parsed = [pair for pair in parsed if pair[0].definition.competence_id in context.catalogue.definitions]
     counting = [pair for pair in parsed if pair[1].is_accepted and context.is_plausible_date(pair[1].day)]
     newest = {version_family(item.definition): item.day for item, _ in sorted(counting, key=lambda pair: pair[0].day)}
     decisions = []
@@ -124,6 +132,27 @@ def _find_definition(training: SharedTraining, link: RecordLink, catalogue: Cata
     return max(mapped, key=lambda item: (item.covers(day), item.date_from, item.competence_id), default=named)
 
 
+def _make_foreign_definition(training: SharedTraining, link: RecordLink) -> Definition:
+    """Stand in for a competence that this trust's ESR does not define, so that the training becomes evidence."""
+    competence_id = f"{link.vpd}:{training.competence_id}"
+    return Definition(competence_id=competence_id, competence_name=training.competence_name, date_from=date.min)
+
+
+def _apply_own_mappings(
+    training: SharedTraining, catalogue: Catalogue, before: PreviousDecisions
+) -> Iterator[tuple[SharedTraining, Definition]]:
+    """On a shared site, a completion also counts as whatever this trust maps its certification to."""
+    prefix, day = f"{make_element_id(training.source, training.identity)}-", date.fromisoformat(training.achieved_on)
+    sent_as = [
+        item.competence_id for item in before.values() if item.verdict == "to_esr" and item.key.startswith(prefix)
+    ]
+    lms_expiry = date.fromisoformat(training.lms_expiry) if training.lms_expiry else None
+    for row, definition in find_competences(training.certification, day, sent_as, catalogue):
+        expiry = catalogue.expiry(row, definition, day, lms_expiry).day
+        expires_on = expiry.isoformat() if expiry else ""
+        yield replace(training, element_id=prefix + definition.competence_id, expires_on=expires_on), definition
+
+
 def _to_achievement(item: Import, context: PersonContext) -> Achievement:
     training, catalogue = item.training, context.catalogue
     element = Element(
@@ -134,8 +163,7 @@ def _to_achievement(item: Import, context: PersonContext) -> Achievement:
         date_from=item.day,
         date_to=date.fromisoformat(training.expires_on) if training.expires_on else None,
     )
-    achieved = parse_achievement(item.fact, element, context)
-    assert isinstance(achieved, Achievement)  # noqa: S101 - the person and the competence are known
+    achieved = build_achievement(item.fact, element, item.definition, item.day, context)
     rows, accepted = achieved.rows, achieved.accepted
     if training.certification:  # the same course, even if ESR's achievements are not written to it
         rows = [row for row in catalogue.rows_for(item.definition) if row.certification == training.certification][:1]

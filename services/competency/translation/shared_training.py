@@ -20,7 +20,7 @@ class SharedTraining(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=Tr
     element_id: str
     """The key of the recipient's decisions about it."""
     competence_id: str
-    """The ID in the source's trust."""
+    """The ID in the source's trust. Empty for a completion on a shared site that the source's trust does not map."""
     competence_name: str
     achieved_on: str
     expires_on: str = ""
@@ -28,6 +28,8 @@ class SharedTraining(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=Tr
     """Whether the source's trust counts it."""
     certification: str = ""
     """For a completion in an LMS that both records use."""
+    lms_expiry: str = ""
+    """The last valid day that a shared site shows, for the recipient's own mappings."""
     completed_at: str = ""
     method: str = ""
     course: str = ""

@@ -12,7 +12,7 @@ from services.competency.translation.history import summarise_history
 from services.competency.translation.lms_records import read_lms_records
 from services.competency.translation.shared_exports import TrainingSource, list_exports
 from services.competency.translation.shared_training import ENTITY, PersonLinks
-from shared.events import RecordLink
+from shared.events import RecordLink, TrainingCopy
 from shared.facts import Fact, Version
 from tests.unit.services.competency.test_domain import (
     DAY,
@@ -132,7 +132,7 @@ def test_employer_shares_only_what_is_valid_during_the_placement():
 def test_other_trust_uses_its_own_version_of_the_competence_and_its_own_certification():
     known = {"61": definition("61", FIRE_NAME.replace("1 Year", "2 Years"))}
     host = Recipient(AT_HOST, "non_staff", catalogue(mapped("FS", key="61"), known=known))
-    (decision,) = host.receive(export(element(), element("2", MOVING_NAME), link=AT_EMPLOYER)).active.values()
+    (decision,) = host.receive(export(element(), link=AT_EMPLOYER)).active.values()
     assert (decision.verdict, decision.certification, decision.competence_id) == ("certification", "FS", "61")
 
 
@@ -140,3 +140,42 @@ def test_mapping_that_ends_withdraws_nothing():
     earlier = export(completion())
     assert export(completion(), mappings=catalogue(), earlier=earlier) == earlier
     assert export(completion(), mappings=catalogue()) == []
+
+
+def test_competence_that_the_trust_does_not_define_is_evidence_until_it_does():
+    exports = export(element("2", MOVING_NAME, date_to="2027-01-31"), link=SHARED_SITE)
+    recipient = Recipient(SHARED_SITE, mappings=catalogue(known={}))
+    (evidence,) = recipient.receive(exports).active.values()
+    assert (evidence.verdict, evidence.why, evidence.expires_on) == ("evidence", "unmapped", "2027-01-31")
+    assert evidence.competence_name == MOVING_NAME
+
+    recipient.mappings = catalogue(mapped("MH", key="62"), known={"62": definition("62", MOVING_NAME)})
+    recipient.receive(exports)
+    assert (recipient.list_days("certification"), recipient.list_days("to_esr")) == ([str(DAY)], [str(DAY)])
+    assert recipient.active[evidence.identity].provenance.retired == (TrainingCopy("", str(DAY)),)
+
+
+def test_completion_on_a_shared_site_is_sent_once_if_only_the_recipient_maps_it():
+    unmapped = export(completion(), link=SHARED_SITE, mappings=catalogue())
+    assert Recipient(SHARED_SITE, mappings=catalogue()).receive(unmapped).active == {}
+    recipient = Recipient(SHARED_SITE).receive(unmapped)
+    sent = [item for item in recipient.active.values() if item.verdict == "to_esr"]
+    (own,) = decide(PersonState("employee"), [completion()], MAPPED, {}, TODAY).values()
+    assert ([item.content for item in sent], recipient.counted) == ([own.content], [DAY])
+
+    # Neither trust's later change of mappings sends or withdraws anything.
+    exports = export(completion(), link=SHARED_SITE, earlier=unmapped)
+    for recipient.mappings in (MAPPED, catalogue()):
+        recipient.receive(exports)
+        now_sent = [(item.key, item.achieved_on) for item in recipient.active.values() if item.verdict == "to_esr"]
+        assert now_sent == [(sent[0].key, str(DAY))]
+    assert recipient.receive([]).active == {}
+
+
+def test_completion_that_both_trusts_map_is_sent_once():
+    exports = export(completion(), link=SHARED_SITE)
+    assert Recipient(SHARED_SITE).receive(exports).receive(exports).list_days("to_esr") == [str(DAY)]
+
+
+def test_host_does_not_share_a_completion_that_it_does_not_map():
+    assert export(completion(), link=AT_HOST, mappings=catalogue()) == []
