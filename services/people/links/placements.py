@@ -30,8 +30,8 @@ REMEDIES: Final[dict[str, str]] = {
         "files and within its restriction."
     ),
     "details-differ": (
-        "Check employee_number, birth_date and last_name in the register with the employer. The birth date must "
-        "agree, or the last name if no birth date is given."
+        "Check employee_number, birth_date and last_name in the register with the employer. The last name must "
+        "agree, and the birth date too if it is given."
     ),
 }
 
