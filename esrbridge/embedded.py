@@ -93,9 +93,13 @@ class Bridge:
         try:
             on_demand = self.components["outbound"].on_demand if at_once else ()
             when_idle = self.components["outbound"].when_idle
+            deadline_checks = tuple(
+                job for part in self.components.values() for job in part.jobs if job.checks_deadlines
+            )
             while (
                 await self._run_pass(consumers)
                 or await self._reread_feeds()
+                or await self._run_jobs(deadline_checks)
                 or await self._run_jobs(on_demand)
                 or await self._resend_outstanding()
                 or await self._run_jobs(when_idle)
@@ -152,12 +156,12 @@ class Bridge:
         await self._run_jobs(self.components["ingest"].on_demand)
 
     async def _run_pass(self, consumers: list[asyncio.Task[None]]) -> int:
-        """Run all jobs until idle, drain the broker and return the number of items processed."""
+        """Run all jobs but the deadline checks until idle, drain the broker and return the amount of work done."""
         handled = self._count_handled()
         done = 0
         for part in self.components.values():
             done += await part.work.outbox.sweep(age=0)
-            done += await self._run_jobs(part.jobs)
+            done += await self._run_jobs(tuple(job for job in part.jobs if not job.checks_deadlines))
         idle = asyncio.create_task(self.broker.idle())
         await asyncio.wait([idle, *consumers], return_when=asyncio.FIRST_COMPLETED)
         for consumer in consumers:

@@ -77,6 +77,10 @@ class ConfirmationHandlers:
                 await self._matcher.match_sent_items(uow, pairs)
             count_refusals(uow.messages, self._work.metrics)
         await self._match_files({(event.vpd, event.cause.file): () for event in completed})
+        # Last, because it lets the monitor report whatever this batch has left open.
+        if reports := [event for event, _ in received if isinstance(event, events.FilesRead)]:
+            async with self._work.engine.begin() as connection:
+                await intake.save_files_read(connection, reports)
 
     async def _match_files(self, lines: LinesByFile) -> None:
         """Match the lines of confirmation files, in as many transactions as needed."""

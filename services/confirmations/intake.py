@@ -8,13 +8,13 @@ from datetime import datetime
 from typing import Any, Final
 
 from sqlalchemy import Row as AnyRow
-from sqlalchemy import Table, text
+from sqlalchemy import Table, func, text
 from sqlalchemy.dialects.postgresql import insert
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.confirmations import locks
 from services.confirmations.domain import CfdFields, CfhFields, ItemKey
-from services.confirmations.schema import ANSWERS, CMC_FILES, FILE_ANSWERS, ITEMS
+from services.confirmations.schema import ANSWERS, CMC_FILES, FILE_ANSWERS, FILES_READ, ITEMS
 from shared import events, records
 from shared.codes import MessageCode
 from shared.common.clock import LONDON
@@ -82,6 +82,14 @@ async def mark_files_complete(connection: AsyncConnection, completed: Sequence[e
         await connection.execute(
             statement.on_conflict_do_update(index_elements=["vpd", "file"], set_={"complete": True})
         )
+
+
+async def save_files_read(connection: AsyncConnection, reports: Iterable[events.FilesRead]) -> None:
+    """Store when ingest last had no unread files for each trust."""
+    for report in sorted(reports, key=lambda report: report.vpd):
+        row = insert(FILES_READ).values(vpd=report.vpd, at=datetime.fromisoformat(report.at))
+        latest = func.greatest(FILES_READ.c.at, row.excluded.at)
+        await connection.execute(row.on_conflict_do_update(index_elements=["vpd"], set_={"at": latest}))
 
 
 async def save_items(connection: AsyncConnection, sent: Iterable[tuple[events.CompletionSent, datetime]]) -> None:

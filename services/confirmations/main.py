@@ -39,8 +39,8 @@ def build(context: Context) -> Component:
             Consumer(context.broker, handlers.EVENTS_QUEUE, confirmations.on_events, context.work.dead_letter),
         ),
         jobs=(
-            BackgroundTask("watch", monitor.run, seldom=True),
-            BackgroundTask(runner.JOB, scheduler.run, lambda: scheduler.waiting),
+            BackgroundTask("watch", monitor.run, seldom=True, checks_deadlines=True),
+            BackgroundTask(runner.JOB, scheduler.run, lambda: scheduler.waiting, checks_deadlines=True),
             BackgroundTask(REPUBLISH_JOB, republisher.run),
         ),
         nights=scheduler,

@@ -14,11 +14,12 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 from services.confirmations.deadlines import due_at, latest_overdue_day
 from services.confirmations.intake import CMC_STREAM
 from services.confirmations.ledger import stats
-from services.confirmations.schema import ITEMS
+from services.confirmations.schema import FILES_READ, ITEMS
 from shared import events
 from shared.common.metrics.registry import Metrics
 from shared.config import TrustConfig
 from shared.db.unit_of_work import UnitOfWork, UnitOfWorkFactory
+from shared.events.files_read import are_files_read
 
 BATCH_SIZE: Final = 500
 """Events published in one transaction."""
@@ -63,8 +64,9 @@ class ConfirmationMonitor:
             vpd: latest_overdue_day(self._trusts[vpd].calendar, self._trusts[vpd].completions.answer_days, now)
             for vpd in vpds
         }
-        cutoffs = {vpd: day for vpd, day in upto.items() if day is not None}
         async with self._work.unit() as uow:
+            read_at = {row.vpd: row.at for row in await uow.connection.execute(select(FILES_READ))}
+            cutoffs = {vpd: day for vpd, day in upto.items() if day and are_files_read(read_at.get(vpd), now)}
             columns = {"vpd": list(cutoffs), "upto": list(cutoffs.values()), "now": now, "most": BATCH_SIZE}
             rows = list(await uow.connection.execute(_OVERDUE, columns))
             for row in rows:

@@ -136,6 +136,8 @@ CMC_FILES: Final = Table(
     _flag("complete"),
 )
 
+FILES_READ: Final = Table("files_read", METADATA, *_key("vpd"), Column("at", DateTime(timezone=True), nullable=False))
+
 FINDINGS: Final = Table(
     "findings",
     METADATA,

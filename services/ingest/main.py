@@ -6,7 +6,7 @@ from fastapi import APIRouter
 
 from services.ingest import attention, metrics, scheduled_tasks
 from services.ingest.api import make_router
-from services.ingest.arrival import archive_recovery, reingest
+from services.ingest.arrival import archive_recovery, reingest, unread
 from services.ingest.arrival.archive import Archive, ArchivePurger
 from services.ingest.arrival.archive_recovery import ArchiveRecovery
 from services.ingest.arrival.calendar_monitor import CalendarMonitor
@@ -86,7 +86,12 @@ def build(context: Context) -> Component:
     accountant = FileAccountant(work)
     grace_seconds = 0.0 if context.embedded else DOWNSTREAM_GRACE_SECONDS  # an embedded run ends as soon as it is idle
     confirmation_writer = ConfirmationWriter(work, profiles, context.files, archive.path, grace_seconds)
-    calendar_monitor = CalendarMonitor(work, trusts, lambda: scanner.ingested_count)
+    should_wait = unread.UnreadFiles(work, (collector.has_unread, scanner.has_unread)).should_wait
+    reporter = unread.FilesReadReporter(work, trusts, should_wait)
+    # An embedded run checks deadlines when it is idle, so whatever is still unread then is stuck.
+    calendar_monitor = CalendarMonitor(
+        work, trusts, lambda: scanner.ingested_count, None if context.embedded else should_wait
+    )
     scheduler = Scheduler(
         work, trusts, scheduled_tasks.build_tasks(calendar_monitor, ArchivePurger(work, trusts, archive)), METADATA
     )
@@ -124,8 +129,9 @@ def build(context: Context) -> Component:
             BackgroundTask(stalled.JOB, stalled.StalledFileMonitor(work, context.broker).run),
             BackgroundTask("answers", confirmation_writer.run, prompt=True),
             BackgroundTask("requests", requests.deliver),
-            BackgroundTask("calendar", reingester.precede(calendar_monitor.run)),
-            BackgroundTask(runner.JOB, scheduler.run, lambda: scheduler.waiting),
+            BackgroundTask("calendar", reingester.precede(calendar_monitor.run), checks_deadlines=True),
+            *([] if context.embedded else [BackgroundTask(unread.JOB, reingester.precede(reporter.run))]),
+            BackgroundTask(runner.JOB, scheduler.run, lambda: scheduler.waiting, checks_deadlines=True),
             BackgroundTask(REPUBLISH_JOB, republisher.run),
         ),
         nights=scheduler,

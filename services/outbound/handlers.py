@@ -23,6 +23,7 @@ _SEPARATE_WRITERS: Final[tuple[tuple[Callable[..., Awaitable[None]], tuple[type[
     (event_store.save_confirmations, (events.CompletionAnswer,)),
     (event_store.mark_overdue, (events.ConfirmationOverdue,)),
     (event_store.save_file_confirmations, (events.CompletionFileAnswered,)),
+    (event_store.save_files_read, (events.FilesRead,)),  # after the confirmations that it vouches for
     (desired_state_store.upsert_mirrors, (events.CompetenceMirrored,)),
 )
 """Writers that run first, each in its own transaction.

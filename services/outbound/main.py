@@ -100,7 +100,7 @@ def build(context: Context, site: DriverFactory = create_drivers) -> Component:
             BackgroundTask(reconcile.JOB, reconciler.run, lambda: reconciler.waiting, prompt=True),
             BackgroundTask("completion-files", completions.deliver, lambda: completions.waiting),
             BackgroundTask(JOB, deliverer.run, lambda: deliverer.waiting),
-            BackgroundTask(runner.JOB, scheduler.run, lambda: scheduler.waiting),
+            BackgroundTask(runner.JOB, scheduler.run, lambda: scheduler.waiting, checks_deadlines=True),
             BackgroundTask(REPUBLISH_JOB, republisher.run),
         ),
         nights=scheduler,

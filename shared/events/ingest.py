@@ -85,6 +85,13 @@ class FeedSilent(FileEvent, frozen=True, kw_only=True):
     days: int
 
 
+class FilesRead(Event, frozen=True, kw_only=True):
+    """No file from ESR is waiting to be read, so a confirmation that has not been seen is really missing."""
+
+    at: str
+    """When this was true (ISO, with offset)."""
+
+
 class PeopleAbsent(FileEvent, frozen=True, kw_only=True):
     """A full file omits people who were in earlier files. They are not deleted."""
 

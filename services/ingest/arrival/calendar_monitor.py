@@ -12,6 +12,7 @@ from sqlalchemy.dialects.postgresql import insert
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.ingest.arrival.calendar import LOOKBACK_DAYS, CalendarAlarm, FeedArrival, find_alarms
+from services.ingest.arrival.unread import UnreadCheck
 from services.ingest.domain import FEED_STREAM, StreamFile
 from services.ingest.schema import ALARMS, FEEDS, FILES
 from shared import events
@@ -27,8 +28,14 @@ class CalendarMonitor:
     """Compares each trust's received files with its calendar."""
 
     def __init__(
-        self, work: UnitOfWorkFactory, trusts: Sequence[TrustConfig], ingested_count: Callable[[], int]
+        self,
+        work: UnitOfWorkFactory,
+        trusts: Sequence[TrustConfig],
+        ingested_count: Callable[[], int],
+        should_wait: UnreadCheck | None = None,
     ) -> None:
+        """``should_wait`` postpones a trust's alarms, because the missing file may be among its unread ones."""
+        self._should_wait = should_wait
         self._work = work
         self._calendars: Mapping[str, TrustConfig] = {trust.vpd: trust for trust in trusts}
         self._ingested_count = ingested_count
@@ -37,14 +44,14 @@ class CalendarMonitor:
     async def run(self) -> int:
         """Raise new alarms and return their number.
 
-        Checks again only when the minute has changed or more files have been ingested.
+        Checks again only when the minute has changed or more files have been ingested, or while alarms are postponed.
         """
         now = self._work.clock.now().replace(tzinfo=None, second=0, microsecond=0)
         state = (now, self._ingested_count())
         if state == self._last_check:
             return 0
-        raised = await self._raise_alarms(tuple(self._calendars), now)
-        self._last_check = state
+        raised, is_postponed = await self._raise_alarms(tuple(self._calendars), now)
+        self._last_check = None if is_postponed else state
         return raised
 
     async def check(self, vpd: str, day: date) -> dict[str, int]:
@@ -58,7 +65,17 @@ class CalendarMonitor:
         expected = WEEKDAYS[day.weekday()] in self._calendars[vpd].calendar.days
         return {"expected": int(expected), "came": len(states), "accounted_for": states.count("complete")}
 
-    async def _raise_alarms(self, vpds: Sequence[str], now: datetime) -> int:
+    async def _raise_alarms(self, vpds: Sequence[str], now: datetime) -> tuple[int, bool]:
+        """Return the number of alarms raised, and whether any were postponed."""
+        new = await self._find_new(vpds, now)
+        if not new or self._should_wait is None:
+            return await self._publish(new), False
+        concerned = sorted({vpd for vpd, _ in new})
+        ready = [vpd for vpd in concerned if not await self._should_wait(vpd)]
+        # Look again, because a file may have been read in between.
+        return await self._publish(await self._find_new(ready, now)), ready != concerned
+
+    async def _find_new(self, vpds: Sequence[str], now: datetime) -> list[tuple[str, CalendarAlarm]]:
         async with self._work.reading() as connection:
             since = await _watched_since(connection, vpds, now)
             arrivals = await _recent_arrivals(connection, vpds, now)
@@ -67,7 +84,9 @@ class CalendarMonitor:
                 for vpd in vpds
                 for alarm in find_alarms(self._calendars[vpd].calendar, arrivals[vpd], since[vpd], now)
             ]
-            new = await _filter_new(connection, candidates)
+            return await _filter_new(connection, candidates)
+
+    async def _publish(self, new: Sequence[tuple[str, CalendarAlarm]]) -> int:
         raised = 0
         for vpd, alarms in groupby(new, key=itemgetter(0)):
             async with self._work.unit() as uow:

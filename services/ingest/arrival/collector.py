@@ -56,6 +56,7 @@ class FileCollector:
             for line, connection in list_remote_connections(config).items()
             if connection.collect_from
         }
+        self._folders = folders
         self._poller = ConnectionPoller(
             JOB, {line: partial(self._poll, source) for line, source in folders.items()}, self._pace, work.metrics
         )
@@ -68,6 +69,13 @@ class FileCollector:
     async def run(self) -> int:
         """Poll the connections that are due. Return the files fetched, or at least 1 while a poll is running."""
         return await self._poller.run()
+
+    async def has_unread(self, vpd: str) -> bool:
+        """Whether ESR's server has not been polled yet, or has files to fetch. One that is failing has none."""
+        is_failing = f"{vpd}/esr" in self.waiting
+        return not is_failing and any(
+            (line.vpd, line.folder) == (vpd, "esr") and source.may_have_files for line, source in self._folders.items()
+        )
 
     async def _poll(self, source: "_RemoteFolder") -> PollResult:
         async with (
@@ -84,6 +92,7 @@ class FileCollector:
         listed = await session.entries(source.folder, source.name_filter)
         async with self._work.reading() as connection:
             new_entries = await collector_store.filter_new(connection, source.line.vpd, source.key, listed)
+        source.may_have_files = bool(new_entries)
         ready = source.stable_entries(new_entries, self._pace.clock(), self._settle_seconds)
         known = [entry for entry in listed if entry not in new_entries] if source.connection.remove else []
         fetched = 0
@@ -102,6 +111,7 @@ class FileCollector:
         if denied:
             raise denied
         has_unstable = len(ready) < len(new_entries)
+        source.may_have_files = has_unstable
         return PollResult(fetched, self._settle_seconds if has_unstable else source.connection.every_seconds)
 
     async def _fetch(self, source: "_RemoteFolder", session: Session, entry: Entry) -> int:
@@ -154,6 +164,7 @@ class _RemoteFolder:
         self.remote = LazyRemote(connection)
         self.name_filter = create_name_filter(connection.pattern or DEFAULT_PATTERNS[line.folder])
         self._seen: dict[Entry, float] = {}
+        self.may_have_files = True
         self.failed: set[Entry] = set()
         """Files that interrupted a poll. They are tried last."""
 

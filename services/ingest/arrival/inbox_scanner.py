@@ -76,13 +76,21 @@ class InboxScanner:
             return False
         return bool(await self._filter_new(vpd, origin, [(path, *signature)]))
 
+    async def has_unread(self, vpd: str) -> bool:
+        """Whether ESR's folder has a file that is not ingested, even one still being written, or cannot be listed."""
+        try:
+            candidates = await asyncio.to_thread(self._list_candidates, vpd, "esr", 0.0)
+        except OSError:
+            return True
+        return bool(await self._filter_new(vpd, "esr", candidates))
+
     def _scan(self) -> tuple[dict[tuple[str, str], list[_Candidate]], OSError | None]:
         """Return each folder's new files, and any read error. One unreadable folder does not block the others."""
         candidates: dict[tuple[str, str], list[_Candidate]] = {}
         failure: OSError | None = None
         for vpd, origin in self._sources:
             try:
-                files = self._list_candidates(vpd, origin)
+                files = self._list_candidates(vpd, origin, self._settle_seconds)
             except OSError as error:
                 failure = error
                 continue
@@ -90,7 +98,7 @@ class InboxScanner:
                 candidates[vpd, origin] = files
         return candidates, failure
 
-    def _list_candidates(self, vpd: str, origin: str) -> list[_Candidate]:
+    def _list_candidates(self, vpd: str, origin: str, settle_seconds: float) -> list[_Candidate]:
         """Return the files that are new or changed and have become stable.
 
         Folders hold years of files and are scanned every 2 seconds, so known files must be very cheap to skip.
@@ -104,7 +112,7 @@ class InboxScanner:
             if self._seen.get(entry.path) == (stat.st_size, stat.st_mtime_ns) or is_ignored_name(entry.name):
                 continue
             # The sender's clock may be ahead. What matters is that the file is not being written now.
-            if abs(time.time() - stat.st_mtime) >= self._settle_seconds:
+            if abs(time.time() - stat.st_mtime) >= settle_seconds:
                 candidates.append((Path(entry.path), stat.st_size, stat.st_mtime_ns))
         return sorted(candidates)
 

@@ -4,6 +4,7 @@ Any change to a completion requeues it for a decision by setting ``look_on`` to 
 """
 
 from collections.abc import Mapping, Sequence
+from datetime import datetime
 from typing import Any, Final
 
 import msgspec
@@ -11,6 +12,7 @@ from sqlalchemy import TextClause, text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.outbound.desired_state_store import upsert
+from services.outbound.to_esr.store import FILES_READ_COUNTER
 from shared import events
 
 COMPLETION_EVENTS: Final = (events.CertificationCompleted, events.CertificationWithdrawn)
@@ -91,6 +93,13 @@ async def save_file_confirmations(
     await upsert(connection, _FILES, newest, ("vpd", "name"))
 
 
+async def save_files_read(connection: AsyncConnection, received: Sequence[events.FilesRead]) -> None:
+    """Store when ingest last had no unread files for each trust."""
+    for event in sorted(received, key=lambda item: item.vpd):
+        seconds = int(datetime.fromisoformat(event.at).timestamp())
+        await connection.execute(_RAISE_COUNTER, {"vpd": event.vpd, "name": FILES_READ_COUNTER, "value": seconds})
+
+
 def _precedence(event: events.CompletionFileAnswered) -> tuple[bool, int, str]:
     return (event.status != "DUPLICATE", event.cause.file_no, event.status)
 
@@ -155,6 +164,11 @@ _OVERDUE: Final = text(
         news="i.overdue_since IS NULL",
     )
 )
+
+_RAISE_COUNTER: Final = text("""
+INSERT INTO outbound.counters AS held (vpd, name, value) VALUES (:vpd, :name, :value)
+ON CONFLICT (vpd, name) DO UPDATE SET value = GREATEST(held.value, excluded.value)
+""")
 
 _LOCK: Final = text("""
 SELECT FROM outbound.completions c JOIN unnest(CAST(:vpd AS text[]), CAST(:person_id AS text[]), CAST(:key AS text[]))

@@ -6,7 +6,7 @@ Memory grows only with the file's size: completions are read in pages and record
 from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
-from datetime import date, datetime, timedelta
+from datetime import UTC, date, datetime, timedelta
 from typing import Any, Final
 
 import msgspec
@@ -22,7 +22,7 @@ from services.outbound.to_esr.content import (
 )
 from services.outbound.to_esr.decision_types import NextStep
 from services.outbound.to_esr.outfiles import NewRecord, OutFile
-from services.outbound.to_esr.rules import decide_next_step
+from services.outbound.to_esr.rules import decide_next_step, is_awaiting_confirmation
 from services.outbound.to_esr.store import CompletionCase
 from shared import events
 from shared.config import TrustConfig
@@ -32,6 +32,7 @@ from shared.esr.profile import Profile
 from shared.esr.reader import check_fields
 from shared.esr.writer import write_file
 from shared.events import Cause, Change, Person
+from shared.events.files_read import are_files_read
 
 COMPLETION_FILE_KIND: Final = "CMP"
 PAGE_SIZE: Final = 1_000
@@ -91,6 +92,8 @@ class CompletionFileBuilder:
         return draft
 
     async def _collect(self, uow: UnitOfWork, file: OutFile, draft: FileDraft, now: datetime) -> None:
+        read_at = await store.get_counter(uow.connection, self._trust.vpd, store.FILES_READ_COUNTER)
+        may_resend = are_files_read(datetime.fromtimestamp(read_at, UTC) if read_at else None, now)
         after = ("", "")
         while draft.written < self._trust.completions.rows_per_file:
             keys = await store.lock_pending(uow.connection, self._trust, now.date(), after, PAGE_SIZE)
@@ -98,7 +101,7 @@ class CompletionFileBuilder:
                 return
             cases = await store.load_cases(uow.connection, self._trust, now.date(), keys)
             first = draft.written + 1
-            decided = self._decide_all(uow, cases, draft, now)
+            decided = self._decide_all(uow, cases, draft, now, may_resend=may_resend)
             await store.save_decisions(uow.connection, self._trust.vpd, [(case, step) for case, step, _ in decided])
             records = [record for _, _, record in decided if record is not None]
             await outfiles.add_records(uow.connection, file, first, records, now)
@@ -133,12 +136,14 @@ class CompletionFileBuilder:
         return decide_next_step(case.desired, case.items, case.person_summary, self._trust.completions, today)
 
     def _decide_all(
-        self, uow: UnitOfWork, cases: Sequence[CompletionCase], draft: FileDraft, now: datetime
+        self, uow: UnitOfWork, cases: Sequence[CompletionCase], draft: FileDraft, now: datetime, *, may_resend: bool
     ) -> list[tuple[CompletionCase, NextStep, NewRecord | None]]:
         decided: list[tuple[CompletionCase, NextStep, NewRecord | None]] = []
         for case in cases:
             next_step = self._decide(case, now.date())
             record = None
+            if next_step.change and not may_resend and is_awaiting_confirmation(case.desired, case.items):
+                continue  # its confirmation may be in an unread file, so it waits for the next file
             if withdrawal_guard.needs_approval(case, next_step):
                 if case.code != withdrawal_guard.HELD_CODE:
                     continue  # it arrived after the guard ran, so it waits for the next file

@@ -50,6 +50,11 @@ def decide_next_step(
     return _apply_policy(step, desired, items, person, policy, day) if step.change else step
 
 
+def is_awaiting_confirmation(desired: DesiredCompletion, items: Sequence[CompletionItem]) -> bool:
+    """Whether only the lack of a confirmation, and no operator, could cause the completion to be sent."""
+    return bool(count_unconfirmed_sends(items)) and not desired.resend_requested
+
+
 def _is_known_to_esr(desired: DesiredCompletion, items: Sequence[CompletionItem]) -> bool:
     """Whether the completion was sent and not withdrawn since, or ESR has it from another source."""
     return items[-1].is_load if items else desired.held_by_esr

@@ -23,6 +23,9 @@ from shared.events import Person
 IMMEDIATELY: Final = date.min
 """The ``look_on`` value that means: decide at the next file, whatever the day."""
 
+FILES_READ_COUNTER: Final = "files_read"
+"""The Unix time of ingest's latest ``FilesRead``."""
+
 CompletionKey = tuple[str, str]
 """Identifies a completion within a trust by (person ID, key)."""
 

@@ -70,6 +70,8 @@ class BackgroundTask:
     """Whether it polls as soon as a consumer, another task or a request has done something."""
     seldom: bool = False
     """Whether it polls less often: for time-driven work that is not urgent."""
+    checks_deadlines: bool = False
+    """Whether it acts on the absence of something from ESR. The one-shot mode runs it only when all files are read."""
 
 
 IssueReader = Callable[[AsyncConnection, Sequence[TrustConfig], datetime], Awaitable[Sequence[Issue]]]

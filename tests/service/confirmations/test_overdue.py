@@ -11,6 +11,7 @@ from services.confirmations import store
 from services.confirmations.monitor import ConfirmationMonitor
 from shared import events
 from shared.config import TrustConfig
+from shared.messaging.message import Message
 from tests.service.confirmations.rig import (
     OTHER,
     SENT,
@@ -19,6 +20,7 @@ from tests.service.confirmations.rig import (
     ConfirmationsRig,
     completion_sent,
     confirmation_line,
+    event_message,
     file_header,
     running_rigs,
 )
@@ -163,3 +165,19 @@ async def test_gauges_show_overdue_count_oldest_age_and_unmatched_count(
         assert gauge("esrbridge_completions_overdue") == 1  # the resend is waited for, not the original
         late, _ = await rig.read(lambda connection: store.page_items(connection, VPD, {}, overdue=True))
         assert [item["sent"]["reference"] for item in late] == ["R2"]
+
+
+async def test_nothing_is_overdue_after_an_outage_until_ingest_has_read_its_files(
+    module_database: str, passwords: Mapping[str, str]
+) -> None:
+    def files_read(at: str) -> Message:
+        return event_message(events.FilesRead(vpd=VPD, cause=events.Cause("", "", 0), at=f"{at}+00:00"))
+
+    async with running_rigs(module_database, passwords) as (rig,):
+        await rig.deliver(files_read("2026-03-03T17:58"), completion_sent("R1"), completion_sent("R2", file=OTHER))
+        assert await overdue_count_at(rig, "2026-03-09T12:00") == 0
+        assert await rig.monitor.check(VPD, date(2026, 3, 4)) == {"open": 2, "overdue": 0}
+        await rig.deliver(file_header(), confirmation_line())
+        await rig.deliver(files_read("2026-03-09T12:01"), files_read("2026-03-03T17:58"))
+        assert await overdue_count_at(rig, "2026-03-09T12:02") == 1
+        assert overdue(rig)[0].reference == "R2"

@@ -23,7 +23,16 @@ from shared.platform.service.component import Component, Context
 from shared.platform.service.loops import ServiceLoops
 from shared.platform.service.web import health_routes
 from tests.integration.network.transport.servers import Server, make_key, openssh
-from tests.service.network.transport.conftest import CLOCK, EngineFactory, config, names, write_files
+from tests.service.network.transport.conftest import (
+    CLOCK,
+    CollectorFactory,
+    EngineFactory,
+    ManualClock,
+    config,
+    names,
+    run_until_idle,
+    write_files,
+)
 
 
 def make_context(service: str, engine: AsyncEngine, bridge_config: BridgeConfig, files: Path) -> Context:
@@ -71,6 +80,21 @@ async def test_the_services_collect_and_deliver_by_themselves(
         ServiceLoops(with_only_task("deliver", outbound_component), 0.05).running(),
     ):
         assert await asyncio.to_thread(wait_until, arrived, 20)
+
+
+async def test_server_may_have_unread_files_until_it_is_polled_or_fails(
+    ssh: Server, collector: CollectorFactory, vpd: str, now: ManualClock
+) -> None:
+    write_files(ssh.root / vpd / "Out", A=b"1")
+    job = collector(
+        ssh.connection(vpd), settle=5, failing=ssh.connection(vpd).model_copy(update={"collect_from": "/none"})
+    )
+    assert [await job.has_unread(trust) for trust in (vpd, "failing", "unconnected")] == [True, True, False]
+    await run_until_idle(job)
+    assert [await job.has_unread(trust) for trust in (vpd, "failing")] == [True, False]
+    now.seconds += 5
+    await run_until_idle(job)
+    assert not await job.has_unread(vpd)
 
 
 SAMPLES = Path(__file__).parents[3] / "samples"

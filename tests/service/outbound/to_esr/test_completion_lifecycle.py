@@ -2,7 +2,7 @@
 
 from collections.abc import AsyncIterator, Callable, Mapping
 from contextlib import AbstractAsyncContextManager
-from datetime import datetime
+from datetime import datetime, timedelta
 from pathlib import Path
 from typing import Any
 
@@ -150,6 +150,26 @@ async def test_content_rejection_gets_a_new_reference_after_remapping(
     await bench.send_completion(competence_id="5002")
     await bench.run_night()
     assert bench.lines() == [("NEW", "01"), ("NEW", "02")]
+
+
+async def test_only_automatic_resends_wait_until_ingest_has_read_its_files(bench: CompletionBench) -> None:
+    await bench.send_completion()
+    await bench.send_completion(key="asked", competence_id="5002")
+    await bench.run_night()
+    await bench.handle_events(*map(bench.overdue, bench.events_of(events.CompletionSent)))
+    before_outage = events.FilesRead(vpd=VPD, cause=LMS, at=bench.clock.now().isoformat())
+    await bench.handle_events(before_outage)
+    await bench.commands.resend(VPD, "ESR never saw it", reference="L999-0000000001")
+    await bench.send_completion(key="new", competence_id="5003")
+
+    await bench.run_night(7)
+    assert bench.lines()[2:] == [("RESEND", "01"), ("NEW", "03")]
+
+    before_cut_off = bench.clock.now() + timedelta(days=1, minutes=-2)
+    await bench.handle_events(events.FilesRead(vpd=VPD, cause=LMS, at=before_cut_off.isoformat()))
+    await bench.handle_events(before_outage)
+    await bench.run_night()
+    assert bench.lines()[4:] == [("RESEND", "02")]
 
 
 async def test_overdue_completion_is_resent_twice_then_opens_a_case(bench: CompletionBench) -> None:
