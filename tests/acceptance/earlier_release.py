@@ -1,6 +1,6 @@
-"""A trust as stored format 2 left it, with the mistakes that it made.
+"""Trusts as stored format 2 left them, with the mistakes that it made.
 
-It was recorded by running that release for six nights: ``python -m tests.acceptance.earlier_release ITS_ESRBRIDGE``.
+Each was recorded by running that release: ``python -m tests.acceptance.earlier_release ITS_ESRBRIDGE STORY``.
 """
 
 import gzip
@@ -10,23 +10,28 @@ import subprocess
 import sys
 import tempfile
 from contextlib import closing
-from datetime import datetime
+from datetime import datetime, timedelta
 from pathlib import Path
 
 import asyncpg
 
 from esrbridge.local.wheel import programs_for
-from tests.acceptance.trust import FIRE, LOCAL, Trust, account, open_trust
+from tests.acceptance.trust import FIRE, LOCAL, SAFEGUARDING, Trust, account, open_trust
 from tests.support.embedded import keep_database_running
 
-RECORDING = Path(__file__).parents[1] / "released" / "format-2" / "corrections.json.gz"
+RECORDINGS = Path(__file__).parents[1] / "released" / "format-2"
 SIMULATORS = ("esr.sqlite", "totara.sqlite")
 
 ECHOED, ECHOED_UNREAD, DELETED, ORDINARY, CORRECTED = (f"900000{number}" for number in range(1, 6))
 FIRST_AGE, CORRECTED_AGE, OWN_AGE = 40, 405, 60
 
+APPLICANT, LEAVER, HIRED_APPLICANT, RETURNER, HIRED_VOLUNTEER = (f"900000{number}" for number in range(1, 6))
+VOLUNTEER = "N-V1"
+MERGED = ((APPLICANT, HIRED_APPLICANT), (LEAVER, RETURNER), (VOLUNTEER, HIRED_VOLUNTEER))
+"""Each person's earlier and current record."""
 
-def run_story(trust: Trust) -> None:
+
+def run_corrections(trust: Trust) -> None:
     elements = {trust.employ(): "" for _ in range(5)}
     for person in elements:
         elements[person] = trust.esr.add(person, FIRE, trust.ago(FIRST_AGE))
@@ -43,17 +48,45 @@ def run_story(trust: Trust) -> None:
     trust.run_nights(2)
 
 
-async def load_bridge(folder: Path) -> None:
+def run_merges(trust: Trust) -> None:
+    trust.esr.accept_earlier_training()
+    trust.esr.add_applicant(trust.clock.today() + timedelta(days=3))
+    trust.employ()
+    trust.write_register(
+        [{"reference": "V1", "kind": "volunteer", "first_name": "Sam", "last_name": "Maiden", "start": "2020-01-01"}]
+    )
+    for person in (APPLICANT, LEAVER):
+        trust.esr.add(person, SAFEGUARDING, trust.ago(FIRST_AGE))
+    trust.run_nights()
+    for earlier, _ in MERGED:
+        trust.lms.complete(account(earlier), "FIRE", trust.ago(OWN_AGE))
+    trust.run_nights()
+    trust.esr.terminate(LEAVER, trust.clock.today())
+    for earlier in (APPLICANT, LEAVER, ""):
+        trust.esr.add_employee(trust.clock.today(), same_person_as=earlier)
+    trust.esr.add(RETURNER, SAFEGUARDING, trust.ago(FIRST_AGE))  # entered again by hand
+    trust.run_nights()
+    for pair in MERGED:
+        trust.run("people same", *pair, "--why", "checked with recruitment")
+    for _, current in MERGED:
+        trust.lms.complete(account(current), "RESUS", trust.clock.today())
+    trust.run_nights(2)
+
+
+STORIES = {"corrections": run_corrections, "merges": run_merges}
+
+
+async def load_bridge(folder: Path, story: str) -> None:
     """Fill the empty database of the bridge in ``folder``."""
     with keep_database_running(folder) as server:
         connection = await asyncpg.connect(server.url)
-        await connection.execute(_read_recording()["bridge"])
+        await connection.execute(_read_recording(story)["bridge"])
         await connection.close()
 
 
-def load_simulators(trust: Trust) -> None:
+def load_simulators(trust: Trust, story: str) -> None:
     """Put ESR, Totara and the clock where the recording ended."""
-    recording = _read_recording()
+    recording = _read_recording(story)
     trust.clock.set(datetime.fromisoformat(recording["now"]))
     for name in SIMULATORS:
         with closing(sqlite3.connect(trust.folder.parent / name)) as database, database:
@@ -64,8 +97,8 @@ def load_simulators(trust: Trust) -> None:
                     database.execute(f'insert into "{table}" ({columns}) values ({marks})', list(row.values()))
 
 
-def _read_recording():
-    return json.loads(gzip.decompress(RECORDING.read_bytes()))
+def _read_recording(story: str):
+    return json.loads(gzip.decompress((RECORDINGS / f"{story}.json.gz").read_bytes()))
 
 
 def _dump_simulator(path: Path):
@@ -82,7 +115,7 @@ def _dump_simulator(path: Path):
     return tables
 
 
-def _record(command: str) -> None:
+def _record(program: str, story: str) -> None:
     from tests.released.record import as_fixture  # noqa: PLC0415 - importing it starts recording all SQL
 
     with tempfile.TemporaryDirectory() as place:
@@ -90,18 +123,18 @@ def _record(command: str) -> None:
         folder.chmod(0o755)
         with open_trust(folder, simulated=True) as trust, keep_database_running(trust.folder) as server:
 
-            def run_earlier_release(*_, **__):
-                subprocess.run([command, "once", trust.folder, "--now", f"{trust.clock.today()}T06:00"], check=False)
+            def run_earlier_release(command, *options, **_):
+                now = f"{trust.clock.today()}T06:00"
+                subprocess.run([program, *command.split(), trust.folder, *options, "--now", now], check=False)
 
             trust.run = run_earlier_release
-            run_story(trust)
-            program = programs_for(trust.folder / "state" / "postgres" / "pgdata") / "pg_dump"
-            dump = subprocess.check_output([program, server.url, "--inserts", "--rows-per-insert=500", "--no-owner"])
+            STORIES[story](trust)
+            pg_dump = programs_for(trust.folder / "state" / "postgres" / "pgdata") / "pg_dump"
+            dump = subprocess.check_output([pg_dump, server.url, "--inserts", "--rows-per-insert=500", "--no-owner"])
             recording = {name: _dump_simulator(folder / name) for name in SIMULATORS}
             recording |= {"bridge": as_fixture(dump.decode()), "now": trust.clock.now().isoformat()}
-    RECORDING.parent.mkdir(exist_ok=True)
-    RECORDING.write_bytes(gzip.compress(json.dumps(recording).encode(), mtime=0))
+    (RECORDINGS / f"{story}.json.gz").write_bytes(gzip.compress(json.dumps(recording).encode(), mtime=0))
 
 
 if __name__ == "__main__":
-    _record(sys.argv[1])
+    _record(*sys.argv[1:])

@@ -1,4 +1,4 @@
-"""Data in stored format 2 gains provenance, and nothing is sent again."""
+"""Data in stored format 2 gains provenance, nothing is sent again, and earlier merges get their training."""
 
 import asyncio
 
@@ -6,23 +6,27 @@ import pytest
 
 from tests.acceptance import earlier_release
 from tests.acceptance.earlier_release import (
+    APPLICANT,
     CORRECTED,
     CORRECTED_AGE,
     DELETED,
     ECHOED,
     ECHOED_UNREAD,
     FIRST_AGE,
+    HIRED_APPLICANT,
+    MERGED,
     ORDINARY,
     OWN_AGE,
+    VOLUNTEER,
 )
-from tests.acceptance.trust import FIRE, RESUSCITATION, account, add_years, open_trust
+from tests.acceptance.trust import FIRE, RESUSCITATION, SAFEGUARDING, account, add_years, open_trust
 
 
 @pytest.fixture
-def upgraded(tmp_path, without_template):
+def upgraded(request, tmp_path, without_template):
     with open_trust(tmp_path, simulated=True) as trust:
-        asyncio.run(earlier_release.load_bridge(trust.folder))
-        earlier_release.load_simulators(trust)
+        asyncio.run(earlier_release.load_bridge(trust.folder, request.param))
+        earlier_release.load_simulators(trust, request.param)
         yield trust
 
 
@@ -32,6 +36,7 @@ def read_training(totara):
     return [row for row in rows if row.get("user_idnumber") != account(CORRECTED)]
 
 
+@pytest.mark.parametrize("upgraded", ["corrections"], indirect=True)
 def test_upgrade_sends_nothing_and_later_corrections_follow_the_old_records(upgraded):
     trust, totara = upgraded, upgraded.lms.totara
     first, corrected, own = trust.ago(FIRST_AGE), trust.ago(CORRECTED_AGE), trust.ago(OWN_AGE)
@@ -60,3 +65,29 @@ def test_upgrade_sends_nothing_and_later_corrections_follow_the_old_records(upgr
     assert trust.esr.days(ORDINARY, RESUSCITATION) == [first]
     assert sorted(trust.received_by_esr()) == [("CORRECTION", first), ("WITHDRAWAL", None), ("WITHDRAWAL", None)]
     assert trust.people_needing_attention() == {DELETED}
+
+
+@pytest.mark.parametrize("upgraded", ["merges"], indirect=True)
+def test_people_merged_earlier_keep_their_open_account_and_get_the_other_records_training(upgraded):
+    trust = upgraded
+    trust.esr.accept_earlier_training()
+    accounts = {person: trust.lms.account(account(person)) for pair in MERGED for person in pair}
+    assert [[accounts[person].suspended for person in pair] for pair in MERGED] == [[True, False]] * 3
+    fire, safeguarding = trust.ago(OWN_AGE), trust.ago(FIRST_AGE)
+    resuscitation = trust.lms.certified_on(account(HIRED_APPLICANT), "RESUS")
+
+    trust.run_nights(3)
+
+    for earlier, current in MERGED:
+        assert trust.lms.account(account(current)) == accounts[current]
+        assert trust.lms.account(account(earlier)).suspended
+        expected = [fire, None if earlier == VOLUNTEER else safeguarding, resuscitation]
+        assert [trust.lms.certified_on(account(current), name) for name in ("FIRE", "SGA", "RESUS")] == expected
+        in_esr = [trust.esr.days(current, key) for key in (FIRE, SAFEGUARDING, RESUSCITATION)]
+        assert in_esr == [[day] if day else [] for day in expected]
+        assert trust.lms.completions(account(earlier), "FIRE") == {fire}
+        assert not trust.lms.evidence(account(current))
+    assert trust.esr.days(APPLICANT, FIRE) == [fire]
+    # Each current record already had its safeguarding and resuscitation.
+    assert sorted(trust.received_by_esr()) == [("NEW", fire)] * 3
+    assert trust.people_needing_attention() == set()
