@@ -12,6 +12,7 @@ COMMANDS: Final = {
     "once": "folders",
     "status": "folders",
     "acknowledge": "attention",
+    "audit": "audit",
     "validate": "folders",
     "check": "checking",
     "simulate": "folders",

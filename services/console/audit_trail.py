@@ -3,9 +3,10 @@
 Both tables are append-only, which the database enforces. Neither contains record values.
 """
 
+import re
 from collections.abc import AsyncIterator, Sequence
-from dataclasses import dataclass
-from datetime import datetime
+from dataclasses import dataclass, replace
+from datetime import date, datetime, time, timedelta
 from typing import Any, Final, Literal
 
 from sqlalchemy import Select, Text, cast, exists, func, literal, or_, select, tuple_, union_all
@@ -13,6 +14,7 @@ from sqlalchemy.dialects.postgresql import JSONB
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.console.schema import ACTIONS, AUDIT_EVENTS
+from shared.common.clock import LONDON
 from shared.common.credentials import describe_credential
 from shared.db.engine import TrustReader
 from shared.messaging.audit import parse_outcome
@@ -45,6 +47,14 @@ class AuditFilter:
     source: Source | None = None
     since: datetime | None = None
     until: datetime | None = None
+
+    def within_days(self, first: date | None, last: date | None) -> "AuditFilter":
+        """Return the filter for these UK days, both included."""
+        return replace(
+            self,
+            since=datetime.combine(first, time(), LONDON) if first else None,
+            until=datetime.combine(last + timedelta(days=1), time(), LONDON) if last and last.year < 9999 else None,
+        )
 
 
 @dataclass(frozen=True, slots=True)
@@ -107,10 +117,29 @@ async def iter_pages(reader: TrustReader, vpd: str, filters: AuditFilter) -> Asy
         before = make_cursor(rows[-1])
 
 
+def describe_entry(row: dict[str, Any]) -> dict[str, Any]:
+    """Prepare an entry for display, with its action's label, its UK time and only the values that changed."""
+    entry = dict(row)
+    before, after = entry.pop("before"), entry.pop("after")
+    changed = [
+        {"name": name, "before": before.get(name), "after": after.get(name)}
+        for name in sorted(before.keys() | after.keys())
+        if before.get(name) != after.get(name)
+    ]
+    return entry | {
+        "at": row["at"].astimezone(LONDON),
+        "action": label_action(row["deed"]),
+        "columns": [column for column in row["columns"] if column],
+        "changed": changed,
+    }
+
+
 def make_cursor(row: dict[str, Any]) -> AuditCursor:
     """Return the cursor of a row."""
     return AuditCursor(row["at"], row["source"], row["number"])
 
+
+_PERSON_HASH: Final = re.compile("[0-9a-f]{32}")
 
 _EMPTY_JSON: Final = cast(literal("{}"), JSONB)
 
@@ -186,7 +215,10 @@ def _build_source_query(
         renamed = [stored for stored, label in _ACTION_LABELS.items() if filters.deed.lower() in label]
         query = query.where(or_(action.icontains(filters.deed, autoescape=True), *map(action.startswith, renamed)))
     if filters.about:
-        query = query.where(about == filters.about)
+        # An entry about a pair of records has both hashes.
+        in_pair = (about.startswith(f"{filters.about} "), about.endswith(f" {filters.about}"))
+        is_person = source == "pages" and _PERSON_HASH.fullmatch(filters.about)
+        query = query.where(or_(about == filters.about, *(in_pair if is_person else ())))
     if filters.since:
         query = query.where(table.c.at >= filters.since)
     if filters.until:

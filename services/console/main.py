@@ -7,6 +7,7 @@ from fastapi import APIRouter
 
 from services.console import attention, handlers
 from services.console.api import make_router
+from services.console.audit_api import make_audit_router
 from services.console.audit_store import AuditStore
 from services.console.dead_letters.age import AgeMonitor
 from services.console.dead_letters.validation import RecordValidator
@@ -111,6 +112,7 @@ def _build_routes(
     router.include_router(make_router(context.reader, context.work, schemas, watch))
     router.include_router(make_runs_router(context.reader, planner))
     router.include_router(make_person_router(context.reader, context.work, client))
+    router.include_router(make_audit_router(context.reader))
     router.include_router(make_full_resync_router(client))
     router.include_router(make_notifications_router(notices))
     router.include_router(make_attention_router(context, client, check_issues))

@@ -1,10 +1,23 @@
 """HTTP contract of ``console`` for cross-service routes. See also ``dead_letters`` and ``dead_letter_runs``."""
 
-from typing import Annotated, Final
+from datetime import date
+from typing import Annotated, Any, Final, Literal
 
 from pydantic import Field
 
-from shared.contracts.base import TRUST, NoParameters, Reason, ResponseModel, Timestamp
+from shared.contracts.base import (
+    TRUST,
+    Attributed,
+    Cursor,
+    Identifier,
+    Limit,
+    NoParameters,
+    Reason,
+    RequestModel,
+    ResponseModel,
+    Timestamp,
+)
+from shared.contracts.choices import DEFAULT_PAGE_SIZE
 from shared.contracts.common import PendingResync, PersonalData
 from shared.contracts.issues import IssueKind
 from shared.contracts.operation import Audit, Operation
@@ -21,6 +34,51 @@ class ExportRequest(Reason):
     """A request to export one person's data."""
 
     person_id: str = Field(min_length=1, max_length=60, pattern=r"^[^\x00]+$")
+
+
+class AuditQuery(RequestModel):
+    """Filters for the audit trail. ``action`` is part of a name, and ``since`` and ``until`` are inclusive UK days."""
+
+    who: Identifier = ""
+    action: Identifier = ""
+    about: Identifier = ""
+    person: Identifier = ""
+    source: Literal["letters", "pages"] | None = None
+    since: date | None = None
+    until: date | None = None
+    after: Cursor = ""
+    limit: Limit = DEFAULT_PAGE_SIZE
+
+
+class AuditedChange(ResponseModel):
+    """A change to the state of a dead letter or plan. It never holds a record's values."""
+
+    name: str
+    before: Any
+    after: Any
+
+
+class AuditTrailEntry(Attributed):
+    """An action or a view of personal data. ``deed`` is the stored name of ``action``."""
+
+    at: Timestamp
+    source: str
+    number: int
+    display_name: str
+    action: str
+    deed: str
+    outcome: str
+    about: str
+    plan: int
+    columns: list[str]
+    changed: list[AuditedChange]
+
+
+class AuditPage(ResponseModel):
+    """A page of the audit trail. ``next`` is the cursor for older entries, or empty."""
+
+    entries: list[AuditTrailEntry]
+    next: str
 
 
 class ExplainedIssue(ResponseModel):
@@ -115,5 +173,6 @@ EXPORT_PERSON: Final = Operation(
     SubjectAccessExport,
     Audit("downloaded a person's file (json)", people=("person_id",), stored_by_handler=True),
 )
+LIST_AUDIT_ENTRIES: Final = Operation("console", "GET", f"{TRUST}/audit", AuditQuery, AuditPage)
 GET_FULL_RESYNC: Final = Operation("console", "GET", f"{TRUST}/retelling", NoParameters, ResyncStatus, slow=True)
 START_FULL_RESYNC: Final = Operation("console", "POST", f"{TRUST}/retelling", Reason, ResyncStatus, Audit("tell again"))

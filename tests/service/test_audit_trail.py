@@ -2,6 +2,7 @@
 
 import csv
 import io
+import json
 import re
 from contextlib import asynccontextmanager
 from string import Formatter
@@ -24,6 +25,8 @@ from shared.contracts import accounts, common, console, ingest, people
 from shared.network.service_client import ServiceError
 from shared.platform.service.in_process import connect_in_process
 from tests.service.console.web.rig import NOON
+from tests.support.cli import run_cli
+from tests.support.embedded import keep_database_running
 from tests.support.responses import OPERATIONS
 
 CONFIG = BridgeConfig.model_validate({"trusts": [{"vpd": "991"}]})
@@ -141,3 +144,39 @@ async def test_claiming_to_be_the_console_hides_nothing(tmp_path):
             await service.get("/v1/trusts/991/duplicates?reveal=true", headers=headers)
         await bridge.until_idle()
         assert await download_trail(browser, "who", "deed") == [("a\ufffdb", "revealed duplicates")] * 2
+
+
+def test_the_command_prints_one_trusts_entries_with_the_filters_of_the_page(tmp_path):
+    (tmp_path / "bridge.yaml").write_text('trusts: [{vpd: "991"}, {vpd: "992"}]', encoding="utf-8")
+
+    def run(*options, code=0):
+        return run_cli("audit", tmp_path, "--trust", "991", *options, code=code)
+
+    def list_actions(*options):
+        return [entry["action"] for entry in json.loads(run("--json", *options).stdout)["entries"]]
+
+    with keep_database_running(tmp_path):
+        run_cli("people", "same", tmp_path, "1000001", "1000002", "--trust", "991", "--why", "one\ntwo", code=2)
+        run_cli("files", "request", tmp_path, "--trust", "992", "--why", "another trust's reason")
+        run_cli("files", "request", tmp_path, "--trust", "991", "--why", "ticket 7")
+        request, merge = "files: request", "duplicates: same (refused)"
+
+        newest, oldest = run().stdout.splitlines()
+        assert newest.endswith('(folder, self-declared)  files: request  full file  "ticket 7"')
+        assert re.search(r'\(refused\)  [0-9a-f]{32} [0-9a-f]{32}  "one two"$', oldest)
+        page = json.loads(run("--json", "--limit", "1").stdout)
+        assert list_actions("--after", page["next"]) == [merge]
+        assert list_actions("--person", "1000001") == list_actions("--person", "1000002") == [merge]
+        assert list_actions("--action", "FILES") == list_actions("--about", "full file") == [request]
+        who, day = page["entries"][0]["who"], page["entries"][0]["at"][:10]
+        assert list_actions("--who", who, "--since", day, "--until", day, "--limit", "1") == [request]
+        for option in (
+            "--person=1000003",
+            "--who=other",
+            "--source=letters",
+            "--since=9999-12-31",
+            "--until=2001-01-01",
+        ):
+            assert list_actions(option) == []
+        assert "page cursor" in run("--after", "yesterday", code=2).stderr
+        assert "not both" in run("--person", "1", "--about", "x", code=2).stderr

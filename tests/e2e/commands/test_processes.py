@@ -19,6 +19,7 @@ CASES = [
     ("status FOLDER", 0, "Every line accounted for"),
     ("check FOLDER", 0, "trusts: 1, errors: 0"),
     ("acknowledge FOLDER duplicates --why test", 2, "no matching issue needs attention"),
+    ("audit FOLDER --action nothing", 0, "No audit entries match."),
     ("migrate", 2, "ESRBRIDGE_ADMIN_DATABASE_URL"),
     ("codes", 0, "R103"),
     ("compliance FOLDER --format json", 0, '"day": "2026-03-02"'),

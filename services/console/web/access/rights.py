@@ -99,6 +99,7 @@ API: Final[Mapping[tuple[str, str], Right]] = MappingProxyType(
         ("POST", f"{_LETTER}/edit-and-replay"): Right.RESOLVE,
         ("POST", f"{_LETTER}/discard"): Right.DISCARD,
         ("POST", f"{_LETTER}/undo"): Right.DISCARD,
+        ("GET", "/v1/trusts/{vpd}/audit"): Right.AUDIT,
         ("POST", "/v1/trusts/{vpd}/people/file"): Right.PERSON,
         ("POST", "/v1/trusts/{vpd}/notices/test"): Right.RESOLVE,
         ("POST", "/v1/notices/test"): Right.RESOLVE,  # not trust-specific, so it requires the shared token

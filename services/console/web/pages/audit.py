@@ -2,7 +2,7 @@
 
 import json
 from collections.abc import AsyncIterator
-from datetime import datetime, time, timedelta
+from datetime import date
 from typing import Any, Final
 
 from starlette.responses import RedirectResponse, Response, StreamingResponse
@@ -46,7 +46,7 @@ async def list_entries(context: PageRequest, field_error: tuple[str, str] | None
         "audit.html",
         422 if problem else 200,
         trust=context.trust,
-        rows=[_display_row(row) for row in rows[:PAGE_SIZE]],
+        rows=[audit_trail.describe_entry(row) for row in rows[:PAGE_SIZE]],
         filters=filters,
         filtered=any(filters.values()),
         before=str(audit_trail.make_cursor(rows[PAGE_SIZE - 1])) if len(rows) > PAGE_SIZE else "",
@@ -82,40 +82,24 @@ async def download(context: PageRequest) -> Response:
 def _parse_filter(context: PageRequest) -> tuple[AuditFilter, tuple[str, str] | None]:
     """Parse the filter from the query string; return it with the first validation error."""
     problem: tuple[str, str] | None = None
-    days: dict[str, datetime | None] = {"since": None, "until": None}
+    days: dict[str, date | None] = {"since": None, "until": None}
     for name in days:
         if text := context.query_param(name):
-            day = parse_form_date(text)
-            if day:
-                days[name] = datetime.combine(day, time(), LONDON)
-            else:
+            days[name] = day = parse_form_date(text)
+            if day is None:
                 problem = problem or (name, DATE_FORMAT_MESSAGE)
-    until = days["until"]
     source = context.query_param("source")
     query = AuditFilter(
         who=context.query_param("who"),
         deed=context.query_param("deed"),
         about=context.query_param("about"),
         source="letters" if source == "letters" else "pages" if source == "pages" else None,
-        since=days["since"],
-        until=until + timedelta(days=1) if until and until.year < 9999 else None,
     )
-    return query, problem
-
-
-def _display_row(row: dict[str, Any]) -> dict[str, Any]:
-    """Prepare a row for display: list the changed values and drop empty column names."""
-    changed = [
-        {"name": name, "before": row["before"].get(name), "after": row["after"].get(name)}
-        for name in sorted(row["before"].keys() | row["after"].keys())
-        if row["before"].get(name) != row["after"].get(name)
-    ]
-    columns = [column for column in row["columns"] if column]
-    return row | {"changed": changed, "columns": columns, "action": audit_trail.label_action(row["deed"])}
+    return query.within_days(days["since"], days["until"]), problem
 
 
 def _csv_row(row: dict[str, Any]) -> list[Any]:
-    display = _display_row(row)
+    display = audit_trail.describe_entry(row)
     return [
         row["at"].astimezone(LONDON).isoformat(timespec="seconds"),
         row["who"],
