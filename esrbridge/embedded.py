@@ -25,6 +25,7 @@ from services.confirmations import main as confirmations
 from services.console import main as console
 from services.ingest import main as ingest
 from services.ingest import store as ingest_store
+from services.ingest.arrival.unread import has_unapplied_files
 from services.outbound import main as outbound
 from services.outbound.learning.first_read import list_awaiting_history
 from services.outbound.lms import connection_state
@@ -93,13 +94,10 @@ class Bridge:
         try:
             on_demand = self.components["outbound"].on_demand if at_once else ()
             when_idle = self.components["outbound"].when_idle
-            deadline_checks = tuple(
-                job for part in self.components.values() for job in part.jobs if job.checks_deadlines
-            )
             while (
                 await self._run_pass(consumers)
                 or await self._reread_feeds()
-                or await self._run_jobs(deadline_checks)
+                or await self._check_deadlines()  # whatever is still unread is stuck
                 or await self._run_jobs(on_demand)
                 or await self._resend_outstanding()
                 or await self._run_jobs(when_idle)
@@ -156,7 +154,7 @@ class Bridge:
         await self._run_jobs(self.components["ingest"].on_demand)
 
     async def _run_pass(self, consumers: list[asyncio.Task[None]]) -> int:
-        """Run all jobs but the deadline checks until idle, drain the broker and return the amount of work done."""
+        """Run all jobs until idle, drain the broker and return the number of items processed."""
         handled = self._count_handled()
         done = 0
         for part in self.components.values():
@@ -169,7 +167,16 @@ class Bridge:
                 idle.cancel()
                 await consumer  # re-raise the consumer's exception
         await idle
-        return done + self._count_handled() - handled
+        done += self._count_handled() - handled
+        vpds = [trust.vpd for trust in self.config.trusts]
+        # Not only when idle, or a backlog of other files would delay the completion file.
+        if done and not await has_unapplied_files(self.components["ingest"].work, vpds):
+            done += await self._check_deadlines()
+        return done
+
+    async def _check_deadlines(self) -> int:
+        jobs = (job for part in self.components.values() for job in part.jobs)
+        return await self._run_jobs(tuple(job for job in jobs if job.checks_deadlines))
 
     def _count_handled(self) -> int:
         return sum(consumer.handled for part in self.components.values() for consumer in part.consumers)

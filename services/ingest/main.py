@@ -88,7 +88,7 @@ def build(context: Context) -> Component:
     confirmation_writer = ConfirmationWriter(work, profiles, context.files, archive.path, grace_seconds)
     should_wait = unread.UnreadFiles(work, (collector.has_unread, scanner.has_unread)).should_wait
     reporter = unread.FilesReadReporter(work, trusts, should_wait)
-    # An embedded run checks deadlines when it is idle, so whatever is still unread then is stuck.
+    # An embedded run postpones the check itself, and must not wait for a stuck file.
     calendar_monitor = CalendarMonitor(
         work, trusts, lambda: scanner.ingested_count, None if context.embedded else should_wait
     )

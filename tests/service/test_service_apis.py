@@ -121,7 +121,10 @@ def parse_metrics(response: httpx2.Response) -> dict[str, float]:
 @each_service
 async def test_metrics_name_the_service_and_every_loop_it_has(serve: Serve, service: str) -> None:
     async with serve(service) as running:
-        response = await running.anonymous.get("/metrics")
+        outbox_rows = f'esrbridge_outbox_rows{{service="{service}"}}'
+        response = await eventually(  # ingest publishes FilesRead as it starts
+            lambda: running.anonymous.get("/metrics"), lambda scrape: parse_metrics(scrape)[outbox_rows] == 0
+        )
     assert response.headers["content-type"].startswith("text/plain")
     metrics = parse_metrics(response)
     loops = OWNED_QUEUES[service] | {"sweep"}
@@ -129,7 +132,6 @@ async def test_metrics_name_the_service_and_every_loop_it_has(serve: Serve, serv
         loops |= {queue.dead for queue in QUEUES}
     for loop in loops:
         assert metrics[f'esrbridge_loop_waiting{{loop="{loop}",service="{service}"}}'] == 0
-    assert metrics[f'esrbridge_outbox_rows{{service="{service}"}}'] == 0
     for metric in ("messages_handled", "messages_emitted", "job_failures"):
         assert f"# TYPE esrbridge_{metric}_total counter" in response.text
 

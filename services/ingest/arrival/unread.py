@@ -44,8 +44,13 @@ class UnreadFiles:
         return False
 
     async def _has_unapplied(self, vpd: str) -> bool:
-        async with self._work.reading() as connection:
-            return bool(await connection.scalar(_HAS_UNAPPLIED, {"vpd": vpd}))
+        return await has_unapplied_files(self._work, [vpd])
+
+
+async def has_unapplied_files(work: UnitOfWorkFactory, vpds: Sequence[str]) -> bool:
+    """Whether these trusts have an ingested file from ESR that is unchecked, or a confirmation file in progress."""
+    async with work.reading() as connection:
+        return bool(await connection.scalar(_HAS_UNAPPLIED, {"vpds": list(vpds)}))
 
 
 class FilesReadReporter:
@@ -84,6 +89,6 @@ def _find_last_deadline(trust: TrustConfig, until: datetime) -> datetime:
 
 
 _HAS_UNAPPLIED: Final = text(
-    "SELECT EXISTS (SELECT FROM ingest.files WHERE vpd = :vpd AND origin = 'esr' "
+    "SELECT EXISTS (SELECT FROM ingest.files WHERE vpd = ANY(CAST(:vpds AS text[])) AND origin = 'esr' "
     "AND status IN ('received', 'checked', 'ready', 'splitting', 'split') AND (status = 'received' OR stream = 'cmc'))"
 )

@@ -71,7 +71,7 @@ class BackgroundTask:
     seldom: bool = False
     """Whether it polls less often: for time-driven work that is not urgent."""
     checks_deadlines: bool = False
-    """Whether it acts on the absence of something from ESR. The one-shot mode runs it only when all files are read."""
+    """Whether it acts on the absence of something from ESR. The one-shot mode reads waiting files first."""
 
 
 IssueReader = Callable[[AsyncConnection, Sequence[TrustConfig], datetime], Awaitable[Sequence[Issue]]]
