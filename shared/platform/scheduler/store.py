@@ -3,9 +3,10 @@
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import date, datetime
+from functools import cache
 from typing import Any, Final
 
-from sqlalchemy import Row, Table, case, func, select, tuple_, update
+from sqlalchemy import Executable, Row, Table, bindparam, case, func, select, tuple_, update
 from sqlalchemy.dialects.postgresql import insert
 from sqlalchemy.ext.asyncio import AsyncConnection
 
@@ -29,6 +30,13 @@ class AttemptResult:
     code: str = ""
 
 
+@cache
+def _select_pending(table: Table) -> Executable:
+    """Every poll runs this query, and building it takes longer than running it."""
+    query = select(table).where(table.c.state.in_(PENDING), table.c.due_at <= bindparam("upto"))
+    return query.order_by(table.c.due_at, table.c.vpd, table.c.step)
+
+
 class SchedulerStore:
     """Reads and writes one service's scheduled runs."""
 
@@ -45,10 +53,8 @@ class SchedulerStore:
         self, connection: AsyncConnection, keys: Iterable[StepKey], upto: datetime
     ) -> Sequence[AnyRow]:
         """Return the unfinished runs of these steps that were due by ``upto``."""
-        table = self._nights
-        query = select(table).where(table.c.state.in_(PENDING), table.c.due_at <= upto)
         selected = set(keys)
-        rows = await connection.execute(query.order_by(table.c.due_at, table.c.vpd, table.c.step))
+        rows = await connection.execute(_select_pending(self._nights), {"upto": upto})
         return [row for row in rows if (row.vpd, row.step) in selected]
 
     async def list_unfinished(self, connection: AsyncConnection) -> dict[StepKey, list[AnyRow]]:
@@ -65,11 +71,13 @@ class SchedulerStore:
         query = select(table).where(table.c.vpd == vpd, table.c.step == step, table.c.state.in_(PENDING))
         return (await connection.execute(query.where(table.c.due_at <= upto).with_for_update())).all()
 
-    async def get_last_planned(self, connection: AsyncConnection, keys: Iterable[StepKey]) -> dict[StepKey, date]:
+    async def get_last_planned(self, connection: AsyncConnection, keys: Sequence[StepKey]) -> dict[StepKey, date]:
         """Return the last planned day of each step, omitting steps that have never been planned."""
+        if not keys:
+            return {}
         table = self._nights
         query = select(table.c.vpd, table.c.step, func.max(table.c.day).label("day"))
-        query = query.where(tuple_(table.c.vpd, table.c.step).in_(list(keys))).group_by(table.c.vpd, table.c.step)
+        query = query.where(tuple_(table.c.vpd, table.c.step).in_(keys)).group_by(table.c.vpd, table.c.step)
         return {(row.vpd, row.step): row.day for row in await connection.execute(query)}
 
     async def add(self, connection: AsyncConnection, nights: Sequence[tuple[StepKey, Occurrence]]) -> None:
@@ -96,6 +104,8 @@ class SchedulerStore:
 
     async def mark_covered(self, connection: AsyncConnection, key: StepKey, days: Sequence[date], by: date) -> None:
         """Mark missed runs as covered by a later one."""
+        if not days:
+            return
         table = self._nights
         condition = (table.c.vpd == key[0]) & (table.c.step == key[1]) & table.c.day.in_(days)
         await connection.execute(update(table).where(condition).values(state="covered", covered_by=by))
