@@ -6,7 +6,16 @@ from typing import Annotated
 
 import typer
 
-from esrbridge.commands.options import Now, Trust, Why, create_target, exit_on_error, run_and_print, run_async
+from esrbridge.commands.options import (
+    Now,
+    Trust,
+    Why,
+    create_target,
+    date_option,
+    exit_on_error,
+    run_and_print,
+    run_async,
+)
 from shared.contracts.choices import DEFAULT_UPCOMING_DAYS, MAX_ROWS, MAX_UPCOMING_DAYS
 
 app = typer.Typer(no_args_is_help=True, help="Show accounts, match them to people and approve suspensions.")
@@ -15,9 +24,7 @@ TargetArgument = Annotated[
     str, typer.Argument(metavar="TARGET", help="A one-shot folder, or the URL of the outbound service.")
 ]
 Person = Annotated[str, typer.Argument(help="ESR person ID.")]
-SuspensionDay = Annotated[
-    datetime, typer.Option("--day", formats=["%Y-%m-%d"], help="The day of the suspensions, as shown by 'upcoming'.")
-]
+SuspensionDay = Annotated[datetime, date_option("--day", help="The day of the suspensions, as shown by 'upcoming'.")]
 Reveal = Annotated[bool, typer.Option("--reveal", help="Show personal data unmasked.")]
 
 
@@ -212,7 +219,7 @@ def upcoming(
     days: Annotated[
         int, typer.Option("--days", min=1, max=MAX_UPCOMING_DAYS, help="Number of days to look ahead.")
     ] = DEFAULT_UPCOMING_DAYS,
-    day: Annotated[datetime | None, typer.Option("--day", formats=["%Y-%m-%d"], help="Show only this day.")] = None,
+    day: Annotated[datetime | None, date_option("--day", help="Show only this day.")] = None,
     limit: Annotated[int, typer.Option(min=0, max=MAX_ROWS, help="Maximum number of people to list for a day.")] = 20,
     after: Annotated[str, typer.Option("--after", help="List the people after this person ID.")] = "",
     trust: Trust = "",

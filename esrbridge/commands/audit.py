@@ -5,7 +5,7 @@ from typing import Annotated, Any, Literal
 
 import typer
 
-from esrbridge.commands.options import JsonOption, Trust, create_target, print_json, run_async
+from esrbridge.commands.options import JsonOption, Trust, create_target, date_option, print_json, run_async
 from shared.contracts.choices import DEFAULT_PAGE_SIZE, MAX_ROWS
 
 Target = Annotated[str, typer.Argument(metavar="TARGET", help="A one-shot folder, or the URL of the console.")]
@@ -21,8 +21,8 @@ def audit(
         Literal["letters", "pages"] | None,
         typer.Option(help="letters: failed records and their plans. pages: everything else."),
     ] = None,
-    since: Annotated[datetime | None, typer.Option(formats=["%Y-%m-%d"], help="The first day.")] = None,
-    until: Annotated[datetime | None, typer.Option(formats=["%Y-%m-%d"], help="The last day.")] = None,
+    since: Annotated[datetime | None, date_option(help="The first day.")] = None,
+    until: Annotated[datetime | None, date_option(help="The last day.")] = None,
     after: Annotated[str, typer.Option(help="Continue from the cursor that the previous page printed.")] = "",
     limit: Annotated[int, typer.Option(min=1, max=MAX_ROWS, help="Maximum number of entries.")] = DEFAULT_PAGE_SIZE,
     trust: Trust = "",

@@ -12,7 +12,7 @@ from rich.console import Console
 from rich.table import Table
 from rich.text import Text
 
-from esrbridge.commands.options import Now, Trust, create_target, exit_on_error, print_json, run_async
+from esrbridge.commands.options import Now, Trust, create_target, date_option, exit_on_error, print_json, run_async
 from shared.common.atomic_files import create_private_file
 from shared.common.counts import format_count
 from shared.contracts.choices import MAX_COMPLIANCE_ROWS, ComplianceGrouping, ComplianceStatus
@@ -49,9 +49,7 @@ def compliance(
     organisation: Annotated[str | None, typer.Option("--organisation", help="Filter by organisation ID.")] = None,
     staff_group: Annotated[str | None, typer.Option("--staff-group", help="Filter by staff group.")] = None,
     subject: Annotated[str | None, typer.Option("--subject", help="Filter by subject or competence.")] = None,
-    day: Annotated[
-        datetime | None, typer.Option("--day", formats=["%Y-%m-%d"], help="Date to report on. Default: today.")
-    ] = None,
+    day: Annotated[datetime | None, date_option("--day", help="Date to report on. Default: today.")] = None,
     form: Annotated[Format, typer.Option("--format", help="Output format.")] = "text",
     output: Annotated[Path | None, typer.Option("--output", help="Write to this file.", dir_okay=False)] = None,
     reveal: Annotated[bool, typer.Option("--reveal", help="Include names in the list.")] = False,

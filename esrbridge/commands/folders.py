@@ -9,7 +9,7 @@ from typing import Annotated, Any, Final, NoReturn
 import typer
 from rich.console import Console
 
-from esrbridge.commands.options import JsonOption, Now, create_target, exit_on_error, print_json, run_async
+from esrbridge.commands.options import JsonOption, Now, create_target, date_option, exit_on_error, print_json, run_async
 from esrbridge.exit_codes import ATTENTION, SUCCESS
 from shared.common.counts import format_count
 from shared.contracts.choices import DEFAULT_MAX_ERRORS
@@ -121,7 +121,7 @@ def simulate(
     people: Annotated[int, typer.Option(min=1, help="Number of people per trust.")] = 2000,
     days: Annotated[int, typer.Option(min=0, help="Number of changes files after the full file.")] = 1,
     seed: int = 1,
-    start: Annotated[datetime, typer.Option(formats=["%Y-%m-%d"], help="Date of the full file.")] = SIMULATION_START,
+    start: Annotated[datetime, date_option(help="Date of the full file.")] = SIMULATION_START,
 ) -> None:
     """Generate ESR files and a bridge.yaml for fictional trusts. The same seed produces the same files."""
     from esrbridge.simulation import write_simulation

@@ -12,6 +12,7 @@ from esrbridge.commands.options import (
     Trust,
     Why,
     create_target,
+    date_option,
     exit_on_error,
     print_json,
     run_and_print,
@@ -149,12 +150,8 @@ def add(
     competence: Annotated[str, typer.Option("--competence", help="Competence name, as in ESR.")] = "",
     competence_id: Annotated[str, typer.Option("--competence-id", help="ESR competence ID. Overrides the name.")] = "",
     direction: Annotated[str, typer.Option("--direction", help="both, to-lms or to-esr.")] = "both",
-    starts: Annotated[
-        datetime | None, typer.Option("--from", formats=["%Y-%m-%d"], help="Earliest achievement date covered.")
-    ] = None,
-    until: Annotated[
-        datetime | None, typer.Option("--until", formats=["%Y-%m-%d"], help="Latest achievement date covered.")
-    ] = None,
+    starts: Annotated[datetime | None, date_option("--from", help="Earliest achievement date covered.")] = None,
+    until: Annotated[datetime | None, date_option("--until", help="Latest achievement date covered.")] = None,
     expiry: Annotated[str, typer.Option("--expiry", help="Expiry date to send to ESR: lms, esr or local.")] = "lms",
     period: Annotated[str, typer.Option("--period", help="Period for --expiry local, for example '2 years'.")] = "",
     trust: Trust = "",
@@ -229,9 +226,7 @@ def preview(
 def apply(
     target: TargetArgument,
     why: Why,
-    starts: Annotated[
-        datetime | None, typer.Option("--from", formats=["%Y-%m-%d"], help="Business day on which it becomes active.")
-    ] = None,
+    starts: Annotated[datetime | None, date_option("--from", help="Business day on which it becomes active.")] = None,
     trust: Trust = "",
     now: Now = None,
 ) -> None:

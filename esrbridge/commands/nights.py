@@ -9,7 +9,7 @@ from rich.console import Console
 from rich.table import Table
 from rich.text import Text
 
-from esrbridge.commands.options import JsonOption, Now, Trust, Why, create_target, print_json, run_async
+from esrbridge.commands.options import JsonOption, Now, Trust, Why, create_target, date_option, print_json, run_async
 from esrbridge.exit_codes import ATTENTION, SUCCESS
 from shared.errors import ConfigurationError
 
@@ -21,7 +21,7 @@ app = typer.Typer(
 )
 
 Target = Annotated[str, typer.Argument(help="A one-shot folder, or the URL of a running service.")]
-Day = Annotated[datetime | None, typer.Option("--day", formats=["%Y-%m-%d"], help="Business day. Default: today.")]
+Day = Annotated[datetime | None, date_option("--day", help="Business day. Default: today.")]
 
 _COLUMNS: Final = ("service", "step", "due", "state", "ended", "result")
 

@@ -18,13 +18,25 @@ from shared.errors import BridgeError, DatabaseUnavailableError
 if TYPE_CHECKING:
     from esrbridge.targets.target import Target
 
-Now = Annotated[
-    datetime | None,
-    typer.Option(formats=["%Y-%m-%dT%H:%M", "%Y-%m-%dT%H:%M:%S"], help="Run as if it were this UK local time."),
-]
+
+def date_option(*names: str, help: str, metavar: str = "DATE") -> Any:  # noqa: A002, ANN401 - as in typer.Option
+    """Declare a ``datetime`` option that accepts 31/03/2026, 31 March 2026 or 2026-03-31, with an optional time."""
+    return typer.Option(*names, parser=_parse_date, metavar=metavar, help=help)
+
+
+def _parse_date(value: str | datetime) -> datetime:
+    if isinstance(value, datetime):  # the option's default
+        return value
+    from shared.formats.parsing.dates import parse_typed_datetime
+
+    if parsed := parse_typed_datetime(value):
+        return parsed
+    raise typer.BadParameter("enter a real date, day first, like 31/03/2026, '31 March 2026' or 2026-03-31")
+
+
+Now = Annotated[datetime | None, date_option(help="Run as if it were this UK local time.", metavar="DATETIME")]
 Until = Annotated[
-    datetime | None,
-    typer.Option(formats=["%Y-%m-%dT%H:%M:%S"], help="End of the file's window, if known. See the file's header."),
+    datetime | None, date_option(help="End of the file's window, if known. See the file's header.", metavar="DATETIME")
 ]
 JsonOption = Annotated[bool, typer.Option("--json", help="Print JSON instead of text.")]
 Trust = Annotated[str, typer.Option("--trust", help="The trust's VPD. Required if there are several trusts.")]

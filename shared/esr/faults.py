@@ -151,7 +151,7 @@ class RecordCode(Code):
     R103 = (
         "R103",
         "A field is not a valid date",
-        "Correct the date, then replay the record. Use YYYY-MM-DD, or leave it empty if there is no end date.",
+        "Correct the date, then replay the record. Type it like 31/03/2026, or leave it empty if there is no end date.",
     )
     R104 = (
         "R104",

@@ -6,7 +6,7 @@ from typing import Annotated
 import typer
 
 from esrbridge.commands.completions.ledger import app
-from esrbridge.commands.options import Now, Trust, Until, Why, create_target, exit_on_error, run_and_print
+from esrbridge.commands.options import Now, Trust, Until, Why, create_target, date_option, exit_on_error, run_and_print
 from shared.errors import ConfigurationError
 
 __all__ = ["app"]
@@ -84,9 +84,7 @@ def cases(
 def write(
     target: TargetArgument,
     why: Why,
-    day: Annotated[
-        datetime | None, typer.Option("--day", formats=["%Y-%m-%d"], help="Rerun the cut-off for this day.")
-    ] = None,
+    day: Annotated[datetime | None, date_option("--day", help="Rerun the cut-off for this day.")] = None,
     trust: Trust = "",
     now: Now = None,
 ) -> None:

@@ -5,7 +5,7 @@ from typing import Annotated, Final, Literal
 
 import typer
 
-from esrbridge.commands.options import Trust, create_target, run_and_print
+from esrbridge.commands.options import Trust, create_target, date_option, run_and_print
 from shared.contracts.choices import MAX_COMPLETION_HISTORIES, MAX_ROWS
 
 app: Final = typer.Typer(
@@ -102,8 +102,8 @@ def files(target: TargetArgument, file: File = None, after: After = "", limit: L
 @app.command()
 def night(
     target: TargetArgument,
-    since: Annotated[datetime | None, typer.Option("--since", formats=["%Y-%m-%d"], help="Start date.")] = None,
-    until: Annotated[datetime | None, typer.Option("--until", formats=["%Y-%m-%d"], help="End date.")] = None,
+    since: Annotated[datetime | None, date_option("--since", help="Start date.")] = None,
+    until: Annotated[datetime | None, date_option("--until", help="End date.")] = None,
     trust: Trust = "",
 ) -> None:
     """Show completion files grouped by day, newest first."""

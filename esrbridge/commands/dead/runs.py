@@ -5,7 +5,7 @@ from typing import TYPE_CHECKING, Annotated, Final
 
 import typer
 
-from esrbridge.commands.options import Now, Trust, Why, create_target, exit_on_error, run_and_print
+from esrbridge.commands.options import Now, Trust, Why, create_target, date_option, exit_on_error, run_and_print
 from shared.contracts.choices import DEFAULT_PAGE_SIZE, MAX_ROWS
 from shared.errors import ConfigurationError
 
@@ -49,7 +49,9 @@ def assign(
 def hold(
     target: Target,
     letters: Ids = None,
-    until: Annotated[datetime | None, typer.Option("--until", help="UK local time. Omit to remove the hold.")] = None,
+    until: Annotated[
+        datetime | None, date_option("--until", help="UK local time. Omit to remove the hold.", metavar="DATETIME")
+    ] = None,
     why: Why = "put on hold from the command line",
     everything: All = False, code: Code = "", type_: Type = "", cause: Cause = "", file: File = "", staff: Staff = "",
     trust: Trust = "",

@@ -139,7 +139,9 @@ class DeadLetterCommands:
             fields = msgspec.json.decode(message.body, type=dict[str, str])
         except msgspec.DecodeError as error:
             raise DeadLetterError(f"dead letter {row.id} is not a record and cannot be edited by column") from error
-        edited = {name: value for name, value in (fields | dict(changes)).items() if value}
+        edited = {
+            name: value for name, value in (fields | self._schemas.normalise_dates(message, changes)).items() if value
+        }
         changed = sorted(name for name in changes if fields.get(name, "") != edited.get(name, ""))
         if not changed:
             return []

@@ -5,6 +5,7 @@ and outcomes against their types. Only the format is checked: whether the person
 up to the service that owns the record.
 """
 
+import re
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 from datetime import datetime
@@ -19,6 +20,7 @@ from shared.contracts import outcomes
 from shared.esr.faults import RecordCode
 from shared.esr.profile import Profile, load_profile
 from shared.formats.parsing.cell_errors import CELL_ERROR
+from shared.formats.parsing.dates import parse_typed_datetime
 from shared.lms.files.field_error import MAX_FIELD_LENGTH
 from shared.lms.files.subjects import SUBJECTS, Subject
 from shared.messaging.message import Message
@@ -26,6 +28,7 @@ from shared.platform.bundles import bundle
 
 _SUBJECTS = {subject.record: subject for subject in SUBJECTS.values()}
 _CODES: Mapping[str, Code] = {str(code): code for kind in (RecordCode, LmsCode, MessageCode) for code in kind}
+_ISO_START = re.compile(r"\d{4}-\d\d-\d\d")
 _EVENTS = frozenset(events.NAMES.values())
 _INTERNAL_DECODERS: Mapping[str, Callable[[bytes], object]] = {
     ".outcomes": outcomes.decode_outcomes,
@@ -69,6 +72,24 @@ class RecordValidator:
         profile = self._get_profile(message.vpd)
         code = _record_code(profile, message.type) if profile else ""
         return profile.records[code].key if profile and code else ()
+
+    def normalise_dates(self, message: Message, changes: Mapping[str, str]) -> dict[str, str]:
+        """Return an edit with the dates that were typed day first in ISO form. Other values are left to ``check``."""
+        has_time = self._find_date_columns(message)
+        return {
+            name: _to_iso(name, value, with_time=has_time[name]) if name in has_time else value
+            for name, value in changes.items()
+        }
+
+    def _find_date_columns(self, message: Message) -> dict[str, bool]:
+        """Return a record's date columns, each with whether it also holds a time."""
+        entity = message.type.partition(".")[0]
+        if entity in _SUBJECTS and message.stream not in ("feed", "cmc"):
+            return {name: name == "completed_at" for name in _SUBJECTS[entity].times}
+        profile = self._get_profile(message.vpd)
+        code = _record_code(profile, message.type) if profile else ""
+        columns = profile.records[code].columns if profile and code else ()
+        return {column.name: column.type != "D" for column in columns if column.type in ("D", "T", "DT")}
 
     def check(self, message: Message) -> tuple[RecordFinding, ...]:
         """Return the validation errors of a dead letter's body; empty if it can be replayed."""
@@ -137,6 +158,15 @@ def _check_lms_row(subject: Subject, fields: Mapping[str, str]) -> list[RecordFi
         if CELL_ERROR.fullmatch(value):
             findings.append(RecordFinding(LmsCode.L109, name, f"{name}: {LmsCode.L109.meaning}"))
     return findings
+
+
+def _to_iso(column: str, text: str, *, with_time: bool) -> str:
+    if _ISO_START.match(text) and _is_timestamp(text):
+        return text
+    parsed = parse_typed_datetime(text, birth="birth" in column)
+    if parsed is None:
+        return text
+    return parsed.isoformat() if with_time else parsed.date().isoformat()
 
 
 def _is_timestamp(value: str) -> bool:

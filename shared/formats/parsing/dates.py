@@ -49,6 +49,11 @@ def parse_datetime(text: str, *, birth: bool = False) -> datetime | None:
     return None
 
 
+def parse_typed_datetime(text: str, *, birth: bool = False) -> datetime | None:
+    """Parse a date that a user typed. Five digits are a typing error here, not a spreadsheet's serial date."""
+    return None if _SERIAL.fullmatch(text.strip()) else parse_datetime(text, birth=birth)
+
+
 def convert_serial(serial: float, epoch: datetime) -> datetime | None:
     """Convert a spreadsheet's serial date to a datetime, to the second; None if it is out of range.
 

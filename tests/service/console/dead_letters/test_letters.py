@@ -264,7 +264,7 @@ async def test_invalid_edit_is_refused_without_quoting_the_value(rig: DeadLetter
 async def test_edit_and_replay_does_nothing_while_an_error_remains(rig: DeadLetterRig) -> None:
     [letter] = await rig.create_letters("A!", hire_date="31 February")
     with pytest.raises(
-        DeadLetterError, match=r"was not sent: R103: hire_date .* date. Correct the date, .* YYYY-MM-DD"
+        DeadLetterError, match=r"was not sent: R103: hire_date .* date. Correct the date, .* 31/03/2026"
     ):
         await rig.first_replica.operator().edit_and_replay(VPD, letter, {"last_name": "A"}, "half mended")
     assert rig.broker.sent_records() == []
@@ -272,7 +272,7 @@ async def test_edit_and_replay_does_nothing_while_an_error_remains(rig: DeadLett
     assert (row.state, row.edits) == ("open", 0)
     assert await rig.audit() == []
     await rig.first_replica.operator().edit_and_replay(
-        VPD, letter, {"last_name": "A", "hire_date": "2026-02-28"}, "mended"
+        VPD, letter, {"last_name": "A", "hire_date": "28/02/2026"}, "mended"
     )
     await rig.deliver()
     assert (await rig.row(letter)).state == "resolved"

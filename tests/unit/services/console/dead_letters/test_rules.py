@@ -233,3 +233,25 @@ def test_known_codes_have_explanations_and_unknown_ones_do_not() -> None:
     assert get_meaning("R103")
     assert get_advice("BROKER_DELIVERY_LIMIT")
     assert (get_meaning("X"), get_advice("X")) == ("", "")
+
+
+@pytest.mark.parametrize(
+    ("kind", "stream", "column", "typed", "stored"),
+    [
+        ("person.upsert", "feed", "hire_date", "31/03/2026", "2026-03-31"),
+        ("person.upsert", "feed", "hire_date", "1 March 2026", "2026-03-01"),
+        ("person.upsert", "feed", "date_of_birth", "2/1/55", "1955-01-02"),
+        ("person.upsert", "feed", "hire_date", "03/31/2026", "03/31/2026"),
+        ("person.upsert", "feed", "hire_date", "31326", "31326"),
+        ("person.upsert", "feed", "hire_date", "", ""),
+        ("person.upsert", "feed", "employee_number", "20260331", "20260331"),
+        ("completion.upsert", "lms", "completed_at", "31/03/2026 14:30", "2026-03-31T14:30:00"),
+        ("completion.upsert", "lms", "completed_at", "2026-03-31T14:30:00.5+01:00", "2026-03-31T14:30:00.5+01:00"),
+        ("completion.upsert", "lms", "expires_on", "31 Mar 2027", "2027-03-31"),
+    ],
+)
+def test_edit_accepts_british_dates_in_date_columns_only(
+    kind: str, stream: str, column: str, typed: str, stored: str
+) -> None:
+    message = Message(exchange="", type=kind, message_id="1", vpd="991", body=b"{}", stream=stream)
+    assert SCHEMAS.normalise_dates(message, {column: typed}) == {column: stored}
