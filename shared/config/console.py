@@ -8,7 +8,7 @@ from pydantic import AfterValidator, BaseModel, ConfigDict, Field, StringConstra
 
 from shared.config.notifications import MailServer, NotificationChannel
 
-RoleName = Literal["viewer", "learning manager", "operator", "approver", "auditor"]
+RoleName = Literal["viewer", "learning manager", "operator", "approver", "auditor", "help desk", "manager"]
 
 EVERY_TRUST = "*"
 
@@ -29,6 +29,12 @@ def _check_secure_url(url: str) -> str:
     return url
 
 
+def _check_organisation_id(text: str) -> str:
+    if not text or any(character == "," or character.isspace() for character in text):
+        raise ValueError("must be one organisation's ID in ESR, not its name or a list")
+    return text
+
+
 def _strip_trailing_slash(url: str) -> str:
     return url.rstrip("/")
 
@@ -39,18 +45,36 @@ Issuer = Annotated[str, AfterValidator(_check_secure_url)]
 """Not normalised, because a trailing slash is part of an issuer's identifier."""
 TrustSelector = Annotated[str, StringConstraints(pattern=r"^([0-9]{3,4}|\*)$")]
 """A trust's VPD, or ``*`` for every trust that the bridge serves."""
+OrganisationId = Annotated[str, Field(coerce_numbers_to_str=True), AfterValidator(_check_organisation_id)]
 
 
 class _Section(BaseModel):
     model_config = ConfigDict(extra="forbid", frozen=True)
 
 
-class Grant(_Section):
+class TokenGrant(_Section):
+    """The permissions of an API token at a trust."""
+
+    trust: TrustSelector
+    roles: tuple[RoleName, ...] = Field(min_length=1)
+    organisations: tuple[OrganisationId, ...] = ()
+    """The organisations, with those beneath them, that the role ``manager`` is limited to."""
+
+    @model_validator(mode="after")
+    def _check_organisations(self) -> Self:
+        if "manager" in self.roles and not self.organisations:
+            raise ValueError("the role 'manager' needs 'organisations', the ESR IDs of the organisations it may see")
+        if self.organisations and set(self.roles) != {"manager"}:
+            raise ValueError("'organisations' limits only the role 'manager'. Give other roles in a separate grant")
+        if self.organisations and self.trust == EVERY_TRUST:
+            raise ValueError("organisations belong to one trust, so 'trust' must be its VPD, not '*'")
+        return self
+
+
+class Grant(TokenGrant):
     """The permissions of an identity provider group at a trust."""
 
     group: str = Field(min_length=1)
-    trust: TrustSelector
-    roles: tuple[RoleName, ...] = Field(min_length=1)
 
 
 class SignIn(_Section):
@@ -69,13 +93,6 @@ class SignIn(_Section):
     clock_skew_seconds: int = Field(default=60, ge=0, le=300)
     sign_out_everywhere: bool = True
     """Whether signing out of the console also ends the provider's session, if the provider supports it."""
-
-
-class TokenGrant(_Section):
-    """The permissions of an API token at a trust."""
-
-    trust: TrustSelector
-    roles: tuple[RoleName, ...] = Field(min_length=1)
 
 
 class ServiceToken(_Section):

@@ -109,11 +109,16 @@ def open_page(browser: Browser, axe: str, url: str, **options: Any) -> Iterator[
 
 
 def sign_in(
-    served: RunningConsole, context: BrowserContext, *roles: RoleName, who: str = "person-1", both_trusts: bool = False
+    served: RunningConsole,
+    context: BrowserContext,
+    *roles: RoleName,
+    who: str = "person-1",
+    both_trusts: bool = False,
+    organisations: tuple[str, ...] = ("1",),
 ) -> None:
     """Sign a user in by setting the session cookie. The sign-in pages are tested separately."""
     trusts = ("991", "992") if both_trusts else ("991",)
-    caller = Caller(who, "A Person", {vpd: frozenset(roles) for vpd in trusts})
+    caller = Caller(who, "A Person", {vpd: frozenset(roles) for vpd in trusts}, dict.fromkeys(trusts, organisations))
     cookie = served.run(served.site.site.sessions.open(caller))
     context.add_cookies(
         [

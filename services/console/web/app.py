@@ -38,7 +38,7 @@ from services.console.web.pages import (
 from services.console.web.pages.completions import overview as completions
 from services.console.web.pages.compliance import board as compliance
 from services.console.web.pages.mappings import versions as mappings
-from services.console.web.pages.overview import acknowledge, tonight
+from services.console.web.pages.overview import acknowledge, menu, tonight
 from shared.common.transient_errors import get_error_code, get_sqlstate, is_transient
 from shared.config import BridgeConfig
 from shared.errors import ConfigurationError, TransientError
@@ -65,6 +65,7 @@ _PAGES: Final[dict[tuple[str, str], Page]] = {
     ("POST", "/sign-out"): sign_in.sign_out,
     ("GET", "/"): tonight.home,
     ("GET", "/switch"): tonight.switch,
+    ("GET", f"{_TRUST}/menu"): menu.show,
     ("GET", f"{_TRUST}/tonight"): tonight.tonight,
     ("GET", f"{_TRUST}/files"): files.list_files,
     ("GET", f"{_TRUST}/files/{{name}}"): files.show,

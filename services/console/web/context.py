@@ -14,7 +14,7 @@ from starlette.responses import HTMLResponse, RedirectResponse, Response
 
 from services.console.attention import SettingsErrors, create_issue_check
 from services.console.issues.collection import AttentionReport, collect_issues
-from services.console.web import formatting, uploads
+from services.console.web import formatting, navigation, uploads
 from services.console.web.access.demo import DemoAccounts
 from services.console.web.access.oidc import IdentityProvider
 from services.console.web.access.rights import PAGES, Caller, OpenAccess, Right
@@ -107,6 +107,8 @@ class PageRequest:
     """The uploaded files, by field name."""
     fresh: str = ""
     """A new value for the sign-in form's CSRF cookie, if the browser has none yet."""
+    right: Right | OpenAccess = OpenAccess.PUBLIC
+    """The right that this page requires."""
 
     @property
     def caller(self) -> Caller:
@@ -137,6 +139,33 @@ class PageRequest:
     def may(self, right: Right) -> bool:
         """Whether the user has this right at the trust in the URL."""
         return self.session is not None and self.caller.may(self.vpd, right)
+
+    @property
+    def organisations(self) -> tuple[str, ...] | None:
+        """The organisations, with those beneath them, that this page is limited to; None for the whole trust.
+
+        A page that shows more to a user with a further right must use ``organisations_for`` with that right.
+        """
+        if isinstance(self.right, OpenAccess):
+            raise PageError(403, "You do not have permission to do this at this trust.")
+        return self.organisations_for(self.right)
+
+    def organisations_for(self, right: Right) -> tuple[str, ...] | None:
+        """Return the organisations that one of the user's rights is limited to; None for the whole trust."""
+        organisations = self.caller.organisations_for(self.vpd, right)
+        # Services read an empty filter as the whole trust, so it must never reach them.
+        if organisations == ():
+            raise PageError(403, "You do not have permission to do this at this trust.")
+        return organisations
+
+    def may_open(self, url: str) -> bool:
+        """Whether the user can follow a link to a page of the console."""
+        return self.session is not None and navigation.may_open(self.caller, url)
+
+    @property
+    def menu(self) -> list[navigation.MenuEntry]:
+        """The entries of the user's menu at the trust in the URL."""
+        return navigation.list_main_entries(self.caller, self.trust)
 
     def path(self, *parts: str, **params: str) -> str:
         """Return the URL of one of this trust's pages."""
@@ -194,7 +223,7 @@ def endpoint(site: ConsoleContext, method: str, path: str, page: Page) -> Callab
         session = await site.sessions.find(
             request.cookies.get(site.cookie_name("session"), ""), by_hand=is_user_activity
         )
-        context = PageRequest(site, request, session)
+        context = PageRequest(site, request, session, right=required_right)
         try:
             if session is None and required_right is not OpenAccess.PUBLIC:
                 return _redirect_to_sign_in(request)

@@ -5,6 +5,7 @@ from collections.abc import Callable, Mapping
 from datetime import date, datetime
 from typing import Any, Final
 
+from services.console.web.navigation import MENU
 from shared.accounting import WORDS
 from shared.codes import Code, CompletionCode, ConfirmationCode, LmsCode, MessageCode
 from shared.common.clock import LONDON
@@ -70,19 +71,9 @@ def capitalise_first(value: str) -> str:
     return value[:1].upper() + value[1:]
 
 
-MENU_LABELS: Final = {
-    "tonight": "Last night",
-    "dead-letters": "Failed records",
-    "guards": "Approvals",
-    "matches": "Accounts",
-    "person": "Find a person",
-}
-"""Short menu labels. Other pages are labelled from their URL."""
-
-
 def menu_label(page: str) -> str:
     """Return a page's menu label."""
-    return MENU_LABELS.get(page, humanise(page))
+    return next((entry.label for entry in MENU if entry.page == page), humanise(page))
 
 
 def result_label(group: str) -> str:

@@ -18,6 +18,7 @@ def sessions(metadata: MetaData) -> Table:
         Column("who", Text, nullable=False),
         Column("name", Text, nullable=False),
         Column("roles", JSONB, nullable=False, comment="role names by trust"),
+        Column("grants", JSONB, comment="all roles, and a manager's organisations, by trust"),
         Column("csrf", Text, nullable=False),
         Column("started_at", DateTime(timezone=True), nullable=False),
         Column("seen_at", DateTime(timezone=True), nullable=False),

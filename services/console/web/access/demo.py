@@ -4,7 +4,7 @@ import secrets
 from dataclasses import dataclass, field
 from typing import Final
 
-from services.console.web.access.rights import ALL_ROLES, Caller
+from services.console.web.access.rights import ALL_ROLES, Caller, create_caller
 from shared.config import BridgeConfig
 from shared.config.console import RoleName
 
@@ -14,6 +14,8 @@ ACCOUNTS: Final[dict[str, tuple[RoleName, ...]]] = {
     "learning-manager": ("learning manager",),
     "auditor": ("auditor",),
     "viewer": ("viewer",),
+    "help-desk": ("help desk",),
+    "manager": ("manager",),
     "everything": ALL_ROLES,
 }
 """One account per role, valid for every trust in the demo."""
@@ -32,4 +34,7 @@ class DemoAccounts:
         roles = ACCOUNTS.get(account)
         if roles is None or not password_matches:
             return None
-        return Caller(f"demo:{account}", account, {trust.vpd: frozenset(roles) for trust in self.config.trusts})
+        vpds = [trust.vpd for trust in self.config.trusts]
+        # The account `manager` has the organisations of every manager's grant in bridge.yaml.
+        organisations = create_caller(account, account, self.config.console.grants, vpds).organisations
+        return Caller(f"demo:{account}", account, dict.fromkeys(vpds, frozenset(roles)), organisations)

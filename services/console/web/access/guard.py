@@ -6,7 +6,7 @@ from typing import Final
 
 from fastapi import HTTPException, Request
 
-from services.console.web.access.rights import API, BRIDGE_TOKEN_ROLES, ROLES, Caller, Right, resolve_grants
+from services.console.web.access.rights import API, BRIDGE_TOKEN_ROLES, ROLES, Caller, Right, create_caller
 from shared.common.credentials import SHARED_TOKEN, use_credential
 from shared.config.console import ConsoleSettings
 from shared.errors import ConfigurationError
@@ -36,8 +36,8 @@ def load_api_clients(settings: ConsoleSettings, served: Sequence[str]) -> list[A
             raise ConfigurationError(
                 f"'console.tokens': the token in {token_settings.token_file} must be at least 20 characters"
             )
-        roles = resolve_grants([(grant.trust, grant.roles) for grant in token_settings.grants], served)
-        clients.append(ApiClient(token, Caller(token_settings.name, token_settings.name, roles)))
+        caller = create_caller(token_settings.name, token_settings.name, token_settings.grants, served)
+        clients.append(ApiClient(token, caller))
     return clients
 
 

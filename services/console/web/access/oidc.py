@@ -18,7 +18,7 @@ from joserfc import jwt
 from joserfc.errors import JoseError
 from joserfc.jwk import JWKRegistry, KeySet
 
-from services.console.web.access.rights import Caller, resolve_grants
+from services.console.web.access.rights import Caller, create_caller
 from services.console.web.access.sessions import PendingSignIn
 from shared.config.console import ConsoleSettings, Grant, SignIn
 from shared.errors import BridgeError, ConfigurationError
@@ -174,10 +174,9 @@ class IdentityProvider:
             if isinstance(groups_claim, str)
             else {group for group in groups_claim if isinstance(group, str)}
         )
-        roles = resolve_grants(
-            [(grant.trust, grant.roles) for grant in self._grants if grant.group in groups], self._served
-        )
-        return Caller(who[:MAX_USER_ID_LENGTH], name if isinstance(name, str) and name else who, roles)
+        grants = [grant for grant in self._grants if grant.group in groups]
+        display_name = name if isinstance(name, str) and name else who
+        return create_caller(who[:MAX_USER_ID_LENGTH], display_name, grants, self._served)
 
     async def _discover(self) -> _Endpoints:
         if self._endpoints is None:

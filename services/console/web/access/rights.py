@@ -4,13 +4,13 @@
 neither is denied to everyone, and a page without an entry cannot be built.
 """
 
-from collections.abc import Iterable, Mapping
-from dataclasses import dataclass
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import dataclass, field
 from enum import Enum, auto
 from types import MappingProxyType
 from typing import Final, get_args
 
-from shared.config.console import RoleName
+from shared.config.console import RoleName, TokenGrant
 
 
 class Right(Enum):
@@ -26,6 +26,10 @@ class Right(Enum):
     """View and export all data held about one person, or the values in a go-live plan, with an audited reason."""
     NAMES = auto()
     """See by name who is not compliant, with an audited reason."""
+    TRAINING = auto()
+    """Find people by name and see their training. It is audited, and no reason is asked."""
+    REPORTS = auto()
+    """View the figures on compliance and starters, without names."""
     RESOLVE = auto()
     """Edit, replay, assign, hold and annotate; resend, withdraw or abandon completions.
 
@@ -59,16 +63,19 @@ class OpenAccess(Enum):
 
 ROLES: Final[Mapping[RoleName, frozenset[Right]]] = MappingProxyType(
     {
-        "viewer": frozenset({Right.SEE}),
+        "viewer": frozenset({Right.SEE, Right.REPORTS}),
         "learning manager": frozenset(
             {Right.SEE, Right.SETTINGS, Right.REVEAL, Right.PERSON, Right.NAMES, Right.MATCH, Right.DRAFT}
+            | {Right.TRAINING, Right.REPORTS}
         ),
         "operator": frozenset(
             {Right.SEE, Right.SETTINGS, Right.REVEAL, Right.PERSON, Right.RESOLVE, Right.DISCARD, Right.MATCH}
-            | {Right.RELEASE}
+            | {Right.RELEASE, Right.TRAINING, Right.REPORTS}
         ),
-        "approver": frozenset({Right.SEE, Right.SETTINGS, Right.APPROVE, Right.APPLY}),
-        "auditor": frozenset({Right.SEE, Right.SETTINGS, Right.AUDIT}),
+        "approver": frozenset({Right.SEE, Right.SETTINGS, Right.APPROVE, Right.APPLY, Right.REPORTS}),
+        "auditor": frozenset({Right.SEE, Right.SETTINGS, Right.AUDIT, Right.REPORTS}),
+        "help desk": frozenset({Right.TRAINING}),
+        "manager": frozenset({Right.TRAINING, Right.REPORTS}),
     }
 )
 
@@ -135,6 +142,7 @@ PAGES: Final[Mapping[tuple[str, str], Right | OpenAccess]] = MappingProxyType(
         ("POST", "/sign-out"): OpenAccess.SIGNED_IN,
         ("GET", "/"): OpenAccess.SIGNED_IN,
         ("GET", "/switch"): OpenAccess.SIGNED_IN,
+        ("GET", "/trusts/{vpd}/menu"): Right.SEE,
         ("GET", "/trusts/{vpd}/tonight"): Right.SEE,
         ("GET", "/trusts/{vpd}/acknowledge/{what}"): Right.RESOLVE,
         ("POST", "/trusts/{vpd}/acknowledge/{what}"): Right.RESOLVE,
@@ -261,10 +269,22 @@ class Caller:
     """The display name."""
     roles: Mapping[str, frozenset[RoleName]]
     """Roles by trust. Trusts that are not listed are hidden from the caller."""
+    organisations: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
+    """The organisations that the role ``manager`` is limited to, by trust."""
 
     def rights(self, vpd: str) -> frozenset[Right]:
-        """Return the caller's rights at a trust."""
-        return frozenset(right for role in self.roles.get(vpd, ()) for right in ROLES[role])
+        """Return the caller's rights at a trust, or in part of it. A manager of no organisation has none."""
+        is_manager = "manager" in self.roles.get(vpd, ()) and bool(self.organisations.get(vpd))
+        return self._trust_wide_rights(vpd) | (ROLES["manager"] if is_manager else frozenset())
+
+    def organisations_for(self, vpd: str, right: Right) -> tuple[str, ...] | None:
+        """Return the organisations that a right is limited to; None if it covers the whole trust."""
+        if right in self._trust_wide_rights(vpd):
+            return None
+        return self.organisations[vpd] if self.may(vpd, right) else ()
+
+    def _trust_wide_rights(self, vpd: str) -> frozenset[Right]:
+        return frozenset(right for role in self.roles.get(vpd, ()) if role != "manager" for right in ROLES[role])
 
     def may(self, vpd: str, right: Right) -> bool:
         """Whether the caller has this right at this trust."""
@@ -274,6 +294,16 @@ class Caller:
     def trusts(self) -> list[str]:
         """The trusts in which the user has a role."""
         return sorted(vpd for vpd, roles in self.roles.items() if roles)
+
+
+def create_caller(who: str, name: str, grants: Sequence[TokenGrant], every_trust: Iterable[str]) -> Caller:
+    """Return the caller who holds these grants."""
+    organisations: dict[str, tuple[str, ...]] = {}
+    for grant in grants:
+        if grant.organisations:
+            organisations[grant.trust] = tuple(sorted({*organisations.get(grant.trust, ()), *grant.organisations}))
+    roles = resolve_grants([(grant.trust, grant.roles) for grant in grants], every_trust)
+    return Caller(who, name, roles, organisations)
 
 
 def resolve_grants(

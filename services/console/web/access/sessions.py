@@ -15,7 +15,7 @@ from sqlalchemy.dialects.postgresql import insert as upsert
 from sqlalchemy.ext.asyncio import AsyncEngine
 
 from services.console.schema import ATTEMPTS, AUDIT_EVENTS, SESSIONS, SIGN_INS
-from services.console.web.access.rights import Caller
+from services.console.web.access.rights import ALL_ROLES, Caller
 from shared.common.request_context import use_request
 from shared.config.console import SessionLimits
 
@@ -26,6 +26,8 @@ ATTEMPT_WINDOW: Final = timedelta(minutes=15)
 """The window in which sign-in attempts are counted."""
 ACTIVITY_UPDATE_INTERVAL: Final = timedelta(minutes=1)
 """How often a session's last activity is written, to avoid a write per request."""
+_FIRST_ROLES: Final = frozenset({"viewer", "learning manager", "operator", "approver", "auditor"})
+"""The roles in the column ``roles``. Earlier releases read only that column, and fail on a role they do not know."""
 
 Now = Callable[[], datetime]
 
@@ -77,7 +79,11 @@ class SessionStore:
                     id=hash_secret(cookie),
                     who=caller.who,
                     name=caller.name,
-                    roles={vpd: sorted(roles) for vpd, roles in caller.roles.items()},
+                    roles={vpd: sorted(roles & _FIRST_ROLES) for vpd, roles in caller.roles.items()},
+                    grants={
+                        vpd: {"roles": sorted(roles), "organisations": list(caller.organisations.get(vpd, ()))}
+                        for vpd, roles in caller.roles.items()
+                    },
                     csrf=secrets.token_urlsafe(32),
                     started_at=now,
                     seen_at=now,
@@ -102,8 +108,10 @@ class SessionStore:
                 return None
             if by_hand and row.seen_at < now - ACTIVITY_UPDATE_INTERVAL:
                 await connection.execute(update(SESSIONS).where(condition).values(seen_at=now))
-        roles = {vpd: frozenset(names) for vpd, names in row.roles.items()}
-        return Session(row.id, Caller(row.who, row.name, roles), row.csrf)
+        grants = row.grants or {vpd: {"roles": names, "organisations": []} for vpd, names in row.roles.items()}
+        roles = {vpd: frozenset(ALL_ROLES).intersection(grant["roles"]) for vpd, grant in grants.items()}
+        organisations = {vpd: tuple(grant["organisations"]) for vpd, grant in grants.items() if grant["organisations"]}
+        return Session(row.id, Caller(row.who, row.name, roles, organisations), row.csrf)
 
     async def close(self, session: Session) -> None:
         """End a session."""

@@ -162,8 +162,11 @@ class ConsoleRig:
     uploads: Uploads = field(default_factory=list)
     services: dict[str, httpx2.AsyncClient] = field(default_factory=dict)
 
-    async def sign_in(self, *roles: RoleName, vpd: str = "991", who: str = "person-1") -> None:
-        caller = Caller(who, "A Person", {vpd: frozenset(roles)} if roles else {})
+    async def sign_in(
+        self, *roles: RoleName, vpd: str = "991", who: str = "person-1", organisations: tuple[str, ...] = ("1",)
+    ) -> None:
+        """Sign in. ``organisations`` limits the role ``manager``."""
+        caller = Caller(who, "A Person", {vpd: frozenset(roles)} if roles else {}, {vpd: organisations})
         self.browser.cookies.set(self.site.cookie_name("session"), await self.site.sessions.open(caller))
 
     async def form(self, page: str, to: str, **fields: str) -> httpx2.Response:

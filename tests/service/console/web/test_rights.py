@@ -105,7 +105,7 @@ async def test_private_pages_redirect_to_sign_in_without_a_session(site: Console
 async def test_each_role_opens_the_pages_of_its_rights_and_no_other(site: ConsoleRig, role: RoleName) -> None:
     await site.sign_in(role)
     await site.add_dead_letter()
-    csrf = await site.csrf("/trusts/991/tonight")
+    csrf = await site.csrf("/accessibility")
     for (method, path), right in PAGES.items():
         if isinstance(right, Right):
             data = {"csrf": csrf} if method == "POST" else None

@@ -15,6 +15,7 @@ from services.console.issues.collection import rank_issue
 from services.console.issues.history import Night
 from services.console.web.access.rights import Right
 from services.console.web.context import PageError, PageRequest
+from services.console.web.navigation import find_start_page
 from services.console.web.night_summary import NightData, file_cursor, received_date, summarise_night, worst_state
 from services.console.web.page_helpers import (
     fetch_optional,
@@ -53,9 +54,15 @@ class TrustRow:
 
 async def home(context: PageRequest) -> Response:
     """List the user's trusts, most severe issues first. Redirect if there is only one."""
-    trusts = [trust for trust in context.site.config.trusts if context.caller.may(trust.vpd, Right.SEE)]
-    if len(trusts) == 1:
-        return RedirectResponse(f"/trusts/{trusts[0].vpd}/tonight", 303)
+    start_pages = [
+        (trust, page) for trust in context.site.config.trusts if (page := find_start_page(context.caller, trust))
+    ]
+    if len(start_pages) == 1:
+        return RedirectResponse(start_pages[0][1], 303)
+    trusts = [trust for trust, _ in start_pages if context.caller.may(trust.vpd, Right.SEE)]
+    others = [(trust, page) for trust, page in start_pages if trust not in trusts]
+    if not trusts:
+        return context.page("choose_trust.html", others=others)
     now = context.site.clock.now()
     needs, nights = await asyncio.gather(context.site.fetch_issues(trusts), _read_nights(context, trusts))
     lines = [
@@ -64,16 +71,22 @@ async def home(context: PageRequest) -> Response:
     ]
     lines.sort(key=lambda line: (not line.issues, rank_issue(line.issues[0]) if line.issues else (), -len(line.issues)))
     return context.page(
-        "home.html", lines=lines, unread=needs.unread, now=now, live=context.query_param("updates") != "off"
+        "home.html",
+        lines=lines,
+        others=others,
+        unread=needs.unread,
+        now=now,
+        live=context.query_param("updates") != "off",
     )
 
 
 async def switch(context: PageRequest) -> Response:
-    """Redirect to another trust's nightly summary."""
-    vpd = context.query_param("trust")
-    if vpd not in context.caller.trusts:
+    """Redirect to another trust's start page."""
+    trust = context.site.config.trust(context.query_param("trust"))
+    page = find_start_page(context.caller, trust) if trust else ""
+    if not page:
         raise PageError(404, "This trust does not exist, or you do not have a role there.")
-    return RedirectResponse(f"/trusts/{vpd}/tonight", 303)
+    return RedirectResponse(page, 303)
 
 
 async def tonight(context: PageRequest) -> Response:

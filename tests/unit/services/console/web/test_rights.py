@@ -17,10 +17,11 @@ from services.console.web.access.rights import (
     Caller,
     OpenAccess,
     Right,
+    create_caller,
     resolve_grants,
 )
 from shared.config import BridgeConfig, TrustConfig
-from shared.config.console import ConsoleSettings, RoleName, SignIn
+from shared.config.console import ConsoleSettings, RoleName, SignIn, TokenGrant
 
 
 def test_role_table_matches_the_roles_in_the_settings() -> None:
@@ -28,7 +29,7 @@ def test_role_table_matches_the_roles_in_the_settings() -> None:
 
 
 def test_viewer_can_only_view() -> None:
-    assert ROLES["viewer"] == {Right.SEE}
+    assert ROLES["viewer"] == {Right.SEE, Right.REPORTS}
 
 
 @pytest.mark.parametrize("role", [role for role in ROLES if role != "approver"])
@@ -85,7 +86,7 @@ def test_a_demonstration_has_an_account_for_each_role() -> None:
     assert {roles[0] for roles in ACCOUNTS.values() if len(roles) == 1} == set(ROLES)
     caller = accounts.authenticate("viewer", accounts.password)
     assert caller is not None
-    assert caller.rights("991") == {Right.SEE}
+    assert caller.rights("991") == {Right.SEE, Right.REPORTS}
     assert accounts.authenticate("viewer", "wrong") is None
     assert accounts.authenticate("nobody", accounts.password) is None
 
@@ -122,3 +123,39 @@ def test_loopback_issuer_may_use_http() -> None:
 def test_a_sign_in_without_the_consoles_own_address_is_refused() -> None:
     with pytest.raises(ValidationError, match="address"):
         ConsoleSettings(sign_in=sign_in())
+
+
+def manager_grant(*organisations: str) -> TokenGrant:
+    return TokenGrant(trust="991", roles=("manager",), organisations=organisations)
+
+
+def test_a_manager_has_the_organisations_of_all_their_grants() -> None:
+    caller = create_caller("m", "M", [manager_grant("2"), manager_grant("1", "2")], ["991", "992"])
+    assert caller.organisations_for("991", Right.TRAINING) == ("1", "2")
+    assert caller.organisations_for("991", Right.SEE) == ()
+    assert caller.organisations_for("992", Right.TRAINING) == ()
+
+
+def test_a_trust_wide_role_lifts_the_limit_only_for_its_own_rights() -> None:
+    caller = create_caller("m", "M", [manager_grant("1"), TokenGrant(trust="*", roles=("viewer",))], ["991"])
+    assert caller.organisations_for("991", Right.REPORTS) is None
+    assert caller.organisations_for("991", Right.TRAINING) == ("1",)
+
+
+def test_a_manager_of_no_organisation_has_no_rights() -> None:
+    assert not Caller("m", "M", {"991": frozenset({"manager"})}).rights("991")
+
+
+@pytest.mark.parametrize(
+    ("grant", "message"),
+    [
+        ({"roles": ["manager"]}, "needs 'organisations'"),
+        ({"roles": ["manager", "help desk"], "organisations": ["1"]}, "separate grant"),
+        ({"roles": ["manager"], "organisations": ["1"], "trust": "*"}, "one trust"),
+        ({"roles": ["manager"], "organisations": ["Ward 7"]}, "not its name"),
+        ({"roles": ["manager"], "organisations": [""]}, "not its name"),
+    ],
+)
+def test_a_grant_whose_limit_would_not_hold_is_refused(grant: dict[str, object], message: str) -> None:
+    with pytest.raises(ValidationError, match=message):
+        ConsoleSettings.model_validate({"grants": [{"group": "g", "trust": "991"} | grant]})
