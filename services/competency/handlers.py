@@ -88,6 +88,10 @@ class CompetencyHandlers:
             async with self._work.engine.begin() as connection:
                 reinstated = await reinstatement.reject_removals(connection, self._facts, rejections)
             affected = dict.fromkeys(reinstated, NO_CAUSE) | affected
+        org_units = [item for item in received if isinstance(item, events.HierarchyChanged)]
+        if organisations := [item for item in org_units if item.kind == "organisation"]:
+            async with self._work.engine.begin() as connection:
+                await compliance.upsert_organisations(connection, organisations)
         if people:
             async with self._work.engine.begin() as connection:
                 await store.upsert_people(connection, people)

@@ -14,6 +14,7 @@ from sqlalchemy import (
     MetaData,
     Table,
     Text,
+    false,
     text,
 )
 from sqlalchemy.dialects.postgresql import ARRAY, JSONB
@@ -168,6 +169,24 @@ STAFF: Final = Table(
     Column("organisation_name", Text, nullable=False, server_default=""),
     Column("staff_group", Text, nullable=False, server_default=""),
     Column("position_name", Text, nullable=False, server_default=""),
+    Column("state", Text, nullable=False, server_default=""),
+    Column("email", Text, nullable=False, server_default=""),
+    Column("manager_person_id", Text, nullable=False, server_default=""),
+    Column("job_role", Text, nullable=False, server_default=""),
+    Column("is_absent", Boolean, nullable=False, server_default=false()),
+    Column("starts_on", Date),
+    Column("organisation_ids", ARRAY(Text)),
+    Column("expected_traits", ARRAY(Text), nullable=False, server_default="{}"),
+)
+
+ORGANISATIONS: Final = Table(
+    "organisations",
+    METADATA,
+    Column("vpd", Text, primary_key=True),
+    Column("organisation_id", Text, primary_key=True),
+    Column("revision", BigInteger, nullable=False),
+    Column("name", Text, nullable=False),
+    Column("parent_id", Text, nullable=False),
 )
 
 HOLDINGS: Final = Table(

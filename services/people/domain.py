@@ -13,6 +13,7 @@ import msgspec
 from services.people.derivation.hierarchy import NO_ORG_UNITS, OrgUnits
 from services.people.derivation.jobs import (
     build_jobs,
+    build_other_posts,
     build_post,
     current_assignments,
     main_assignment,
@@ -147,6 +148,7 @@ def _add_job_details(person: events.Person, inputs: _PersonInputs) -> events.Per
         paused=main.paused,
         projected_hire_date=projected.isoformat() if projected else "",
         jobs=build_jobs(inputs.live, main, inputs.assignments, places) if person.state == "employee" else (),
+        other_posts=build_other_posts(inputs.live, main, places) if person.state == "employee" else (),
     )
 
 

@@ -1,12 +1,15 @@
-"""The ``compliance`` section of a trust in ``bridge.yaml``: who needs which training."""
+"""The ``compliance`` section of a trust in ``bridge.yaml``: who needs which training, and how it is reported."""
 
-from typing import Annotated, Literal, Self
+from typing import Annotated, Any, Final, Literal, Self
 
 from pydantic import BaseModel, ConfigDict, Field, StringConstraints, model_validator
 
 from shared.formats.cstf import SUBJECTS
 
 FilterValue = Annotated[str, StringConstraints(strip_whitespace=True, min_length=1, max_length=240)]
+LevelName = Annotated[str, StringConstraints(strip_whitespace=True, min_length=1, max_length=20)]
+CompetenceReference = Annotated[str, StringConstraints(strip_whitespace=True, min_length=1, max_length=700)]
+"""A competence's ESR ID or its exact name."""
 
 NonStaffKind = Literal["volunteer", "student", "bank", "honorary", "other"]
 
@@ -17,30 +20,64 @@ EsrRequirements = Literal["first", "added", "only", "ignored"]
 ``only``: only ESR's apply, for everyone. ``ignored``: only the rules apply.
 """
 
+AUDIENCE_FIELDS: Final = (
+    "staff_groups", "job_roles", "organisations", "positions", "assignment_categories", "non_staff",
+)  # fmt: skip
+"""The lists of a rule that say who it applies to."""
+
 
 class _Section(BaseModel):
     model_config = ConfigDict(extra="forbid", frozen=True)
 
 
+class SubjectLevel(_Section):
+    """One way to reach a level of a subject. Several entries for the same level are alternatives."""
+
+    level: LevelName = "1"
+    all_of: tuple[CompetenceReference, ...] = ()
+    """Competences that must all be valid at the same time."""
+    any_of: tuple[CompetenceReference, ...] = ()
+    """Competences of which one must be valid, as well as those in ``all_of``."""
+    includes: tuple[LevelName, ...] = ()
+    """Other levels of the subject that this one also meets."""
+
+    @model_validator(mode="after")
+    def _require_competences(self) -> Self:
+        if not self.all_of and not self.any_of:
+            raise ValueError("a level needs at least one competence in 'all_of' or 'any_of'")
+        return self
+
+
+class Subject(_Section):
+    """A subject of the trust's own, or further ways to meet a CSTF subject with the same key."""
+
+    key: Annotated[str, StringConstraints(pattern=r"^[a-z][a-z0-9_]{0,59}$")]
+    title: str = Field(default="", max_length=120)
+    levels: tuple[SubjectLevel, ...] = Field(min_length=1)
+
+
 class ComplianceRule(_Section):
     """One requirement and who it applies to: anyone who matches any list, or every employee if there is none.
 
-    Matching ignores case. An organisation does not include those beneath it.
+    Matching ignores case and covers all of a person's assignments.
     """
 
     subject: str = ""
-    """A key of ``shared.formats.cstf.SUBJECTS``."""
+    """A key of ``shared.formats.cstf.SUBJECTS`` or of the trust's own subjects."""
     level: str = Field(default="", max_length=20)
     """The required level of the subject. If empty, any level is accepted."""
+    topic: str = Field(default="", max_length=240)
+    """The variant of the level, such as ``Adult Basic Life Support``. If empty, any is accepted."""
     competence: str = Field(default="", max_length=700)
     """The competence name exactly as it appears in ESR, including the trailing ``|``."""
     competence_id: str = Field(default="", max_length=30)
     """The competence's ESR ID in this trust."""
     positions: tuple[FilterValue, ...] = ()
-    """ESR position IDs or names."""
+    """ESR position IDs, numbers, titles or whole names."""
     organisations: tuple[FilterValue, ...] = ()
-    """ESR organisation IDs."""
+    """ESR organisation IDs or names. Each includes the organisations beneath it."""
     staff_groups: tuple[FilterValue, ...] = ()
+    job_roles: tuple[FilterValue, ...] = ()
     assignment_categories: tuple[FilterValue, ...] = ()
     non_staff: tuple[NonStaffKind, ...] = ()
     """Kinds of non-staff. A rule with only this list does not apply to employees."""
@@ -49,20 +86,58 @@ class ComplianceRule(_Section):
     def _check_single_requirement(self) -> Self:
         if sum(bool(value) for value in (self.subject, self.competence, self.competence_id)) != 1:
             raise ValueError("a rule needs exactly one of 'subject', 'competence' and 'competence_id'")
-        if self.subject not in ("", *SUBJECTS.values()):
-            raise ValueError("unknown CSTF subject")
         if self.level and not self.subject:
             raise ValueError("'level' needs 'subject'")
+        if self.topic and not self.level:
+            raise ValueError("'topic' needs 'level'")
         return self
 
 
-class ComplianceSettings(_Section):
-    """The training that people need, and how each requirement is met."""
+class RequirementSet(_Section):
+    """Who needs which training. This part can also be edited in the console, as numbered versions."""
 
     esr_requirements: EsrRequirements = "first"
-    rules: tuple[ComplianceRule, ...] = ()
-    """If there are no rules, every employee needs all 11 CSTF subjects, at any level."""
     higher_levels: bool = False
     """Whether a higher level of a subject satisfies a requirement for a lower level."""
+    subjects: tuple[Subject, ...] = ()
+    rules: tuple[ComplianceRule, ...] = ()
+    """If there are no rules, every employee needs all 11 CSTF subjects, at any level."""
+
+    @model_validator(mode="after")
+    def _check_subjects(self) -> Self:
+        keys = [subject.key for subject in self.subjects]
+        if len(keys) != len(set(keys)):
+            raise ValueError("two subjects have the same key. List all levels of a subject under one key")
+        known = (*SUBJECTS.values(), *keys)
+        for number, rule in enumerate(self.rules, start=1):
+            if rule.subject and rule.subject not in known:
+                raise ValueError(
+                    f"rule {number} has an unknown subject. Add it to 'subjects', or use one of: {', '.join(known)}"
+                )
+        return self
+
+    @property
+    def effective_rules(self) -> tuple[ComplianceRule, ...]:
+        """The rules, or the eleven CSTF subjects if there are none."""
+        return self.rules or tuple(ComplianceRule(subject=subject) for subject in SUBJECTS.values())
+
+    def to_json(self) -> dict[str, Any]:
+        """Return the requirements as JSON, omitting defaults and any report settings."""
+        return self.model_dump(mode="json", include=set(RequirementSet.model_fields), exclude_defaults=True)
+
+
+class ComplianceSettings(RequirementSet):
+    """The requirements, and the settings of the reports on them."""
+
     target_percent: float = Field(default=85, ge=0, le=100)
     """The target share of valid requirements, shown as a line in charts."""
+    exclude_absent: bool = False
+    """Whether people on extended leave are left out of the figures."""
+    starter_grace_days: int = Field(default=0, ge=0, le=366)
+    """For how many days after their start people are left out of the figures."""
+    duration_minutes: dict[str, Annotated[int, Field(ge=1, le=6000)]] = {}
+    """How long training takes, by subject key or competence name. Used to estimate the hours saved."""
+
+    def with_requirements(self, requirements: RequirementSet) -> Self:
+        """Return these report settings with other requirements."""
+        return self.model_copy(update={name: getattr(requirements, name) for name in RequirementSet.model_fields})

@@ -81,7 +81,7 @@ from shared.events.people import (
     NonStaffRegistered,
     PersonEvent,
 )
-from shared.events.terms import NON_STAFF_PREFIX, Cause, Event, Job, Leaving, Person, PersonState, RecordLink
+from shared.events.terms import NON_STAFF_PREFIX, Cause, Event, Job, Leaving, OtherPost, Person, PersonState, RecordLink
 
 __all__ = [
     "NAMES",
@@ -144,6 +144,7 @@ __all__ = [
     "MappingMissing",
     "NonStaffEnded",
     "NonStaffRegistered",
+    "OtherPost",
     "PeopleAbsent",
     "Person",
     "PersonEvent",

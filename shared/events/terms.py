@@ -36,6 +36,14 @@ class Job(msgspec.Struct, frozen=True, omit_defaults=True, gc=False):
     manager_assignment_id: str = ""
 
 
+class OtherPost(msgspec.Struct, frozen=True, omit_defaults=True, gc=False):
+    """How ESR classifies an assignment other than the main one, for training requirements."""
+
+    staff_group: str = ""
+    job_role: str = ""
+    assignment_category: str = ""
+
+
 class RecordLink(msgspec.Struct, frozen=True, order=True, gc=False):
     """Another record of the same person, in this trust or in one that it has an agreement with."""
 
@@ -118,6 +126,8 @@ class Person(msgspec.Struct, frozen=True, omit_defaults=True, gc=False):
     """The person's other records."""
     leaving: Leaving | None = None
     """Set if future-dated records say something other than that the employee leaves after ``termination_date``."""
+    other_posts: tuple[OtherPost, ...] = ()
+    """The staff groups, roles and categories of an employee's further assignments."""
 
 
 class Event(msgspec.Struct, frozen=True, kw_only=True, gc=False):

@@ -27,6 +27,8 @@ SUBJECTS: Final[dict[str, str]] = {
 }
 """The eleven subjects of CSTF England, from their lower-case spelling in national names to their keys."""
 
+SUBJECT_TITLES: Final = {key: title.capitalize() for title, key in SUBJECTS.items()}
+
 _REMARK: Final = re.compile(r"\s*\([^)]*\)")
 _LEVEL: Final = re.compile(r"levels?\s+(.+)", re.IGNORECASE)
 _PERIOD: Final = re.compile(r"(\d+)\s+(year|month|week|day)s?", re.IGNORECASE)

@@ -20,6 +20,7 @@ from typing import Final
 
 import msgspec
 
+from services.competency.compliance.status import NEVER_EXPIRES
 from services.competency.domain import Decision
 from services.competency.translation.catalogue import Catalogue
 
@@ -52,6 +53,17 @@ def compute_holdings(catalogue: Catalogue, decided: Mapping[tuple[str, str], Dec
             expiries[key].add(None)
     records = (Holding(competence, day, _latest_expiry(dates)) for (competence, day), dates in expiries.items())
     return _drop_redundant(sorted(records, key=lambda holding: (holding.competence_id, holding.achieved_on)))
+
+
+def latest_expiries(holdings: Iterable[Holding], day: date) -> dict[str, date]:
+    """Return the latest expiry of each competence achieved by ``day``, which is ``NEVER_EXPIRES`` if it has none."""
+    expiries: dict[str, date] = {}
+    for holding in holdings:
+        if holding.achieved_on <= day:
+            until = holding.expires_on or NEVER_EXPIRES
+            if until >= expiries.get(holding.competence_id, until):
+                expiries[holding.competence_id] = until
+    return expiries
 
 
 def _never_expires(decision: Decision, day: date, catalogue: Catalogue) -> bool:

@@ -11,6 +11,7 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 from services.competency import store as competency
 from services.competency.compliance import store
 from services.competency.compliance.requirements import Requirements
+from services.competency.compliance.sql_adapter import list_implied, list_met_by
 from services.competency.compliance.status import STATUS_FILTERS, STATUSES
 from shared.config.compliance import ComplianceSettings
 from shared.contracts.choices import MAX_COMPLIANCE_ROWS, ComplianceGrouping, ComplianceStatus
@@ -86,8 +87,8 @@ async def prepare_query(
     required = await store.load_esr_requirements(connection, vpd)
     requirements = Requirements(settings, required, definitions, scope.day)
     numbers = {target: number for number, target in enumerate(requirements.targets)}
-    met, implied = requirements.met_by(), requirements.implied()
-    titles = {str(number): target.title for target, number in numbers.items()}
+    met, implied = list_met_by(requirements), list_implied(requirements)
+    titles = {str(number): requirements.by_target[target].title for target, number in numbers.items()}
     params = {
         "vpd": vpd,
         "day": scope.day,
@@ -104,7 +105,7 @@ async def prepare_query(
         "number": list(numbers.values()),
         "of_subject": [target.subject for target in numbers],
     }
-    return params, titles | {target.subject: target.subject_title for target in numbers}
+    return params, titles | {target.subject: requirements.by_target[target].subject_title for target in numbers}
 
 
 def _statistics_row(row: dict[str, Any], titles: Mapping[str, str]) -> dict[str, Any]:

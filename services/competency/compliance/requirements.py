@@ -1,21 +1,24 @@
 """Works out who needs which training and which competences meet each requirement. No I/O.
 
 Requirements come from ESR (``REQUIREMENT`` competency elements for a position, an organisation, a person or everyone)
-or from the trust's rules in ``bridge.yaml``. Without rules, the eleven CSTF subjects apply.
+or from the trust's rules. Without rules, the eleven CSTF subjects apply.
 """
 
-from collections.abc import Iterable, Mapping, Sequence
+from collections import defaultdict
+from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 from datetime import date
 from typing import Final
 
 import msgspec
 
+from services.competency.compliance.audiences import TraitExpander, list_rule_traits
+from services.competency.compliance.organisations import OrganisationTree
 from services.competency.compliance.staff import EVERYONE, make_trait
-from services.competency.compliance.targets import Target, meets_target
+from services.competency.compliance.subjects import Parts, SubjectCatalogue
+from services.competency.compliance.targets import Target
 from services.competency.translation.catalogue import Definition
 from shared.config.compliance import ComplianceRule, ComplianceSettings
-from shared.formats.cstf import SUBJECTS, CoreSkill, parse_core_skill
 
 _FALSE_FLAGS: Final = ("N", "NO")
 
@@ -33,9 +36,10 @@ class EsrRequirement(msgspec.Struct, frozen=True, kw_only=True):
     date_to: date | None = None
     essential_flag: str = ""
 
-    def is_active_on(self, day: date) -> bool:
-        """Whether the requirement applies on ``day``. Both end dates are inclusive."""
-        return (self.date_from is None or self.date_from <= day) and (self.date_to is None or day <= self.date_to)
+    def applies_on(self, day: date) -> bool:
+        """Whether the requirement is essential and in force on ``day``. Both end dates are inclusive."""
+        is_active = (self.date_from or date.min) <= day <= (self.date_to or date.max)
+        return is_active and self.essential_flag.upper() not in _FALSE_FLAGS
 
     @property
     def audience_trait(self) -> str:
@@ -63,8 +67,39 @@ class TraitRequirement:
     by_esr: bool = False
 
 
+@dataclass(frozen=True, slots=True, eq=False)
+class Requirement:
+    """One thing that a person needs. ``Requirements`` makes one instance for each target."""
+
+    target: Target
+    subject: str
+    subject_title: str
+    title: str
+    options: tuple[Parts, ...]
+    """The ways to meet it. Empty if ESR has defined nothing that does."""
+    competence_ids: frozenset[str]
+    """All competences that can contribute."""
+
+    def valid_until(self, expiries: Mapping[str, date]) -> date | None:
+        """Return the last valid day, given each held competence's latest expiry; None if it was never met.
+
+        Training in several parts lasts until the first part expires.
+        """
+        best = None
+        for parts in self.options:
+            until = date.max
+            for part in parts:
+                held = [expiries[competence] for competence in part if competence in expiries]
+                if not held:
+                    break
+                until = min(until, max(held))
+            else:
+                best = until if best is None else max(best, until)
+        return best
+
+
 class Requirements:
-    """A trust's requirements on a date, and the competences that meet them."""
+    """A trust's requirements on a date."""
 
     def __init__(
         self,
@@ -72,96 +107,108 @@ class Requirements:
         required: Iterable[EsrRequirement],
         definitions: Mapping[str, Definition],
         day: date,
+        organisations: OrganisationTree | None = None,
     ) -> None:
         """Combine ESR's requirements and the trust's rules according to the trust's settings."""
-        self._settings = settings
-        self._definitions = definitions
-        ordered = sorted(definitions.values(), key=lambda definition: (definition.date_from, definition.competence_id))
-        self._by_name = {definition.competence_name: definition for definition in ordered}
-        self.needs = sorted({*self._needs_from_esr(required, day), *self._needs_from_rules()})
+        self.settings = settings
+        self.definitions = definitions
+        self.organisations = organisations or OrganisationTree()
+        self.subjects = SubjectCatalogue(settings, definitions)
+        self.expander = TraitExpander(self.organisations)
+        is_esr_used = settings.esr_requirements != "ignored"
+        self.from_esr = [requirement for requirement in required if is_esr_used and requirement.applies_on(day)]
+        self.needs = sorted({*self._list_esr_needs(), *self._list_rule_needs()})
         self.targets = sorted({need.target for need in self.needs})
+        self.by_target = {target: self.build_requirement(target) for target in self.targets}
+        self._implied = self._find_implied()
+        # A set of targets is a bit mask, with a second set of bits for those by which ESR replaces the rules. People
+        # with the same mask share one result, which keeps a trust of 20,000 within a few hundredths of a second.
+        self._masks: dict[str, int] = defaultdict(int)
+        bits = {target: bit for bit, target in enumerate(self.targets)}
+        for need in self.needs:
+            self._masks[need.trait] |= 1 << (bits[need.target] + need.by_esr * len(bits))
+        self._expanded_masks: dict[str, int] = {}
+        self._by_mask: dict[int, tuple[Requirement, ...]] = {}
 
-    def met_by(self) -> list[tuple[Target, str]]:
-        """Return (target, competence ID) pairs where the competence meets the target, including ended versions."""
-        higher = self._settings.higher_levels
-        known = [(definition.competence_id, definition.skill) for definition in self._definitions.values()]
-        return sorted(
-            (target, competence)
-            for target in self.targets
-            for competence, skill in known
-            if competence == target.competence_id
-            or (skill is not None and meets_target(skill, target, higher_levels=higher))
+    def for_traits(self, traits: Iterable[str]) -> tuple[Requirement, ...]:
+        """Return what a person with these traits needs, in order of subject and level."""
+        mask = self._combine_masks(traits)
+        mask = mask >> len(self.targets) or mask
+        if mask not in self._by_mask:
+            needed = [target for bit, target in enumerate(self.targets) if mask >> bit & 1]
+            covered = {general for specific in needed for general in self._implied.get(specific, ())}
+            self._by_mask[mask] = tuple(self.by_target[target] for target in needed if target not in covered)
+        return self._by_mask[mask]
+
+    def are_rules_replaced(self, traits: Iterable[str]) -> bool:
+        """Whether ESR's requirements replace the trust's rules for a person with these traits."""
+        return self.settings.esr_requirements == "only" or bool(self._combine_masks(traits) >> len(self.targets))
+
+    def resolve_rule(self, rule: ComplianceRule) -> Target:
+        """Return what a rule requires."""
+        if rule.subject:
+            return Target(rule.subject, rule.level.strip().casefold(), rule.topic.strip().casefold())
+        return self.subjects.resolve_competence(rule.competence_id, rule.competence)
+
+    def resolve_esr_requirement(self, requirement: EsrRequirement) -> Target:
+        """Return what an ESR requirement requires."""
+        return self.subjects.resolve_competence(requirement.competence_id, requirement.competency_name)
+
+    def build_requirement(self, target: Target) -> Requirement:
+        """Return the requirement for any target, whether or not somebody needs it."""
+        options = self.subjects.list_options(target)
+        return Requirement(
+            target=target,
+            subject=target.subject,
+            subject_title=self.subjects.titles.get(target.subject, target.subject),
+            title=target.describe(self.subjects.titles),
+            options=options,
+            competence_ids=frozenset(competence for parts in options for part in parts for competence in part),
         )
 
-    def implied(self) -> list[tuple[Target, Target]]:
-        """Return (general, specific) pairs where meeting the second also meets the first.
+    def _combine_masks(self, traits: Iterable[str]) -> int:
+        combined = 0
+        for trait in traits:
+            mask = self._expanded_masks.get(trait)
+            if mask is None:
+                mask = 0
+                for implied in self.expander.expand(trait):
+                    mask |= self._masks.get(implied, 0)
+                self._expanded_masks[trait] = mask
+            combined |= mask
+        return combined
 
-        A person who needs both is counted only for the second, so a subject required of everyone at any level is not
-        counted twice for those who need level 2.
+    def _find_implied(self) -> dict[Target, list[Target]]:
+        """Return the more general targets that each one covers.
+
+        A person who needs both is counted only for the specific one, so a subject required of everyone at any level is
+        not counted twice for those who need level 2.
         """
         pairs = {
             (general, specific)
             for general in self.targets
             for specific in self.targets
-            if general != specific and self._is_met_by(general, specific)
+            if general != specific and general.subject == specific.subject and self.subjects.implies(specific, general)
         }
-        return sorted(pair for pair in pairs if pair[::-1] not in pairs or pair[0] > pair[1])
+        implied: dict[Target, list[Target]] = defaultdict(list)
+        for general, specific in pairs:
+            if (specific, general) not in pairs or general > specific:  # of two equivalent targets, one stays
+                implied[specific].append(general)
+        return implied
 
-    def _is_met_by(self, general: Target, specific: Target) -> bool:
-        if not specific.level:
-            return False
-        return meets_target(
-            CoreSkill(specific.subject, specific.level, specific.topic),
-            general,
-            higher_levels=self._settings.higher_levels,
-        )
-
-    def _needs_from_esr(self, required: Iterable[EsrRequirement], day: date) -> list[TraitRequirement]:
-        mode = self._settings.esr_requirements
-        if mode == "ignored":
-            return []
+    def _list_esr_needs(self) -> list[TraitRequirement]:
+        replaces_rules = self.settings.esr_requirements == "first"
         return [
-            TraitRequirement(
-                requirement.audience_trait,
-                self._target_for_competence(requirement.competence_id, requirement.competency_name),
-                by_esr=mode == "first",
-            )
-            for requirement in required
-            if requirement.is_active_on(day)
-            and requirement.audience_trait
-            and requirement.essential_flag.upper() not in _FALSE_FLAGS
+            TraitRequirement(requirement.audience_trait, self.resolve_esr_requirement(requirement), replaces_rules)
+            for requirement in self.from_esr
+            if requirement.audience_trait
         ]
 
-    def _needs_from_rules(self) -> list[TraitRequirement]:
-        if self._settings.esr_requirements == "only":
+    def _list_rule_needs(self) -> list[TraitRequirement]:
+        if self.settings.esr_requirements == "only":
             return []
-        rules = self._settings.rules or [ComplianceRule(subject=subject) for subject in SUBJECTS.values()]
         return [
-            TraitRequirement(audience, self._target_for_rule(rule)) for rule in rules for audience in rule_traits(rule)
+            TraitRequirement(trait, self.resolve_rule(rule))
+            for rule in self.settings.effective_rules
+            for trait in list_rule_traits(rule)
         ]
-
-    def _target_for_rule(self, rule: ComplianceRule) -> Target:
-        if rule.subject:
-            return Target(rule.subject, rule.level.strip().casefold())
-        return self._target_for_competence(rule.competence_id, rule.competence)
-
-    def _target_for_competence(self, competence_id: str, name: str) -> Target:
-        """Return the target. A CSTF competence maps to its subject, level and topic, so any version meets it."""
-        definition = self._definitions.get(competence_id) if competence_id else self._by_name.get(name)
-        name = definition.competence_name if definition else name
-        skill = parse_core_skill(name)
-        if skill is not None:
-            return Target(skill.subject, skill.level, skill.topic.casefold())
-        return Target(name or competence_id, competence_id=definition.competence_id if definition else competence_id)
-
-
-def rule_traits(rule: ComplianceRule) -> Sequence[str]:
-    """Return the traits that a rule applies to. Any one of them matches."""
-    lists = {
-        "position": rule.positions,
-        "organisation": rule.organisations,
-        "staff_group": rule.staff_groups,
-        "assignment_category": rule.assignment_categories,
-        "non_staff": rule.non_staff,
-    }
-    return [make_trait(kind, value) for kind, values in lists.items() for value in values] or [EVERYONE]

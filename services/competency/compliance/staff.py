@@ -3,12 +3,14 @@
 No I/O. A person is described by *traits*, strings that requirements refer to, such as ``position:4001``.
 """
 
-from collections.abc import Iterable, Iterator
+from collections import defaultdict
+from collections.abc import Iterable, Iterator, Sequence
+from datetime import date
 from typing import Final
 
 import msgspec
 
-from shared.events import Person
+from shared.events import Job, OtherPost, Person
 
 EVERYONE: Final = "everyone:"
 """The trait shared by all employees, and only by employees."""
@@ -28,6 +30,25 @@ class Staff(msgspec.Struct, frozen=True, gc=False):
     organisation_name: str = ""
     staff_group: str = ""
     position_name: str = ""
+    state: str = ""
+    """Empty, like the fields below, in a row of an earlier release until the person is republished."""
+    email: str = ""
+    manager_person_id: str = ""
+    job_role: str = ""
+    is_absent: bool = False
+    """Whether all of the person's assignments are on extended leave."""
+    starts_on: date | None = None
+    """The hire date, or the day on which an applicant is expected to start."""
+    organisation_ids: tuple[str, ...] = ()
+    """The organisations of all assignments."""
+    expected_traits: tuple[str, ...] = ()
+    """The traits that an applicant will have once hired."""
+
+
+class Individual(Staff, frozen=True, gc=False):
+    """All records of one person: the details of the current record, and the traits and organisations of all."""
+
+    person_ids: tuple[str, ...] = ()
 
 
 def make_trait(kind: str, value: str) -> str:
@@ -41,10 +62,13 @@ def to_staff(person: Person) -> Staff:
     Applicants, leavers and people out of scope have no traits. Employees on maternity or similar leave keep theirs.
     Non-staff have only the trait of their kind, so only rules that name it apply to them.
     """
+    is_applicant = person.state == "applicant"
+    start = (is_applicant and person.projected_hire_date) or person.hire_date
+    organisations = (person.organisation_id, *(job.organisation_id for job in person.jobs))
     return Staff(
         person_id=person.person_id,
         human=person.same_as or person.person_id,
-        traits=tuple(dict.fromkeys(_person_traits(person))),
+        traits=_current_traits(person),
         revision=person.revision,
         employee_number=person.employee_number,
         name=" ".join(part for part in (person.preferred_name or person.first_name, person.last_name) if part),
@@ -52,22 +76,69 @@ def to_staff(person: Person) -> Staff:
         organisation_name=person.organisation_name,
         staff_group=person.staff_group,
         position_name=person.position_name,
+        state=person.state,
+        email=person.email,
+        manager_person_id=person.manager_person_id,
+        job_role=person.job_role,
+        is_absent=all(job.paused for job in person.jobs) if person.jobs else person.paused,
+        starts_on=date.fromisoformat(start) if start and not _is_earlier_employment(person, start) else None,
+        organisation_ids=_unique(key for key in organisations if key),
+        expected_traits=_unique(_employee_traits(person)) if is_applicant else (),
     )
 
 
-def _person_traits(person: Person) -> Iterator[str]:
+def combine_records(records: Iterable[Individual]) -> list[Individual]:
+    """Return one individual for each person, given one for each record."""
+    by_human: dict[str, list[Individual]] = defaultdict(list)
+    for record in records:
+        by_human[record.human].append(record)
+    return [group[0] if len(group) == 1 else _combine(group) for group in by_human.values()]
+
+
+def _combine(records: Sequence[Individual]) -> Individual:
+    ordered = sorted(
+        records,
+        key=lambda item: (not item.traits, not item.expected_traits, item.person_id != item.human, item.person_id),
+    )
+    active = [record for record in ordered if record.traits or record.expected_traits] or ordered[:1]
+    return msgspec.structs.replace(
+        ordered[0],
+        person_ids=tuple(record.person_id for record in ordered),
+        traits=_unique(trait for record in ordered for trait in record.traits),
+        expected_traits=_unique(trait for record in ordered for trait in record.expected_traits),
+        organisation_ids=_unique(key for record in active for key in record.organisation_ids),
+        is_absent=ordered[0].is_absent and all(record.is_absent for record in ordered if record.traits),
+    )
+
+
+def _is_earlier_employment(person: Person, start: str) -> bool:
+    """Whether the date belongs to the employment that a returning applicant has already left."""
+    return person.state == "applicant" and not person.projected_hire_date and start <= person.termination_date
+
+
+def _current_traits(person: Person) -> tuple[str, ...]:
     if person.state == "non_staff":
-        yield make_trait("non_staff", person.kind or "other")
-    if person.state != "employee":
-        return
+        return (make_trait("non_staff", person.kind or "other"),)
+    return _unique(_employee_traits(person)) if person.state == "employee" else ()
+
+
+def _employee_traits(person: Person) -> Iterator[str]:
     yield EVERYONE
     yield make_trait("person", person.person_id)
-    yield from _traits_for("staff_group", [person.staff_group])
-    yield from _traits_for("assignment_category", [person.assignment_category])
-    yield from _traits_for("organisation", [person.organisation_id, *(job.organisation_id for job in person.jobs)])
-    yield from _traits_for("position", [person.position_id, *(job.position_id for job in person.jobs)])
-    yield from _traits_for("position", [person.position_name, *(job.position_name for job in person.jobs)])
+    posts: list[Person | OtherPost] = [person, *person.other_posts]
+    jobs: list[Person | Job] = [person, *person.jobs]
+    for post in posts:
+        yield from _traits_for("staff_group", [post.staff_group])
+        yield from _traits_for("job_role", [post.job_role])
+        yield from _traits_for("assignment_category", [post.assignment_category])
+    for job in jobs:
+        yield from _traits_for("organisation", [job.organisation_id])
+        yield from _traits_for("position", [job.position_id, job.position_name])
 
 
 def _traits_for(kind: str, values: Iterable[str]) -> Iterator[str]:
     return (make_trait(kind, value) for value in values if value.strip())
+
+
+def _unique(values: Iterable[str]) -> tuple[str, ...]:
+    return tuple(dict.fromkeys(values))

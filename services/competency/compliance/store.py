@@ -1,16 +1,18 @@
-"""Queries that maintain the compliance read model: staff details and their holdings."""
+"""Queries that maintain the compliance read model: staff details, organisations and holdings."""
 
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any, Final
 
 import msgspec
-from sqlalchemy import text
+from sqlalchemy import Table, TextClause, select, text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.competency.compliance.holdings import Holding
+from services.competency.compliance.organisations import Organisation, OrganisationTree
 from services.competency.compliance.requirements import EsrRequirement
 from services.competency.compliance.staff import to_staff
-from shared.events import Person
+from services.competency.schema import ORGANISATIONS, STAFF
+from shared.events import HierarchyChanged, Person
 
 PersonKey = tuple[str, str]
 """(trust, person ID)."""
@@ -18,18 +20,30 @@ PersonKey = tuple[str, str]
 
 async def upsert_staff(connection: AsyncConnection, people: Mapping[PersonKey, Person]) -> None:
     """Store people's details from the ``people`` service. The highest revision wins."""
-    ordered = sorted(people)
-    rows = [to_staff(people[key]) for key in ordered]
-    params: dict[str, Any] = {
-        name: [getattr(row, name) for row in rows]
-        for name in (
-            "person_id", "revision", "human", "employee_number", "name", "organisation_id", "organisation_name",
-            "staff_group", "position_name",
-        )
-    }  # fmt: skip
-    params["vpd"] = [vpd for vpd, _ in ordered]
-    params["traits"] = [msgspec.json.encode(row.traits).decode() for row in rows]
-    await connection.execute(_UPSERT_STAFF, params)
+    rows = [msgspec.structs.asdict(to_staff(people[key])) | {"vpd": key[0]} for key in sorted(people)]
+    await connection.execute(_UPSERT_STAFF, {"rows": msgspec.json.encode(rows).decode()})
+
+
+async def upsert_organisations(connection: AsyncConnection, changes: Iterable[HierarchyChanged]) -> None:
+    """Store organisations from the ``people`` service. The highest revision wins."""
+    rows = {
+        (event.vpd, event.key): {
+            "vpd": event.vpd,
+            "organisation_id": event.key,
+            "revision": event.revision,
+            "name": event.name,
+            "parent_id": event.parent,
+        }
+        for event in sorted(changes, key=lambda event: (event.vpd, event.key, event.revision))
+    }
+    await connection.execute(_UPSERT_ORGANISATIONS, {"rows": msgspec.json.encode(list(rows.values())).decode()})
+
+
+async def load_organisations(connection: AsyncConnection, vpd: str) -> OrganisationTree:
+    """Return a trust's organisations."""
+    columns = ORGANISATIONS.c
+    query = select(columns.organisation_id, columns.name, columns.parent_id).where(columns.vpd == vpd)
+    return OrganisationTree(Organisation(*row) for row in await connection.execute(query))
 
 
 async def replace_holdings(connection: AsyncConnection, holdings: Mapping[PersonKey, Sequence[Holding]]) -> None:
@@ -56,22 +70,20 @@ async def load_esr_requirements(connection: AsyncConnection, vpd: str) -> Iterab
     return [msgspec.convert(row.data, EsrRequirement) for row in rows]
 
 
-_UPSERT_STAFF: Final = text("""
-INSERT INTO competency.staff AS held (vpd, person_id, revision, human, traits, employee_number, name, organisation_id,
-    organisation_name, staff_group, position_name)
-SELECT vpd, person_id, revision, human, ARRAY(SELECT jsonb_array_elements_text(CAST(traits AS jsonb))),
-    employee_number, name, organisation_id, organisation_name, staff_group, position_name
-FROM unnest(CAST(:vpd AS text[]), CAST(:person_id AS text[]), CAST(:revision AS bigint[]), CAST(:human AS text[]),
-    CAST(:traits AS text[]), CAST(:employee_number AS text[]), CAST(:name AS text[]), CAST(:organisation_id AS text[]),
-    CAST(:organisation_name AS text[]), CAST(:staff_group AS text[]), CAST(:position_name AS text[]))
-    AS t(vpd, person_id, revision, human, traits, employee_number, name, organisation_id, organisation_name,
-    staff_group, position_name)
-ON CONFLICT (vpd, person_id) DO UPDATE SET revision = excluded.revision, human = excluded.human,
-    traits = excluded.traits, employee_number = excluded.employee_number, name = excluded.name,
-    organisation_id = excluded.organisation_id, organisation_name = excluded.organisation_name,
-    staff_group = excluded.staff_group, position_name = excluded.position_name
-WHERE held.revision < excluded.revision
+def _build_upsert(table: Table) -> TextClause:
+    """An equal revision is written too, so that a republished event fills columns that an upgrade has added."""
+    names = [column.name for column in table.columns]
+    return text(f"""
+INSERT INTO {table} AS stored ({", ".join(names)})
+SELECT {", ".join(names)} FROM json_populate_recordset(CAST(NULL AS {table}), CAST(CAST(:rows AS text) AS json))
+ON CONFLICT ({", ".join(column.name for column in table.primary_key)})
+DO UPDATE SET {", ".join(f"{name} = excluded.{name}" for name in names)}
+WHERE stored.revision <= excluded.revision
 """)
+
+
+_UPSERT_STAFF: Final = _build_upsert(STAFF)
+_UPSERT_ORGANISATIONS: Final = _build_upsert(ORGANISATIONS)
 
 _REPLACE_HOLDINGS: Final = text("""
 WITH said AS (

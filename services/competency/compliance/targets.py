@@ -1,12 +1,13 @@
-"""Requirement targets (a CSTF subject and optional level, or a competence) and what meets them. No I/O."""
+"""Requirement targets (a subject and optional level, or a competence) and what meets them. No I/O."""
 
 import re
+from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Final
 
-from shared.formats.cstf import SUBJECTS, CoreSkill
+from shared.formats.cstf import SUBJECT_TITLES, CoreSkill
 
-_TITLES: Final = {key: title.capitalize() for title, key in SUBJECTS.items()}
+_PATIENT_GROUP: Final = re.compile(r"paediatric|newborn|neonatal")
 _RANGE: Final = re.compile(r"(\d+)(?:\s*-\s*(\d+))?")
 _BASIC_LEVELS: Final = (1, 2)
 """In the CSTF, basic Prevent awareness covers levels 1 and 2 of preventing radicalisation."""
@@ -14,7 +15,7 @@ _BASIC_LEVELS: Final = (1, 2)
 
 @dataclass(frozen=True, slots=True, order=True)
 class Target:
-    """A required item. ``subject`` is a CSTF subject, or the name of another competence, which has no levels."""
+    """A required item. ``subject`` is a subject's key, or the name of another competence, which has no levels."""
 
     subject: str
     level: str = ""
@@ -24,22 +25,17 @@ class Target:
     competence_id: str = ""
     """The ID of a non-CSTF competence, if ESR has defined it."""
 
-    @property
-    def subject_title(self) -> str:
-        """The subject's display name."""
-        return _TITLES.get(self.subject, self.subject)
-
-    @property
-    def title(self) -> str:
-        """The display name, including level and topic."""
-        level = f"level {self.level}" if self.level else ""
-        return ", ".join(part for part in (self.subject_title, level, self.topic) if part)
+    def describe(self, subject_titles: Mapping[str, str] = SUBJECT_TITLES) -> str:
+        """Return the display name, including level and topic."""
+        is_named = " " in self.level and self.level[0].isalpha()  # such as "tier 2"
+        level = self.level if is_named or not self.level else f"level {self.level}"
+        return ", ".join(part for part in (subject_titles.get(self.subject, self.subject), level, self.topic) if part)
 
 
 def meets_target(skill: CoreSkill, target: Target, *, higher_levels: bool) -> bool:
     """Whether a CSTF competence has the target's subject and topic and covers its level.
 
-    With ``higher_levels``, a higher level of the subject also meets it, whatever its topic.
+    With ``higher_levels``, a higher level of the subject also meets it, unless it is for other patients.
     """
     if skill.subject != target.subject:
         return False
@@ -49,9 +45,15 @@ def meets_target(skill: CoreSkill, target: Target, *, higher_levels: bool) -> bo
     if held is None or required is None:
         return skill.level == target.level
     if higher_levels and held[1] > required[1]:
-        return True
+        return not target.topic or parse_patient_group(skill.topic) == parse_patient_group(target.topic)
     same_topic = target.topic in ("", skill.topic.casefold())
     return same_topic and held[0] <= required[0] and required[1] <= held[1]
+
+
+def parse_patient_group(topic: str) -> str:
+    """Return whose care a topic is about: ``paediatric``, ``newborn``, or otherwise ``adult``."""
+    match = _PATIENT_GROUP.search(topic.casefold())
+    return match[0].replace("neonatal", "newborn") if match else "adult"
 
 
 def parse_levels(level: str) -> tuple[int, int] | None:

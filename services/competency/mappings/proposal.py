@@ -85,7 +85,7 @@ def _describe(definition: Definition, matcher: CertificationMatcher) -> dict[str
     """Return a competence's display fields. The level is shown only if the subject has several."""
     skill = definition.skill
     level = skill.level if skill and len(matcher.levels_of(skill.subject)) > 1 else ""
-    title = Target(skill.subject, level, skill.topic).title if skill else ""
+    title = Target(skill.subject, level, skill.topic).describe() if skill else ""
     return {
         "competence_id": definition.competence_id,
         "competence": definition.competence_name,

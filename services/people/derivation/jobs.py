@@ -6,7 +6,7 @@ from datetime import date
 from services.people.derivation.hierarchy import OrgUnitDetails, OrgUnits
 from services.people.derivation.restriction import Post
 from services.people.derivation.slices import END_OF_TIME, AssignmentSlice
-from shared.events import Job
+from shared.events import Job, OtherPost
 
 EMPTY_DETAILS = OrgUnitDetails()
 
@@ -44,6 +44,17 @@ def build_jobs(
         key=lambda assignment: (assignment is not main, assignment.assignment_id),
     )
     return tuple(_build_job(assignment, assignment is main, assignments, places) for assignment in employing)
+
+
+def build_other_posts(
+    live: Sequence[AssignmentSlice], main: AssignmentSlice, places: OrgUnits
+) -> tuple[OtherPost, ...]:
+    """Return the classification of each active assignment except the main one."""
+    return tuple(
+        OtherPost(*staff_group_and_role(assignment, places), assignment.assignment_category)
+        for assignment in sorted(live, key=lambda assignment: assignment.assignment_id)
+        if assignment.employs and assignment is not main
+    )
 
 
 def position_name(assignment: AssignmentSlice, places: OrgUnits) -> str:

@@ -242,14 +242,23 @@ def requirements(settings: ComplianceSettings, *by_esr: EsrRequirement, day: dat
     return Requirements(settings, by_esr, DEFINITIONS, day)
 
 
+def met_by(required: Requirements) -> list[str]:
+    (requirement,) = required.for_traits(["everyone:"])
+    return sorted(requirement.competence_ids)
+
+
+def list_titles(required: Requirements) -> list[str]:
+    return [requirement.title for requirement in required.for_traits(["everyone:"])]
+
+
 def test_new_cstf_version_meets_a_requirement_for_the_old_one() -> None:
     required = requirements(rules({"competence_id": "1"}))
-    assert [competence for _, competence in required.met_by()] == ["1", "2"]
+    assert met_by(required) == ["1", "2"]
 
 
 def test_local_competence_is_met_only_by_itself() -> None:
     for rule in ({"competence_id": "4"}, {"competence": NAMES["4"]}):
-        assert [competence for _, competence in requirements(rules(rule)).met_by()] == ["4"]
+        assert met_by(requirements(rules(rule))) == ["4"]
 
 
 def test_requirement_by_name_resolves_to_its_cstf_subject() -> None:
@@ -297,7 +306,11 @@ def test_rule_without_an_audience_applies_to_every_employee() -> None:
 
     assert traits_for() == ["everyone:"]
     assert traits_for(non_staff=["bank"]) == ["non_staff:bank"]
-    assert traits_for(positions=["Matron"], staff_groups=["Nursing"]) == ["position:matron", "staff_group:nursing"]
+    assert traits_for(positions=["Matron"], staff_groups=["Nursing"]) == [
+        "position:matron",
+        "position_part:matron",
+        "staff_group:nursing",
+    ]
 
 
 def test_esr_requirement_uses_its_most_specific_audience() -> None:
@@ -340,20 +353,14 @@ def test_a_competence_always_meets_its_own_subject_level_and_topic(subject: str,
 def test_specific_targets_imply_general_and_optionally_lower_ones() -> None:
     rule_fields = [{"subject": "resuscitation"}, {"subject": "resuscitation", "level": "2"}, {"competence_id": "5"}]
     rule_fields += [{"subject": "resuscitation", "level": "3"}, {"subject": "fire_safety"}, {"competence_id": "4"}]
-    any_level, second, third = (Target("resuscitation", level) for level in ("", "2", "3"))
-    adult = Target("resuscitation", "2", "adult basic life support")
-    exactly = [(any_level, second), (any_level, adult), (any_level, third), (second, adult)]
-    assert requirements(rules(*rule_fields)).implied() == exactly
-    assert requirements(rules(*rule_fields, higher_levels=True)).implied() == [
-        *exactly,
-        (second, third),
-        (adult, third),
-    ]
+    others, adult = [NAMES["4"], "Fire safety"], "Resuscitation, level 2, adult basic life support"
+    assert list_titles(requirements(rules(*rule_fields))) == [*others, adult, "Resuscitation, level 3"]
+    assert list_titles(requirements(rules(*rule_fields, higher_levels=True))) == [*others, "Resuscitation, level 3"]
 
 
 def test_of_two_targets_that_imply_each_other_one_stays() -> None:
     rule_fields = [{"subject": "preventing_radicalisation", "level": level} for level in ("basic", "1-2")]
-    assert len(requirements(rules(*rule_fields)).implied()) == 1
+    assert list_titles(requirements(rules(*rule_fields))) == ["Preventing radicalisation, level 1-2"]
 
 
 levels = st.sampled_from(["1", "2", "3", "1-2", "3-5", "basic", "odd"])
@@ -372,8 +379,8 @@ def test_meeting_a_target_meets_the_targets_it_implies(
 
 
 def test_target_has_a_readable_title() -> None:
-    assert Target("equality_diversity_human_rights").title == "Equality, diversity and human rights"
-    assert Target("resuscitation", "2", "adult basic life support").title == (
+    assert Target("equality_diversity_human_rights").describe() == "Equality, diversity and human rights"
+    assert Target("resuscitation", "2", "adult basic life support").describe() == (
         "Resuscitation, level 2, adult basic life support"
     )
 
@@ -423,7 +430,7 @@ def test_assignment_category_comes_from_the_main_assignment() -> None:
 
 @pytest.mark.parametrize(
     "wrong",
-    [{}, {"subject": "fire_safety", "competence_id": "1"}, {"subject": "cooking"}, {"level": "2"},
+    [{}, {"subject": "fire_safety", "competence_id": "1"}, {"level": "2"},
      {"competence_id": "1", "level": "2"}, {"subject": "fire_safety", "staff_groups": [""]},
      {"subject": "fire_safety", "non_staff": ["robot"]}, {"subject": "fire_safety", "grade": ["5"]}],
 )  # fmt: skip

@@ -1,0 +1,49 @@
+"""Who a requirement applies to, as traits. No I/O."""
+
+from collections.abc import Iterator, Sequence
+from typing import Final
+
+from services.competency.compliance.organisations import OrganisationTree
+from services.competency.compliance.staff import EVERYONE, make_trait
+from shared.config.compliance import AUDIENCE_FIELDS, ComplianceRule
+
+TRAIT_KINDS: Final = {
+    "staff_groups": ("staff_group",),
+    "job_roles": ("job_role",),
+    "organisations": ("organisation", "organisation_name"),
+    "positions": ("position", "position_part"),
+    "assignment_categories": ("assignment_category",),
+    "non_staff": ("non_staff",),
+}
+"""The kinds of trait that the values of each list in a rule are compared with."""
+
+
+def list_value_traits(field: str, value: str) -> list[str]:
+    """Return the traits that one value in a rule's list stands for."""
+    return [make_trait(kind, value) for kind in TRAIT_KINDS[field]]
+
+
+def list_rule_traits(rule: ComplianceRule) -> Sequence[str]:
+    """Return the traits that a rule applies to. Any one of them matches."""
+    values = [(field, value) for field in AUDIENCE_FIELDS for value in getattr(rule, field)]
+    return [trait for field, value in values for trait in list_value_traits(field, value)] or [EVERYONE]
+
+
+class TraitExpander:
+    """Adds what a stored trait implies. This is not stored, so a reorganisation needs no change to any person."""
+
+    def __init__(self, organisations: OrganisationTree) -> None:
+        self._organisations = organisations
+        self._ids = {key.casefold(): key for key in organisations.ids}
+
+    def expand(self, trait: str) -> Iterator[str]:
+        """Yield the trait, the organisations above an organisation, and the number and title in a position's name."""
+        yield trait
+        kind, _, value = trait.partition(":")
+        if kind == "organisation" and value in self._ids:
+            for ancestor in self._organisations.ancestors(self._ids[value]):
+                yield make_trait("organisation", ancestor)
+                yield make_trait("organisation_name", self._organisations.name(ancestor))
+        elif kind == "position" and "|" in value:
+            # ESR's position names have the form number|title|occupation code|.
+            yield from (make_trait("position_part", part) for part in value.split("|")[:2])
