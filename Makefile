@@ -24,7 +24,7 @@ install: .venv/.ready ## install all dependencies into the project folder (.venv
 	@deploy/local/install
 	@touch $@
 
-demo: .venv/.ready ## run three nights of a fictional trust of 2,000 people, in one process (folder demo/)
+demo: .venv/.ready ## run three nights of a fictional trust of 1,000 people, in one process (folder demo/)
 	@$(RUN)/esrbridge demo demo
 	@echo "To see the console, run make demo-console and open http://127.0.0.1:8106"
 

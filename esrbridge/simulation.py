@@ -25,9 +25,11 @@ def trust_section(vpd: str, name: str) -> dict[str, Any]:
     return {"vpd": vpd, "name": name, "profile": "esr-cstf", "mappings": default_mappings()}
 
 
-def write_config(folder: Path, trusts: list[dict[str, Any]]) -> None:
-    """Write ``bridge.yaml`` if it does not already exist."""
+def write_config(folder: Path, trusts: list[dict[str, Any]], **sections: object) -> None:
+    """Write ``bridge.yaml``, with any further top-level sections, if it does not already exist."""
     folder.mkdir(parents=True, exist_ok=True)
     path = folder / CONFIG
     if not path.exists():
-        path.write_text(yaml.safe_dump({"trusts": trusts}, sort_keys=False, allow_unicode=True), encoding="utf-8")
+        path.write_text(
+            yaml.safe_dump({"trusts": trusts, **sections}, sort_keys=False, allow_unicode=True), encoding="utf-8"
+        )

@@ -137,10 +137,10 @@ def simulate(
 
 def demo(
     folder: Folder = Path("demo"),
-    people: Annotated[int, typer.Option(min=10)] = 2000,
+    people: Annotated[int, typer.Option(min=10)] = 1000,
     seed: int = 1,
 ) -> None:
     """Simulate 3 nights for a fictional trust, using a sandbox ESR and LMS. Safe to run again."""
-    from esrbridge.demo import run_demo
+    from esrbridge.demo.run import run_demo
 
     raise typer.Exit(run_async(run_demo(folder, people, seed, Console(soft_wrap=True))))

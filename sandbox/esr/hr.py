@@ -7,6 +7,7 @@ date slice and starts another; a hire keeps the person id and the assignment id.
 from collections.abc import Mapping
 from datetime import date, datetime, time, timedelta
 from random import Random
+from types import MappingProxyType
 from typing import Final
 
 from sandbox.catalogue import COMPETENCES, Competence
@@ -29,10 +30,14 @@ _NEXT_STATUS: Final = {
 PAUSED_STATUSES: Final = ("Maternity", "Career Break")
 _IAT_STATUSES: Final = ("NONE", "REQUESTED", "RECEIVED", "REFUSED")
 _IN_A_LATER_SLICE: Final = {"projected_hire_date": "", "vacancy_id": ""}
+_NO_COLUMNS: Final[Mapping[str, str]] = MappingProxyType({})
 
 
 class HumanResources:
-    """HR actions for one trust, within one ledger transaction."""
+    """HR actions for one trust, within one ledger transaction.
+
+    The columns in an ``assignment`` or ``details`` argument replace the random ones of the assignment or the person.
+    """
 
     def __init__(self, ledger: Ledger, vpd: str, rng: Random) -> None:
         self.ledger = ledger
@@ -41,7 +46,15 @@ class HumanResources:
         self._positions = ledger.list_records("POA")
         self._names = {competence.competence_id: competence.name.format(vpd=vpd) for competence in COMPETENCES}
 
-    def add_applicant(self, start: date, status: str, pending: int = NEXT_FILE) -> str:
+    def add_applicant(
+        self,
+        start: date,
+        status: str,
+        pending: int = NEXT_FILE,
+        *,
+        assignment: Mapping[str, str] = _NO_COLUMNS,
+        details: Mapping[str, str] = _NO_COLUMNS,
+    ) -> str:
         """Register an applicant and return their person ID."""
         identity_details, person_id = self._new_identity()
         self.ledger.put(
@@ -53,6 +66,7 @@ class HumanResources:
                 "iat_status": self.dice.choice(_IAT_STATUSES),
                 "system_person_type": "APL",
                 "user_person_type": "Applicant",
+                **details,
             },
             pending,
         )
@@ -65,13 +79,16 @@ class HumanResources:
                 "user_assignment_status": status,
                 "projected_hire_date": format_day(start + timedelta(days=self.dice.randrange(10, 60))),
                 "vacancy_id": str(self.ledger.next_number("vacancy")),
+                **assignment,
             },
             pending,
         )
         self.ledger.set_person_state(person_id, "interviewed" if status == "Interview" else "applicant")
         return person_id
 
-    def add_employee(self, start: date) -> str:
+    def add_employee(
+        self, start: date, assignment: Mapping[str, str] = _NO_COLUMNS, details: Mapping[str, str] = _NO_COLUMNS
+    ) -> str:
         """Register an existing employee who started on ``start``; returns the person id."""
         identity_details, person_id = self._new_identity()
         number = str(self.ledger.next_number("employee"))
@@ -82,18 +99,28 @@ class HumanResources:
                 **self._employee_columns(number, identity_details.slug, start),
                 "preferred_name": identity_details.first_name,
                 "user_person_type": "Employee",
+                **details,
             },
         )
-        self.ledger.put("ASA", {**self._assignment_columns(person_id, start), **_employment_columns(number, start)})
+        self.ledger.put(
+            "ASA", {**self._assignment_columns(person_id, start), **_employment_columns(number, start), **assignment}
+        )
         self.ledger.set_person_state(person_id, "employee")
         return person_id
 
-    def add_bank_assignment(self, person_id: str, start: date) -> None:
+    def add_bank_assignment(self, person_id: str, start: date, assignment: Mapping[str, str] = _NO_COLUMNS) -> None:
         """Add a non-primary assignment, numbered with the employee number plus a suffix."""
         number = self._person(person_id)["employee_number"]
         columns = self._assignment_columns(person_id, start)
         self.ledger.put(
-            "ASA", {**columns, **_employment_columns(f"{number}-2", start), "primary_assignment": "N", "fte": "0"}
+            "ASA",
+            {
+                **columns,
+                **_employment_columns(f"{number}-2", start),
+                "primary_assignment": "N",
+                "fte": "0",
+                **assignment,
+            },
         )
 
     def advance_application(self, person_id: str, today: date) -> None:
@@ -125,6 +152,7 @@ class HumanResources:
         employed = {
             **_employment_columns(number, today),
             **_IN_A_LATER_SLICE,
+            **({"job_name": application["job_name"]} if "job_name" in application else {}),
             "last_update": self._random_office_time(today),
         }
         self.ledger.new_slice("ASA", application, today, employed)

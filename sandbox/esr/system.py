@@ -14,6 +14,7 @@ from typing import Final
 from zoneinfo import ZoneInfo
 
 from sandbox import database
+from sandbox.catalogue import CATALOGUE
 from sandbox.esr import inbox as esr_inbox
 from sandbox.esr import trust
 from sandbox.esr.feed_responses import FeedResponses
@@ -21,6 +22,7 @@ from sandbox.esr.file_log import FileLog
 from sandbox.esr.format import (
     NEVER,
     FileName,
+    add_months,
     build_file,
     format_day,
     format_midnight,
@@ -28,14 +30,18 @@ from sandbox.esr.format import (
     format_timestamp,
     parse_name,
 )
+from sandbox.esr.hr import achievement_date
 from sandbox.esr.inspector import EsrInspector
-from sandbox.esr.ledger import SCHEMA, Ledger
+from sandbox.esr.ledger import SCHEMA, Ledger, RecordValues
+from sandbox.hospital.days import HospitalDay
+from sandbox.hospital.population import populate_hospital
 from shared.errors import ConfigurationError, FileRefusedError
 
 LONDON: Final = ZoneInfo("Europe/London")
 _FEED_RECORD_TYPES: Final = ("ORA", "LCA", "POA", "CDA", "PRA", "ASA", "CMA")
 _SENT_UP_TO: Final = "feed window end"
 _LAST_CONFIRMATION: Final = "last CMC run"
+_IS_HOSPITAL: Final = "hospital"
 
 # ESR creates its feed files at this time, for the window that ended at midnight.
 _FEED_CREATION_TIME: Final = time(3, 15)
@@ -69,6 +75,14 @@ class SandboxEsr:
                 trust.populate_trust(stores.ledger, self._vpd, self._seed, people, day)
                 stores.ledger.set_setting("populated", day.isoformat())
 
+    def populate_hospital(self, people: int, day: date) -> None:
+        """Like ``populate``, but generate a trust with divisions, staff groups and starters (``sandbox.hospital``)."""
+        with self._open() as stores:
+            if stores.ledger.get_setting("populated") is None:
+                populate_hospital(stores.ledger, self._vpd, self._seed, people, day)
+                stores.ledger.set_setting("populated", day.isoformat())
+                stores.ledger.set_setting(_IS_HOSPITAL, "yes")
+
     def write_full(self, folder: Path, day: date) -> Path:
         """Write the full file (CSF) whose window ends at 00:00 on ``day``, or return the existing one."""
         with self._open() as stores:
@@ -99,8 +113,8 @@ class SandboxEsr:
     def write_changes(self, folder: Path, day: date, *, with_faults: bool = True) -> Path:
         """Simulate the day before ``day``, then write the changes file (CSC) up to 00:00 on ``day``.
 
-        Each file contains a competence of a person who only arrives in the next file and, ``with_faults``, one invalid
-        record. Returns the existing file if this day was already written.
+        Each file of a trust from ``populate`` contains a competence of a person who only arrives in the next file.
+        ``with_faults`` adds one invalid record. Returns the existing file if this day was already written.
         """
         with self._open() as stores:
             path = stores.file_log.find_file("CSC", day)
@@ -148,6 +162,22 @@ class SandboxEsr:
             if definition.get("date_to") != ended:
                 stores.ledger.put("CDA", definition | {"date_to": ended})
 
+    def correct_achievement(self, today: date) -> RecordValues | None:
+        """Move a valid, national achievement back by a month, as if its date had been mistyped, and return it.
+
+        Idempotent for a day. Returns None if no employee has such an achievement.
+        """
+        name = f"corrected on {today}"
+        with self._open() as stores:
+            ledger = stores.ledger
+            if (key := ledger.get_setting(name)) is None and (record := _find_correctable(ledger, today)):
+                key, achieved_on = record["competency_element_id"], add_months(achievement_date(record), -1)
+                expires_on = add_months(date.fromisoformat(record["date_to"]), -1)
+                dates = {"date_from": achieved_on, "date_to": expires_on, "last_update": today}
+                ledger.put("CMA", record | {column: format_day(day) for column, day in dates.items()})
+                ledger.set_setting(name, key)
+            return ledger.get_latest("CMA", key or "")
+
     def expect_completions_from(self, sequence: int) -> None:
         """Set the expected number of the next completion file, for a trust whose sequence has already started."""
         with self._open() as stores:
@@ -180,7 +210,8 @@ class SandboxEsr:
 
     def _simulate_day(self, ledger: Ledger, today: date) -> None:
         ledger.release_held()
-        trust.TrustDay(ledger, self._vpd, self._seed, today).simulate()
+        simulator = HospitalDay if ledger.get_setting(_IS_HOSPITAL) else trust.TrustDay
+        simulator(ledger, self._vpd, self._seed, today).simulate()
 
     def _feed_name(self, ledger: Ledger, kind: str, day: date) -> FileName:
         return FileName(self._vpd, kind, day, ledger.next_number("feed file"))
@@ -224,6 +255,15 @@ def _queue_feed(stores: _Stores, folder: Path, name: FileName, previous: str, re
     created = format_timestamp(datetime.combine(name.day, _FEED_CREATION_TIME))
     content = build_file(name, created=created, previous=previous, current=format_midnight(name.day), records=records)
     return stores.file_log.queue_file(name, folder, content)
+
+
+def _find_correctable(ledger: Ledger, today: date) -> RecordValues | None:
+    mapped = {name for _, name in CATALOGUE}
+    for person_id in ledger.list_people("employee"):
+        for record in ledger.list_for_person("CMA", person_id):
+            if record["competency_name"] in mapped and record.get("date_to", "") > format_day(add_months(today, 6)):
+                return record
+    return None
 
 
 def _sent_up_to(ledger: Ledger) -> date | None:

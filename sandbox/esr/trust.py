@@ -11,11 +11,12 @@ from sandbox.esr.hr import APPLICANT_STATUSES, HumanResources, achievement_date
 from sandbox.esr.ledger import FILE_AFTER_NEXT, NEXT_FILE, Ledger
 from sandbox.fake_people import seeded_random
 
-_FOUNDED: Final = "20200401"
+FOUNDED: Final = "20200401"
+_UPDATED: Final = f"{FOUNDED} 091200"
 _WARDS: Final = ("Ward 7", "Ward 9", "Outpatients", "Theatres", "Pharmacy", "Estates")
 _POSTS: Final = ("Staff Nurse", "Health Care Assistant", "Administrator")
 _LOCATION: Final = "700001"
-_HOSPITAL: Final = "500001"
+HOSPITAL_ID: Final = "500001"
 _LOCAL_IDS: Final = frozenset(competence.competence_id for competence in LOCAL)
 
 # Positions in each hundred people of a new trust that are applicants, with their statuses. They are spread out so that
@@ -37,24 +38,15 @@ def populate_trust(ledger: Ledger, vpd: str, seed: int, people: int, day: date) 
     """Generate the trust as at 00:00 on ``day``: organisations, positions, competences and ``people`` people."""
     rng = seeded_random(seed, vpd, "found")
     _add_organisations(ledger, vpd)
-    _add_competences(ledger, vpd)
+    add_competences(ledger, vpd)
     hr = HumanResources(ledger, vpd, rng)
     for index in range(people):
         _add_person(hr, index % 100, rng, day)
 
 
-def _add_organisations(ledger: Ledger, vpd: str) -> None:
-    updated = f"{_FOUNDED} 091200"
-    hospital = {"organisation_type": "NHS_TM", "effective_from": _FOUNDED, "location_id": _LOCATION}
-    ledger.put(
-        "ORA",
-        {
-            **hospital,
-            "organisation_id": _HOSPITAL,
-            "organisation_name": f"{vpd} Example Hospital",
-            "last_update": updated,
-        },
-    )
+def add_hospital(ledger: Ledger, vpd: str) -> None:
+    """Create the top organisation and its site."""
+    add_organisation(ledger, HOSPITAL_ID, f"{vpd} Example Hospital", "")
     ledger.put(
         "LCA",
         {
@@ -64,25 +56,59 @@ def _add_organisations(ledger: Ledger, vpd: str) -> None:
             "address_1": "1 Example Road",
             "town": "Exampleton",
             "country": "GB",
-            "last_update": updated,
+            "last_update": _UPDATED,
         },
     )
+
+
+def add_organisation(ledger: Ledger, organisation_id: str, name: str, parent_id: str) -> None:
+    """Create an organisation at the hospital's site."""
+    ledger.put(
+        "ORA",
+        {
+            "organisation_id": organisation_id,
+            "organisation_name": name,
+            "organisation_type": "NHS_TM",
+            "effective_from": FOUNDED,
+            "location_id": _LOCATION,
+            "parent_organisation_id": parent_id,
+            "last_update": _UPDATED,
+        },
+    )
+
+
+def add_requirement(ledger: Ledger, position_id: str, competence: Competence) -> None:
+    """Require a competence of a position. Requirements are CMA records, like achievements."""
+    ledger.put(
+        "CMA",
+        {
+            "competency_element_id": str(ledger.next_number("requirement")),
+            "competency_type": "REQUIREMENT",
+            "competency_name": competence.name,
+            "date_from": FOUNDED,
+            "competence_id": competence.competence_id,
+            "position_id": position_id,
+            "essential_flag": "Y",
+            "last_update": _UPDATED,
+        },
+    )
+
+
+def _add_organisations(ledger: Ledger, vpd: str) -> None:
+    add_hospital(ledger, vpd)
     number = 0
     for index, ward in enumerate(_WARDS, start=2):
-        organisation = {"organisation_id": f"50000{index}", "organisation_name": f"{vpd} {ward}"}
-        parent = {"parent_organisation_id": _HOSPITAL, "last_update": updated}
-        ledger.put("ORA", {**hospital, **organisation, **parent})
+        add_organisation(ledger, f"50000{index}", f"{vpd} {ward}", HOSPITAL_ID)
         for post in _POSTS:
             number += 1
-            _add_position(ledger, number, post, organisation["organisation_id"], updated)
+            _add_position(ledger, number, post, f"50000{index}")
 
 
-def _add_position(ledger: Ledger, number: int, title: str, organisation_id: str, updated: str) -> None:
-    """Create a position that requires fire safety. Requirements are CMA records, like achievements."""
-    fire = COMPETENCES[0]
+def _add_position(ledger: Ledger, number: int, title: str, organisation_id: str) -> None:
+    """Create a position that requires fire safety."""
     position = {
         "position_id": str(610000 + number),
-        "effective_from": _FOUNDED,
+        "effective_from": FOUNDED,
         "position_number": str(4400000 + number),
         "position_name": f"{4400000 + number}|{title}|001|",
         "job_staff_group": "Nursing and Midwifery Registered",
@@ -90,23 +116,14 @@ def _add_position(ledger: Ledger, number: int, title: str, organisation_id: str,
         "organisation_id": organisation_id,
         "hiring_status": "Active",
         "position_type": "NONE",
-        "last_update": updated,
-    }
-    requirement = {
-        "competency_element_id": str(ledger.next_number("requirement")),
-        "competency_type": "REQUIREMENT",
-        "competency_name": fire.name,
-        "date_from": _FOUNDED,
-        "competence_id": fire.competence_id,
-        "position_id": position["position_id"],
-        "essential_flag": "Y",
-        "last_update": updated,
+        "last_update": _UPDATED,
     }
     ledger.put("POA", position)
-    ledger.put("CMA", requirement)
+    add_requirement(ledger, position["position_id"], COMPETENCES[0])
 
 
-def _add_competences(ledger: Ledger, vpd: str) -> None:
+def add_competences(ledger: Ledger, vpd: str) -> None:
+    """Define the catalogue's competences."""
     for competence in COMPETENCES:
         ledger.put(
             "CDA",
@@ -119,7 +136,7 @@ def _add_competences(ledger: Ledger, vpd: str) -> None:
                 "renewal_period_frequency": str(competence.months // 12),
                 "renewal_period_units": "Year",
                 "vpd_code": vpd if competence.competence_id in _LOCAL_IDS else "",
-                "last_update": f"{_FOUNDED} 091200",
+                "last_update": _UPDATED,
             },
         )
 

@@ -60,8 +60,7 @@ def test_demo_counts_add_up(shown: tuple[DemoOutput, DemoOutput]) -> None:
 
     assert rows["people"] == _sum(rows, "people") >= PEOPLE
     assert rows["accounts"] == _sum(rows, "accounts")
-    # Applicants who never had an offer are not published to other services, so they have no account.
-    assert 0 <= rows["people"] - rows["accounts"] <= rows["people/out of scope"]
+    assert rows["people"] == rows["accounts"]
     assert rows["accounts/permanent"] == rows["people/employee"]
     assert rows["accounts/temporary"] == rows["people/applicant"]
     assert rows["completions sent to esr"] == _sum(rows, "completions sent to esr") > 0
@@ -106,3 +105,8 @@ def test_second_demo_run_prints_the_same_and_writes_nothing_new(shown: tuple[Dem
 def test_demo_runs_with_another_size_and_seed(tmp_path: Path) -> None:
     result = run_cli("demo", tmp_path, "--people", "30", "--seed", "2")
     assert _parse_table(result.stdout)["people"] >= 30
+
+
+def test_correction_reaches_the_lms_and_the_lost_record_is_repaired(shown: tuple[DemoOutput, DemoOutput]) -> None:
+    assert "the LMS shows the new date too" in shown[0].printed
+    assert "; 1 repaired; 0 need attention" in shown[0].printed

@@ -17,7 +17,7 @@ import pytest
 from rich.console import Console
 from sqlalchemy import text
 
-from esrbridge.demo import LMS_STATE
+from esrbridge.demo.scenario import LMS_STATE
 from esrbridge.folder import STATE
 from esrbridge.lms import IN_PROCESS
 from esrbridge.local import postgres

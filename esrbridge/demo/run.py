@@ -1,0 +1,44 @@
+"""Runs the demo and prints its results."""
+
+from pathlib import Path
+from typing import Any
+
+from rich.console import Console
+
+from esrbridge.demo.scenario import LMS_STATE, VPD, Scenario
+from esrbridge.demo.summary import print_repairs, print_summary
+from esrbridge.embedded import Bridge
+from esrbridge.exit_codes import ATTENTION, SUCCESS
+from esrbridge.lms import IN_PROCESS
+from esrbridge.once import with_bridge
+from esrbridge.reports.report import collect_report
+from esrbridge.simulation import trust_section, write_config
+from sandbox.hospital.structure import MEDICINE_ID
+from sandbox.hospital.training import build_compliance_settings
+
+
+async def run_demo(folder: Path, people: int, seed: int, screen: Console) -> int:
+    """Run the demo in ``folder``, print a summary and return an exit code.
+
+    Raises ConfigurationError.
+    """
+    settings = {
+        "lms": {"driver": "sandbox", "url": f"{IN_PROCESS}{LMS_STATE}"},
+        "compliance": build_compliance_settings(),
+    }
+    # The console's demo account `manager` gets the organisations of this grant.
+    grant = {"group": "medicine-managers", "trust": VPD, "roles": ["manager"], "organisations": [MEDICINE_ID]}
+    write_config(folder, [trust_section(VPD, "Example Hospital") | settings], console={"grants": [grant]})
+    scenario = Scenario(folder, people, seed, screen)
+
+    async def work(bridge: Bridge) -> dict[str, Any]:
+        await scenario.run(bridge)
+        return await collect_report(bridge)
+
+    trust = (await with_bridge(folder, scenario.clock, work))["trusts"][VPD]
+    print_summary(trust, screen)
+    print_repairs(trust, scenario.correction, screen)
+    screen.print(f"\nFiles from ESR:  {folder / VPD / 'from-esr'}\nFiles to ESR:    {folder / VPD / 'to-esr'}")
+    screen.print(f"From the LMS:    {folder / VPD / 'from-lms'}\nState and log:   {folder / 'state'}")
+    screen.print(f"Next: esrbridge status {folder}   esrbridge dead list {folder}")
+    return SUCCESS if all(file["adds_up"] for file in trust["files"]) else ATTENTION
