@@ -64,6 +64,27 @@ def file(
 
 
 @app.command()
+def find(
+    target: Target,
+    text: Annotated[
+        list[str], typer.Argument(help="A name, e-mail address, or employee, applicant or assignment number.")
+    ],
+    trust: Trust = "",
+    limit: Limit = 20,
+) -> None:
+    """Find people by name, e-mail address or number, best match first. Small typing errors do not matter."""
+    from shared.contracts import people as contract
+
+    words = " ".join(text).strip()
+    with exit_on_error():
+        if not 0 < len(words) <= contract.MAX_SEARCH_LENGTH:
+            raise ConfigurationError(
+                f"enter a name, an e-mail address or a number, of at most {contract.MAX_SEARCH_LENGTH} characters"
+            )
+    run_and_print(create_target(target, trust).read(contract.FIND_PEOPLE, text=words, limit=limit))
+
+
+@app.command()
 def show(
     target: Target,
     person: Annotated[str, typer.Argument(help="Person ID or employee number.")],

@@ -24,10 +24,9 @@ from services.competency.translation.shared_exports import TrainingSource
 from shared.accounting import Fate
 from shared.common.clock import Clock
 from shared.config import BridgeConfig
-from shared.config.mappings import MappingSet, mappings_from_config, mappings_from_json
+from shared.config.mappings import MappingSet, mappings_from_config
 from shared.db.facts import FactStore
 from shared.db.unit_of_work import UnitOfWork
-from shared.errors import DecisionError
 from shared.events import Cause, MappingMissing
 from shared.facts import Fact, newest
 
@@ -60,15 +59,7 @@ class DecisionDeriver:
 
     async def load_mappings(self, uow: UnitOfWork, vpd: str, number: int) -> MappingSet:
         """Return the mappings of a version. Raises DecisionError if it does not exist."""
-        if number == versions.BRIDGE_YAML:
-            configured = await versions.load_configured(uow.connection, [vpd])
-            return (
-                mappings_from_json(configured[vpd], stored=True) if vpd in configured else self.configured_mappings(vpd)
-            )
-        row = await versions.get_version(uow.connection, vpd, number)
-        if row is None:
-            raise DecisionError(f"mappings version {number} does not exist")
-        return mappings_from_json(row.content, stored=True)
+        return await versions.load_mappings(uow.connection, vpd, number, lambda: self.configured_mappings(vpd))
 
     async def load_catalogue(self, uow: UnitOfWork, vpd: str, mappings: MappingSet) -> Catalogue:
         """Return a trust's competences and certifications, combined with these mappings."""

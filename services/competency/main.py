@@ -9,6 +9,7 @@ from services.competency.handlers import CompetencyHandlers
 from services.competency.republish import build_publishers
 from services.competency.schema import METADATA
 from services.competency.subject_access import PERSONAL_DATA
+from services.competency.training_record.api import add_training_record_route
 from shared.messaging.consumer import Consumer
 from shared.platform.bundles import unchanged_filter
 from shared.platform.republish.republisher import JOB as REPUBLISH_JOB
@@ -30,6 +31,7 @@ def build(context: Context) -> Component:
     def build_router() -> APIRouter:
         router = make_router(context.reader, competency.mapping_commands)
         add_compliance_routes(router, context.reader, context.config, context.clock)
+        add_training_record_route(router, context.reader, context.config, context.clock)
         return add_export_route(router, NAME, context.reader, PERSONAL_DATA)
 
     give_up, lanes = context.work.dead_letter, context.lanes

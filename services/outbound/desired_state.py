@@ -6,6 +6,7 @@ from typing import Final
 
 from shared.config.accounts import AccountPolicy
 from shared.events import HierarchyChanged, Job, Person
+from shared.formats.positions import position_title
 from shared.lms.account_settings import FieldMapping
 from shared.lms.writer_port import Account, Candidate, HierarchyItem, JobAssignment, ProfileField
 
@@ -16,9 +17,6 @@ TEMPORARY_NAME_PREFIX: Final = "moved-"
 """Starts the user name that an account has while it swaps values with another."""
 
 IMMEDIATELY: Final = date.min
-
-_POSITION_NAME_PARTS: Final = 4
-"""ESR position names have the form ``number|title|staff group|role``."""
 
 
 def make_idnumber(vpd: str, key: str) -> str:
@@ -136,12 +134,6 @@ def desired_hierarchy_item(vpd: str, event: HierarchyChanged) -> HierarchyItem |
     name = position_title(event.name) if event.kind == "position" else event.name
     parent = make_idnumber(vpd, event.parent) if event.parent and event.kind == "organisation" else ""
     return HierarchyItem(event.kind, make_idnumber(vpd, event.key), name, parent)
-
-
-def position_title(position_name: str) -> str:
-    """Extract the title from an ESR position name."""
-    parts = position_name.split("|")
-    return parts[1].strip() or position_name if len(parts) >= _POSITION_NAME_PARTS else position_name
 
 
 def _job_assignment(vpd: str, person: Person, job: Job, policy: AccountPolicy) -> JobAssignment:

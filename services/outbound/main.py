@@ -10,6 +10,7 @@ from services.outbound.accounts.directory import Directory
 from services.outbound.api import make_router
 from services.outbound.delivery.deliverer import JOB, FileDeliverer
 from services.outbound.handlers import OutboundHandlers
+from services.outbound.learner_api import make_learner_router
 from services.outbound.lms.driver_store import DriverStore
 from services.outbound.lms.drivers import DriverFactory, create_drivers
 from services.outbound.mergers.api import make_merger_router
@@ -78,6 +79,7 @@ def build(context: Context, site: DriverFactory = create_drivers) -> Component:
         router.include_router(make_router(context.reader, context.config, completions, context.work))
         router.include_router(make_people_router(context.work, context.reader, reconciler))
         router.include_router(make_reconciliation_router(context.work, context.reader, reconciler))
+        router.include_router(make_learner_router(context.reader, context.config))
         router.include_router(make_plan_router(context.work, context.reader, trusts))
         router.include_router(make_merger_router(context.work, context.reader, context.config))
         return add_export_route(router, NAME, context.reader, PERSONAL_DATA)

@@ -6,6 +6,8 @@ from services.people import store, views
 from services.people.commands import PeopleCommands
 from services.people.links import views as link_views
 from services.people.schema import SCHEMA
+from services.people.search import profiles
+from services.people.search.index_cache import SearchIndexCache
 from shared.common.json_types import Json
 from shared.contracts import people as contract
 from shared.contracts.base import Counts, Reason, RevealQuery
@@ -18,6 +20,7 @@ def make_router(reader: TrustReader, commands: PeopleCommands) -> APIRouter:
     """Return the routes."""
     router = APIRouter(tags=["people"])
     _add_people(router, reader)
+    _add_search(router, reader)
     _add_duplicates(router, reader, commands)
     _add_links(router, reader)
     _add_restriction(router, commands)
@@ -53,6 +56,31 @@ def _add_people(router: APIRouter, reader: TrustReader) -> None:
         if person is None:
             raise HTTPException(404, "person not found in this trust")
         return person
+
+
+def _add_search(router: APIRouter, reader: TrustReader) -> None:
+    indexes = SearchIndexCache()
+
+    @handle(router, contract.FIND_PEOPLE)
+    async def find_people(vpd: Vpd, body: contract.PersonFinder) -> Json:
+        """Find people by name, e-mail address or number, best match first. The text is not stored."""
+        async with reader.trust(vpd) as connection:
+            return await profiles.find_people(connection, indexes, vpd, body)
+
+    @handle(router, contract.LIST_PERSON_IDS)
+    async def list_person_ids(vpd: Vpd) -> list[str]:
+        """List every person ID."""
+        async with reader.trust(vpd) as connection:
+            return await profiles.list_person_ids(connection, vpd)
+
+    @handle(router, contract.GET_PROFILE)
+    async def get_profile(vpd: Vpd, person_id: str, query: contract.ScopeQuery) -> Json:
+        """Show who a person is and where they work. A merged record returns its primary record."""
+        async with reader.trust(vpd) as connection:
+            profile = await profiles.load_profile(connection, vpd, person_id, query.within)
+        if profile is None:
+            raise HTTPException(404, "person not found in this trust")
+        return profile
 
 
 def _add_duplicates(router: APIRouter, reader: TrustReader, commands: PeopleCommands) -> None:

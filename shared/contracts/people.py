@@ -21,6 +21,8 @@ from shared.contracts.base import (
 )
 from shared.contracts.operation import Audit, Operation
 
+MAX_SEARCH_LENGTH: Final = 200
+
 OtherTrust = Annotated[str, Field(pattern=r"^([0-9]{3,4})?$")]
 """The VPD of the trust that has the second record of a pair. Empty for a pair within one trust."""
 
@@ -35,6 +37,19 @@ class PersonSearch(RequestModel):
     """A search by person ID or employee number."""
 
     q: str = Field(min_length=1, max_length=60)
+
+
+class ScopeQuery(RequestModel):
+    """Limits a request to the people in some organisations and those beneath them."""
+
+    within: str = Field(default="", max_length=10_000, description="Organisation IDs, separated by commas.")
+
+
+class PersonFinder(ScopeQuery):
+    """A search by name, e-mail address or number. It is posted, so that the text is in no URL or log."""
+
+    text: str = Field(min_length=1, max_length=MAX_SEARCH_LENGTH)
+    limit: Limit = 20
 
 
 class DuplicateQuery(RevealQuery):
@@ -87,6 +102,58 @@ class PersonSummary(ResponseModel):
     hire_date: DayOrEmpty = ""
     termination_date: DayOrEmpty = ""
     same_as: str = ""
+
+
+class NamedPerson(ResponseModel):
+    """A person by name, with their main post."""
+
+    person_id: str
+    state: str
+    name: str
+    preferred_name: str
+    previous_last_name: str
+    employee_number: str
+    applicant_number: str
+    email: str
+    position: str
+    organisation: str
+
+
+class PersonMatch(NamedPerson):
+    """A search result. ``is_exact`` is false for a short form, part of a name or a different spelling."""
+
+    is_exact: bool
+
+
+class PersonMatches(ResponseModel):
+    """The best matches first, and the number of all matches."""
+
+    total: int
+    people: list[PersonMatch]
+
+
+class Post(ResponseModel):
+    """One of a person's assignments."""
+
+    assignment_number: str
+    position: str
+    organisation: str
+    manager: str
+    is_absent: bool
+
+
+class PersonProfile(NamedPerson):
+    """Who a person is and where they work. ``person_ids`` and ``numbers`` cover all of their merged records."""
+
+    staff_group: str
+    job_role: str
+    is_absent: bool
+    starts_on: DayOrEmpty
+    leaves_on: DayOrEmpty
+    posts: list[Post]
+    person_ids: list[str]
+    numbers: list[str]
+    possible_duplicates: list[str]
 
 
 class JobAssignment(ResponseModel):
@@ -277,6 +344,18 @@ _PAIR: Final = f"{TRUST}/duplicates/{{one}}/{{other}}"
 COUNT_PEOPLE: Final = Operation("people", "GET", f"{TRUST}/people/summary", NoParameters, Counts)
 LIST_DUE_PEOPLE: Final = Operation("people", "GET", f"{TRUST}/people/due", LimitQuery, list[DuePerson])
 SEARCH_PEOPLE: Final = Operation("people", "GET", f"{TRUST}/people", PersonSearch, list[PersonSummary])
+FIND_PEOPLE: Final = Operation(
+    "people", "POST", f"{TRUST}/people/search", PersonFinder, PersonMatches, Audit("searched for people", "people")
+)
+LIST_PERSON_IDS: Final = Operation("people", "GET", f"{TRUST}/person-ids", NoParameters, list[str])
+GET_PROFILE: Final = Operation(
+    "people",
+    "GET",
+    f"{TRUST}/people/{{person_id}}/profile",
+    ScopeQuery,
+    PersonProfile,
+    Audit("viewed a person's training", people=("person_id",)),
+)
 GET_PERSON: Final = Operation(
     "people",
     "GET",

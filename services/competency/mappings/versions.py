@@ -1,6 +1,6 @@
 """Queries for mapping versions: drafts, the active version and the audit history."""
 
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 from dataclasses import dataclass
 from datetime import date, datetime
 from typing import Any, Final
@@ -10,8 +10,9 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.competency.schema import MAPPING_ACTIONS, MAPPING_STATE, MAPPING_VERSIONS
 from shared.common.credentials import describe_credential
-from shared.config.mappings import MappingSet, mappings_to_json
+from shared.config.mappings import MappingSet, mappings_from_json, mappings_to_json
 from shared.db.bulk import build_bulk_insert
+from shared.errors import DecisionError
 
 BRIDGE_YAML: Final = 0
 """The version of a trust that has never applied one: the mappings in ``bridge.yaml``."""
@@ -83,6 +84,22 @@ async def get_version(connection: AsyncConnection, vpd: str, number: int) -> Row
     """Return the row for a version, or None if it does not exist."""
     query = select(MAPPING_VERSIONS).where(MAPPING_VERSIONS.c.vpd == vpd, MAPPING_VERSIONS.c.version == number)
     return (await connection.execute(query)).first()
+
+
+async def load_mappings(
+    connection: AsyncConnection, vpd: str, number: int, read_configured: Callable[[], MappingSet]
+) -> MappingSet:
+    """Return the mappings of a version. Raises DecisionError if it does not exist.
+
+    ``read_configured`` is called only if the mappings of ``bridge.yaml`` are needed and have not been stored yet.
+    """
+    if number == BRIDGE_YAML:
+        configured = await load_configured(connection, [vpd])
+        return mappings_from_json(configured[vpd], stored=True) if vpd in configured else read_configured()
+    row = await get_version(connection, vpd, number)
+    if row is None:
+        raise DecisionError(f"mappings version {number} does not exist")
+    return mappings_from_json(row.content, stored=True)
 
 
 async def get_draft(connection: AsyncConnection, vpd: str) -> Row[Any] | None:

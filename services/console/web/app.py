@@ -39,6 +39,7 @@ from services.console.web.pages.completions import overview as completions
 from services.console.web.pages.compliance import board as compliance
 from services.console.web.pages.mappings import versions as mappings
 from services.console.web.pages.overview import acknowledge, menu, tonight
+from services.console.web.pages.people import training
 from shared.common.transient_errors import get_error_code, get_sqlstate, is_transient
 from shared.config import BridgeConfig
 from shared.errors import ConfigurationError, TransientError
@@ -101,6 +102,7 @@ _PAGES: Final[dict[tuple[str, str], Page]] = {
     **completions.PAGES,
     **matches.PAGES,
     **duplicates.PAGES,
+    **training.PAGES,
     **guards.PAGES,
     **upcoming_suspensions.PAGES,
     **full_file.PAGES,

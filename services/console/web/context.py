@@ -57,6 +57,8 @@ class ConsoleContext:
     """Local accounts, used only in the demo."""
     faults: SettingsErrors = dict
     """Settings errors by trust; the key ``files`` holds those that belong to no trust."""
+    person_ids: dict[str, dict[str, str]] = field(default_factory=dict)
+    """A cache of each trust's person IDs, by the keyed hash that stands for them in URLs."""
     templates: Environment = field(init=False)
 
     def __post_init__(self) -> None:

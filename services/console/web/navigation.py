@@ -28,6 +28,12 @@ class MenuEntry:
 # A user starts on the first entry of their header, so the order matters.
 MENU: Final = (
     MenuEntry("tonight", "Last night", "What arrived, and what needs attention.", ("operator", "viewer", "approver")),
+    MenuEntry(
+        "people",
+        "Find a person",
+        "A person's account and training.",
+        ("help desk", "manager", "learning manager", "operator"),
+    ),
     MenuEntry("plan", "Plan", "What going live would change.", ("operator", "viewer", "approver", "learning manager")),
     MenuEntry(
         "dead-letters", "Failed records", "Records that could not be applied.", ("operator", "viewer", "approver")

@@ -9,13 +9,13 @@ from typing import Final
 
 from rapidfuzz.distance import OSA
 
-from services.outbound.accounts.match_names import (
+from shared.events import Person
+from shared.formats.names import (
     are_similar_first_names,
     are_similar_last_names,
     list_forms,
     split_name,
 )
-from shared.events import Person
 from shared.formats.parsing.dates import parse_datetime
 from shared.lms.account_settings import LinkSettings
 from shared.lms.writer_port import Candidate

@@ -23,8 +23,8 @@ from services.outbound.accounts.match_evidence import (
     describe_person,
     is_comparable,
 )
-from services.outbound.accounts.match_names import normalise_name
 from shared.events import Person
+from shared.formats.names import normalise_name
 from shared.lms.account_settings import LinkSettings
 from shared.lms.writer_port import AccountSearchCriteria, Candidate
 

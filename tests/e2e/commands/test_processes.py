@@ -28,6 +28,7 @@ CASES = [
     ("dead list FOLDER --json", 0, "[]"),
     ("files list FOLDER", 0, "complete  19 records"),
     ("people links FOLDER", 0, "[]"),
+    ("people find FOLDER sampelton", 0, '"person_id": "900000'),
     ("people show FOLDER 9000001", 0, '"state": "employee"'),
     ("accounts show FOLDER 9000001", 0, '"suspended": false'),
     ("accounts upcoming FOLDER", 0, "[]"),

@@ -1,4 +1,4 @@
-"""Compares personal names as ESR and an LMS spell them. No I/O."""
+"""Compares personal names as ESR, an LMS and people who search for them spell them. No I/O."""
 
 import re
 import unicodedata

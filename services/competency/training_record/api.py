@@ -1,0 +1,92 @@
+"""HTTP API of a person's training record. It reads only that person's rows and the trust's rules."""
+
+from collections.abc import Sequence
+from datetime import date
+
+import msgspec
+from fastapi import APIRouter
+from sqlalchemy.ext.asyncio import AsyncConnection
+
+from services.competency import store
+from services.competency.compliance.holdings import latest_expiries
+from services.competency.compliance.loading import load_holdings, load_individuals, load_requirements
+from services.competency.mappings import versions
+from services.competency.mappings.lms_certifications import load_certifications
+from services.competency.schema import SCHEMA
+from services.competency.training_record.rows import RecordInputs, build_rows
+from services.competency.training_record.trainings import PersonDecision, group_trainings
+from services.competency.translation.catalogue import Catalogue
+from services.competency.translation.training_records import Element
+from shared.common.clock import Clock
+from shared.config import BridgeConfig
+from shared.config.mappings import MappingSet, mappings_from_config
+from shared.contracts import training_record as contract
+from shared.db.engine import TrustReader
+from shared.db.facts import FactStore
+from shared.platform.service.routing import Vpd, handle
+
+
+def add_training_record_route(router: APIRouter, reader: TrustReader, config: BridgeConfig, clock: Clock) -> None:
+    """Add the route."""
+
+    @handle(router, contract.GET_TRAINING_RECORD)
+    async def get_training_record(
+        vpd: Vpd, person_id: str, query: contract.TrainingRecordQuery
+    ) -> contract.TrainingRecord:
+        """Show a person's required subjects and other training, and why any training does not count."""
+        duplicates = [key for key in query.possible_duplicates.split(",") if key]
+        async with reader.trust(vpd) as connection:
+            return await _load_record(connection, vpd, config, clock.today(), person_id, duplicates)
+
+
+async def _load_record(
+    connection: AsyncConnection, vpd: str, config: BridgeConfig, day: date, person_id: str, duplicates: Sequence[str]
+) -> contract.TrainingRecord:
+    requirements = await load_requirements(connection, vpd, config, day)
+    catalogue = Catalogue(
+        requirements.definitions,
+        await _load_active_mappings(connection, vpd, config),
+        await load_certifications(connection, vpd),
+    )
+    # Training can arrive before its person, who then has no requirements yet.
+    individual = next(iter(await load_individuals(connection, vpd, [person_id])), None)
+    holdings = await load_holdings(connection, vpd, [person_id, *duplicates])
+    own_holdings = holdings.pop(individual.human, []) if individual else []
+    decisions = await _load_decisions(connection, vpd, individual.person_ids if individual else [person_id])
+    inputs = RecordInputs(
+        requirements,
+        catalogue,
+        day,
+        group_trainings(decisions, own_holdings, catalogue, day),
+        latest_expiries(own_holdings, day),
+        latest_expiries([holding for held in holdings.values() for holding in held], day),
+    )
+    traits = (individual.traits or individual.expected_traits) if individual else ()
+    return contract.TrainingRecord(
+        day=day,
+        is_expected=bool(individual and traits and not individual.traits),
+        rows=build_rows(requirements.for_traits(traits), inputs),
+    )
+
+
+async def _load_decisions(connection: AsyncConnection, vpd: str, person_ids: Sequence[str]) -> list[PersonDecision]:
+    keys = [(vpd, person_id) for person_id in person_ids]
+    stored = await store.load_decisions(connection, keys)
+    decisions = [(key[1], entry.decision) for key in keys for _, entry in sorted(stored.get(key, {}).items())]
+    parked = {item.key for _, item in decisions if item.source == "esr" and item.verdict.startswith("parked")}
+    facts = await FactStore(SCHEMA).load_live(connection, keys) if parked else {}
+    elements = {
+        fact.key: msgspec.convert(fact.data, Element)
+        for person_facts in facts.values()
+        for fact in person_facts
+        if fact.entity == "competency_element" and fact.key in parked
+    }
+    return [PersonDecision(person_id, decision, elements.get(decision.key)) for person_id, decision in decisions]
+
+
+async def _load_active_mappings(connection: AsyncConnection, vpd: str, config: BridgeConfig) -> MappingSet:
+    active = await versions.get_active(connection, vpd)
+    trust = config.last_said_of(vpd)
+    return await versions.load_mappings(
+        connection, vpd, active.version, lambda: mappings_from_config(trust.mappings if trust else ())
+    )

@@ -1,0 +1,1 @@
+"""The help desk's pages: search, and one person's account and training."""

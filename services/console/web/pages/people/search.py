@@ -1,0 +1,39 @@
+"""The page that finds a person. The text is posted, and appears in no URL, log or audit entry."""
+
+from typing import Final
+
+from starlette.responses import Response
+
+from services.console.web.context import PageRequest
+from services.console.web.page_helpers import fetch, form_field, load_person_hasher, record_action
+from shared.contracts import people
+
+MAX_RESULTS: Final = 30
+
+
+async def show_form(context: PageRequest) -> Response:
+    """Show the search form."""
+    return _render(context, 200)
+
+
+async def find(context: PageRequest) -> Response:
+    """Show the people who match, best match first."""
+    text = form_field(context, "text", people.MAX_SEARCH_LENGTH)
+    if not text:
+        return _render(context, 422, problem=("text", "Enter a name, an email address or a number"))
+    operation = people.FIND_PEOPLE.at(context.vpd)
+    matches = await fetch(context, operation, text=text, within=format_scope(context), limit=MAX_RESULTS)
+    await record_action(context, operation, {}, "done")
+    hash_person = await load_person_hasher(context)
+    found = [(person, context.path("people", hash_person(person.person_id))) for person in matches.people]
+    return _render(context, 200, text=text, found=found, total=matches.total)
+
+
+def format_scope(context: PageRequest) -> str:
+    """Return the user's organisations as the filter ``within``."""
+    return ",".join(context.organisations or ())
+
+
+def _render(context: PageRequest, status: int, **variables: object) -> Response:
+    defaults = {"text": "", "found": [], "total": 0, "problem": None}
+    return context.page("people/search.html", status, trust=context.trust, **defaults | variables)

@@ -1,0 +1,165 @@
+"""Ranks people against a search text. No I/O.
+
+Names tolerate accents, punctuation, short forms and typing errors. Numbers must be exact, because a number that is
+nearly right is someone else's.
+"""
+
+import re
+import sys
+from collections import defaultdict
+from collections.abc import Collection, Iterable, Iterator, Sequence
+from typing import Final
+
+import msgspec
+from rapidfuzz import process
+from rapidfuzz.distance import OSA
+
+from shared.events import Person
+from shared.formats.names import is_typing_error, list_forms, split_name
+
+EXACT: Final = 100
+"""The lowest score of a match in which every word is spelt as in ESR."""
+_SHORT_FORM: Final = 85
+_PREFIX: Final = 75
+_TYPING_ERROR: Final = 60
+_MAX_WORDS: Final = 6
+_MIN_PREFIX_LETTERS: Final = 2
+_NOT_NAME_LETTERS: Final = re.compile(r"[._]")
+
+_LAST_NAME_BONUS: Final = 4
+_FIRST_NAME_BONUS: Final = 2
+
+_STATE_ORDER: Final = {"employee": 0, "applicant": 0, "non_staff": 0, "leaver": 1}
+
+
+class SearchEntry(msgspec.Struct, frozen=True, gc=False):
+    """The searchable values of one record."""
+
+    person_id: str
+    primary_id: str
+    state: str
+    sort_name: str
+    words: tuple[tuple[str, int], ...]
+    """Each normalised word of the names, with the bonus for its kind of name."""
+    numbers: tuple[str, ...]
+    email: str
+    organisation_ids: tuple[str, ...]
+
+
+def build_entry(person: Person) -> SearchEntry:
+    """Return a record's entry. Someone who was never staff, such as an unsuccessful applicant, needs their number."""
+    is_named = person.state != "out_of_scope" or bool(person.employee_number)
+    names = (
+        (person.middle_names, 0),
+        (person.previous_last_name, 0),
+        (person.first_name, _FIRST_NAME_BONUS),
+        (person.preferred_name, _FIRST_NAME_BONUS),
+        (person.last_name, _LAST_NAME_BONUS),
+    )
+    numbers = {person.person_id, person.employee_number, person.applicant_number, person.assignment_number}
+    numbers.update(job.assignment_number for job in person.jobs)
+    return SearchEntry(
+        person.person_id,
+        person.same_as or person.person_id,
+        person.state,
+        f"{person.last_name} {person.first_name}".casefold(),
+        tuple((word, bonus) for name, bonus in names if name and is_named for word in _list_words(name)),
+        tuple({_normalise_number(number) for number in numbers if number}),
+        person.email.strip().casefold() if is_named else "",
+        list_organisation_ids(person),
+    )
+
+
+def list_organisation_ids(person: Person) -> tuple[str, ...]:
+    """Return the organisations of all of a person's assignments."""
+    return tuple({person.organisation_id, *(job.organisation_id for job in person.jobs)} - {""})
+
+
+def _list_words(name: str) -> Iterable[str]:
+    """Return a name's words, and the whole of it as one word, so that *De Souza* is found as *Desouza*."""
+    words = split_name(name)
+    return map(sys.intern, (*words, "".join(words)) if len(words) > 1 else words)
+
+
+def _normalise_number(number: str) -> str:
+    """Ignore case, spaces and the leading zeros that spreadsheets drop."""
+    return "".join(number.casefold().split()).lstrip("0") or "0"
+
+
+class SearchIndex:
+    """A trust's people, indexed by the words of their names, their numbers and their e-mail addresses."""
+
+    def __init__(self, entries: Iterable[SearchEntry]) -> None:
+        self._entries = {entry.person_id: entry for entry in entries}
+        self._by_word: dict[str, dict[str, int]] = defaultdict(dict)
+        self._by_number: dict[str, list[str]] = defaultdict(list)
+        self._by_email: dict[str, list[str]] = defaultdict(list)
+        for person_id, entry in self._entries.items():
+            for word, bonus in entry.words:
+                self._by_word[word][person_id] = bonus
+            for number in entry.numbers:
+                self._by_number[number].append(person_id)
+            if entry.email:
+                self._by_email[entry.email].append(person_id)
+        self._words = list(self._by_word)
+
+    def search(self, text: str, organisation_ids: Collection[str] | None = None) -> list[tuple[str, int]]:
+        """Return the person ID and score of each match, best first. Merged records are found as their primary one."""
+        best: dict[str, int] = {}
+        for person_id, score in self._score_records(text.strip()).items():
+            primary = self._entries.get(self._entries[person_id].primary_id) or self._entries[person_id]
+            if organisation_ids is None or any(key in organisation_ids for key in primary.organisation_ids):
+                best[primary.person_id] = max(score, best.get(primary.person_id, 0))
+
+        def rank(match: tuple[str, int]) -> tuple[int, int, str, str]:
+            entry = self._entries[match[0]]
+            return (-match[1], _STATE_ORDER.get(entry.state, 2), entry.sort_name, entry.person_id)
+
+        return sorted(best.items(), key=rank)
+
+    def _score_records(self, text: str) -> dict[str, int]:
+        if "@" in text:
+            return self._score_emails(text.casefold())
+        by_number = dict.fromkeys(self._by_number.get(_normalise_number(text), ()), EXACT) if text else {}
+        if by_number:
+            return by_number
+        scores: dict[str, int] = {}
+        for words in _list_readings(split_name(_NOT_NAME_LETTERS.sub(" ", text))[:_MAX_WORDS]):
+            for person_id, score in self._score_names(words).items():
+                scores[person_id] = max(score, scores.get(person_id, 0))
+        return scores
+
+    def _score_emails(self, address: str) -> dict[str, int]:
+        if address in self._by_email:
+            return dict.fromkeys(self._by_email[address], EXACT)
+        close = process.extract(address, list(self._by_email), scorer=OSA.distance, score_cutoff=2, limit=None)
+        scores = {email: _TYPING_ERROR - int(slips) for email, slips, _ in close}
+        mailbox = f"{address.partition('@')[0]}@"  # people remember the mailbox better than the domain
+        scores |= {email: _PREFIX for email in self._by_email if email.startswith(mailbox)}
+        return {person_id: score for email, score in scores.items() for person_id in self._by_email[email]}
+
+    def _score_names(self, words: Sequence[str]) -> dict[str, int]:
+        """Score the people whose names have every word, in any order."""
+        per_word = [self._score_word(word, may_be_initial=len(words) > 1) for word in words]
+        people = set(per_word[0]).intersection(*per_word[1:])
+        return {person_id: sum(scores[person_id] for scores in per_word) // len(words) for person_id in people}
+
+    def _score_word(self, word: str, *, may_be_initial: bool) -> dict[str, int]:
+        close = process.extract(word, self._words, scorer=OSA.distance, score_cutoff=2, limit=None)
+        similar = {other: _TYPING_ERROR - int(slips) for other, slips, _ in close if is_typing_error(word, other)}
+        if may_be_initial or len(word) >= _MIN_PREFIX_LETTERS:
+            similar |= {other: _PREFIX for other in self._words if other.startswith(word)}
+        similar |= dict.fromkeys(list_forms(word), _SHORT_FORM) | {word: EXACT}
+        scores: dict[str, int] = {}
+        for other, score in similar.items():
+            for person_id, bonus in self._by_word.get(other, {}).items():
+                scores[person_id] = max(score + bonus, scores.get(person_id, 0))
+        return scores
+
+
+def _list_readings(words: Sequence[str]) -> Iterator[Sequence[str]]:
+    """Yield the words as typed, then with each pair joined, so that *O Brien* finds *O'Brien*."""
+    if words:
+        yield words
+    for index in range(len(words) - 1):
+        yield (*words[:index], words[index] + words[index + 1], *words[index + 2 :])

@@ -1,0 +1,25 @@
+"""The search index follows the database, whichever replica writes to it."""
+
+from collections.abc import Mapping
+
+from services.people.search.index_cache import SearchIndexCache
+from services.people.search.profiles import find_people
+from shared.contracts.people import PersonFinder
+from tests.service.people.rig import VPD, assignment, people_rigs, person
+
+
+async def test_a_search_sees_new_and_renamed_people(module_database: str, passwords: Mapping[str, str]) -> None:
+    cache = SearchIndexCache()
+    async with people_rigs(module_database, passwords) as (rig,):
+
+        async def find(text: str, vpd: str = VPD) -> list[str]:
+            async with rig.work.engine.connect() as connection:
+                matches = await find_people(connection, cache, vpd, PersonFinder(text=text))
+            return [match["person_id"] for match in matches["people"]]
+
+        await rig.process(person("1", last_name="Mockford"), assignment("1"))
+        assert await find("mockford") == ["1"]
+        await rig.process(person("1", last_name="Sampleton"))
+        assert (await find("mockford"), await find("sampleton")) == ([], ["1"])
+        await rig.process(person("2", last_name="Mockford"), assignment("2"))
+        assert (await find("mockford"), await find(f"{VPD}-1"), await find("mockford", "992")) == (["2"], ["1"], [])
