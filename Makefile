@@ -13,7 +13,7 @@ PYTHON := $(RUN)/python
 PYTEST = deploy/local/with-rabbitmq $(PYTHON) -m pytest -n $(WORKERS)
 SOAK := $(RUN)/python -m pytest --timeout 0
 
-.PHONY: help install demo demo-console drill browser test test-system test-rabbitmq-installed coverage test-fast rabbitmq-4 e2e lint types check format openapi plugins up bench bench-release bench-national bench-nation bench-week bench-search bench-reconcile bench-plan bench-matching crash-points fuzz histories tenants five-years month cluster replicas million big-file faulty-files clean
+.PHONY: help install demo demo-console drill browser test test-system test-rabbitmq-installed coverage test-fast rabbitmq-4 e2e lint types check format openapi plugins up bench bench-release bench-national bench-nation bench-week bench-search bench-learning bench-reconcile bench-plan bench-matching crash-points fuzz histories tenants five-years month cluster replicas million big-file faulty-files clean
 
 help: ## list the targets
 	@grep -hE '^[a-z0-9-]+:.*## ' $(MAKEFILE_LIST) | awk -F ':.*## ' '{printf "  make %-15s %s\n", $$1, $$2}'
@@ -160,6 +160,9 @@ bench-week: .venv/.ready ## check whether idle services grow: seven nights of 30
 
 bench-search: .venv/.ready ## time lists and searches of a million dead letters and five million lines, and write docs/performance.md
 	@$(RUN)/python -m bench.search $(BENCH)
+
+bench-learning: .venv/.ready ## time search, the person page, starters and the matrices for a trust of 20,000 people
+	@$(RUN)/python -m bench.learning $(BENCH)
 
 bench-reconcile: .venv/.ready ## compare reconciling 18,750 accounts and 150,000 training records with loading them
 	@deploy/local/need-rabbitmq

@@ -5,6 +5,7 @@ from fastapi import APIRouter
 from services.competency import attention, handlers
 from services.competency.api import make_router
 from services.competency.compliance.api import add_compliance_routes
+from services.competency.compliance.month_ends import create_month_end_task
 from services.competency.handlers import CompetencyHandlers
 from services.competency.republish import build_publishers
 from services.competency.schema import METADATA
@@ -39,7 +40,10 @@ def build(context: Context) -> Component:
     scheduler = Scheduler(
         context.work,
         context.config.trusts,
-        [create_new_day_task(competency.tick, context.work.prune_counters)],
+        [
+            create_new_day_task(competency.tick, context.work.prune_counters),
+            create_month_end_task(context.work, context.config),
+        ],
         METADATA,
     )
     republisher = StateRepublisher(
@@ -70,7 +74,7 @@ def build(context: Context) -> Component:
             BackgroundTask("tick", competency.tick),
             BackgroundTask("compare", competency.comparer.run),
             BackgroundTask("uploads", competency.uploads.run),
-            BackgroundTask(runner.JOB, scheduler.run, lambda: scheduler.waiting),
+            BackgroundTask(runner.JOB, scheduler.run, lambda: scheduler.waiting, checks_deadlines=True),
             BackgroundTask(REPUBLISH_JOB, republisher.run),
         ),
         nights=scheduler,

@@ -3,6 +3,7 @@
 from typing import Final
 
 from sqlalchemy import (
+    JSON,
     BigInteger,
     Boolean,
     Column,
@@ -197,6 +198,16 @@ HOLDINGS: Final = Table(
     Column("competence_id", Text, primary_key=True),
     Column("achieved_on", Date, primary_key=True),
     Column("expires_on", Date, comment="last valid day; null: for ever"),
+)
+
+MONTH_ENDS: Final = Table(
+    "month_ends",
+    METADATA,
+    Column("vpd", Text, primary_key=True),
+    Column("day", Date, primary_key=True, comment="the last day of the month"),
+    Column("stored_at", DateTime(timezone=True), nullable=False),
+    Column("figures", JSON, nullable=False, comment="counts by organisation, staff group and subject"),
+    Column("settings", JSON, nullable=False, comment="the requirements and report rules in force"),
 )
 
 ANSWERS: Final = Table(

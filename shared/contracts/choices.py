@@ -13,8 +13,11 @@ FileStatus = Literal[
 DeadLetterState = Literal["open", "replayed", "resolved", "discarded"]
 """The state of a dead letter."""
 
-ComplianceGrouping = Literal["trust", "organisation", "staff-group", "subject"]
-"""How compliance statistics are grouped."""
+ComplianceGrouping = Literal["trust", "division", "organisation", "staff-group", "subject"]
+"""How compliance statistics are grouped. A ``division`` includes the organisations beneath it."""
+
+MatrixGrouping = Literal["division", "organisation", "staff-group"]
+"""The rows of a matrix of groups by subject."""
 
 ComplianceStatus = Literal[
     "compliant", "due_30", "due_60", "due_90", "expired", "never", "valid", "due", "lacking", "all"

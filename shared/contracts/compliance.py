@@ -1,12 +1,12 @@
 """HTTP contract of ``competency`` for compliance statistics, trends and per-person detail."""
 
 from datetime import date
-from typing import Final, Literal
+from typing import Annotated, Final, Literal
 
 from pydantic import Field
 
-from shared.contracts.base import TRUST, RequestModel, ResponseModel
-from shared.contracts.choices import MAX_COMPLIANCE_ROWS, ComplianceGrouping, ComplianceStatus
+from shared.contracts.base import STORABLE, TRUST, RequestModel, ResponseModel
+from shared.contracts.choices import MAX_COMPLIANCE_ROWS, ComplianceGrouping, ComplianceStatus, MatrixGrouping
 from shared.contracts.operation import Audit, Operation
 
 
@@ -15,12 +15,20 @@ class ComplianceFilter(RequestModel):
 
     day: date | None = Field(default=None, description="Defaults to today.")
     organisation: str | None = Field(
-        default=None, description="An organisation ID. Leave empty for people with no organisation."
+        default=None,
+        pattern=STORABLE,
+        description="An organisation ID, which includes those beneath it. Leave empty for people with no organisation.",
+    )
+    direct: bool = Field(default=False, description="Leave out the organisations beneath `organisation`.")
+    within: str | None = Field(
+        default=None,
+        pattern=STORABLE,
+        description="Comma-separated organisation IDs. Covers only people with an assignment in or beneath one.",
     )
     staff_group: str | None = Field(
-        default=None, description="A staff group. Leave empty for people with no staff group."
+        default=None, pattern=STORABLE, description="A staff group. Leave empty for people with no staff group."
     )
-    subject: str | None = Field(default=None, description="A CSTF subject or a competence name.")
+    subject: str | None = Field(default=None, pattern=STORABLE, description="A CSTF subject or a competence name.")
 
 
 class ExportQuery(ComplianceFilter):
@@ -41,10 +49,16 @@ class TrendQuery(ComplianceFilter):
     months: int = Field(default=12, ge=1, le=60)
 
 
-class PeopleQuery(ExportQuery):
-    """Query parameters for listing people's requirements. Revealing names is audited."""
+class MatrixQuery(ExportQuery):
+    """Query parameters for the matrix of groups by subject."""
 
-    status: ComplianceStatus = "lacking"
+    by: MatrixGrouping = "organisation"
+
+
+class PeopleMatrixQuery(ExportQuery):
+    """Query parameters for the matrix of people by subject. Revealing names is audited."""
+
+    offset: int = Field(default=0, ge=0, le=MAX_COMPLIANCE_ROWS, description="The number of rows to skip.")
     limit: int | None = Field(
         default=None,
         ge=1,
@@ -52,6 +66,50 @@ class PeopleQuery(ExportQuery):
         description="Defaults to 1000 for JSON and to all rows for other formats.",
     )
     reveal: bool = False
+
+
+class PeopleQuery(PeopleMatrixQuery):
+    """Query parameters for listing people's requirements. Revealing names is audited."""
+
+    status: ComplianceStatus = "lacking"
+
+
+Basis = Annotated[
+    str,
+    Field(description="`stored` at the month end, or from today's data: `current`, `recalculated` or `forecast`."),
+]
+
+
+class Heading(ResponseModel):
+    """A subject or an organisation."""
+
+    key: str
+    name: str
+
+
+class ReportRules(ResponseModel):
+    """The settings that a report follows, and the number of people that each affects."""
+
+    exclude_absent: bool
+    starter_grace_days: int
+    target_percent: int | float
+    esr_requirements: str
+    higher_levels: bool
+    absent_people: int
+    left_out_absent: int
+    left_out_starters: int
+
+
+class ComplianceReport(ResponseModel):
+    """How a report was made. ``notes`` says it in sentences, and ``organisation_path`` leads to the filter's."""
+
+    day: date
+    basis: Basis = ""
+    stored_on: date | None = None
+    rules: ReportRules | None = None
+    notes: list[str] = Field(default_factory=list)
+    organisation_path: list[Heading] = Field(default_factory=list)
+    subject_name: str = ""
 
 
 class ComplianceRow(ResponseModel):
@@ -70,15 +128,40 @@ class ComplianceRow(ResponseModel):
     never: int
     valid: int
     percent: float
+    absent_people: int = 0
+    rolls_up: bool = Field(default=False, description="The row includes organisations beneath this one.")
+    direct: bool = Field(default=False, description="The organisations beneath this one have rows of their own.")
 
 
-class ComplianceStatistics(ResponseModel):
+class ComplianceStatistics(ComplianceReport):
     """Statistics by group, and in total."""
 
-    day: date
     by: str
     rows: list[ComplianceRow]
     total: ComplianceRow
+
+
+class MatrixCell(ResponseModel):
+    """A group's requirements in one subject."""
+
+    required: int
+    valid: int
+    percent: float
+
+
+class MatrixRow(ComplianceRow):
+    """A group's statistics, and a cell for each subject. A cell is null if nobody in the group needs the subject."""
+
+    cells: list[MatrixCell | None]
+
+
+class ComplianceMatrix(ComplianceReport):
+    """Groups by subject."""
+
+    by: str
+    subjects: list[Heading]
+    rows: list[MatrixRow]
+    total: MatrixRow
 
 
 class ComplianceMonth(ResponseModel):
@@ -89,18 +172,20 @@ class ComplianceMonth(ResponseModel):
     valid: int
     percent: float
     ahead: bool
+    basis: Basis = ""
+    stored_on: date | None = None
 
 
 class ComplianceTrend(ResponseModel):
-    """Monthly compliance figures for current staff."""
+    """Monthly compliance figures: stored month ends where there are any, otherwise recalculated."""
 
     day: date
     target_percent: int | float
     months: list[ComplianceMonth]
 
 
-class PersonRequirement(ResponseModel):
-    """A person's training requirement. ``name`` is omitted unless revealed."""
+class ReportedPerson(ResponseModel):
+    """A person in a report. ``name``, ``email``, ``manager`` and ``manager_email`` are omitted unless revealed."""
 
     person_id: str
     name: str = ""
@@ -109,25 +194,52 @@ class PersonRequirement(ResponseModel):
     organisation: str
     staff_group: str
     position: str
-    subject: str
+    absent: bool = False
+    email: str = ""
+    manager: str = ""
+    manager_email: str = ""
+
+
+class RequirementStatus(ResponseModel):
+    """The status of a requirement. ``expires_on`` is null if it was never met or does not expire."""
+
     status: str
     expires_on: date | None
     requirement: str
 
 
-class CompliancePeople(ResponseModel):
-    """The first ``limit`` of ``total`` requirements."""
+class PersonRequirement(RequirementStatus, ReportedPerson):
+    """A person's training requirement."""
 
-    day: date
+    subject: str
+
+
+class CompliancePeople(ComplianceReport):
+    """Up to ``limit`` of ``total`` requirements."""
+
     status: str
     total: int
     rows: list[PersonRequirement]
 
 
+class PeopleMatrixRow(ReportedPerson):
+    """A person, and for each subject their worst requirement. A cell is null if they do not need the subject."""
+
+    cells: list[RequirementStatus | None]
+
+
+class PeopleMatrix(ComplianceReport):
+    """Up to ``limit`` of ``total`` people, by subject."""
+
+    subjects: list[Heading]
+    total: int
+    rows: list[PeopleMatrixRow]
+
+
 _PATH: Final = f"{TRUST}/compliance"
 
 GET_STATISTICS: Final = Operation("competency", "GET", _PATH, StatisticsQuery, ComplianceStatistics, slow=True)
-GET_TREND: Final = Operation("competency", "GET", f"{_PATH}/trend", TrendQuery, ComplianceTrend)
+GET_TREND: Final = Operation("competency", "GET", f"{_PATH}/trend", TrendQuery, ComplianceTrend, slow=True)
 LIST_PEOPLE: Final = Operation(
     "competency",
     "GET",
@@ -135,5 +247,15 @@ LIST_PEOPLE: Final = Operation(
     PeopleQuery,
     CompliancePeople,
     Audit("revealed names of compliance", "{status}", only_if="reveal"),
+    slow=True,
+)
+GET_MATRIX: Final = Operation("competency", "GET", f"{_PATH}/matrix", MatrixQuery, ComplianceMatrix, slow=True)
+GET_PEOPLE_MATRIX: Final = Operation(
+    "competency",
+    "GET",
+    f"{_PATH}/people-matrix",
+    PeopleMatrixQuery,
+    PeopleMatrix,
+    Audit("revealed names of compliance", default="matrix", only_if="reveal"),
     slow=True,
 )

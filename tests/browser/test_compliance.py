@@ -16,6 +16,13 @@ PAGE = "/trusts/991/compliance"
 SUBJECTS = ("Fire safety", "Resuscitation", "Infection prevention and control", "Moving and handling")
 COUNTS = ((10, 0, 0, 0, 0, 0), (0, 0, 0, 0, 4, 6), (5, 1, 1, 1, 1, 1), (0, 5, 5, 0, 0, 0))
 COUNT_KEYS = ("compliant", "due_30", "due_60", "due_90", "expired", "never")
+NOTES = [
+    "Month-end figures, stored on 31 March 2026. They do not change.",
+    "People on a long absence, such as maternity leave or a career break, are left out: 41 people.",
+    "Starters are left out for their first 30 days: 12 people.",
+    "Required training follows ESR's requirements, or the trust's rules for people who have none.",
+    "Each person counts once, in the organisation and staff group of their main assignment.",
+]
 
 
 def stub_compliance(console: RunningConsole) -> None:
@@ -32,7 +39,7 @@ def stub_compliance(console: RunningConsole) -> None:
         "months": MONTHS,
     }
     console.site.responses["competency/compliance/people"] = people_list(120) | {"rows": people_list(50)["rows"]}
-    console.site.responses["competency/compliance/people?reveal=true"] = people_list(50, name=NAME)
+    console.site.responses["competency/compliance/people?reveal=true"] = people_list(50, name=NAME) | {"total": 120}
 
 
 def test_drill_down_from_chart_to_names_by_keyboard(
@@ -59,27 +66,25 @@ def test_drill_down_from_chart_to_names_by_keyboard(
         download.value.save_as(tmp_path / "figures.xlsx")
         press(page, "main a[href$='subject=resuscitation']")
         page.wait_for_url("**/compliance/people**")
-        expect(page.get_by_text("Names are hidden.")).to_be_visible()
-        checker.check("compliance-people")
-        press(page, "button[name=as][value=page]")
-        expect(page.locator(".nhsuk-error-summary")).to_be_focused()
-        checker.check("compliance-people-problem")
-        type_in(page, "#why", "a round of reminders")
-        page.keyboard.press("Enter")
         expect(page.get_by_text(NAME).first).to_be_visible()
         checker.check("compliance-people-named")
     with (tmp_path / "figures.xlsx").open("rb") as file:
         assert "Resuscitation" in [cell for row in read_sheets(file)[0].rows() for cell in row.cells]
 
 
-def test_the_page_prints_on_one_sheet(browser: Browser, axe: str, console: RunningConsole) -> None:
+def test_the_page_prints_on_one_sheet_and_says_what_it_omits(
+    browser: Browser, axe: str, console: RunningConsole
+) -> None:
     stub_compliance(console)
     row = console.site.responses["competency/compliance"]["rows"][1]
     wards = [row | {"key": str(n), "name": f"Ward {n} of the North Wing, Surgical Division"} for n in range(60)]
-    console.site.responses["competency/compliance"] = FIGURES | {"rows": wards}
+    console.site.responses["competency/compliance"] = FIGURES | {"rows": wards, "notes": NOTES}
     with open_console_page(browser, axe, console) as checker:
         sign_in(console, checker.page.context, "viewer")
         checker.page.goto(f"{PAGE}?by=organisation")
+        checker.page.emulate_media(media="print")
+        for words in ("Showing the 15 lowest of 60 organisations", NOTES[1]):
+            expect(checker.page.get_by_text(words)).to_be_visible()
         printed = checker.page.pdf(format="A4", prefer_css_page_size=True, print_background=True)
         assert len(re.findall(rb"/Type\s*/Page\b", printed)) == 1
 
@@ -106,8 +111,5 @@ def test_figures_and_names_without_javascript(browser: Browser, axe: str, consol
         page.goto(PAGE)
         page.get_by_role("link", name="By organisation").click()
         page.get_by_role("link", name="people need training").first.click()
-        page.get_by_role("link", name="Page 2 of 3").click()
-        page.go_back()
-        page.fill("#why", "a round of reminders")
-        page.get_by_role("button", name="Show names").click()
+        page.get_by_role("link", name="page 2 of 3").click()
         expect(page.get_by_text(NAME).first).to_be_visible()

@@ -35,12 +35,12 @@ async def max_rows_read(connection: AsyncConnection, statement: TextClause, para
     return _max_node_rows(plan)
 
 
-async def measure_queries(connection: AsyncConnection, action: Awaitable[object]) -> list[float]:
-    """Await an action, then return ``max_rows_read`` for each ``WITH`` query that it ran on the connection."""
+async def measure_queries(connection: AsyncConnection, action: Awaitable[object], keyword: str = "WITH") -> list[float]:
+    """Await an action, then return ``max_rows_read`` for each ``keyword`` query that it ran on the connection."""
     queries = []
 
     def record(_connection, statement, _many, parameters, _options):
-        if isinstance(statement, TextClause) and statement.text.lstrip().startswith("WITH"):
+        if isinstance(statement, TextClause) and statement.text.lstrip().startswith(keyword):
             queries.append((statement, parameters))
 
     event.listen(connection.sync_connection, "before_execute", record)

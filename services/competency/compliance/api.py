@@ -1,6 +1,7 @@
-"""The compliance API: statistics and the people they count, as JSON, CSV or XLSX."""
+"""The compliance API: statistics, matrices and the people they count, as JSON, CSV or XLSX."""
 
 import asyncio
+from collections.abc import Awaitable, Callable
 from typing import Annotated, Final
 
 from fastapi import APIRouter, Header, HTTPException
@@ -8,12 +9,12 @@ from fastapi.responses import Response
 
 from services.competency.compliance import reports
 from services.competency.compliance.export import MEDIA_TYPES, Format, export_report
+from services.competency.compliance.loading import load_settings
 from services.competency.compliance.reports import ComplianceScope
 from services.competency.compliance.trend import compute_trend
 from shared.common.clock import Clock
 from shared.common.json_types import Json
 from shared.config import BridgeConfig
-from shared.config.compliance import ComplianceSettings
 from shared.contracts import compliance as contract
 from shared.contracts.choices import MAX_COMPLIANCE_ROWS
 from shared.db.engine import TrustReader
@@ -30,38 +31,55 @@ _SPREADSHEETS: Final[dict[int, Json]] = {200: {"content": {MEDIA_TYPES["csv"]: {
 def add_compliance_routes(router: APIRouter, reader: TrustReader, config: BridgeConfig, clock: Clock) -> None:
     """Add the routes."""
 
-    def to_filter(query: contract.ComplianceFilter) -> ComplianceScope:
-        return ComplianceScope(query.day or clock.today(), query.organisation, query.staff_group, query.subject)
+    def to_scope(query: contract.ComplianceFilter) -> ComplianceScope:
+        within = None if query.within is None else {key.strip() for key in query.within.split(",")} - {""}
+        day = query.day or clock.today()
+        return ComplianceScope(day, query.organisation, query.staff_group, query.subject, query.direct, within)
+
+    async def run(
+        compute: Callable[..., Awaitable[Json]], vpd: str, query: contract.ComplianceFilter, **options: object
+    ) -> Json:
+        async with reader.trust(vpd) as connection:
+            settings = await load_settings(connection, vpd, config)
+            return await compute(connection, vpd, settings, to_scope(query), today=clock.today(), **options)
 
     @handle(router, contract.GET_STATISTICS, responses=_SPREADSHEETS)
     async def get_statistics(vpd: Vpd, query: contract.StatisticsQuery, accept: Accept = "") -> Json | Response:
         """Count the requirements that are met, expire soon, have expired or were never met, in total and by group."""
-        filters, file_format = to_filter(query), query.format or _choose_format(accept)
-        async with reader.trust(vpd) as connection:
-            report = await reports.compute_statistics(connection, vpd, _settings(config, vpd), filters, query.by)
-        return await _render(report, file_format, f"compliance-{vpd}-{query.by}-{filters.day}")
+        file_format = query.format or _choose_format(accept)
+        report = await run(reports.compute_statistics, vpd, query, by=query.by)
+        return await _render(report, file_format, f"compliance-{vpd}-{query.by}")
+
+    @handle(router, contract.GET_MATRIX, responses=_SPREADSHEETS)
+    async def get_matrix(vpd: Vpd, query: contract.MatrixQuery, accept: Accept = "") -> Json | Response:
+        """Show the share of valid training for each organisation, division or staff group, in each subject."""
+        file_format = query.format or _choose_format(accept)
+        report = await run(reports.compute_matrix, vpd, query, by=query.by)
+        return await _render(report, file_format, f"compliance-{vpd}-{query.by}-matrix")
 
     @handle(router, contract.GET_TREND)
     async def get_trend(vpd: Vpd, query: contract.TrendQuery) -> Json:
-        """Show monthly compliance rates for current staff, with a forecast that assumes no further training."""
-        async with reader.trust(vpd) as connection:
-            return await compute_trend(connection, vpd, _settings(config, vpd), to_filter(query), query.months)
+        """Show monthly compliance rates, with a forecast that assumes no further training."""
+        return await run(compute_trend, vpd, query, months=query.months)
 
     @handle(router, contract.LIST_PEOPLE, responses=_SPREADSHEETS)
     async def list_people(vpd: Vpd, query: contract.PeopleQuery, accept: Accept = "") -> Json | Response:
         """List one row per person and requirement with the given status. Set ``reveal`` to include names."""
-        filters, file_format = to_filter(query), query.format or _choose_format(accept)
-        limit = query.limit or (DEFAULT_JSON_ROWS if file_format == "json" else MAX_COMPLIANCE_ROWS)
-        async with reader.trust(vpd) as connection:
-            report = await reports.list_people(
-                connection, vpd, _settings(config, vpd), filters, query.status, reveal=query.reveal, limit=limit
-            )
-        return await _render(report, file_format, f"compliance-{vpd}-{query.status}-{filters.day}")
+        file_format = query.format or _choose_format(accept)
+        report = await run(reports.list_people, vpd, query, status=query.status, **_list_options(query, file_format))
+        return await _render(report, file_format, f"compliance-{vpd}-{query.status}")
+
+    @handle(router, contract.GET_PEOPLE_MATRIX, responses=_SPREADSHEETS)
+    async def get_people_matrix(vpd: Vpd, query: contract.PeopleMatrixQuery, accept: Accept = "") -> Json | Response:
+        """List one row per person, with their status in each subject. Set ``reveal`` to include names."""
+        file_format = query.format or _choose_format(accept)
+        report = await run(reports.compute_people_matrix, vpd, query, **_list_options(query, file_format))
+        return await _render(report, file_format, f"compliance-{vpd}-person-matrix")
 
 
-def _settings(config: BridgeConfig, vpd: str) -> ComplianceSettings:
-    trust = config.trust(vpd)
-    return trust.compliance if trust else ComplianceSettings()
+def _list_options(query: contract.PeopleMatrixQuery, file_format: Format) -> dict[str, object]:
+    limit = query.limit or (DEFAULT_JSON_ROWS if file_format == "json" else MAX_COMPLIANCE_ROWS)
+    return {"reveal": query.reveal, "offset": query.offset, "limit": limit}
 
 
 def _choose_format(accept: str) -> Format:
@@ -88,5 +106,5 @@ async def _render(report: Json, file_format: Format, name: str) -> Json | Respon
     if file_format == "json":
         return report
     content = await asyncio.to_thread(export_report, report, file_format)
-    headers = {"Content-Disposition": f'attachment; filename="{name}.{file_format}"'}
+    headers = {"Content-Disposition": f'attachment; filename="{name}-{report["day"]}.{file_format}"'}
     return Response(content, media_type=MEDIA_TYPES[file_format], headers=headers)

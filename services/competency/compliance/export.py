@@ -1,4 +1,4 @@
-"""Exports compliance statistics and lists as CSV and XLSX. No I/O."""
+"""Exports compliance reports as CSV and XLSX. No I/O."""
 
 from collections.abc import Mapping, Sequence
 from datetime import date
@@ -15,41 +15,83 @@ MEDIA_TYPES: Final[dict[Format, str]] = {
     "xlsx": XLSX_MEDIA_TYPE,
 }
 
-STATISTICS_COLUMNS: Final = ("key", "name", "people", "lacking_people", "required", "valid", "percent", *STATUSES)
-PEOPLE_COLUMNS: Final = (
-    "person_id", "name", "employee_number", "organisation_id", "organisation", "staff_group", "position", "subject",
-    "requirement", "status", "expires_on",
+STATISTICS_COLUMNS: Final = (
+    "key", "name", "people", "lacking_people", "required", "valid", "percent", *STATUSES, "absent_people",
 )  # fmt: skip
+PERSON_COLUMNS: Final = (
+    "person_id", "name", "employee_number", "organisation_id", "organisation", "staff_group", "position",
+)  # fmt: skip
+CONTACT_COLUMNS: Final = ("email", "manager", "manager_email")
+"""Like ``name``, these are in a report only if it reveals names."""
+
+Report = Mapping[str, Any]
+Table = tuple[Sequence[str], Sequence[Sequence[Any]]]
 
 
-Row = Mapping[str, Any]
+def to_table(report: Report) -> Table:
+    """Return a report's headings and rows. Any total is the last row."""
+    if isinstance(report["total"], Mapping):
+        return _tabulate_groups(report)
+    return _tabulate_people_matrix(report) if "subjects" in report else _tabulate_list(report)
 
 
-def to_table(report: Mapping[str, Any]) -> tuple[tuple[str, ...], Sequence[Row]]:
-    """Return the columns and rows of a statistics or people report. Any total is the last row."""
-    if "total" in report and isinstance(report["total"], Mapping):
-        return STATISTICS_COLUMNS, [*report["rows"], {**report["total"], "key": "", "name": "total"}]
-    has_names = any("name" in row for row in report["rows"])
-    return tuple(column for column in PEOPLE_COLUMNS if has_names or column != "name"), report["rows"]
-
-
-def as_csv(report: Mapping[str, Any]) -> str:
+def as_csv(report: Report) -> str:
     """Return a report as CSV (RFC 4180) with a header row."""
-    columns, rows = to_table(report)
-    return write_csv([columns, *([row[column] for column in columns] for row in rows)])
+    headings, rows = to_table(report)
+    return write_csv([headings, *rows])
 
 
-def as_xlsx(report: Mapping[str, Any]) -> bytes:
-    """Return a report as a workbook with one sheet named after the date, using typed date and number cells."""
-    columns, rows = to_table(report)
-    cells = [[_to_cell(column, row[column]) for column in columns] for row in rows]
-    return write_xlsx([Sheet(str(report["day"]), columns, cells)], date_format="yyyy-mm-dd")
+def as_xlsx(report: Report) -> bytes:
+    """Return a report as a workbook: a sheet named after the date, and one that states the report's rules."""
+    rules = Sheet("Rules", ["How this report was made"], [[note] for note in report.get("notes", ())])
+    return write_xlsx([Sheet(str(report["day"]), *to_table(report)), rules], date_format="yyyy-mm-dd")
 
 
-def export_report(report: Mapping[str, Any], file_format: Format) -> bytes:
+def export_report(report: Report, file_format: Format) -> bytes:
     """Return a report as the bytes of a CSV (UTF-8) or XLSX file."""
     return as_xlsx(report) if file_format == "xlsx" else as_csv(report).encode()
 
 
+def _tabulate_groups(report: Report) -> Table:
+    rows = [*report["rows"], {**report["total"], "key": "", "name": "total"}]
+    if "subjects" not in report:
+        return STATISTICS_COLUMNS, [_pick(row, STATISTICS_COLUMNS) for row in rows]
+    columns = ("key", "name", "people", "absent_people", "required", "valid", "percent")
+    return (
+        [*columns, *(f"{subject['name']}, %" for subject in report["subjects"])],
+        [[*_pick(row, columns), *(cell and cell["percent"] for cell in row["cells"])] for row in rows],
+    )
+
+
+def _tabulate_list(report: Report) -> Table:
+    columns = (*PERSON_COLUMNS, "subject", "requirement", "status", "expires_on", "absent", *CONTACT_COLUMNS)
+    shown = _drop_hidden(report, columns)
+    return shown, [_pick(row, shown) for row in report["rows"]]
+
+
+def _tabulate_people_matrix(report: Report) -> Table:
+    shown = _drop_hidden(report, (*PERSON_COLUMNS, "absent", *CONTACT_COLUMNS))
+    per_subject = ("status", "expires_on")
+    return (
+        [*shown, *(f"{subject['name']}, {column}" for subject in report["subjects"] for column in per_subject)],
+        [
+            [*_pick(row, shown), *(value for cell in row["cells"] for value in _pick(cell or {}, per_subject))]
+            for row in report["rows"]
+        ],
+    )
+
+
+def _drop_hidden(report: Report, columns: Sequence[str]) -> list[str]:
+    has_names = any("name" in row for row in report["rows"])
+    return [column for column in columns if has_names or column not in ("name", *CONTACT_COLUMNS)]
+
+
+def _pick(row: Mapping[str, Any], columns: Sequence[str]) -> list[Any]:
+    """Return a row's cells. A column that an older service does not send is empty."""
+    return [_to_cell(column, row.get(column)) for column in columns]
+
+
 def _to_cell(column: str, value: object) -> object:
+    if isinstance(value, bool):
+        return "yes" if value else "no"
     return date.fromisoformat(value) if column == "expires_on" and isinstance(value, str) else value

@@ -1,7 +1,6 @@
 """The status of a requirement on a date. No I/O.
 
-Only dates are stored and the status is computed on request, so any date works without a nightly job. ``reports.py``
-implements the same rules in SQL, and a test checks that they agree.
+Only dates are stored and the status is computed on request, so any date works without a nightly job.
 """
 
 from datetime import date

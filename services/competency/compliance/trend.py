@@ -1,17 +1,26 @@
 """The monthly share of valid training, with a forecast that assumes no further training.
 
-It is computed from current data, so a trust has a history from its first day. It covers current staff only: each person
-counts from their hire date, and leavers are excluded.
+A month whose end was stored shows those figures. Other months are recalculated from current staff, each counted from
+their hire date, so a trust has a history from its first day.
 """
 
+import asyncio
+from collections.abc import Sequence
 from datetime import date
-from typing import Any, Final
+from typing import Final
 
-from sqlalchemy import text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
-from services.competency.compliance.reports import FILTER_SQL, REQUIREMENTS_SQL, ComplianceScope, prepare_query
+from services.competency.compliance.loading import build_requirements, load_individuals
+from services.competency.compliance.month_end_store import MonthEnd, load_month_ends
+from services.competency.compliance.organisations import OrganisationTree
+from services.competency.compliance.reporting.figures import add_counts, compute_percent, select_groups
+from services.competency.compliance.reporting.history import DayCount, count_days
+from services.competency.compliance.reporting.notes import choose_basis
+from services.competency.compliance.reporting.scope import ComplianceScope, select_members
+from services.competency.compliance.reports import load_training
 from services.competency.renewal.periods import Period, PeriodUnit
+from shared.common.json_types import Json
 from shared.config.compliance import ComplianceSettings
 
 FORECAST_MONTHS: Final = 3
@@ -19,29 +28,29 @@ FORECAST_MONTHS: Final = 3
 
 
 async def compute_trend(
-    connection: AsyncConnection, vpd: str, settings: ComplianceSettings, scope: ComplianceScope, months: int
-) -> dict[str, Any]:
-    """Count the valid requirements on one day of each month, using the requirements of the report date.
-
-    Keys: ``day``, ``target_percent`` and ``months``. Each month has ``day``, ``required``, ``valid``, ``percent`` and
-    ``ahead`` (true after the report date).
-    """
-    params, _ = await prepare_query(connection, vpd, settings, scope)
-    rows = await connection.execute(_TREND, params | {"days": sample_dates(scope.day, months)})
+    connection: AsyncConnection,
+    vpd: str,
+    settings: ComplianceSettings,
+    scope: ComplianceScope,
+    months: int,
+    *,
+    today: date | None = None,
+) -> Json:
+    """Count the valid requirements on one day of each month. See ``ComplianceTrend``."""
+    days = sample_dates(scope.day, months)
+    requirements = await build_requirements(connection, vpd, settings, scope.day)
+    members = await asyncio.to_thread(select_members, await load_individuals(connection, vpd), requirements, scope)
+    counts = await asyncio.to_thread(count_days, members, await load_training(connection, vpd, members), settings, days)
+    points = {
+        (day.year, day.month): _to_point(day, count, scope) | {"basis": choose_basis(day, today or scope.day)}
+        for day, count in zip(days, counts, strict=True)
+    }
+    stored = await load_month_ends(connection, vpd, days[0], scope.day)
+    points |= await asyncio.to_thread(_list_stored_points, stored, scope)
     return {
         "day": scope.day.isoformat(),
         "target_percent": settings.target_percent,
-        "months": [
-            {
-                "day": row.day.isoformat(),
-                "required": row.required,
-                "valid": row.valid,
-                "percent": round(100 * row.valid / row.required, 1),
-                "ahead": row.day > scope.day,
-            }
-            for row in rows
-            if row.required
-        ],
+        "months": [point for point in points.values() if point["required"]],
     }
 
 
@@ -51,26 +60,21 @@ def sample_dates(day: date, months: int) -> list[date]:
     return [*before, day, *(Period(offset, PeriodUnit.MONTH).after(day) for offset in range(1, FORECAST_MONTHS + 1))]
 
 
-_TREND: Final = text(f"""
-{REQUIREMENTS_SQL}, held AS (
-    SELECT s.human, met.target, range_agg(daterange(h.achieved_on, h.expires_on, '[]')) AS valid
-    FROM competency.holdings h JOIN competency.staff s ON (s.vpd, s.person_id) = (h.vpd, h.person_id)
-    JOIN met USING (competence_id)
-    WHERE h.vpd = :vpd AND (h.expires_on IS NULL OR h.expires_on >= h.achieved_on) GROUP BY 1, 2
-), standing AS MATERIALIZED (
-    SELECT held.valid, coalesce(CAST(nullif(p.hire_date, '') AS date), '-infinity') AS hired
-    FROM needed JOIN who USING (human) JOIN targets USING (target) LEFT JOIN held USING (human, target)
-    LEFT JOIN competency.people p ON (p.vpd, p.person_id) = (who.vpd, who.person_id)
-    WHERE {FILTER_SQL}
-), spans AS MATERIALIZED (
-    SELECT greatest(lower(span), hired) AS since, upper(span) AS until
-    FROM standing CROSS JOIN LATERAL unnest(standing.valid) AS v(span) WHERE upper(span) IS NULL OR upper(span) > hired
-), changes AS MATERIALIZED (
-    SELECT hired AS day, count(*) AS required, 0 AS valid FROM standing GROUP BY 1
-    UNION ALL SELECT since, 0, count(*) FROM spans GROUP BY 1
-    UNION ALL SELECT until, 0, -count(*) FROM spans WHERE until IS NOT NULL GROUP BY 1
-)
-SELECT d.day, CAST(coalesce(sum(c.required), 0) AS int) AS required, CAST(coalesce(sum(c.valid), 0) AS int) AS valid
-FROM unnest(CAST(:days AS date[])) AS d(day) LEFT JOIN changes c ON c.day <= d.day GROUP BY 1 ORDER BY 1
-""")  # noqa: S608 - made of constants
-"""Aggregates start and end dates first: checking each requirement on each date takes 10 seconds for 20,000 people."""
+def _list_stored_points(month_ends: Sequence[MonthEnd], scope: ComplianceScope) -> dict[tuple[int, int], Json]:
+    points = {}
+    for day, stored_on, figures in month_ends:
+        groups = select_groups(figures, OrganisationTree(figures.organisations), scope)
+        total = add_counts(group.total for group in groups)
+        point = _to_point(day, DayCount(total.required, total.valid), scope)
+        points[day.year, day.month] = point | {"basis": "stored", "stored_on": stored_on.isoformat()}
+    return points
+
+
+def _to_point(day: date, count: DayCount, scope: ComplianceScope) -> Json:
+    return {
+        "day": day.isoformat(),
+        "required": count.required,
+        "valid": count.valid,
+        "percent": compute_percent(count.valid, count.required),
+        "ahead": day > scope.day,
+    }

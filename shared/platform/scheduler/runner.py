@@ -76,10 +76,16 @@ class Scheduler:
         self._report_late(rows, now)
         self.waiting = {f"{row.step} {row.vpd}": row.code for row in rows if row.state == "failed"}
         tried, began = 0, time.monotonic()
-        for key in dict.fromkeys((row.vpd, row.step) for row in rows if row.next_at <= now):
+        due: dict[StepKey, date] = {}
+        for row in rows:
+            if row.next_at <= now:
+                due[row.vpd, row.step] = max(row.day, due.get((row.vpd, row.step), row.day))
+        for key, day in due.items():
             if time.monotonic() - began > MAX_PASS_SECONDS:
                 break
-            tried += await self._run_step(key)
+            is_ready = self._tasks[key].is_ready
+            if is_ready is None or await is_ready(StepRun(key[0], day)):
+                tried += await self._run_step(key)
         return tried
 
     async def run_manually(self, vpd: str, name: str, day: date, who: str, why: str) -> dict[str, Any]:

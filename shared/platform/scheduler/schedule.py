@@ -39,6 +39,8 @@ class Step:
     """How to catch up after an outage: run ``each`` missed day in order, or only the ``latest``, which covers all."""
     days: tuple[Weekday, ...] = WEEKDAYS
     late_minutes: int = LATE_MINUTES
+    only_month_ends: bool = False
+    """Whether it runs only on the last day of each month."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -86,7 +88,7 @@ def plan_occurrences(step: Step, newest: date | None, now: datetime) -> list[Occ
     day = today if newest is None else newest + _DAY
     occurrences: list[Occurrence] = []
     while not occurrences or occurrences[-1].due_at <= now:
-        if WEEKDAYS[day.weekday()] in step.days:
+        if WEEKDAYS[day.weekday()] in step.days and (not step.only_month_ends or (day + _DAY).day == 1):
             instant = compute_due_at(day, step.at)
             occurrences.append(Occurrence(day, max(instant, now) if newest is None and day == today else instant))
         day += _DAY

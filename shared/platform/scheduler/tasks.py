@@ -31,6 +31,8 @@ class ScheduledTask:
 
     when: StepSchedule
     work: StepAction
+    is_ready: Callable[[StepRun], Awaitable[bool]] | None = None
+    """Whether a due run can start. Until it can, the run stays due and is not counted as a failure."""
 
 
 def at_midnight(_: TrustConfig) -> Step:

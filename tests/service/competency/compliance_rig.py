@@ -92,6 +92,37 @@ class ComplianceRig:
         await self.competency.on_events(messages)
         await self.run_until_idle()
 
+    async def deliver_events(self, *delivered: events.Event) -> None:
+        await self.competency.on_events(
+            [
+                Message(
+                    exchange=EVENTS, type=events.NAMES[type(event)], message_id="1", vpd=VPD, body=events.encode(event)
+                )
+                for event in delivered
+            ]
+        )
+        await self.competency.comparer.run()
+        await self.run_until_idle()
+
+    async def deliver_organisations(self, parents: Mapping[str, str]) -> None:
+        """Deliver organisations, given the parent of each. Their names are their IDs in title case."""
+        cause = events.Cause("feed", "F0001", 1)
+        await self.deliver_events(
+            *(
+                events.HierarchyChanged(
+                    vpd=VPD, cause=cause, kind="organisation", key=key, revision=1, name=key.title(), parent=parent
+                )
+                for key, parent in parents.items()
+            )
+        )
+
+    async def report(self, compute: Any, *arguments: Any, day: date = DAY, **filters: Any) -> dict[str, Any]:
+        """Return the result of a function like those of ``reports``, at the clock's date."""
+        options = {name: filters.pop(name) for name in ("reveal", "offset", "limit") if name in filters}
+        async with self.reader.trust(VPD) as connection:
+            scope, today = ComplianceScope(day, **filters), self.work.clock.today()
+            return dict(await compute(connection, VPD, self.settings, scope, *arguments, today=today, **options))
+
     async def statistics(self, by: ComplianceGrouping = "trust", day: date = DAY, **filters: Any) -> dict[str, Any]:
         async with self.reader.trust(VPD) as connection:
             return await reports.compute_statistics(connection, VPD, self.settings, ComplianceScope(day, **filters), by)

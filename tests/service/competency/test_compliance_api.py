@@ -119,7 +119,7 @@ def test_xlsx_keeps_text_unchanged_and_dates_as_dates() -> None:
     (heading, row) = cells(as_xlsx(LIST))
     assert heading[:2] == ["person_id", "name"]
     assert row[:2] == ["+1", "-2+3"]
-    assert row[-1].isoformat() == "2026-03-31T00:00:00"
+    assert row[heading.index("expires_on")].isoformat() == "2026-03-31T00:00:00"
 
 
 def run(*arguments: str, code: int = 0) -> str:
@@ -190,3 +190,32 @@ async def test_command_against_a_running_service_matches_the_api(serve: Serve) -
         assert await command_json(*statistics_options) == (await service.client.get(BASE + query)).json()
         listed = await command_json("--list", "never", "--reveal", "--subject", "fire_safety")
         assert [row["name"] for row in listed["rows"]] == ["@Mockford", "@Mockford"]
+
+
+def test_command_prints_matrices_and_states_its_rules(folder: Path) -> None:
+    arguments = (str(folder), "--now", "02/03/2026 06:00")
+    wards = run(*arguments, "--matrix", "organisation", "--day", "1 March 2026")
+    assert all(words in wards for words in ("on 2026-03-01", "2  Safeguarding adults", "Recalculated from today's"))
+    people = run_cli("compliance", *arguments, "--matrix", "person", "--reveal", "--format", "csv")
+    assert ("Sampleton" in people.stdout, "no grace period" in people.stdout) == (True, False)
+    assert "Starters have no grace period." in people.stderr
+    assert "cannot be combined" in run(*arguments, "--matrix", "person", "--list", "all", code=2)
+    assert "requires --organisation" in run(*arguments, "--direct", code=2)
+
+
+def test_once_stores_a_month_end_that_has_passed_after_applying_waiting_files(folder: Path, tmp_path: Path) -> None:
+    fresh = tmp_path / "bridge"
+    fresh.mkdir()
+    (fresh / "bridge.yaml").write_text((folder / "bridge.yaml").read_text())
+    with keep_database_running(fresh):
+        run_cli("once", fresh, "--now", "2026-03-31T06:00", code=None)
+        story.put(fresh, "999", story.FULL, story.sample("999", story.FULL))
+        run_cli("once", fresh, "--now", "2026-04-01T06:00", code=None)
+        arguments = (str(fresh), "--now", "2026-04-01T07:00", "--format", "json")
+        stored, current = (json.loads(run(*arguments, "--day", day)) for day in ("31/03/2026", "01/04/2026"))
+    assert (stored["basis"], stored["stored_on"]) == ("stored", "2026-04-01")
+    assert (stored["total"]["valid"], stored["total"]["people"]) == (
+        current["total"]["valid"],
+        current["total"]["people"],
+    )
+    assert stored["total"]["valid"] > 0

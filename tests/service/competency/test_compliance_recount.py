@@ -332,5 +332,5 @@ async def test_ten_thousand_people_are_counted_without_a_pass_per_requirement(
             assert len((await reports.list_people(*arguments, "all", reveal=False, limit=1_000_000))["rows"]) == 110_000
 
         async with rig.reader.trust(VPD) as connection:
-            rows_read = await measure_queries(connection, count_and_list(connection))
+            rows_read = await measure_queries(connection, count_and_list(connection), "SELECT")
         assert max(rows_read) < 1_000_000  # there are 330,000 holdings

@@ -36,7 +36,7 @@ IMPERSONAL_TABLES: Final = {
     "people": {"hierarchy", "restrictions", "told"},
     "competency": {
         "mapping_versions", "mapping_state", "mapping_actions", "missing", "comparisons", "listings", "told", "gates",
-        "waiting", "heard",
+        "waiting", "heard", "organisations", "month_ends",
     },
     "outbound": {
         "gates", "waiting", "heard", "outfiles", "counters", "delivered", "hierarchy", "guards", "policies", "sites",

@@ -1,4 +1,4 @@
-"""Compliance pages: statistics and charts for everyone, names only for learning managers who give a reason."""
+"""Compliance pages: statistics and charts for everyone, names only for roles that work with them."""
 
 import csv
 import io
@@ -53,7 +53,7 @@ MONTHS = [
 ]
 
 
-def people_list(count: int, **overrides: str) -> dict[str, Any]:
+def people_list(count: int, **overrides: object) -> dict[str, Any]:
     rows = [PERSON_ROW | {"requirement": f"Fire safety {index}"} | overrides for index in range(1, count + 1)]
     return {"day": "2026-03-04", "status": "due", "total": count, "rows": rows}
 
@@ -116,9 +116,9 @@ async def test_empty_state_when_no_training_is_required(site: ConsoleRig) -> Non
         site.responses["competency/compliance"] = FIGURES | {"rows": [], "total": total}
         body = await get_text(site, PAGE)
         assert ("No training is required for this group" in body, "<svg" in body) == (True, False)
-    site.responses["competency/compliance/people"] = people_list(0)
+    site.responses["competency/compliance/people?reveal=true"] = people_list(0)
     body = await get_text(site, PEOPLE)
-    assert ("No people found." in body, "View names" in body) == (True, False)
+    assert ("No people found." in body, "Download all" in body) == (True, False)
 
 
 async def test_page_shows_target_worst_groups_first_and_monthly_trend(site: ConsoleRig) -> None:
@@ -126,7 +126,9 @@ async def test_page_shows_target_worst_groups_first_and_monthly_trend(site: Cons
     site.responses["competency/compliance"] = FIGURES | {"rows": rows[::-1]}
     body = await get_text(site, f"{PAGE}?by=organisation")
     assert ('<svg class="app-plot"' in body, "5 of 20 organisations are below target" in body) == (False, True)
-    assert body.index("Ward 0<") < body.index("Ward 1<") < body.index("Show 5 more") < body.index("Ward 19<")
+    assert body.index("Ward 0<") < body.index("Ward 1<") < body.index("Showing the 15 lowest of 20 organisations.")
+    whole = await get_text(site, f"{PAGE}?by=organisation&show=all")
+    assert (body.count('class="app-bar"'), whole.count('class="app-bar"'), "lowest of" in whole) == (15, 20, False)
     site.responses["competency/compliance/trend"] = {"day": "2026-03-04", "target_percent": 85, "months": MONTHS}
     body = await get_text(site, PAGE)
     summary = (
@@ -170,46 +172,63 @@ async def test_statistics_download_as_excel_or_csv_without_personal_data(site: C
     assert 'filename="compliance-991-organisation-2026-03-04.csv"' in response.headers["content-disposition"]
 
 
-async def test_names_are_masked_until_a_learning_manager_gives_a_reason(site: ConsoleRig) -> None:
-    masked = await get_text(site, f"{PEOPLE}?subject=fire_safety")
-    assert not any(value in masked for value in (NAME, "1000001", "E77", "Ward Manager"))
-    assert ("Ward 2" in masked, "20 March 2026" in masked) == (True, True)
-    refused = await site.form(PEOPLE, PEOPLE, status="due", why=" ")
-    assert (refused.status_code, NAME in refused.text, await name_audit_events(site)) == (422, False, [])
-    revealed = await site.form(PEOPLE, PEOPLE, status="due", subject="fire_safety", why="a round of reminders")
-    assert all(value in revealed.text for value in (NAME, "1000001", "E77"))
-    assert await name_audit_events(site) == [
-        ("manages-learning", "revealed names of compliance", "a round of reminders")
-    ]
-    download = await site.form(PEOPLE, PEOPLE, status="due", why="a round of reminders", **{"as": "csv"})
+async def test_names_are_shown_and_downloaded_without_a_reason_and_audited(site: ConsoleRig) -> None:
+    contacts = {"email": "z@trust.example", "manager": "=Boss", "manager_email": "boss@trust.example"}
+    site.responses["competency/compliance/people?reveal=true"] = people_list(1, name=NAME, absent=True, **contacts)
+    body = await get_text(site, f"{PEOPLE}?subject=fire_safety")
+    assert all(value in body for value in (NAME, "E77", "Ward 2", "20 March 2026", ">Absent<"))
+    download = await site.browser.get(f"{PEOPLE}/download?status=due")
     (row,) = csv.DictReader(io.StringIO(download.content.decode("utf-8-sig")))
     assert (row["Name"], row["Person ID"], row["Status"]) == (NAME, "1000001", "Valid, expires within 30 days")
-    download = await site.form(PEOPLE, PEOPLE, status="due", why="a round of reminders", **{"as": "xlsx"})
+    assert list(row.values())[-5:] == ["2026-03-20", "Yes", "z@trust.example", "'=Boss", "boss@trust.example"]
+    assert await name_audit_events(site) == [
+        ("manages-learning", "revealed names of compliance", ""),
+        ("manages-learning", "downloaded names of compliance", ""),
+    ]
+
+
+async def test_form_of_earlier_releases_still_reveals_names_and_records_its_reason(site: ConsoleRig) -> None:
+    refused = await site.form(PAGE, PEOPLE, status="due", why=" ")
+    assert (refused.status_code, NAME in refused.text, await name_audit_events(site)) == (422, False, [])
+    assert NAME in (await site.form(PAGE, PEOPLE, status="due", why="reminders")).text
+    download = await site.form(PAGE, PEOPLE, status="due", why="reminders", **{"as": "xlsx"})
     cells = list(load_workbook(io.BytesIO(download.content)).worksheets[0].iter_rows(values_only=True))
-    assert (cells[1][0], str(cells[1][-1])) == (NAME, "2026-03-20 00:00:00")
-    assert (await name_audit_events(site))[-1][1] == "downloaded names of compliance"
-    assert NAME not in await get_text(site, PEOPLE)
+    assert (cells[1][0], str(cells[1][8])) == (NAME, "2026-03-20 00:00:00")
+    assert [why for _, _, why in await name_audit_events(site)] == ["reminders"] * 2
 
 
 async def test_other_roles_cannot_see_names(site: ConsoleRig) -> None:
     site.browser.cookies.clear()
-    await site.sign_in("viewer", "operator", "approver", "auditor", who="looks-only")
-    csrf = await site.csrf("/trusts/991/tonight")
-    assert "View names" not in await get_text(site, PEOPLE)
-    response = await site.browser.post(PEOPLE, data={"csrf": csrf, "status": "due", "why": "curious"})
+    await site.sign_in("viewer", "approver", "auditor", who="looks-only")
+    masked = await get_text(site, PEOPLE)
+    assert not any(value in masked for value in (NAME, "1000001", "E77", "Ward Manager", "Download all"))
+    assert ("Ward 2" in masked, "People by subject" in await get_text(site, PAGE)) == (True, False)
+    response = await site.form(PAGE, PEOPLE, status="due", why="curious")
     assert (response.status_code, NAME in response.text) == (403, False)
+    for path in (f"{PEOPLE}/download", f"{PAGE}/people-matrix", f"{PAGE}/people-matrix/download"):
+        await get_text(site, path, 403)
+
+
+async def test_manager_sees_nothing_from_a_service_that_ignores_their_limit(site: ConsoleRig) -> None:
+    site.browser.cookies.clear()
+    await site.sign_in("manager")
+    assert NAME not in await get_text(site, PEOPLE, 503)
 
 
 async def test_people_list_is_paginated(site: ConsoleRig) -> None:
-    site.responses["competency/compliance/people?limit=50"] = people_list(120) | {"rows": people_list(50)["rows"]}
-    site.responses["competency/compliance/people?limit=150"] = people_list(120)
-    first, last = await get_text(site, PEOPLE), await get_text(site, f"{PEOPLE}?page=3")
-    assert ("Page 2 of 3" in first, "Fire safety 50<" in first) == (True, True)
-    assert ("Fire safety 101<" in last, "Fire safety 100<" in last, "Page 2 of 3" in last) == (True, False, True)
+    del site.responses["competency/compliance/people?reveal=true"]
+    rows = people_list(120)["rows"]
+    for offset in (0, 100, 150):
+        page = people_list(120) | {"rows": rows[offset : offset + 50]}
+        site.responses[f"competency/compliance/people?offset={offset}&limit=50"] = page
+    first, last, beyond = [await get_text(site, f"{PEOPLE}?page={number}") for number in (1, 3, 4)]
+    assert ("Next: page 2 of 3" in first, "Showing 1 to 50 of 120 entries" in first) == (True, True)
+    assert ("Fire safety 101<" in last, "Showing 101 to 120 of 120" in last, "Next:" in last) == (True, True, False)
+    assert "Previous: page 3 of 3" in beyond
 
 
 async def test_pages_report_an_unavailable_service(site: ConsoleRig) -> None:
-    site.responses["competency/compliance"] = site.responses["competency/compliance/people"] = 503
+    site.responses["competency/compliance"] = site.responses["competency/compliance/people?reveal=true"] = 503
     for path in (PAGE, PEOPLE, f"{PAGE}/download"):
         assert "service did not respond" in await get_text(site, path, 503)
 

@@ -8,31 +8,33 @@ from typing import Any, Final
 from starlette.responses import Response
 
 from services.console.web.context import Page, PageRequest
-from services.console.web.downloads import DownloadFormat, table_response
 from services.console.web.page_helpers import (
     fetch_optional,
 )
-from services.console.web.pages.compliance import people
+from services.console.web.pages.compliance import matrices, people
+from services.console.web.pages.compliance.exports import report_response
 from services.console.web.pages.compliance.plot import build_plot, quarterly_change
 from services.console.web.pages.compliance.query import (
-    FILTER_PARAMS,
     GROUPINGS,
-    UNASSIGNED,
     ComplianceQuery,
     describe_filters,
     fetch_compliance,
+    get_target,
+    join_organisations,
+    name_row,
     parse_query,
 )
 from shared.contracts import compliance
 from shared.formats.spreadsheets import Sheet
 
 VISIBLE_BARS: Final = 15
-"""The number of bars shown initially and in print; the rest are collapsed."""
+"""The number of bars that fit on one printed sheet. The page says so if there are more, and links to all of them."""
 
 COLUMNS: Final = {
     "percent": "Valid, %", "required": "Required", "valid": "Valid", "due_30": "Expires within 30 days",
     "due_60": "Expires in 31 to 60 days", "due_90": "Expires in 61 to 90 days", "expired": "Expired",
     "never": "Never achieved", "people": "People", "lacking_people": "People who lack training",
+    "absent_people": "Absent people counted",
 }  # fmt: skip
 """Column headings for tables and downloads."""
 
@@ -49,21 +51,22 @@ class Bar:
 
 
 async def show(context: PageRequest) -> Response:
-    """Show compliance by subject, organisation or staff group."""
+    """Show compliance by subject, division, organisation or staff group."""
     query, problem = parse_query(context.query_param)
-    statistics, months, names = await asyncio.gather(
+    statistics, months = await asyncio.gather(
         fetch_compliance(context, compliance.GET_STATISTICS, by=query.by, **query.params),
         _fetch_trend(context, query),
-        _fetch_filter_names(context, query),
     )
-    target = context.trust.compliance.target_percent
+    target = get_target(context, statistics)
     rows = _sort_lowest_first(statistics.rows)
     return context.page(
         "compliance/board.html",
         422 if problem else 200,
         trust=context.trust,
         bars=[_build_bar(row, query) for row in rows],
-        shown=VISIBLE_BARS,
+        shown=len(rows) if context.query_param("show") == "all" else VISIBLE_BARS,
+        report=statistics,
+        name_row=name_row,
         total=statistics.total,
         target=target,
         below=sum(row.percent < target for row in rows),
@@ -74,7 +77,7 @@ async def show(context: PageRequest) -> Response:
         asked=query,
         by=GROUPINGS,
         columns=COLUMNS,
-        narrowed=describe_filters(query, names),
+        narrowed=describe_filters(query, statistics),
         problem=problem,
     )
 
@@ -86,10 +89,9 @@ async def download(context: PageRequest) -> Response:
         return await show(context)
     statistics = await fetch_compliance(context, compliance.GET_STATISTICS, by=query.by, **query.params)
     rows = [*_sort_lowest_first(statistics.rows), statistics.total.model_copy(update={"name": "Total"})]
-    cells = [[row.name or "None", *(getattr(row, name) for name in COLUMNS)] for row in rows]
-    file_format: DownloadFormat = "xlsx" if context.query_param("format") == "xlsx" else "csv"
+    cells = [[name_row(row), *(getattr(row, name) for name in COLUMNS)] for row in rows]
     table = Sheet(f"Compliance {statistics.day}", [GROUPINGS[query.by], *COLUMNS.values()], cells)
-    return table_response(f"compliance-{context.vpd}-{query.by}-{statistics.day}", file_format, table)
+    return await report_response(context, query.by, context.query_param("format"), statistics, table)
 
 
 def _sort_lowest_first(rows: Sequence[compliance.ComplianceRow]) -> list[compliance.ComplianceRow]:
@@ -99,22 +101,14 @@ def _sort_lowest_first(rows: Sequence[compliance.ComplianceRow]) -> list[complia
 def _build_bar(row: compliance.ComplianceRow, query: ComplianceQuery) -> Bar:
     counts = (row.compliant, row.due_30 + row.due_60 + row.due_90, row.expired + row.never)
     shares = [round(100 * count / row.required, 2) if row.required else 0.0 for count in counts]
-    return Bar(row, shares, query.kept | {FILTER_PARAMS[query.by]: row.key or UNASSIGNED})
+    return Bar(row, shares, query.narrow_to(row))
 
 
 async def _fetch_trend(context: PageRequest, query: ComplianceQuery) -> list[compliance.ComplianceMonth]:
     """Return the monthly trend, or an empty list if unavailable so that the page still renders."""
-    filters: dict[str, Any] = query.params
+    filters: dict[str, Any] = query.params | {"within": join_organisations(context.organisations)}
     response = await fetch_optional(context, compliance.GET_TREND.at(context.vpd), **filters)
     return response.months if response else []
-
-
-async def _fetch_filter_names(context: PageRequest, query: ComplianceQuery) -> dict[str, str]:
-    """Return the name of the organisation that the statistics are filtered by."""
-    if not query.params.get("organisation"):
-        return {}
-    response = await fetch_compliance(context, compliance.GET_STATISTICS, by="organisation", **query.params)
-    return {"organisation": next((row.name for row in response.rows), "")}
 
 
 _BASE_PATH: Final = "/trusts/{vpd}/compliance"
@@ -123,4 +117,9 @@ PAGES: Final[dict[tuple[str, str], Page]] = {
     ("GET", f"{_BASE_PATH}/download"): download,
     ("GET", f"{_BASE_PATH}/people"): people.list_people,
     ("POST", f"{_BASE_PATH}/people"): people.reveal_names,
+    ("GET", f"{_BASE_PATH}/people/download"): people.download,
+    ("GET", f"{_BASE_PATH}/matrix"): matrices.show_groups,
+    ("GET", f"{_BASE_PATH}/matrix/download"): matrices.download_groups,
+    ("GET", f"{_BASE_PATH}/people-matrix"): matrices.show_people,
+    ("GET", f"{_BASE_PATH}/people-matrix/download"): matrices.download_people,
 }

@@ -1,91 +1,107 @@
-"""Lists the people behind the statistics: anonymously, or by name for authorised users who give a reason."""
+"""Lists the people behind the statistics: by name, audited, for roles that work with names, else anonymously."""
 
-from datetime import date
 from typing import Final
 
 from starlette.responses import Response
 
-from services.console.web.context import PageRequest
-from services.console.web.downloads import DownloadFormat, table_response
+from services.console.web.access.rights import Right
+from services.console.web.context import PageError, PageRequest
+from services.console.web.page_helpers import form_reason, load_person_hasher
+from services.console.web.pages.compliance import exports
 from services.console.web.pages.compliance.query import (
     CHOICES,
-    MAX_LISTED_ROWS,
     PAGE_SIZE,
     STATUSES,
     ComplianceQuery,
+    Paging,
     describe_filters,
     fetch_compliance,
     parse_query,
 )
 from shared.contracts import compliance
+from shared.contracts.choices import MAX_COMPLIANCE_ROWS
 from shared.formats.spreadsheets import Sheet
 
-MAX_DOWNLOAD_ROWS: Final = 1_000_000
-COLUMNS: Final = {
-    "name": "Name", "employee_number": "Employee number", "person_id": "Person ID", "organisation": "Organisation",
-    "staff_group": "Staff group", "position": "Position", "requirement": "Training", "status": "Status",
-    "expires_on": "Expires on",
-}  # fmt: skip
-"""Column headings of the download."""
+HEADINGS: Final = (*exports.PERSON_HEADINGS, "Training", "Status", "Expires on", *exports.CONTACT_HEADINGS)
 
 
 async def list_people(context: PageRequest) -> Response:
-    """List the people behind a statistic, without identifying them."""
+    """List the people behind a statistic."""
+    return await _render(context, *parse_query(context.query_param))
+
+
+async def download(context: PageRequest) -> Response:
+    """Download the whole list with names and contact details."""
     query, problem = parse_query(context.query_param)
-    return await _render(context, query, problem)
+    if problem:
+        return await _render(context, query, problem)
+    return await _download(context, query, context.query_param("format"))
 
 
 async def reveal_names(context: PageRequest) -> Response:
-    """Show or download the list with names, after auditing who requested it and why."""
+    """Show or download the list for a form of an earlier release, and record the reason that it gives."""
     query, problem = parse_query(lambda name: context.form.get(name, "").strip()[:300])
-    why = context.form.get("why", "").strip()[:1000]
-    if not why:
-        problem = problem or ("why", "Enter why you need to see the names")
-    if problem:
-        return await _render(context, query, problem)
+    if not form_reason(context):
+        raise PageError(422, "Enter why you need to see the names, or open the list from the compliance page.")
     requested_format = context.form.get("as", "")
-    file_format: DownloadFormat | None = (
-        "xlsx" if requested_format == "xlsx" else "csv" if requested_format == "csv" else None
+    if problem or requested_format not in ("csv", "xlsx"):
+        return await _render(context, query, problem)
+    return await _download(context, query, requested_format)
+
+
+async def audit_names(context: PageRequest, what: str, query: ComplianceQuery, *, is_download: bool = False) -> None:
+    """Record that the user is about to see names."""
+    action = "downloaded names of compliance" if is_download else "revealed names of compliance"
+    subject = ", ".join(part for part in (what, query.audit_subject) if part)
+    await context.site.sessions.record_audit(
+        context.vpd, context.caller.who, action, subject=subject, why=form_reason(context)
     )
-    subject = ", ".join((query.status, *(value for value in query.kept.values() if value)))
-    action = "downloaded names of compliance" if file_format else "revealed names of compliance"
-    await context.site.sessions.record_audit(context.vpd, context.caller.who, action, subject=subject, why=why)
-    if file_format is None:
-        return await _render(context, query, None, named=True)
-    response = await fetch_compliance(
-        context, compliance.LIST_PEOPLE, status=query.status, reveal=True, limit=MAX_DOWNLOAD_ROWS, **query.params
+
+
+async def _download(context: PageRequest, query: ComplianceQuery, requested_format: str) -> Response:
+    await audit_names(context, query.status, query, is_download=True)
+    report = await fetch_compliance(
+        context, compliance.LIST_PEOPLE, status=query.status, reveal=True, limit=MAX_COMPLIANCE_ROWS, **query.params
     )
-    rows = [[_cell(name, getattr(row, name)) for name in COLUMNS] for row in response.rows]
-    table = Sheet(f"{CHOICES[query.status][:18]} {response.day}", list(COLUMNS.values()), rows)
-    return table_response(f"compliance-{context.vpd}-{query.status}-{response.day}", file_format, table)
+    rows = [
+        [
+            *exports.list_person_cells(row),
+            row.requirement,
+            STATUSES.get(row.status, row.status),
+            row.expires_on,
+            *exports.list_contact_cells(row),
+        ]
+        for row in report.rows
+    ]
+    table = Sheet(f"{CHOICES[query.status][:18]} {report.day}", HEADINGS, rows)
+    return await exports.report_response(context, query.status, requested_format, report, table)
 
 
-def _cell(name: str, value: str | date | None) -> str | date | None:
-    return STATUSES.get(str(value), value) if name == "status" else value
-
-
-async def _render(
-    context: PageRequest, query: ComplianceQuery, problem: tuple[str, str] | None, *, named: bool = False
-) -> Response:
-    limit = min(query.page * PAGE_SIZE, MAX_LISTED_ROWS)
-    response = await fetch_compliance(
-        context, compliance.LIST_PEOPLE, status=query.status, reveal=named, limit=limit, **query.params
+async def _render(context: PageRequest, query: ComplianceQuery, problem: tuple[str, str] | None) -> Response:
+    named = context.may(Right.TRAINING)
+    if named:
+        await audit_names(context, query.status, query)
+    report = await fetch_compliance(
+        context,
+        compliance.LIST_PEOPLE,
+        Right.TRAINING if named else None,
+        status=query.status,
+        reveal=named,
+        offset=(query.page - 1) * PAGE_SIZE,
+        limit=PAGE_SIZE,
+        **query.params,
     )
-    first = (query.page - 1) * PAGE_SIZE
-    filter_names = {"organisation": next((row.organisation for row in response.rows), "")}
     return context.page(
         "compliance/people.html",
         422 if problem else 200,
         trust=context.trust,
-        rows=response.rows[first : first + PAGE_SIZE],
-        total=response.total,
-        pages=max(1, -(-min(response.total, MAX_LISTED_ROWS) // PAGE_SIZE)),
-        day=response.day,
+        report=report,
+        paging=Paging(query.page, report.total),
         asked=query,
         choices=CHOICES,
-        narrowed=describe_filters(query, filter_names),
+        narrowed=describe_filters(query, report),
         statuses=STATUSES,
         named=named,
-        most=MAX_LISTED_ROWS,
+        hash_person=await load_person_hasher(context) if named else None,
         problem=problem,
     )

@@ -35,6 +35,8 @@ class Plot:
     ahead: str
     """Points of the forecast from today; empty if there is none."""
     today: Point
+    stored: Sequence[Point]
+    """The points that are stored month ends."""
     target: float
     """The y coordinate of the target line."""
     months: Sequence[AxisLabel]
@@ -58,13 +60,15 @@ def build_plot(months: Sequence[ComplianceMonth], target: float) -> Plot | None:
     points = [(round(LEFT + spacing * index, 1), height(share)) for index, share in enumerate(shares)]
     today_index = len(past) - 1
     first, last = past[0], past[-1]
-    description = f"Valid training by month: {first.percent}% in {_month_name(first)}, {last.percent}% now"
+    latest = "now" if last.basis in ("", "current") else f"in {_month_name(last)}"
+    description = f"Valid training by month: {first.percent}% in {_month_name(first)}, {last.percent}% {latest}"
     if len(months) > len(past):
         description += f", forecast {months[-1].percent}% in {_month_name(months[-1])} with no further training"
     return Plot(
         past=_polyline(points[: today_index + 1]),
         ahead=_polyline(points[today_index:]) if len(points) > today_index + 1 else "",
         today=points[today_index],
+        stored=[point for point, month in zip(points, months, strict=True) if month.basis == "stored"],
         target=height(target),
         months=[AxisLabel(at, _short_month_name(month)) for (at, _), month in zip(points, months, strict=True)],
         scale=[

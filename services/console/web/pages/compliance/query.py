@@ -1,21 +1,28 @@
 """Parses the compliance pages' filters and queries the competency service."""
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass
-from typing import Final, TypeVar
+from typing import Any, Final, TypeVar
 
+from services.console.web.access.rights import Right
 from services.console.web.context import PageError, PageRequest
 from services.console.web.form_dates import DATE_FORMAT_MESSAGE, parse_form_date
 from services.console.web.page_helpers import (
     fetch_optional,
     parse_number,
 )
+from shared.contracts.choices import MAX_COMPLIANCE_ROWS
+from shared.contracts.compliance import ComplianceReport, ComplianceRow
 from shared.contracts.operation import Operation
-from shared.formats.cstf import SUBJECTS
 
-Result = TypeVar("Result")
+Report = TypeVar("Report", bound=ComplianceReport)
 
-GROUPINGS: Final = {"subject": "Subject", "organisation": "Organisation", "staff-group": "Staff group"}
+GROUPINGS: Final = {
+    "subject": "Subject",
+    "division": "Division",
+    "organisation": "Organisation",
+    "staff-group": "Staff group",
+}
 """The dimensions that statistics can be grouped by."""
 
 STATUSES: Final = {
@@ -35,17 +42,19 @@ CHOICES: Final = {
 }
 """The status filters for the list of people."""
 
-FILTER_PARAMS: Final = {"subject": "subject", "organisation": "organisation", "staff-group": "staff_group"}
+FILTER_PARAMS: Final = {
+    "subject": "subject",
+    "division": "organisation",
+    "organisation": "organisation",
+    "staff-group": "staff_group",
+}
 """The service's filter parameter for each dimension."""
 
 UNASSIGNED: Final = "-"
 """The URL value for people with no organisation or staff group. An empty value means everyone."""
 
-_SUBJECTS: Final = {key: title.capitalize() for title, key in SUBJECTS.items()}
-
 PAGE_SIZE: Final = 50
-MAX_LISTED_ROWS: Final = 5_000
-"""The limit on rows listed on pages; a download contains all rows."""
+MAX_PAGE: Final = MAX_COMPLIANCE_ROWS // PAGE_SIZE
 
 
 @dataclass(frozen=True, slots=True)
@@ -58,17 +67,56 @@ class ComplianceQuery:
     subject: str = ""
     organisation: str = ""
     staff_group: str = ""
+    direct: bool = False
+    """Whether the organisations beneath ``organisation`` are left out."""
     page: int = 1
 
     @property
-    def params(self) -> dict[str, str]:
+    def params(self) -> dict[str, Any]:
         """The query parameters for the service."""
         return {name: "" if value == UNASSIGNED else value for name, value in self.kept.items() if value}
 
     @property
     def kept(self) -> dict[str, str]:
         """The filters carried from page to page."""
-        return {"day": self.day, **{name: getattr(self, name) for name in FILTER_PARAMS.values()}}
+        filters = {name: getattr(self, name) for name in FILTER_PARAMS.values()}
+        return {"day": self.day, **filters, "direct": "true" if self.direct else ""}
+
+    def narrow_to(self, row: ComplianceRow) -> dict[str, str]:
+        """Return the filters that select the people of one row."""
+        filters = self.kept | {FILTER_PARAMS[self.by]: row.key or UNASSIGNED}
+        if FILTER_PARAMS[self.by] == "organisation":
+            filters["direct"] = "true" if row.direct else ""
+        return filters
+
+    @property
+    def audit_subject(self) -> str:
+        """The filters, for the audit trail."""
+        return ", ".join(name if name == "direct" else value for name, value in self.kept.items() if value)
+
+
+@dataclass(frozen=True, slots=True)
+class Paging:
+    """One page of ``total`` rows."""
+
+    page: int
+    total: int
+    size: int = PAGE_SIZE
+
+    @property
+    def pages(self) -> int:
+        """The number of pages."""
+        return max(1, -(-self.total // self.size))
+
+    @property
+    def offset(self) -> int:
+        """The number of rows on earlier pages."""
+        return (self.page - 1) * self.size
+
+    @property
+    def end(self) -> int:
+        """The number of rows up to the end of this page."""
+        return min(self.offset + self.size, self.total)
 
 
 def parse_query(get_value: Callable[[str], str]) -> tuple[ComplianceQuery, tuple[str, str] | None]:
@@ -84,24 +132,44 @@ def parse_query(get_value: Callable[[str], str]) -> tuple[ComplianceQuery, tuple
         subject=get_value("subject"),
         organisation=get_value("organisation"),
         staff_group=get_value("staff_group"),
-        page=max(1, parse_number(page, MAX_LISTED_ROWS // PAGE_SIZE)),
+        direct=get_value("direct") == "true" and bool(get_value("organisation")),
+        page=max(1, parse_number(page, MAX_PAGE)),
     ), problem
 
 
-def describe_filters(query: ComplianceQuery, names: Mapping[str, str]) -> list[tuple[str, str]]:
-    """Describe the active filters. ``names`` supplies the organisation's display name."""
-    labels = {"subject": "Subject", "organisation": "Organisation", "staff_group": "Staff group"}
-    chosen = {name: getattr(query, name) for name in labels}
-    return [
-        (labels[name], "none" if value == UNASSIGNED else names.get(name) or _SUBJECTS.get(value, value))
-        for name, value in chosen.items()
-        if value
-    ]
+def describe_filters(query: ComplianceQuery, report: ComplianceReport) -> list[tuple[str, str]]:
+    """Describe the active filters, with the names that the report gives them."""
+    organisation = report.organisation_path[-1].name if report.organisation_path else query.organisation
+    filters = (
+        ("Subject", report.subject_name or query.subject),
+        ("Organisation", f"{organisation} (itself)" if query.direct else organisation),
+        ("Staff group", query.staff_group),
+    )
+    return [(label, "none" if name == UNASSIGNED else name) for label, name in filters if name]
 
 
-async def fetch_compliance(context: PageRequest, operation: Operation[..., Result], **params: object) -> Result:
-    """Return the service's response. Raises PageError."""
-    response = await fetch_optional(context, operation.at(context.vpd), **params)
-    if response is None:
+def name_row(row: ComplianceRow) -> str:
+    """Return a row's label. A division's own row holds only the people who are not in one of its wards."""
+    return f"{row.name} (itself)" if row.direct else row.name or "None"
+
+
+def get_target(context: PageRequest, report: ComplianceReport) -> float:
+    """Return the target, which for a stored month end is the one in force then."""
+    return (report.rules or context.trust.compliance).target_percent
+
+
+def join_organisations(organisations: Sequence[str] | None) -> str | None:
+    """Return the filter ``within``."""
+    return None if organisations is None else ",".join(organisations)
+
+
+async def fetch_compliance(
+    context: PageRequest, operation: Operation[..., Report], right: Right | None = None, **params: object
+) -> Report:
+    """Return a report of the organisations for which the user has ``right``, or the page's right. Raises PageError."""
+    within = join_organisations(context.organisations_for(right) if right else context.organisations)
+    response = await fetch_optional(context, operation.at(context.vpd), within=within, **params)
+    # A service of an earlier release ignores ``within``, and sends no rules.
+    if response is None or (within is not None and response.rules is None):
         raise PageError(503, "The competency service did not respond. Try again in a moment.")
     return response

@@ -1,0 +1,77 @@
+"""Queries for stored month-end figures. A row is written once and never changed."""
+
+import asyncio
+from datetime import date, datetime
+from typing import Final, NamedTuple
+
+import msgspec
+from sqlalchemy import text
+from sqlalchemy.ext.asyncio import AsyncConnection
+
+from services.competency.compliance.reporting.figures import Figures
+from shared.common.clock import LONDON
+from shared.config.compliance import ComplianceSettings
+
+
+class MonthEnd(NamedTuple):
+    """A month's stored figures. ``stored_on`` is after ``day`` if the bridge could not store them on the day."""
+
+    day: date
+    stored_on: date
+    figures: Figures
+
+
+async def load_month_ends(connection: AsyncConnection, vpd: str, first: date, last: date) -> list[MonthEnd]:
+    """Return the month ends stored for the days from ``first`` to ``last``, oldest first."""
+    rows = (await connection.execute(_SELECT, {"vpd": vpd, "first": first, "last": last})).all()
+    return [
+        MonthEnd(day, at.astimezone(LONDON).date(), await asyncio.to_thread(_DECODER.decode, figures))
+        for day, at, figures in rows
+    ]
+
+
+async def add_month_end(
+    connection: AsyncConnection, vpd: str, day: date, at: datetime, figures: Figures, settings: ComplianceSettings
+) -> bool:
+    """Store a month end with the rules in force. Return False if it had been stored already."""
+    content = {"figures": msgspec.json.encode(figures).decode(), "settings": settings.model_dump_json()}
+    return await connection.scalar(_INSERT, {"vpd": vpd, "day": day, "at": at} | content) is not None
+
+
+async def is_loading(connection: AsyncConnection, vpd: str) -> bool:
+    """Whether a file is partly applied to the trust, or people are waiting to be derived again."""
+    return bool(await connection.scalar(_IS_LOADING, {"vpd": vpd}))
+
+
+_DECODER: Final = msgspec.json.Decoder(Figures)
+
+_SELECT: Final = text("""
+SELECT day, stored_at, CAST(figures AS text) FROM competency.month_ends
+WHERE vpd = :vpd AND day BETWEEN :first AND :last ORDER BY day
+""")
+
+_INSERT: Final = text("""
+INSERT INTO competency.month_ends (vpd, day, stored_at, figures, settings)
+VALUES (:vpd, :day, :at, CAST(CAST(:figures AS text) AS json), CAST(CAST(:settings AS text) AS json))
+ON CONFLICT DO NOTHING RETURNING day
+""")
+
+_IS_LOADING: Final = text("""
+WITH complete AS (
+    SELECT coalesce(max(upto) FILTER (WHERE stream <> 'lms'), 0) AS esr,
+        coalesce(max(upto) FILTER (WHERE stream = 'lms'), 0) AS lms
+    FROM competency.gates WHERE vpd = :vpd
+)
+SELECT EXISTS (SELECT FROM competency.again WHERE vpd = :vpd)
+    OR EXISTS (SELECT FROM competency.shared_updates WHERE vpd = :vpd)
+    OR EXISTS (
+        SELECT FROM (
+            SELECT vpd, stream, file_no FROM competency.waiting UNION SELECT vpd, stream, file_no FROM competency.heard
+        ) AS f LEFT JOIN competency.gates g USING (vpd, stream) WHERE f.vpd = :vpd AND f.file_no > coalesce(g.upto, 0))
+    OR EXISTS (SELECT FROM competency.people WHERE vpd = :vpd AND file_no > complete.esr)
+    OR EXISTS (
+        SELECT FROM competency.facts WHERE vpd = :vpd AND file_no > CASE
+            WHEN entity IN ('completion', 'certification') THEN complete.lms ELSE complete.esr END)
+FROM complete
+""")
+"""A gate holds the newest file whose records and events have all arrived, so data from a later file is incomplete."""

@@ -1,0 +1,1 @@
+"""Counts and lists for compliance reports. No I/O: ``compliance.reports`` loads the data."""

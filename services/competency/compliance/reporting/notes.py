@@ -1,0 +1,107 @@
+"""States how a report was made, as data and as sentences that pages, files and the command line all show."""
+
+from collections.abc import Iterator, Mapping
+from datetime import date
+from typing import Final, Literal
+
+import msgspec
+
+from services.competency.compliance.organisations import OrganisationTree
+from services.competency.compliance.reporting.figures import Counts, ReportRules
+from services.competency.compliance.reporting.scope import ComplianceScope
+from shared.common.counts import format_count
+from shared.common.json_types import Json
+
+Basis = Literal["current", "stored", "recalculated", "forecast"]
+
+_BASES: Final[dict[Basis, str]] = {
+    "current": "Based on today's staff and training.",
+    "recalculated": "Recalculated from today's staff, absences and rules. It changes when someone joins or leaves.",
+    "forecast": "A forecast for today's staff, absences and rules, with no further training.",
+}
+_SOURCES: Final = {
+    "first": "ESR's requirements, or the trust's rules for people who have none",
+    "added": "ESR's requirements and the trust's rules together",
+    "only": "ESR's requirements",
+    "ignored": "the trust's rules",
+}
+
+
+def choose_basis(day: date, today: date) -> Basis:
+    """Return the basis of figures that are worked out from current data."""
+    return "current" if day == today else "recalculated" if day < today else "forecast"
+
+
+def describe_report(
+    scope: ComplianceScope,
+    rules: ReportRules,
+    total: Counts,
+    tree: OrganisationTree,
+    subject_titles: Mapping[str, str],
+    *,
+    basis: Basis,
+    stored_on: date | None = None,
+) -> Json:
+    """Return the keys that every report has: see ``shared.contracts.compliance.ComplianceReport``."""
+    path = reversed(tree.ancestors(scope.organisation)) if scope.organisation else ()
+    organisations = [{"key": key, "name": tree.name(key) or key} for key in path]
+    subject_name = subject_titles.get(scope.subject or "", scope.subject or "")
+    people = {name: getattr(total, name) for name in ("absent_people", "left_out_absent", "left_out_starters")}
+    return {
+        "basis": basis,
+        "stored_on": stored_on.isoformat() if stored_on else None,
+        "rules": msgspec.structs.asdict(rules) | people,
+        "notes": [
+            _describe_stored(scope.day, stored_on) if stored_on else _BASES[basis],
+            *_describe_scope(scope, tree, subject_name),
+            *_describe_rules(rules, total),
+        ],
+        "organisation_path": organisations,
+        "subject_name": subject_name,
+    }
+
+
+def _describe_stored(day: date, stored_on: date) -> str:
+    when = f"{stored_on.day} {stored_on:%B %Y}"
+    if stored_on <= day:
+        return f"Month-end figures, stored on {when}. They do not change."
+    return (
+        f"Month-end figures, stored {format_count((stored_on - day).days, 'day')} late, on {when}, from that day's "
+        "staff and rules: anyone who left in between is missing. They do not change."
+    )
+
+
+def _describe_scope(scope: ComplianceScope, tree: OrganisationTree, subject_name: str) -> Iterator[str]:
+    filters = []
+    if (key := scope.organisation) is not None:
+        beneath = f" {'without' if scope.direct else 'with'} those beneath it" if key and tree.children(key) else ""
+        filters.append(f"organisation {tree.name(key) or key or 'none'}{beneath}")
+    if scope.staff_group is not None:
+        filters.append(f"staff group {scope.staff_group or 'none'}")
+    if scope.subject is not None:
+        filters.append(f"subject {subject_name or 'none'}")
+    if filters:
+        yield f"Covers only {'; '.join(filters)}."
+    if scope.within is not None:
+        names = ", ".join(sorted(tree.name(key) or key for key in scope.within))
+        yield f"Limited to people with an assignment in or beneath: {names or 'no organisation'}."
+
+
+def _describe_rules(rules: ReportRules, total: Counts) -> Iterator[str]:
+    absent = "People on a long absence, such as maternity leave or a career break,"
+    if rules.exclude_absent:
+        yield f"{absent} are left out: {_count_people(total.left_out_absent)}."
+    else:
+        yield f"{absent} are counted: {_count_people(total.absent_people)}."
+    if rules.starter_grace_days:
+        grace = format_count(rules.starter_grace_days, "day")
+        yield f"Starters are left out for their first {grace}: {_count_people(total.left_out_starters)}."
+    else:
+        yield "Starters have no grace period."
+    higher = " A higher level meets a lower one." if rules.higher_levels else ""
+    yield f"Required training follows {_SOURCES[rules.esr_requirements]}.{higher}"
+    yield "Each person counts once, in the organisation and staff group of their main assignment."
+
+
+def _count_people(count: int) -> str:
+    return format_count(count, "person", "people")

@@ -1,0 +1,121 @@
+"""Lists the people behind the figures: a row for each requirement, or a matrix of person by subject."""
+
+from collections.abc import Iterable, Mapping, Sequence
+from datetime import date
+from functools import cache, cached_property
+from operator import itemgetter
+
+from services.competency.compliance.holdings import Holding, latest_expiries
+from services.competency.compliance.organisations import OrganisationTree
+from services.competency.compliance.reporting.figures import (
+    Counts,
+    extract_rules,
+    group_by_subject,
+    list_organisations,
+    list_subject_titles,
+)
+from services.competency.compliance.reporting.notes import Basis, describe_report
+from services.competency.compliance.reporting.scope import ComplianceScope, select_members
+from services.competency.compliance.reporting.tables import list_columns
+from services.competency.compliance.requirements import Requirement, Requirements
+from services.competency.compliance.staff import Individual
+from services.competency.compliance.status import NEVER_EXPIRES, STATUS_FILTERS, status_on
+from shared.common.json_types import Json
+from shared.contracts.choices import ComplianceStatus
+
+Holdings = Mapping[str, Sequence[Holding]]
+
+
+class PeopleTables:
+    """The people in one scope. Names, e-mail addresses and managers are included only with ``reveal``."""
+
+    def __init__(
+        self,
+        individuals: Sequence[Individual],
+        requirements: Requirements,
+        scope: ComplianceScope,
+        basis: Basis,
+        *,
+        reveal: bool,
+    ) -> None:
+        self._individuals = individuals
+        self._day = scope.day
+        self._reveal = reveal
+        self._titles = list_subject_titles(requirements)
+        members = select_members(individuals, requirements, scope)
+        self.members = sorted(
+            (member for member in members if member.exclusion is None),
+            key=lambda member: self._sort_key(member.individual),
+        )
+        """The people who count, in the order of the matrix."""
+        people = Counts(
+            absent_people=sum(member.individual.is_absent for member in self.members),
+            left_out_absent=sum(member.exclusion == "absent" for member in members),
+            left_out_starters=sum(member.exclusion == "starter" for member in members),
+        )
+        tree = OrganisationTree(list_organisations(requirements.organisations, members))
+        rules = extract_rules(requirements.settings)
+        self._description = describe_report(scope, rules, people, tree, self._titles, basis=basis)
+
+    def build_list(self, holdings: Holdings, status: ComplianceStatus, page: slice) -> Json:
+        """Return a row for each person and requirement with a status: never achieved first, then by expiry."""
+        is_wanted = cache(lambda until: status_on(self._day, until) in STATUS_FILTERS[status])
+        matches: list[tuple[date, Individual, Requirement, date | None]] = []
+        for individual, needs, _ in sorted(self.members, key=lambda member: member.individual.person_id):
+            expiries = latest_expiries(holdings.get(individual.human, ()), self._day)
+            dated = ((need, need.valid_until(expiries)) for need in needs)
+            matches += [(until or date.min, individual, need, until) for need, until in dated if is_wanted(until)]
+        matches.sort(key=itemgetter(0))
+        rows = [
+            self._describe_person(individual, {"subject": need.subject, **self._describe_status(need, until)})
+            for _, individual, need, until in matches[page]
+        ]
+        return {"day": self._day.isoformat(), "status": status, "total": len(matches), "rows": rows} | self._description
+
+    def build_matrix(self, holdings: Holdings, page: slice) -> Json:
+        """Return a row for each person, with ``cells``: one for each of ``subjects``, None where it is not required."""
+        needed = {need.subject for needs in {member.needs for member in self.members} for need in needs}
+        subjects = list_columns(needed, self._titles)
+        rows = []
+        for individual, needs, _ in self.members[page]:
+            expiries = latest_expiries(holdings.get(individual.human, ()), self._day)
+            by_subject = group_by_subject(needs)
+            cells = [self._describe_worst(by_subject.get(subject["key"], ()), expiries) for subject in subjects]
+            rows.append(self._describe_person(individual, {"cells": cells}))
+        report = {"day": self._day.isoformat(), "subjects": subjects, "total": len(self.members), "rows": rows}
+        return report | self._description
+
+    def _sort_key(self, person: Individual) -> tuple[str, ...]:
+        """Sort by organisation, then by surname if names are shown."""
+        name = person.name.casefold() if self._reveal else ""
+        return person.organisation_name.casefold(), name.rpartition(" ")[2], name, person.person_id
+
+    def _describe_worst(self, needs: Iterable[Requirement], expiries: Mapping[str, date]) -> Json | None:
+        """Describe the requirement that was never met or ends first: a subject is met only if all its levels are."""
+        dated = [(need, need.valid_until(expiries)) for need in needs]
+        return self._describe_status(*min(dated, key=lambda item: item[1] or date.min)) if dated else None
+
+    def _describe_status(self, need: Requirement, until: date | None) -> Json:
+        expires_on = until.isoformat() if until and until != NEVER_EXPIRES else None
+        return {"status": status_on(self._day, until), "expires_on": expires_on, "requirement": need.title}
+
+    def _describe_person(self, person: Individual, training: Json) -> Json:
+        row = {
+            "person_id": person.person_id,
+            "employee_number": person.employee_number,
+            "organisation_id": person.organisation_id,
+            "organisation": person.organisation_name,
+            "staff_group": person.staff_group,
+            "position": person.position_name,
+            "absent": person.is_absent,
+            **training,
+        }
+        if self._reveal:
+            manager = self._by_person_id.get(person.manager_person_id)
+            row |= {"name": person.name, "email": person.email}
+            row |= {"manager": manager.name if manager else "", "manager_email": manager.email if manager else ""}
+        return row
+
+    @cached_property
+    def _by_person_id(self) -> dict[str, Individual]:
+        return {key: individual for individual in self._individuals for key in individual.person_ids}

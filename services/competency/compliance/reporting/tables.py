@@ -1,0 +1,129 @@
+"""Turns figures into statistics and into the matrix of organisation by subject."""
+
+from collections import defaultdict
+from collections.abc import Iterable, Mapping, Sequence
+from datetime import date
+from typing import Any
+
+from services.competency.compliance.organisations import OrganisationTree
+from services.competency.compliance.reporting.divisions import find_level
+from services.competency.compliance.reporting.figures import (
+    Counts,
+    Figures,
+    Group,
+    add_counts,
+    compute_percent,
+    select_groups,
+)
+from services.competency.compliance.reporting.notes import Basis, describe_report
+from services.competency.compliance.reporting.scope import ComplianceScope
+from services.competency.compliance.status import STATUSES
+from shared.common.json_types import Json
+from shared.contracts.choices import ComplianceGrouping, MatrixGrouping
+
+
+class FigureTables:
+    """The figures in one scope."""
+
+    def __init__(self, figures: Figures, scope: ComplianceScope, basis: Basis, stored_on: date | None = None) -> None:
+        self._scope = scope
+        self._titles = figures.subject_titles
+        self._tree = OrganisationTree(figures.organisations)
+        self._groups = select_groups(figures, self._tree, scope)
+        self._total = add_counts(group.total for group in self._groups)
+        self._description = describe_report(
+            scope, figures.rules, self._total, self._tree, self._titles, basis=basis, stored_on=stored_on
+        )
+
+    def build_statistics(self, by: ComplianceGrouping) -> Json:
+        """Return the counts for each group that needs any training, and in total."""
+        rows: list[Json] = []
+        if by == "subject":
+            by_subject = _add_by_subject(self._groups)
+            rows = [_to_row({"key": key, "name": self._titles[key]}, counts) for key, counts in by_subject.items()]
+        elif by != "trust":
+            rows = [_to_row(label, add_counts(group.total for group in groups)) for label, groups in self._split(by)]
+        total = _to_row({"key": "", "name": ""}, self._total)
+        return {"day": self._scope.day.isoformat(), "by": by, "rows": _sort(rows), "total": total} | self._description
+
+    def build_matrix(self, by: MatrixGrouping) -> Json:
+        """Return the statistics with ``cells``: one for each of ``subjects``, None where it is not required."""
+        subjects = list_columns(_add_by_subject(self._groups), self._titles)
+
+        def to_matrix_row(label: Json, groups: Sequence[Group]) -> Json:
+            by_subject = _add_by_subject(groups)
+            cells = [_to_cell(by_subject.get(subject["key"])) for subject in subjects]
+            return _to_row(label, add_counts(group.total for group in groups)) | {"cells": cells}
+
+        return {
+            "day": self._scope.day.isoformat(),
+            "by": by,
+            "subjects": subjects,
+            "rows": _sort(to_matrix_row(label, groups) for label, groups in self._split(by)),
+            "total": to_matrix_row({"key": "", "name": ""}, self._groups),
+        } | self._description
+
+    def _split(self, by: MatrixGrouping) -> list[tuple[Json, list[Group]]]:
+        """Return each row's label and groups."""
+        level = find_level(self._tree, self._scope)
+        rows: dict[str, list[Group]] = defaultdict(list)
+        for group in self._groups:
+            key = group.staff_group if by == "staff-group" else group.organisation_id
+            rows[level.find_row(key) if by == "division" else key].append(group)
+        if by == "staff-group":
+            return [({"key": key, "name": key}, groups) for key, groups in rows.items()]
+        return [
+            (self._label_organisation(key, rolls_up=by == "division" and key not in level.parents), groups)
+            for key, groups in rows.items()
+        ]
+
+    def _label_organisation(self, key: str, *, rolls_up: bool) -> Json:
+        has_children = bool(key and self._tree.children(key))
+        return {
+            "key": key,
+            "name": self._tree.name(key) or key,
+            "rolls_up": has_children and rolls_up,
+            "direct": has_children and not rolls_up,
+        }
+
+
+def list_columns(subjects: Iterable[str], titles: Mapping[str, str]) -> list[Json]:
+    """Return a matrix's columns in order of title."""
+    return [
+        {"key": key, "name": titles[key]} for key in sorted(subjects, key=lambda key: (titles[key].casefold(), key))
+    ]
+
+
+def _add_by_subject(groups: Iterable[Group]) -> dict[str, Counts]:
+    parts: dict[str, list[Counts]] = defaultdict(list)
+    for group in groups:
+        for subject, counts in group.subjects.items():
+            parts[subject].append(counts)
+    return {subject: total for subject, counts in parts.items() if (total := add_counts(counts)).required}
+
+
+def _to_row(label: Json, counts: Counts) -> Json:
+    statuses: Json = {status: getattr(counts, status) for status in STATUSES}
+    return label | {
+        "people": counts.people,
+        "lacking_people": counts.lacking_people,
+        "required": counts.required,
+        **statuses,
+        "valid": counts.valid,
+        "percent": compute_percent(counts.valid, counts.required),
+        "absent_people": counts.absent_people,
+    }
+
+
+def _to_cell(counts: Counts | None) -> dict[str, Any] | None:
+    if counts is None:
+        return None
+    return {
+        "required": counts.required,
+        "valid": counts.valid,
+        "percent": compute_percent(counts.valid, counts.required),
+    }
+
+
+def _sort(rows: Iterable[Json]) -> list[Json]:
+    return sorted((row for row in rows if row["required"]), key=lambda row: (row["name"].casefold(), row["key"]))

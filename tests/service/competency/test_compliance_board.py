@@ -1,0 +1,151 @@
+"""Divisions, managers' limits, matrices, and the people that a trust's rules leave out."""
+
+import csv
+import io
+from collections.abc import AsyncIterator, Mapping
+from datetime import date
+from typing import Any
+
+import pytest
+from openpyxl import load_workbook
+from rich.console import Console
+
+from esrbridge.commands.compliance_tables import print_report
+from services.competency.compliance import reports
+from services.competency.compliance.export import as_csv, as_xlsx
+from services.competency.compliance.trend import compute_trend
+from shared.events import Job
+from tests.service.competency.compliance_rig import FIRE, SAFE1, ComplianceRig, achieved, person, running_rig
+
+RULES = [
+    {"subject": "fire_safety"},
+    {"subject": "safeguarding_adults", "level": "1", "staff_groups": ["Nursing"]},
+    {"subject": "safeguarding_adults", "level": "2", "organisations": ["oak"]},
+]
+PARENTS = {"trust": "", "medicine": "trust", "surgery": "trust", "ash": "medicine", "elm": "medicine", "oak": "surgery"}
+
+
+def placed(person_id: str, organisation: str, **overrides: Any) -> Any:
+    return person(person_id, organisation_id=organisation, organisation_name=organisation.title(), **overrides)
+
+
+async def seed_hospital(rig: ComplianceRig) -> None:
+    """Six people. 2 is absent, 3 also works in another division, 4 is new, 5 manages, and ESR has not sent 6's ward."""
+    await rig.deliver_organisations(PARENTS)
+    await rig.deliver_people(
+        placed("1", "ash", manager_person_id="5", email="one@trust.example"),
+        placed("2", "ash", paused=True),
+        placed("3", "elm", jobs=(Job("A", organisation_id="elm"), Job("B", organisation_id="oak"))),
+        placed("4", "oak", staff_group="Estates", hire_date="2026-02-02"),
+        placed("5", "medicine", staff_group="Estates", email="five@trust.example"),
+        placed("6", "stray", staff_group="Estates"),
+    )
+    await rig.deliver_records(
+        achieved("1", FIRE, "2025-01-01", "2027-01-01"),
+        achieved("1", SAFE1, "2025-01-01", "2026-03-20"),
+        achieved("3", SAFE1, "2025-01-01", "2028-01-01"),
+        achieved("5", FIRE, "2024-01-01", "2026-01-01"),
+    )
+
+
+@pytest.fixture
+async def rig(database: str, passwords: Mapping[str, str]) -> AsyncIterator[ComplianceRig]:
+    async with running_rig(database, passwords, {"rules": RULES}) as running:
+        await seed_hospital(running)
+        yield running
+
+
+async def count_people(rig: ComplianceRig, by: Any = "division", **filters: Any) -> dict[str, int]:
+    report = await rig.statistics(by, **filters)
+    assert sum(row["people"] for row in report["rows"]) == report["total"]["people"]
+    marks = {(True, False): "+", (False, True): " itself", (False, False): ""}
+    return {row["name"] + marks[row["rolls_up"], row["direct"]]: row["people"] for row in report["rows"]}
+
+
+def as_text(report: dict[str, Any]) -> str:
+    output = io.StringIO()
+    print_report(report, Console(file=output, soft_wrap=True, width=40))
+    return " ".join(output.getvalue().split())
+
+
+async def test_divisions_roll_up_and_count_nobody_twice(rig: ComplianceRig) -> None:
+    assert await count_people(rig) == {"Medicine+": 4, "Surgery+": 1, "Stray": 1}
+    assert await count_people(rig, organisation="medicine") == {"Ash": 2, "Elm": 1, "Medicine itself": 1}
+    assert await count_people(rig, "organisation", organisation="medicine", direct=True) == {"Medicine itself": 1}
+    assert await count_people(rig, organisation="ash") == {"Ash": 2}
+    assert await count_people(rig, organisation="trust") == {"Medicine+": 4, "Surgery+": 1}
+    assert await count_people(rig, organisation="unknown") == {}
+    assert {row["person_id"] for row in await rig.people(organisation="medicine")} == {"1", "2", "3", "5"}
+
+
+async def test_every_report_keeps_to_a_managers_organisations(rig: ComplianceRig) -> None:
+    assert await count_people(rig, within={"medicine", "ash"}) == {"Ash": 2, "Elm": 1, "Medicine itself": 1}
+    assert await count_people(rig, within={"ash", "elm"}) == {"Ash": 2, "Elm": 1}
+    assert await count_people(rig, within={"ash"}, organisation="surgery") == {}
+    for within, people, required in (({"surgery"}, ["3", "4"], 5), (set(), [], 0)):
+        matrix = await rig.report(reports.compute_people_matrix, within=within)
+        assert [row["person_id"] for row in matrix["rows"]] == people
+        assert len(await rig.people(within=within)) == required
+        assert (await rig.report(reports.compute_matrix, "organisation", within=within))["total"][
+            "required"
+        ] == required
+        trend = await rig.report(compute_trend, 1, within=within)
+        assert max((month["required"] for month in trend["months"]), default=0) == required
+
+
+async def test_ward_matrix_has_a_cell_for_each_required_subject(rig: ComplianceRig) -> None:
+    matrix = await rig.report(reports.compute_matrix, "organisation")
+    assert [subject["name"] for subject in matrix["subjects"]] == ["Fire safety", "Safeguarding adults"]
+    cells = {
+        row["key"]: [cell and (cell["valid"], cell["required"]) for cell in row["cells"]]
+        for row in (*matrix["rows"], matrix["total"])
+    }
+    assert cells == {
+        "ash": [(1, 2), (1, 2)], "elm": [(0, 1), (1, 2)], "medicine": [(0, 1), None], "oak": [(0, 1), (0, 1)],
+        "stray": [(0, 1), None], "": [(1, 6), (2, 5)],
+    }  # fmt: skip
+    ash, _, medicine, *_ = csv.DictReader(io.StringIO(as_csv(matrix)))
+    assert (ash["absent_people"], ash["Fire safety, %"], medicine["Safeguarding adults, %"]) == ("1", "50.0", "")
+    assert "Medicine (itself) 1 0 0.0 0.0 -" in as_text(matrix)
+
+
+async def test_people_matrix_shows_the_worst_level_and_contacts_only_with_names(rig: ComplianceRig) -> None:
+    matrix = await rig.report(reports.compute_people_matrix, reveal=True)
+    assert {row["person_id"]: [cell and cell["status"] for cell in row["cells"]] for row in matrix["rows"]} == {
+        "1": ["compliant", "due_30"], "2": ["never", "never"], "3": ["never", "never"], "4": ["never", "never"],
+        "5": ["expired", None], "6": ["never", None],
+    }  # fmt: skip
+    first, second, *_ = csv.DictReader(io.StringIO(as_csv(matrix)))
+    assert (first["manager"], first["Fire safety, expires_on"], second["absent"]) == (
+        "Fern Mockford5",
+        "2027-01-01",
+        "yes",
+    )
+    assert "2 Fern Mockford2 Ash yes NONE NONE" in as_text(matrix)
+    listed = await rig.report(reports.list_people, "due", reveal=True)
+    assert as_csv(listed).rstrip().endswith("2026-03-20,no,one@trust.example,Fern Mockford5,five@trust.example")
+    page = await rig.report(reports.compute_people_matrix, offset=2, limit=2)
+    assert (page["total"], [row["person_id"] for row in page["rows"]]) == (6, ["3", "5"])
+    for masked in (page, await rig.report(reports.list_people, "all")):
+        assert not any(word in f"{masked} {as_csv(masked)}" for word in ("Mockford", "email", "manager"))
+
+
+async def test_absent_people_and_starters_can_be_left_out_and_every_report_says_how_many(rig: ComplianceRig) -> None:
+    assert "career break, are counted: 1 person." in as_text(await rig.statistics())
+    rig.settings = rig.settings.model_copy(update={"exclude_absent": True, "starter_grace_days": 30})
+    for report in (
+        await rig.statistics("subject"),
+        await rig.report(reports.compute_matrix, "division"),
+        await rig.report(reports.list_people, "all"),
+        await rig.report(reports.compute_people_matrix),
+    ):
+        assert (report["rules"]["left_out_absent"], report["rules"]["left_out_starters"]) == (1, 1)
+        assert not {row.get("person_id") or row["key"] for row in report["rows"]} & {"2", "4", "surgery"}
+        sheet = load_workbook(io.BytesIO(as_xlsx(report)))["Rules"]
+        for shown in (as_text(report), str(list(sheet.values))):
+            assert "career break, are left out: 1 person." in shown
+            assert "Starters are left out for their first 30 days: 1 person." in shown
+    assert [(await rig.statistics(day=date(2026, 3, day)))["total"]["people"] for day in (3, 4)] == [4, 5]
+    assert (await rig.statistics(organisation="elm"))["rules"]["left_out_absent"] == 0
+    trend = await rig.report(compute_trend, 1)
+    assert [month["required"] for month in trend["months"][:3]] == [7, 7, 9]
