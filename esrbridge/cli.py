@@ -43,6 +43,7 @@ GROUPS: Final = {
     "merger": "merger",
     "reconciliation": "reconciliation",
     "mappings": "mappings",
+    "requirements": "requirements",
     "nights": "nights",
     "completions": "completions.differences",
     "withdrawals": "withdrawals",

@@ -278,6 +278,17 @@ groups:
           summary: "Trust {{ $labels.vpd }}: a draft of the mappings needs approval"
           description: "Preview it, then apply or discard it."
           runbook_url: docs/mapping.md#in-the-browser
+      - alert: RequirementsDraftWaits
+        expr: >-
+          max by (vpd) (esrbridge_attention{what="requirements-draft"}
+          unless on (vpd, what, code) esrbridge_attention_acknowledged) > 0
+        for: 1d
+        labels:
+          severity: warning
+        annotations:
+          summary: "Trust {{ $labels.vpd }}: a draft of the training requirements needs approval"
+          description: "Preview it, then apply or discard it."
+          runbook_url: docs/requirements.md#change-them-in-the-console
       - alert: MissingInEsr
         expr: >-
           max by (vpd) (esrbridge_attention{what="missing-in-esr"}

@@ -7,6 +7,7 @@ from shared import errors
 from shared.accounting import REASONS
 from shared.codes import AccountCode, Code, CompletionCode, ConfirmationCode, LmsCode, MessageCode
 from shared.config.mappings import MappingCode
+from shared.config.requirements import RequirementCode
 from shared.errors import BridgeError
 from shared.esr.faults import FileCode, RecordCode
 
@@ -19,6 +20,7 @@ _KINDS: Final[tuple[tuple[str, type[Code]], ...]] = (
     ("Account warnings", AccountCode),
     ("Messages", MessageCode),
     ("Mapping checks", MappingCode),
+    ("Requirement checks", RequirementCode),
     ("Date and renewal warnings", RenewalCode),
 )
 

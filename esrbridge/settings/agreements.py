@@ -4,7 +4,7 @@ from collections.abc import Collection, Iterator
 
 from shared.config import BridgeConfig, TrustConfig
 from shared.config.agreements import Agreement
-from shared.config.loading import LoadedSettings, TrustSection
+from shared.config.loading import LoadedSettings
 from shared.config.shared_sites import identify_site, list_same_site, list_site_partners
 from shared.config.validation_errors import SettingsError
 
@@ -16,10 +16,10 @@ def find_warnings(reading: LoadedSettings) -> list[SettingsError]:
     known = {section.vpd for section in reading.sections}
     warnings = []
     for section, trust in sections.values():
-        warnings += [_locate(section, ("lms", "url"), *texts) for texts in _check_site(config, trust)]
+        warnings += [section.describe_problem(("lms", "url"), *texts) for texts in _check_site(config, trust)]
         for index, agreement in enumerate(trust.agreements):
             if texts := _check_agreement(config, trust, agreement, known):
-                warnings.append(_locate(section, ("agreements", index), *texts))
+                warnings.append(section.describe_problem(("agreements", index), *texts))
     return sorted(warnings, key=lambda warning: (warning.file, warning.line))
 
 
@@ -74,8 +74,3 @@ def _check_agreement(
             "Give both trusts the same URL, or remove the agreement.",
         )
     return None
-
-
-def _locate(section: TrustSection, key: tuple[str | int, ...], text: str, remedy: str) -> SettingsError:
-    path = (*section.place, *key)
-    return SettingsError(str(section.file), section.lines.line_of(path), ".".join(map(str, path)), text, remedy)

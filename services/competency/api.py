@@ -4,7 +4,6 @@ from fastapi import APIRouter
 
 from services.competency import queue, store, views
 from services.competency.comparison import store as comparisons
-from services.competency.mappings import versions
 from services.competency.mappings.commands import MappingCommands
 from shared.common.json_types import Json
 from shared.config.mappings import MappingSet, mappings_from_json
@@ -64,7 +63,7 @@ def _add_mappings(router: APIRouter, reader: TrustReader, commands: MappingComma
     async def list_history(vpd: Vpd) -> list[Json]:
         """List the changes to the mappings, newest first."""
         async with reader.trust(vpd) as connection:
-            return await versions.list_history(connection, vpd)
+            return await commands.versions.list_history(connection, vpd)
 
     @handle(router, mappings.LIST_UNMAPPED)
     async def list_unmapped(vpd: Vpd) -> list[Json]:

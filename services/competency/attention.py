@@ -7,8 +7,8 @@ from typing import Final
 from sqlalchemy import text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
-from services.competency.mappings.versions import BRIDGE_YAML
 from services.competency.uploads.verifier import MAX_WRITE_ATTEMPTS, NOT_SHOWN_WARNING
+from services.competency.versioning.store import BRIDGE_YAML
 from shared.config import TrustConfig
 from shared.contracts.issues import Issue, IssueKind
 
@@ -28,6 +28,9 @@ async def find_issues(connection: AsyncConnection, trusts: Sequence[TrustConfig]
 _ISSUES: Final = text(f"""
 SELECT v.vpd, '{IssueKind.MAPPING_DRAFT}' AS what, 1 AS number, v.at AS since
 FROM competency.mapping_versions v WHERE v.vpd = ANY(CAST(:vpd AS text[])) AND v.state = 'draft'
+UNION ALL
+SELECT v.vpd, '{IssueKind.REQUIREMENTS_DRAFT}', 1, v.at
+FROM competency.requirement_versions v WHERE v.vpd = ANY(CAST(:vpd AS text[])) AND v.state = 'draft'
 UNION ALL
 SELECT t.vpd, '{IssueKind.NOTHING_MAPPED}', 1, NULL
 FROM unnest(CAST(:vpd AS text[])) AS t(vpd)

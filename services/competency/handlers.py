@@ -14,13 +14,15 @@ from services.competency import esr_confirmations, queue, reinstatement, store
 from services.competency.comparison.comparer import FullFileComparer
 from services.competency.compliance import store as compliance
 from services.competency.deriver import NO_CAUSE, DecisionDeriver, Mappings
-from services.competency.mappings import lms_certifications, versions
+from services.competency.mappings import lms_certifications
 from services.competency.mappings.commands import MappingCommands
 from services.competency.record_parsing import parse_deletion, parse_fact
+from services.competency.rules.commands import RequirementCommands
 from services.competency.sharing import store as sharing
 from services.competency.store import PersonKey
 from services.competency.translation.catalogue import competence_names
 from services.competency.uploads.verifier import UploadVerifier
+from services.competency.versioning.store import MAPPINGS, REQUIREMENTS
 from shared import events, records
 from shared.accounting import Fate
 from shared.config import BridgeConfig
@@ -48,6 +50,7 @@ class CompetencyHandlers:
         self._facts = FactStore(store.SCHEMA)
         self.deriver = DecisionDeriver(config, self._facts, work.clock)
         self.mapping_commands = MappingCommands(work, self.deriver, self._facts)
+        self.requirement_commands = RequirementCommands(work, config)
         self.comparer = FullFileComparer(work)
         self.uploads = UploadVerifier(work, self.deriver, config.trusts)
         self._to_configure = {trust.vpd for trust in config.trusts}
@@ -121,11 +124,14 @@ class CompetencyHandlers:
         if self._reviewed_on != (today := self._work.clock.today()):
             async with self._work.engine.begin() as connection:
                 await queue.enqueue_reviews(connection, today)
+                with_new_requirements = await REQUIREMENTS.list_due_trusts(connection, today)
+            for trust_vpd in with_new_requirements:
+                await self.requirement_commands.activate_scheduled(trust_vpd)
             self._reviewed_on = today
         await self._queue_shared_updates()
         async with self._work.reading() as connection:
             trusts = [
-                trust_vpd for trust_vpd in await versions.list_due_trusts(connection, today) if vpd in ("", trust_vpd)
+                trust_vpd for trust_vpd in await MAPPINGS.list_due_trusts(connection, today) if vpd in ("", trust_vpd)
             ]
             waiting = await queue.list_queued(connection, REDERIVE_BATCH_SIZE, vpd)
         for trust_vpd in trusts:

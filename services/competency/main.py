@@ -8,6 +8,7 @@ from services.competency.compliance.api import add_compliance_routes
 from services.competency.compliance.month_ends import create_month_end_task
 from services.competency.handlers import CompetencyHandlers
 from services.competency.republish import build_publishers
+from services.competency.rules.api import add_requirement_routes
 from services.competency.schema import METADATA
 from services.competency.subject_access import PERSONAL_DATA
 from services.competency.training_record.api import add_training_record_route
@@ -33,6 +34,7 @@ def build(context: Context) -> Component:
         router = make_router(context.reader, competency.mapping_commands)
         add_compliance_routes(router, context.reader, context.config, context.clock)
         add_training_record_route(router, context.reader, context.config, context.clock)
+        add_requirement_routes(router, context.reader, competency.requirement_commands)
         return add_export_route(router, NAME, context.reader, PERSONAL_DATA)
 
     give_up, lanes = context.work.dead_letter, context.lanes

@@ -83,19 +83,51 @@ DECISIONS: Final = Table(
     Index("decisions_by_verdict", "vpd", "verdict"),
 )
 
-MAPPING_VERSIONS: Final = Table(
-    "mapping_versions",
+
+def _define_versions(kind: str) -> Table:
+    return Table(
+        f"{kind}_versions",
+        METADATA,
+        Column("vpd", Text, primary_key=True),
+        Column("version", BigInteger, primary_key=True, autoincrement=False),
+        Column("state", Text, nullable=False, comment="draft, applied or discarded"),
+        Column("base", BigInteger, nullable=False, comment="the version that was in force when the draft was begun"),
+        Column("before", BigInteger, comment="the version that this one took the place of"),
+        Column("content", JSONB, nullable=False),
+        Column("who", Text, nullable=False),
+        Column("why", Text, nullable=False),
+        Column("at", DateTime(timezone=True), nullable=False),
+        Index(f"{kind}_one_draft", "vpd", unique=True, postgresql_where=text("state = 'draft'")),
+    )
+
+
+def _define_actions(kind: str) -> Table:
+    return Table(
+        f"{kind}_actions",
+        METADATA,
+        Column("vpd", Text, primary_key=True),
+        Column("id", BigInteger, Identity(always=True), primary_key=True),
+        Column("at", DateTime(timezone=True), nullable=False),
+        Column("who", Text, nullable=False),
+        tables.credential_column(),
+        Column("action", Text, nullable=False, comment="draft, discard, apply, begin or undo"),
+        Column("version", BigInteger, nullable=False),
+        Column("why", Text, nullable=False),
+    )
+
+
+MAPPING_VERSIONS: Final = _define_versions("mapping")
+MAPPING_ACTIONS: Final = _define_actions("mapping")
+REQUIREMENT_VERSIONS: Final = _define_versions("requirement")
+REQUIREMENT_ACTIONS: Final = _define_actions("requirement")
+
+REQUIREMENT_STATE: Final = Table(
+    "requirement_state",
     METADATA,
     Column("vpd", Text, primary_key=True),
-    Column("version", BigInteger, primary_key=True, autoincrement=False),
-    Column("state", Text, nullable=False, comment="draft, applied or discarded"),
-    Column("base", BigInteger, nullable=False, comment="the version that was in force when the draft was begun"),
-    Column("before", BigInteger, comment="the version that this one took the place of"),
-    Column("content", JSONB, nullable=False),
-    Column("who", Text, nullable=False),
-    Column("why", Text, nullable=False),
-    Column("at", DateTime(timezone=True), nullable=False),
-    Index("mapping_one_draft", "vpd", unique=True, postgresql_where=text("state = 'draft'")),
+    Column("version", BigInteger, nullable=False, comment="active; 0: the requirements of bridge.yaml"),
+    Column("next_version", BigInteger, comment="applied, and active from a later day"),
+    Column("next_on", Date),
 )
 
 MAPPING_STATE: Final = Table(
@@ -106,19 +138,6 @@ MAPPING_STATE: Final = Table(
     Column("next_version", BigInteger, comment="applied, and in force from a later day on"),
     Column("next_on", Date),
     Column("configured", JSONB, comment="the mappings of bridge.yaml, in force as version 0"),
-)
-
-MAPPING_ACTIONS: Final = Table(
-    "mapping_actions",
-    METADATA,
-    Column("vpd", Text, primary_key=True),
-    Column("id", BigInteger, Identity(always=True), primary_key=True),
-    Column("at", DateTime(timezone=True), nullable=False),
-    Column("who", Text, nullable=False),
-    tables.credential_column(),
-    Column("action", Text, nullable=False, comment="draft, discard, apply, begin or undo"),
-    Column("version", BigInteger, nullable=False),
-    Column("why", Text, nullable=False),
 )
 
 LISTINGS: Final = Table(

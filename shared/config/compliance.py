@@ -125,6 +125,11 @@ class RequirementSet(_Section):
         """Return the requirements as JSON, omitting defaults and any report settings."""
         return self.model_dump(mode="json", include=set(RequirementSet.model_fields), exclude_defaults=True)
 
+    def to_explicit_json(self) -> dict[str, Any]:
+        """Return JSON for editing. The default subjects become rules, so that adding a rule does not drop them."""
+        explicit = self.model_copy(update={"rules": self.effective_rules}).to_json()
+        return {"esr_requirements": self.esr_requirements} | explicit
+
 
 class ComplianceSettings(RequirementSet):
     """The requirements, and the settings of the reports on them."""

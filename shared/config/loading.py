@@ -33,10 +33,14 @@ class TrustSection:
 
     def with_error(self, text: str, remedy: str = "", key: str = "") -> "TrustSection":
         """Return the section with one more error, at a key such as ``lms.url``."""
-        key_path = (*self.place, *(key.split(".") if key else ()))
-        dotted_path = ".".join(map(str, key_path)) or "the file"
-        error = SettingsError(str(self.file), self.lines.line_of(key_path), dotted_path, text, remedy)
+        error = self.describe_problem(tuple(key.split(".")) if key else (), text, remedy)
         return replace(self, faults=(*self.faults, error))
+
+    def describe_problem(self, key: tuple[str | int, ...], text: str, remedy: str) -> SettingsError:
+        """Return an error or warning with the file and line of a key in this section."""
+        path = (*self.place, *key)
+        dotted_path = ".".join(map(str, path)) or "the file"
+        return SettingsError(str(self.file), self.lines.line_of(path), dotted_path, text, remedy)
 
 
 @dataclass(frozen=True, slots=True)

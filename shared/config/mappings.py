@@ -6,19 +6,15 @@ round-trips through YAML without loss. docs/mapping.md explains it for learning 
 
 from collections.abc import Sequence
 from datetime import date
-from pathlib import Path
 from typing import Annotated, Any, Final, Literal, Self
 
-import yaml
-from pydantic import BaseModel, ConfigDict, Field, StringConstraints, ValidationError, model_validator
+from pydantic import BaseModel, ConfigDict, Field, StringConstraints, model_validator
 
 from shared.codes import Code
 from shared.common.config_types.days import Day
-from shared.config.bridge import Direction, Mapping, explain
-from shared.config.validation_errors import convert_validation_error, describe_duplicate_key
-from shared.errors import DecisionError
+from shared.config.bridge import Direction, Mapping
+from shared.config.documents import parse_json, parse_yaml, write_yaml
 from shared.formats.cstf import SUBJECTS, parse_core_skill
-from shared.formats.parsing.yaml_reader import InvalidYamlError, read_yaml
 
 TrainingSource = Literal["own", "brought_before_hire", "brought_after_hire"]
 """The origin of training: this trust, or another employer through Inter Authority Transfer."""
@@ -255,34 +251,14 @@ def mappings_to_json(mapping_set: MappingSet) -> dict[str, Any]:
 
 def mappings_to_yaml(mapping_set: MappingSet) -> str:
     """Return a set as YAML that ``mappings_from_yaml`` can read."""
-    return yaml.safe_dump(mappings_to_json(mapping_set), sort_keys=False, allow_unicode=True, width=110)
+    return write_yaml(mappings_to_json(mapping_set))
 
 
 def mappings_from_yaml(text: str) -> MappingSet:
-    """Parse a set from YAML, keeping ids and dates as written. Raises DecisionError with line and key."""
-    try:
-        document = read_yaml(text, blanks=True)
-    except InvalidYamlError as error:
-        raise DecisionError(f"not valid YAML: {error.text}") from None
-    errors = tuple(describe_duplicate_key(duplicate, Path()) for duplicate in document.duplicates)
-    try:
-        mapping_set = MappingSet.model_validate({} if document.data in (None, "") else document.data)
-    except ValidationError as error:
-        errors += convert_validation_error(error, MappingSet, Path(), document.lines())
-    if errors:
-        details = "; ".join(
-            f"line {problem.line}: {problem.place}: {problem.text}. {problem.remedy}".rstrip(". ") for problem in errors
-        )
-        raise DecisionError(f"the mappings are not valid: {details}")
-    return mapping_set
+    """Parse a set from YAML. Raises DecisionError with line and key."""
+    return parse_yaml(MappingSet, text, "mappings")
 
 
-def mappings_from_json(data: Any, *, stored: bool = False) -> MappingSet:  # noqa: ANN401 - JSON
-    """Parse a set from JSON. Raises DecisionError naming each invalid key.
-
-    With ``stored``, unknown keys are ignored, because a newer release may have written them.
-    """
-    try:
-        return MappingSet.model_validate(data, extra="ignore" if stored else None)
-    except ValidationError as error:
-        raise DecisionError(f"the mappings are not valid: {explain(error)}") from None
+def mappings_from_json(data: object, *, stored: bool = False) -> MappingSet:
+    """Parse a set from JSON. Raises DecisionError naming each invalid key."""
+    return parse_json(MappingSet, data, "mappings", stored=stored)

@@ -197,6 +197,12 @@ class IssueKind(StrEnum):
         "Preview it, then apply or discard it.",
         "mapping.md#in-the-browser",
     )
+    REQUIREMENTS_DRAFT = (
+        "requirements-draft",
+        "a draft of the training requirements needs approval",
+        "Preview it, then apply or discard it.",
+        "requirements.md#change-them-in-the-console",
+    )
     MISSING_IN_ESR = (
         "missing-in-esr",
         "a completion that ESR confirmed is missing from its latest full file",

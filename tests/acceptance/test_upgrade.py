@@ -67,6 +67,19 @@ def test_upgrade_sends_nothing_and_later_corrections_follow_the_old_records(upgr
     assert trust.people_needing_attention() == {DELETED}
 
 
+@pytest.mark.parametrize("upgraded", ["corrections"], indirect=True)
+def test_rule_for_the_top_organisation_reaches_people_stored_before_the_upgrade(upgraded, tmp_path):
+    upgraded.run_nights()
+    draft = tmp_path / "requirements.yaml"
+    draft.write_text("esr_requirements: ignored\nrules: [{subject: resuscitation, organisations: [500001]}]")
+    upgraded.run("requirements import", draft, "--why", "agreed")
+    check = upgraded.run("requirements check", "--json")
+    assert check["rules"][0]["people"] == check["people"] > 0
+    upgraded.run("requirements apply", "--why", "agreed")
+    rows = upgraded.run("compliance", "--list", "all", "--format", "json")["rows"]
+    assert [row["subject"] for row in rows] == ["resuscitation"] * check["people"]
+
+
 @pytest.mark.parametrize("upgraded", ["merges"], indirect=True)
 def test_people_merged_earlier_keep_their_open_account_and_get_the_other_records_training(upgraded):
     trust = upgraded

@@ -127,6 +127,7 @@ EXAMPLES = {
     ],
     "training: `evidence`, `unmapped`, `not_for_esr`, `not_staff`": [[decision("evidence")], [decision("unmapped")]],
     "training: mapped in a draft only": [[("competency.mapping_versions", {"state": "draft"})]],
+    "training: required in a draft only": [[("competency.requirement_versions", {"state": "draft"})]],
     "training: refused by the LMS": [[("outbound.deliveries", {"state": "refused", "code": "unknown-certification"})]],
     "training: refused because its account is suspended or missing": [
         [("outbound.deliveries", {"state": "refused", "code": "account-suspended"})]

@@ -11,20 +11,15 @@ from services.competency.compliance import store
 from services.competency.compliance.holdings import Holding
 from services.competency.compliance.requirements import Requirements
 from services.competency.compliance.staff import Individual, Staff, combine_records
+from services.competency.rules.versions import load_settings
 from services.competency.store import load_definitions
 from shared.config import BridgeConfig
 from shared.config.compliance import ComplianceSettings
 
 
-async def load_settings(connection: AsyncConnection, vpd: str, config: BridgeConfig) -> ComplianceSettings:
-    """Return a trust's report settings with its active requirements."""
-    trust = config.trust(vpd)
-    return trust.compliance if trust else ComplianceSettings()
-
-
 async def load_requirements(connection: AsyncConnection, vpd: str, config: BridgeConfig, day: date) -> Requirements:
     """Return a trust's active rules, combined with what ESR requires on ``day``."""
-    return await build_requirements(connection, vpd, await load_settings(connection, vpd, config), day)
+    return await build_requirements(connection, vpd, await load_settings(connection, vpd, config, day), day)
 
 
 async def build_requirements(

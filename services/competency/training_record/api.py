@@ -17,6 +17,7 @@ from services.competency.training_record.rows import RecordInputs, build_rows
 from services.competency.training_record.trainings import PersonDecision, group_trainings
 from services.competency.translation.catalogue import Catalogue
 from services.competency.translation.training_records import Element
+from services.competency.versioning.store import MAPPINGS
 from shared.common.clock import Clock
 from shared.config import BridgeConfig
 from shared.config.mappings import MappingSet, mappings_from_config
@@ -85,7 +86,7 @@ async def _load_decisions(connection: AsyncConnection, vpd: str, person_ids: Seq
 
 
 async def _load_active_mappings(connection: AsyncConnection, vpd: str, config: BridgeConfig) -> MappingSet:
-    active = await versions.get_active(connection, vpd)
+    active = await MAPPINGS.get_active(connection, vpd)
     trust = config.last_said_of(vpd)
     return await versions.load_mappings(
         connection, vpd, active.version, lambda: mappings_from_config(trust.mappings if trust else ())

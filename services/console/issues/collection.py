@@ -53,6 +53,7 @@ PAGES: Final[Mapping[IssueKind, str]] = {
     IssueKind.LMS_UNCHECKED: "reconciliation",
     IssueKind.NOTHING_MAPPED: "mappings",
     IssueKind.MAPPING_DRAFT: "mappings",
+    IssueKind.REQUIREMENTS_DRAFT: "requirements",
 }
 """The trust's page for each kind of issue. Other kinds are shown on its first page."""
 

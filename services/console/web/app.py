@@ -40,6 +40,7 @@ from services.console.web.pages.compliance import board as compliance
 from services.console.web.pages.mappings import versions as mappings
 from services.console.web.pages.overview import acknowledge, menu, tonight
 from services.console.web.pages.people import training
+from services.console.web.pages.requirements import versions as requirements
 from shared.common.transient_errors import get_error_code, get_sqlstate, is_transient
 from shared.config import BridgeConfig
 from shared.errors import ConfigurationError, TransientError
@@ -112,6 +113,7 @@ _PAGES: Final[dict[tuple[str, str], Page]] = {
     **plan.PAGES,
     **resync.PAGES,
     **mappings.PAGES,
+    **requirements.PAGES,
 }
 
 

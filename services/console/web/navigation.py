@@ -46,6 +46,7 @@ MENU: Final = (
     ),
     MenuEntry("guards", "Approvals", "Suspensions, withdrawals and files that are on hold.", ("operator",)),
     MenuEntry("completions", "Completions", "Training sent to ESR, and what ESR did with it.", ("operator",)),
+    MenuEntry("requirements", "Requirements", "Who needs which training.", ("learning manager", "approver")),
     MenuEntry(
         "mappings", "Mappings", "Which ESR competence is which LMS certification.", ("learning manager", "approver")
     ),

@@ -45,6 +45,7 @@ _ISSUE_KINDS_BY_SECTION: Final[Mapping[str, Sequence[IssueKind]]] = {
     "steps": (IssueKind.STEP_LATE,),
     "letters": (IssueKind.DEAD_LETTERS, IssueKind.REPLAYS),
     "mappings": (IssueKind.NOTHING_MAPPED, IssueKind.MAPPING_DRAFT),
+    "requirements": (IssueKind.REQUIREMENTS_DRAFT,),
     "reconciliation": (IssueKind.REPAIRS, IssueKind.LMS_DIFFERS, IssueKind.DIFFERENCES, IssueKind.LMS_UNCHECKED),
     "settings": (IssueKind.SETTINGS,),
     "notifications": (IssueKind.NOTIFICATIONS_FAILING,),
@@ -131,6 +132,7 @@ def summarise_night(data: NightData) -> list[SummarySection]:
         summarise_accounts(data, today),
         *_part_if_needed("reconciliation", "Reconciliation", data, "reconciliation"),
         *_part_if_needed("mappings", "Mappings", data, "mappings"),
+        *_part_if_needed("requirements", "Requirements", data, "requirements"),
         *_part_if_needed("notifications", "Notifications", data, "settings"),
         *(
             [summarise_settings(data.settings, acknowledged=data.is_acknowledged(IssueKind.SETTINGS))]

@@ -116,3 +116,11 @@ def test_sites_and_agreements_that_do_not_fit_are_warnings(tmp_path, url, first,
         assert text in warning
         assert ": warning: trusts." in warning
     assert len(json.loads(check(tmp_path, "--no-secrets", "--json").stdout)["warnings"]) == len(expected)
+
+
+@pytest.mark.parametrize(("choice", "warnings"), [({}, 1), ({"esr_requirements": "first"}, 0)])
+def test_rules_that_esr_may_replace_are_a_warning_until_the_trust_has_chosen(tmp_path, choice, warnings):
+    trust = {"vpd": "991", "compliance": {"rules": [{"subject": "fire_safety"}], **choice}}
+    (tmp_path / "bridge.yaml").write_text(yaml.safe_dump({"trusts": [trust]}))
+    result = check(tmp_path)
+    assert (result.exit_code, result.stdout.count("compliance.rules: these rules do not apply")) == (0, warnings)

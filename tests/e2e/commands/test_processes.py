@@ -39,6 +39,7 @@ CASES = [
     ("reconciliation list FOLDER", 0, "[]"),
     ("withdrawals held FOLDER", 0, '"withdrawals": 0'),
     ("mappings show FOLDER", 0, "FIRE"),
+    ("requirements check FOLDER", 0, "Fire safety"),
     ("nights show FOLDER", 0, "completion-file"),
     ("completions list FOLDER", 0, "[]"),
     ("notify test http://127.0.0.1:1 --trust 999", 2, "set ESRBRIDGE_API_TOKEN"),

@@ -13,7 +13,7 @@ from sqlalchemy import text
 from esrbridge.embedded import as_role
 from services.competency import queue, store, views
 from services.competency.handlers import CompetencyHandlers
-from services.competency.mappings import versions
+from services.competency.versioning.store import MAPPINGS as MAPPING_VERSIONS
 from shared import events, records
 from shared.common.clock import FixedClock
 from shared.config import BridgeConfig
@@ -268,7 +268,7 @@ async def test_undo_restores_bridge_yaml_and_withdraws_nothing_from_esr(
         with pytest.raises(DecisionError, match="there is no previous version"):
             await rig.competency.mapping_commands.undo(VPD, "kim", "once more")
         async with rig.reader.trust(VPD) as connection:
-            history = await versions.list_history(connection, VPD)
+            history = await MAPPING_VERSIONS.list_history(connection, VPD)
         assert [(entry["action"], entry["version"], entry["who"]) for entry in history] == [
             ("undo", 1, "kim"),
             ("apply", 1, "sam"),

@@ -37,6 +37,7 @@ IMPERSONAL_TABLES: Final = {
     "competency": {
         "mapping_versions", "mapping_state", "mapping_actions", "missing", "comparisons", "listings", "told", "gates",
         "waiting", "heard", "organisations", "month_ends",
+        "requirement_versions", "requirement_state", "requirement_actions",
     },
     "outbound": {
         "gates", "waiting", "heard", "outfiles", "counters", "delivered", "hierarchy", "guards", "policies", "sites",

@@ -43,9 +43,9 @@ class Right(Enum):
     RELEASE = auto()
     """Release or refuse a run that a guard is holding, and apply or roll back a stage of a go-live plan."""
     DRAFT = auto()
-    """Edit, check, preview and discard a draft of the mappings."""
+    """Edit, check, preview and discard a draft of the mappings or requirements."""
     APPLY = auto()
-    """Activate draft mappings, and roll back to the previous version."""
+    """Activate draft mappings or requirements, and roll back to the previous version."""
     APPROVE = auto()
     """Approve another user's proposal."""
     AUDIT = auto()
@@ -206,6 +206,18 @@ PAGES: Final[Mapping[tuple[str, str], Right | OpenAccess]] = MappingProxyType(
         ("POST", "/trusts/{vpd}/mappings/apply"): Right.APPLY,
         ("POST", "/trusts/{vpd}/mappings/discard"): Right.DRAFT,
         ("POST", "/trusts/{vpd}/mappings/undo"): Right.APPLY,
+        ("GET", "/trusts/{vpd}/requirements"): Right.SEE,
+        ("GET", "/trusts/{vpd}/requirements/draft"): Right.SEE,
+        ("POST", "/trusts/{vpd}/requirements/draft"): Right.DRAFT,
+        ("GET", "/trusts/{vpd}/requirements/draft/rules/{number}"): Right.DRAFT,
+        ("POST", "/trusts/{vpd}/requirements/draft/rules/{number}"): Right.DRAFT,
+        ("GET", "/trusts/{vpd}/requirements/draft/levels/{number}"): Right.DRAFT,
+        ("POST", "/trusts/{vpd}/requirements/draft/levels/{number}"): Right.DRAFT,
+        ("GET", "/trusts/{vpd}/requirements/preview"): Right.SEE,
+        ("GET", "/trusts/{vpd}/requirements/versions/{version}"): Right.SEE,
+        ("POST", "/trusts/{vpd}/requirements/apply"): Right.APPLY,
+        ("POST", "/trusts/{vpd}/requirements/discard"): Right.DRAFT,
+        ("POST", "/trusts/{vpd}/requirements/undo"): Right.APPLY,
         ("GET", "/trusts/{vpd}/guards"): Right.SEE,
         ("POST", "/trusts/{vpd}/guards/suspensions"): Right.RELEASE,
         ("GET", "/trusts/{vpd}/guards/upcoming/{day}"): Right.SEE,

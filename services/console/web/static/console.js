@@ -50,3 +50,20 @@ for (const row of document.querySelectorAll("[data-choice]")) {
     if (!tick.checked) choice.value = row.querySelector("input[type=hidden]").value;
   });
 }
+
+// A long pick list gets a filter. Ticked entries stay visible.
+for (const details of document.querySelectorAll("[data-pick-list]")) {
+  const list = details.querySelector(".app-pick-list");
+  if (list.children.length <= 15) continue;
+  const label = Object.assign(document.createElement("label"), { className: "nhsuk-label" });
+  const filter = Object.assign(document.createElement("input"), { className: "nhsuk-input", type: "search" });
+  label.append(`Filter ${details.dataset.pickList}`, filter);
+  list.before(label);
+  filter.addEventListener("keydown", (event) => event.key === "Enter" && event.preventDefault());
+  filter.addEventListener("input", () => {
+    const text = filter.value.trim().toLowerCase();
+    for (const item of list.children) {
+      item.hidden = !item.textContent.toLowerCase().includes(text) && !item.querySelector("input").checked;
+    }
+  });
+}

@@ -296,6 +296,13 @@ def test_with_two_flags_the_latest_start_of_all_is_chosen() -> None:
     assert main_assignment_number(first, second, assignment(start=TODAY, number="0")) == "N0"
 
 
+def test_further_assignments_keep_their_own_staff_group_role_and_category() -> None:
+    main = assignment(number="1", primary_assignment="Y", job_name="Estates|Porter")
+    bank = assignment(number="2", job_name="Nursing|Staff Nurse", assignment_category="Bank")
+    derived = derive_on(TODAY, person(), main, bank, assignment(number="3", end=YESTERDAY)).person
+    assert (derived.job_role, derived.other_posts) == ("Porter", (events.OtherPost("Nursing", "Staff Nurse", "Bank"),))
+
+
 def test_tie_between_start_dates_is_broken_deterministically() -> None:
     first, second = assignment(number="1"), assignment(number="2")
     assert main_assignment_number(first, second) == main_assignment_number(second, first) == "N2"

@@ -1,0 +1,1 @@
+"""Editing a trust's training requirements: versions, checks, previews and pick lists."""

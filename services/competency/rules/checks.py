@@ -1,0 +1,147 @@
+"""Counts the people that each rule applies to, and finds rules and ESR requirements without effect. No I/O."""
+
+from collections import Counter
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass
+
+from services.competency.compliance.audiences import list_rule_traits, list_value_traits
+from services.competency.compliance.requirements import Requirements
+from services.competency.compliance.targets import parse_patient_group
+from services.competency.rules.population import Population
+from shared.common.json_types import Json
+from shared.config.compliance import AUDIENCE_FIELDS, ComplianceRule
+from shared.config.requirements import RequirementCode
+
+
+@dataclass(frozen=True, slots=True)
+class RuleWarning:
+    """A reason why requirements may not do what was meant. ``rules`` holds rule numbers, from 1."""
+
+    code: RequirementCode
+    message: str
+    rules: tuple[int, ...] = ()
+
+    def to_json(self) -> Json:
+        """Return the warning with its advice."""
+        return {"code": self.code.value, "message": self.message, "advice": self.code.advice, "rules": list(self.rules)}
+
+
+@dataclass(frozen=True, slots=True)
+class RuleEffect:
+    """How many people a rule names, and for how many of them something else takes its place."""
+
+    number: int
+    requirement: str
+    people: int
+    replaced_by_esr: int
+    covered: int
+    """People who need a more specific level or topic of the same subject instead."""
+
+
+def measure_rules(requirements: Requirements, population: Population) -> list[RuleEffect]:
+    """Return the effect of each rule."""
+    needed = [requirements.for_traits(person.traits) for person in population.people]
+    replaced = {
+        index for index, person in enumerate(population.people) if requirements.are_rules_replaced(person.traits)
+    }
+    effects = []
+    for number, rule in enumerate(requirements.settings.effective_rules, start=1):
+        target, people = requirements.resolve_rule(rule), population.find(list_rule_traits(rule))
+        requirement = requirements.by_target.get(target) or requirements.build_requirement(target)
+        covered = sum(requirement not in needed[index] for index in people - replaced)
+        effects.append(RuleEffect(number, requirement.title, len(people), len(people & replaced), covered))
+    return effects
+
+
+def find_warnings(
+    requirements: Requirements, population: Population, effects: Sequence[RuleEffect]
+) -> list[RuleWarning]:
+    """Return the warnings about the rules, the trust's subjects and ESR's requirements."""
+    warnings = list(_check_replaced(effects))
+    for rule, effect in zip(requirements.settings.effective_rules, effects, strict=True):
+        found = [*_check_audience(rule, effect, population), *_check_training(rule, requirements)]
+        name = f"Rule {effect.number} ({effect.requirement})"
+        warnings += [RuleWarning(code, f"{name} {text}.", (effect.number,)) for code, text in found]
+    return [*warnings, *_check_subjects(requirements), *find_unresolved_esr_requirements(requirements)]
+
+
+def find_unresolved_esr_requirements(requirements: Requirements) -> list[RuleWarning]:
+    """Return a warning for each competence that ESR requires of an unknown audience, or that it has not defined."""
+    for_jobs, for_unknown, undefined = Counter[str](), Counter[str](), set[str]()
+    for required in requirements.from_esr:
+        target = requirements.resolve_esr_requirement(required)
+        title = target.describe(requirements.subjects.titles)
+        if not required.audience_trait:
+            for_jobs[title] += 1
+            continue
+        if not requirements.by_target[target].options:
+            undefined.add(title)
+        is_for_organisation = required.audience_trait.startswith("organisation:")
+        if is_for_organisation and required.organisation_id not in requirements.organisations.ids:
+            for_unknown[title] += 1
+    messages = [
+        *(
+            (RequirementCode.QW07, f"ESR requires {title} of {_count(jobs, 'job')}, which cannot be linked to people.")
+            for title, jobs in sorted(for_jobs.items())
+        ),
+        *(
+            (RequirementCode.QW08, f"ESR requires {title} in {_count(number, 'organisation')} that it has not sent.")
+            for title, number in sorted(for_unknown.items())
+        ),
+        *(
+            (RequirementCode.QW08, f"ESR requires {title}, but has not sent a competence that meets it.")
+            for title in sorted(undefined)
+        ),
+    ]
+    return [RuleWarning(code, message) for code, message in messages]
+
+
+def _check_replaced(effects: Sequence[RuleEffect]) -> Iterator[RuleWarning]:
+    if replaced := [effect for effect in effects if effect.replaced_by_esr]:
+        most = max(effect.replaced_by_esr for effect in replaced)
+        people = f"{'up to ' if len(replaced) > 1 else ''}{most:,} {'person' if most == 1 else 'people'}"
+        message = f"ESR's requirements replace {_count(len(replaced), 'rule')} for {people}."
+        yield RuleWarning(RequirementCode.QW03, message, tuple(effect.number for effect in replaced))
+
+
+def _check_audience(
+    rule: ComplianceRule, effect: RuleEffect, population: Population
+) -> Iterator[tuple[RequirementCode, str]]:
+    unmatched = ", ".join(
+        f"'{value}' in {field.replace('_', ' ')}"
+        for field in AUDIENCE_FIELDS
+        for value in getattr(rule, field)
+        if not population.find(list_value_traits(field, value))
+    )
+    if not effect.people:
+        yield RequirementCode.QW01, f"applies to nobody: no one matches {unmatched or 'it'}"
+    elif unmatched:
+        yield RequirementCode.QW02, f"names something that matches nobody: {unmatched}"
+    if effect.covered and effect.covered == effect.people - effect.replaced_by_esr:
+        yield RequirementCode.QW04, "adds nothing, because everyone it applies to needs a more specific level or topic"
+
+
+def _check_training(rule: ComplianceRule, requirements: Requirements) -> Iterator[tuple[RequirementCode, str]]:
+    target = requirements.resolve_rule(rule)
+    if not requirements.subjects.list_options(target):
+        yield RequirementCode.QW05, "cannot be met by any competence that ESR has sent"
+    groups = {parse_patient_group(item.skill.topic) for item in requirements.subjects.list_qualifications(target)}
+    if len(groups) > 1:
+        yield RequirementCode.QW06, f"is met by {' or '.join(sorted(groups))} training alike"
+
+
+def _check_subjects(requirements: Requirements) -> Iterator[RuleWarning]:
+    for subject in requirements.settings.subjects:
+        title = requirements.subjects.titles[subject.key]
+        references = dict.fromkeys(name for level in subject.levels for name in (*level.all_of, *level.any_of))
+        for reference in references:
+            if not requirements.subjects.find_versions(reference):
+                yield RuleWarning(RequirementCode.QW09, f"{title} names '{reference}', which ESR has not sent.")
+        skills = [item.skill for item in requirements.subjects.qualifications if item.skill.subject == subject.key]
+        included = {name.casefold() for level in subject.levels for name in level.includes}
+        for name in sorted(included - {skill.level for skill in skills}):
+            yield RuleWarning(RequirementCode.QW09, f"{title} has a level that includes '{name}', which is no level.")
+
+
+def _count(number: int, noun: str) -> str:
+    return f"{number:,} {noun}{'' if number == 1 else 's'}"

@@ -1,0 +1,102 @@
+"""Operator commands for requirements: check, preview and pick lists, on top of the commands for versions."""
+
+import asyncio
+from dataclasses import asdict
+
+from services.competency.compliance.loading import build_requirements, load_holdings, load_individuals
+from services.competency.compliance.requirements import Requirements
+from services.competency.compliance.staff import Individual
+from services.competency.rules.checks import RuleWarning, find_warnings, measure_rules
+from services.competency.rules.choices import list_choices
+from services.competency.rules.population import Population
+from services.competency.rules.preview import compare_requirements
+from services.competency.rules.versions import load_version
+from services.competency.versioning.commands import VersionCommands
+from services.competency.versioning.store import BRIDGE_YAML, REQUIREMENTS, ActiveVersion
+from shared.common.json_types import Json
+from shared.config import BridgeConfig
+from shared.config.compliance import ComplianceSettings, RequirementSet
+from shared.config.requirements import RequirementCode
+from shared.db.unit_of_work import UnitOfWork, UnitOfWorkFactory
+
+
+class RequirementCommands(VersionCommands[RequirementSet]):
+    """Shows and changes the requirements of trusts. Reports read the active version, so nothing is re-derived."""
+
+    noun = "requirements"
+    versions = REQUIREMENTS
+
+    def __init__(self, work: UnitOfWorkFactory, config: BridgeConfig) -> None:
+        super().__init__(work)
+        self._config = config
+
+    async def check(self, vpd: str, number: int | None = None) -> Json:
+        """Return each rule's effect and the warnings, for a version. By default the draft, or else the active one."""
+        async with self._work.unit() as uow:
+            if number is None:
+                _, number = await self._draft_or_active(uow, vpd)
+            requirements = await self._build(uow, vpd, await self._load(uow, vpd, number))
+            individuals = await load_individuals(uow.connection, vpd)
+            is_active = number == (await self.versions.get_active(uow.connection, vpd)).version
+            configured = await self._load(uow, vpd, BRIDGE_YAML)
+        report = await asyncio.to_thread(_check, requirements, individuals)
+        if is_active and configured.to_json() not in ({}, requirements.settings.to_json()):
+            message = f"The requirements in bridge.yaml are not used, because version {number} is active."
+            report["warnings"].append(RuleWarning(RequirementCode.QW10, message).to_json())
+        return {"version": number, **report}
+
+    async def list_choices(self, vpd: str) -> Json:
+        """Return the pick lists, with the subjects of the draft or else of the active version."""
+        async with self._work.unit() as uow:
+            content, _ = await self._draft_or_active(uow, vpd)
+            requirements = await self._build(uow, vpd, content)
+            individuals = await load_individuals(uow.connection, vpd)
+        return await asyncio.to_thread(
+            lambda: list_choices(requirements, Population(individuals, requirements.expander))
+        )
+
+    async def preview(self, vpd: str) -> Json:
+        """Return how applying the draft would change what people need. Raises DecisionError if there is none."""
+        async with self._work.unit() as uow:
+            status = await self.versions.get_active(uow.connection, vpd)
+            draft = await self._require_draft(uow, vpd)
+            before, after = await self._load(uow, vpd, status.version), await self._load(uow, vpd, draft.version)
+            changes = await self._compare(uow, vpd, before, after)
+        return {"version": draft.version, "in_place_of": status.version, **changes}
+
+    async def _load(self, uow: UnitOfWork, vpd: str, number: int) -> RequirementSet:
+        return await load_version(uow.connection, vpd, self._config, number)
+
+    def _to_json(self, content: RequirementSet) -> Json:
+        return content.to_json()
+
+    async def _prepare_apply(self, uow: UnitOfWork, vpd: str, status: ActiveVersion, draft: Json) -> int:
+        return status.version  # a draft is validated when it is saved, and undo may return to bridge.yaml
+
+    async def _on_activated(self, uow: UnitOfWork, vpd: str, before: RequirementSet, after: RequirementSet) -> int:
+        return int((await self._compare(uow, vpd, before, after))["people"])
+
+    async def _build(self, uow: UnitOfWork, vpd: str, content: RequirementSet) -> Requirements:
+        settings = ComplianceSettings().with_requirements(content)
+        return await build_requirements(uow.connection, vpd, settings, self._work.clock.today())
+
+    async def _compare(self, uow: UnitOfWork, vpd: str, before: RequirementSet, after: RequirementSet) -> Json:
+        return await asyncio.to_thread(
+            compare_requirements,
+            await self._build(uow, vpd, before),
+            await self._build(uow, vpd, after),
+            await load_individuals(uow.connection, vpd),
+            await load_holdings(uow.connection, vpd),
+            self._work.clock.today(),
+        )
+
+
+def _check(requirements: Requirements, individuals: list[Individual]) -> Json:
+    population = Population(individuals, requirements.expander)
+    effects = measure_rules(requirements, population)
+    return {
+        "people": len(population.people),
+        "esr_requirements": len(requirements.from_esr),
+        "rules": [asdict(effect) for effect in effects],
+        "warnings": [warning.to_json() for warning in find_warnings(requirements, population, effects)],
+    }

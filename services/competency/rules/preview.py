@@ -1,0 +1,64 @@
+"""Compares what people need under two sets of requirements. No I/O."""
+
+from collections import Counter
+from collections.abc import Iterable, Mapping, Sequence
+from datetime import date
+
+from services.competency.compliance.holdings import Holding, latest_expiries
+from services.competency.compliance.requirements import Requirements
+from services.competency.compliance.staff import Individual
+from shared.common.json_types import Json
+
+_CHANGES = ("added", "added_lacking", "removed", "now_valid", "now_lacking")
+
+
+def compare_requirements(
+    before: Requirements,
+    after: Requirements,
+    individuals: Iterable[Individual],
+    holdings: Mapping[str, Sequence[Holding]],
+    day: date,
+) -> Json:
+    """Return the totals under each, and for each requirement how many people gain it, lose it or change status."""
+    totals = {"before": Counter[str](), "after": Counter[str]()}
+    changes, people = Counter[tuple[str, str]](), 0
+    for individual in individuals:
+        expiries = latest_expiries(holdings.get(individual.human, ()), day) if individual.traits else {}
+        old, new = (_assess(requirements, individual, expiries, day) for requirements in (before, after))
+        for name, assessed in (("before", old), ("after", new)):
+            totals[name]["required"] += len(assessed)
+            totals[name]["valid"] += sum(assessed.values())
+        if old != new:
+            people += 1
+            changes.update(
+                (title, change) for title in old | new for change in _classify(old.get(title), new.get(title))
+            )
+    return {
+        "people": people,
+        **{name: {"required": total["required"], "valid": total["valid"]} for name, total in totals.items()},
+        "changes": [
+            {"requirement": title} | {change: changes[title, change] for change in _CHANGES}
+            for title in sorted({title for title, _ in changes})
+        ],
+    }
+
+
+def _assess(
+    requirements: Requirements, individual: Individual, expiries: Mapping[str, date], day: date
+) -> dict[str, bool]:
+    """Return whether each of a person's requirements is met, by title."""
+    return {
+        requirement.title: (requirement.valid_until(expiries) or date.min) >= day
+        for requirement in requirements.for_traits(individual.traits)
+    }
+
+
+def _classify(was_valid: bool | None, is_valid: bool | None) -> tuple[str, ...]:
+    """None stands for not required."""
+    if was_valid == is_valid:
+        return ()
+    if was_valid is None:
+        return ("added",) if is_valid else ("added", "added_lacking")
+    if is_valid is None:
+        return ("removed",)
+    return ("now_valid",) if is_valid else ("now_lacking",)

@@ -1,0 +1,1 @@
+"""Numbered versions of a trust's mappings or requirements: draft, apply, schedule and undo."""

@@ -1,0 +1,175 @@
+"""The commands that mappings and requirements share: draft, discard, apply and undo. Each change is audited."""
+
+from abc import ABC, abstractmethod
+from datetime import date
+from typing import Any, ClassVar, Final, Generic, TypeVar
+
+from sqlalchemy import Row
+
+from services.competency.versioning.store import ActiveVersion, VersionStore
+from shared.common.json_types import Json
+from shared.db.unit_of_work import UnitOfWork, UnitOfWorkFactory
+from shared.errors import DecisionError
+
+SYSTEM_ACTOR: Final = "the bridge"
+
+Content = TypeVar("Content")
+
+
+class VersionCommands(ABC, Generic[Content]):
+    """Shows and changes the versions of one kind of content."""
+
+    noun: ClassVar[str]
+    """The content's name in messages."""
+    versions: ClassVar[VersionStore]
+
+    def __init__(self, work: UnitOfWorkFactory) -> None:
+        self._work = work
+
+    @abstractmethod
+    async def _load(self, uow: UnitOfWork, vpd: str, number: int) -> Content:
+        """Return the content of a version. Raises DecisionError if it does not exist."""
+
+    @abstractmethod
+    def _to_json(self, content: Content) -> Json:
+        """Return the content as it is stored."""
+
+    @abstractmethod
+    async def _prepare_apply(self, uow: UnitOfWork, vpd: str, status: ActiveVersion, draft: Json) -> int:
+        """Return the version that undoing the draft would restore. Raises DecisionError if the draft has errors."""
+
+    @abstractmethod
+    async def _on_activated(self, uow: UnitOfWork, vpd: str, before: Content, after: Content) -> int:
+        """Act on a change of the active version. Return the number of people affected."""
+
+    async def show(self, vpd: str) -> Json:
+        """Return the active content, the scheduled version and the draft."""
+        async with self._work.unit() as uow:
+            status = await self.versions.get_active(uow.connection, vpd)
+            content = await self._load(uow, vpd, status.version)
+            draft = await self.versions.get_draft(uow.connection, vpd)
+        scheduled = {"version": status.next_version, "from": str(status.next_on)} if status.next_version else None
+        return {
+            "version": status.version,
+            "in_force": self._to_json(content),
+            "later": scheduled,
+            "draft": _draft_json(draft) if draft else None,
+        }
+
+    async def get_version(self, vpd: str, number: int) -> Json:
+        """Return a version's content. Version 0 is ``bridge.yaml``. Raises DecisionError."""
+        async with self._work.unit() as uow:
+            return self._to_json(await self._load(uow, vpd, number))
+
+    async def store_draft(self, vpd: str, content: Content, who: str, why: str) -> int:
+        """Create a draft or replace its content, and return its number. Nothing changes until it is applied."""
+        _require_reason(who, why)
+        async with self._work.unit() as uow:
+            status = await self.versions.lock_exclusive(uow.connection, vpd)
+            return await self._write_draft(uow, vpd, status, content, who, why)
+
+    async def discard(self, vpd: str, who: str, why: str) -> Json:
+        """Discard the draft. Raises DecisionError if there is none."""
+        _require_reason(who, why)
+        async with self._work.unit() as uow:
+            await self.versions.lock_exclusive(uow.connection, vpd)
+            draft = await self._require_draft(uow, vpd)
+            await self.versions.update_version(uow.connection, vpd, draft.version, state="discarded")
+            await self._audit(uow, vpd, "discard", draft.version, who, why)
+        return {"discarded": draft.version}
+
+    async def apply(self, vpd: str, who: str, why: str, day: date | None = None) -> Json:
+        """Activate the draft today or on a later ``day``.
+
+        Raises DecisionError if there is no draft, it is based on another version, or it has errors.
+        """
+        _require_reason(who, why)
+        clock = self._work.clock
+        async with self._work.unit() as uow:
+            status = await self.versions.lock_exclusive(uow.connection, vpd)
+            draft = await self._require_draft(uow, vpd)
+            if draft.base != status.version or status.next_version is not None:
+                raise DecisionError(
+                    "another version has been applied since this draft was started. Create the draft again"
+                )
+            before = await self._prepare_apply(uow, vpd, status, draft.content)
+            await self.versions.update_version(
+                uow.connection, vpd, draft.version, state="applied", before=before, who=who, why=why, at=clock.now()
+            )
+            await self._audit(uow, vpd, "apply", draft.version, who, why)
+            if day is not None and day > clock.today():
+                await self.versions.set_active(uow.connection, vpd, ActiveVersion(before, draft.version, day))
+                return {"version": draft.version, "from": day.isoformat(), "people": 0}
+            people = await self._activate(uow, vpd, before, draft.version)
+        return {"version": draft.version, "from": clock.today().isoformat(), "people": people}
+
+    async def undo(self, vpd: str, who: str, why: str) -> Json:
+        """Restore the previous version or cancel a scheduled one. Raises DecisionError if there is neither."""
+        _require_reason(who, why)
+        async with self._work.unit() as uow:
+            status = await self.versions.lock_exclusive(uow.connection, vpd)
+            undone, people = status.next_version or status.version, 0
+            if status.next_version is not None:
+                await self.versions.set_active(uow.connection, vpd, ActiveVersion(status.version))
+                await self.versions.update_version(uow.connection, vpd, status.next_version, state="discarded")
+                restored = status.version
+            else:
+                row = await self.versions.get_version(uow.connection, vpd, status.version)
+                if row is None or row.before is None:
+                    raise DecisionError("there is no previous version")
+                restored = row.before
+                people = await self._activate(uow, vpd, status.version, restored)
+            await self._audit(uow, vpd, "undo", undone, who, why)
+        return {"undone": undone, "version": restored, "people": people}
+
+    async def activate_scheduled(self, vpd: str) -> None:
+        """Activate the scheduled version if it is due."""
+        async with self._work.unit() as uow:
+            status = await self.versions.lock_exclusive(uow.connection, vpd)
+            number = status.select_version(self._work.clock.today())
+            if number == status.version:
+                return  # another replica already activated it
+            await self._activate(uow, vpd, status.version, number)
+            await self._audit(uow, vpd, "begin", number, SYSTEM_ACTOR, f"scheduled for {status.next_on}")
+
+    async def _write_draft(
+        self, uow: UnitOfWork, vpd: str, status: ActiveVersion, content: Content, who: str, why: str
+    ) -> int:
+        at = self._work.clock.now()
+        values = {"content": self._to_json(content), "base": status.version, "who": who, "why": why, "at": at}
+        draft = await self.versions.get_draft(uow.connection, vpd)
+        if draft is None:
+            number = await self.versions.add_version(uow.connection, vpd, state="draft", **values)
+        else:
+            number = draft.version
+            await self.versions.update_version(uow.connection, vpd, number, **values)
+        await self._audit(uow, vpd, "draft", number, who, why)
+        return number
+
+    async def _draft_or_active(self, uow: UnitOfWork, vpd: str) -> tuple[Content, int]:
+        row = await self.versions.get_draft(uow.connection, vpd) or await self.versions.get_active(uow.connection, vpd)
+        return await self._load(uow, vpd, row.version), row.version
+
+    async def _require_draft(self, uow: UnitOfWork, vpd: str) -> Row[Any]:
+        draft = await self.versions.get_draft(uow.connection, vpd)
+        if draft is None:
+            raise DecisionError(f"there are no draft {self.noun}")
+        return draft
+
+    async def _activate(self, uow: UnitOfWork, vpd: str, old: int, new: int) -> int:
+        before, after = await self._load(uow, vpd, old), await self._load(uow, vpd, new)
+        await self.versions.set_active(uow.connection, vpd, ActiveVersion(new))
+        return await self._on_activated(uow, vpd, before, after)
+
+    async def _audit(self, uow: UnitOfWork, vpd: str, action: str, number: int, who: str, why: str) -> None:
+        await self.versions.record_action(uow.connection, vpd, action, number, who, why, self._work.clock.now())
+
+
+def _draft_json(row: Row[Any]) -> Json:
+    at = row.at.isoformat(timespec="seconds")
+    return {"version": row.version, "who": row.who, "why": row.why, "at": at, "content": row.content}
+
+
+def _require_reason(who: str, why: str) -> None:
+    if not who.strip() or not why.strip():
+        raise DecisionError("a name and a reason are required")

@@ -1,0 +1,117 @@
+"""Queries for versions: drafts, the active version and the audit history."""
+
+from collections.abc import Sequence
+from dataclasses import dataclass
+from datetime import date, datetime
+from typing import Any, Final
+
+from sqlalchemy import Row, Table, func, insert, select, update
+from sqlalchemy.ext.asyncio import AsyncConnection
+
+from services.competency import schema
+from shared.common.credentials import describe_credential
+from shared.common.json_types import Json
+from shared.db.bulk import build_bulk_insert
+
+BRIDGE_YAML: Final = 0
+"""The version of a trust that has never applied one: what is in ``bridge.yaml``."""
+
+
+@dataclass(frozen=True, slots=True)
+class ActiveVersion:
+    """A trust's active version, and any version scheduled for a later date."""
+
+    version: int
+    next_version: int | None = None
+    next_on: date | None = None
+
+    def select_version(self, day: date) -> int:
+        """Return the scheduled version if it begins by ``day``, or else the active one."""
+        is_due = self.next_on is not None and self.next_on <= day
+        return self.next_version if is_due and self.next_version else self.version
+
+
+class VersionStore:
+    """The three tables that hold one kind of versioned content."""
+
+    def __init__(self, versions: Table, state: Table, actions: Table) -> None:
+        self._versions = versions
+        self._state = state
+        self._actions = actions
+        self._ensure_state = build_bulk_insert(
+            state, ("vpd",), expressions={"version": "0"}, sort=True, on_conflict="ignore"
+        )
+
+    async def ensure_state(self, connection: AsyncConnection, vpds: Sequence[str]) -> None:
+        """Create the trusts' rows, so that they can be locked."""
+        await connection.execute(self._ensure_state, {"vpd": vpds})
+
+    async def lock_exclusive(self, connection: AsyncConnection, vpd: str) -> ActiveVersion:
+        """Lock a trust's version, waiting for whoever is using it, and return it."""
+        await self.ensure_state(connection, [vpd])
+        row = (await connection.execute(select(self._state).where(self._state.c.vpd == vpd).with_for_update())).one()
+        return ActiveVersion(row.version, row.next_version, row.next_on)
+
+    async def get_active(self, connection: AsyncConnection, vpd: str) -> ActiveVersion:
+        """Return a trust's active version without locking."""
+        row = (await connection.execute(select(self._state).where(self._state.c.vpd == vpd))).first()
+        return ActiveVersion(row.version, row.next_version, row.next_on) if row else ActiveVersion(BRIDGE_YAML)
+
+    async def set_active(self, connection: AsyncConnection, vpd: str, active: ActiveVersion) -> None:
+        """Set the active version. The caller must have locked the trust's row."""
+        values = {"version": active.version, "next_version": active.next_version, "next_on": active.next_on}
+        await connection.execute(update(self._state).where(self._state.c.vpd == vpd).values(values))
+
+    async def list_due_trusts(self, connection: AsyncConnection, day: date) -> list[str]:
+        """Return the trusts with a version scheduled on or before ``day``."""
+        columns = self._state.c
+        return list(await connection.scalars(select(columns.vpd).where(columns.next_on <= day).order_by(columns.vpd)))
+
+    async def get_version(self, connection: AsyncConnection, vpd: str, number: int) -> Row[Any] | None:
+        """Return the row for a version, or None if it does not exist."""
+        table = self._versions
+        return (await connection.execute(select(table).where(table.c.vpd == vpd, table.c.version == number))).first()
+
+    async def get_draft(self, connection: AsyncConnection, vpd: str) -> Row[Any] | None:
+        """Return the trust's single draft, or None if it has no draft."""
+        table = self._versions
+        return (await connection.execute(select(table).where(table.c.vpd == vpd, table.c.state == "draft"))).first()
+
+    async def add_version(self, connection: AsyncConnection, vpd: str, **values: object) -> int:
+        """Insert a new version and return its number. The caller must hold the lock on the trust's row."""
+        table = self._versions
+        highest = select(func.coalesce(func.max(table.c.version), 0)).where(table.c.vpd == vpd)
+        number: int = (await connection.execute(highest)).scalar_one() + 1
+        await connection.execute(insert(table).values({"vpd": vpd, "version": number} | values))
+        return number
+
+    async def update_version(self, connection: AsyncConnection, vpd: str, number: int, **values: object) -> None:
+        """Update columns of a version."""
+        table = self._versions
+        await connection.execute(update(table).where(table.c.vpd == vpd, table.c.version == number).values(values))
+
+    async def record_action(
+        self, connection: AsyncConnection, vpd: str, action: str, number: int, who: str, why: str, at: datetime
+    ) -> None:
+        """Record an action on a version in the audit history."""
+        row = {"vpd": vpd, "at": at, "who": who, "action": action, "version": number, "why": why}
+        await connection.execute(insert(self._actions).values(row))
+
+    async def list_history(self, connection: AsyncConnection, vpd: str, limit: int = 1000) -> list[Json]:
+        """Return the audit history, newest first."""
+        query = select(self._actions).where(self._actions.c.vpd == vpd).order_by(self._actions.c.id.desc())
+        return [
+            {
+                "at": row.at.isoformat(timespec="seconds"),
+                "action": row.action,
+                "version": row.version,
+                "who": row.who,
+                **describe_credential(row.credential),
+                "why": row.why,
+            }
+            for row in await connection.execute(query.limit(limit))
+        ]
+
+
+MAPPINGS: Final = VersionStore(schema.MAPPING_VERSIONS, schema.MAPPING_STATE, schema.MAPPING_ACTIONS)
+REQUIREMENTS: Final = VersionStore(schema.REQUIREMENT_VERSIONS, schema.REQUIREMENT_STATE, schema.REQUIREMENT_ACTIONS)

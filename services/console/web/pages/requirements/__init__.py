@@ -1,0 +1,1 @@
+"""Pages for viewing and editing training requirements."""

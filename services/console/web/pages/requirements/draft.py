@@ -1,0 +1,84 @@
+"""Loads and saves the draft for the pages that edit it. The first change starts a draft from the active version."""
+
+from dataclasses import dataclass
+from typing import Final
+
+from starlette.responses import RedirectResponse, Response
+
+from services.console.web.context import PageError, PageRequest
+from services.console.web.page_helpers import call_action, fetch, form_field, parse_number
+from services.console.web.pages.mappings.lines import content_hash
+from shared.common.json_types import Json
+from shared.config.compliance import RequirementSet
+from shared.config.requirements import requirements_from_json
+from shared.contracts import requirements as contract
+from shared.network.service_client import RefusedError
+
+CONFLICT_MESSAGE: Final = "Someone else has changed the requirements. Check them, then try again"
+NEW: Final = "new"
+
+
+class FormError(Exception):
+    """A problem with a form, and the ID of the field to show it at."""
+
+    def __init__(self, field: str, message: str, status: int = 422) -> None:
+        super().__init__(message)
+        self.problem = (field, message)
+        self.status = status
+
+
+@dataclass(frozen=True, slots=True)
+class EditableRequirements:
+    """The draft, or the active version if there is none."""
+
+    state: contract.RequirementVersions
+    content: RequirementSet
+    fingerprint: str
+    """Carried by forms, to detect a change by someone else."""
+
+    @property
+    def version(self) -> int:
+        """The number of the draft, or else of the active version."""
+        return (self.state.draft or self.state).version
+
+    def to_json(self) -> Json:
+        """Return a copy to edit."""
+        return self.content.to_explicit_json()
+
+
+async def fetch_editable(context: PageRequest) -> EditableRequirements:
+    """Return what an edit starts from."""
+    state = await fetch(context, contract.GET_REQUIREMENTS.at(context.vpd))
+    document = state.draft.content if state.draft else state.in_force
+    return EditableRequirements(state, requirements_from_json(document, stored=True), content_hash(document))
+
+
+def require_unchanged(context: PageRequest, editable: EditableRequirements, field: str) -> None:
+    """Raise FormError if the form was shown for other content."""
+    if form_field(context, "seen") != editable.fingerprint:
+        raise FormError(field, CONFLICT_MESSAGE, 409)
+
+
+async def save_draft(context: PageRequest, document: Json, change: str, field: str, **params: str) -> Response:
+    """Save the draft with a description of the change, and redirect to it. Raises FormError."""
+    try:
+        operation = contract.SAVE_DRAFT.at(context.vpd)
+        await call_action(context, operation, who=context.caller.who, why=change[:1000], content=document)
+    except RefusedError as error:
+        raise FormError(field, error.sentence[:1].upper() + error.sentence[1:], 409) from None
+    return RedirectResponse(context.path("requirements", "draft", done="draft", **params), 303)
+
+
+def read_item_number(context: PageRequest, count: int) -> int:
+    """Return the number in the URL, from 1, or 0 for a new item. Raises PageError if there is no such item."""
+    name = str(context.request.path_params["number"])
+    number = parse_number(name)
+    if name != NEW and not 0 < number <= count:
+        raise PageError(404, "This is not in the draft. Someone may have removed it.")
+    return number
+
+
+def read_ticked(context: PageRequest, name: str) -> list[str]:
+    """Return the values of a group of checkboxes, which are named ``<name>.<index>``."""
+    values = (value.strip() for key, value in context.form.items() if key.startswith(f"{name}."))
+    return list(dict.fromkeys(value for value in values if value))

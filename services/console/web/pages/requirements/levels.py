@@ -1,0 +1,137 @@
+"""The form for one level of a trust's own subject, or another way to meet a CSTF subject."""
+
+import re
+
+from starlette.responses import Response
+
+from services.console.web.context import PageRequest
+from services.console.web.page_helpers import fetch, form_field
+from services.console.web.pages.requirements.draft import (
+    NEW,
+    EditableRequirements,
+    FormError,
+    fetch_editable,
+    read_item_number,
+    read_ticked,
+    require_unchanged,
+    save_draft,
+)
+from shared.common.json_types import Json
+from shared.config.compliance import RequirementSet
+from shared.contracts import requirements as contract
+from shared.formats.cstf import SUBJECT_TITLES
+
+
+def list_levels(content: RequirementSet) -> list[Json]:
+    """Return the levels of all subjects as one list, each with its subject's ``key`` and ``title``."""
+    return [
+        {"key": subject.key, "title": subject.title or SUBJECT_TITLES.get(subject.key, subject.key)}
+        | level.model_dump(mode="json")
+        for subject in content.subjects
+        for level in subject.levels
+    ]
+
+
+async def show(context: PageRequest) -> Response:
+    """Show a level, or an empty form."""
+    editable = await fetch_editable(context)
+    levels = list_levels(editable.content)
+    number = read_item_number(context, len(levels))
+    blank: Json = {"title": "", "level": "", "all_of": [], "any_of": [], "includes": []}
+    return await _render(context, editable, number, levels[number - 1] if number else blank)
+
+
+async def save(context: PageRequest) -> Response:
+    """Add, change or remove a level in the draft."""
+    editable = await fetch_editable(context)
+    levels = list_levels(editable.content)
+    number = read_item_number(context, len(levels))
+    level: Json = {
+        "title": " ".join(form_field(context, "title", 120).split()),
+        "level": form_field(context, "level") or "1",
+        "all_of": read_ticked(context, "all_of"),
+        "any_of": read_ticked(context, "any_of"),
+        "includes": [name.strip() for name in form_field(context, "includes").split(",") if name.strip()],
+    }
+    try:
+        require_unchanged(context, editable, "title")
+        if number and form_field(context, "action") == "remove":
+            change = f"Removed a level of {levels.pop(number - 1)['title']}"
+        else:
+            _validate(level)
+            saved = number or len(levels) + 1
+            key = _find_key(level["title"], levels, levels[number - 1]["key"] if number else "")
+            levels[saved - 1 : saved] = [level | {"key": key}]
+            levels = [entry | {"title": level["title"]} if entry["key"] == key else entry for entry in levels]
+            change = f"{'Changed' if number else 'Added'} a level of {level['title']}"
+        _require_unused(editable.content, levels)
+        return await save_draft(context, editable.to_json() | {"subjects": _group_levels(levels)}, change, "title")
+    except FormError as error:
+        return await _render(context, editable, number, level, error)
+
+
+def _validate(level: Json) -> None:
+    if not level["title"]:
+        raise FormError("title", "Enter the subject's name")
+    for field, names in (("level", [level["level"]]), ("includes", level["includes"])):
+        if any(len(name) > 20 for name in names):
+            raise FormError(field, "A level's name must be 20 characters or fewer")
+    if not level["all_of"] and not level["any_of"]:
+        raise FormError("all_of", "Tick at least one competence")
+
+
+def _find_key(title: str, levels: list[Json], current: str) -> str:
+    """Return the key of the subject with this title. A new title renames the current subject, or starts one."""
+    titles: dict[str, str] = SUBJECT_TITLES | {level["key"]: level["title"] for level in levels}
+    if named := [key for key, other in titles.items() if other.casefold() == title.casefold()]:
+        return named[0]
+    if current and current not in SUBJECT_TITLES:
+        return current
+    key = re.sub(r"[^a-z0-9]+", "_", title.casefold()).lstrip("_0123456789").rstrip("_")[:50] or "subject"
+    return next(name for name in (key, *(f"{key}_{n}" for n in range(2, len(titles) + 3))) if name not in titles)
+
+
+def _require_unused(content: RequirementSet, levels: list[Json]) -> None:
+    keys = {"", *SUBJECT_TITLES, *(level["key"] for level in levels)}
+    for number, rule in enumerate(content.rules, start=1):
+        if rule.subject not in keys:
+            raise FormError("title", f"Rule {number} requires this subject. Change or remove that rule first")
+
+
+def _group_levels(levels: list[Json]) -> list[Json]:
+    subjects: dict[str, Json] = {}
+    for level in levels:
+        title = "" if level["title"] == level["key"] else level["title"]
+        subject = subjects.setdefault(level["key"], {"key": level["key"], "title": title, "levels": []})
+        subject["levels"].append({name: level[name] for name in ("level", "all_of", "any_of", "includes")})
+    return list(subjects.values())
+
+
+def _list_options(competences: dict[str, str], ticked: list[str]) -> list[Json]:
+    """Return the checkboxes. One ticked by name stays so, because a name covers every competence that has it."""
+    kept = [{"value": value, "label": value, "ticked": True} for value in ticked if value not in competences]
+    offered = [
+        {"value": key, "label": name, "ticked": key in ticked}
+        for key, name in competences.items()
+        if key in ticked or name not in ticked
+    ]
+    return [*kept, *offered]
+
+
+async def _render(
+    context: PageRequest, editable: EditableRequirements, number: int, level: Json, error: FormError | None = None
+) -> Response:
+    choices = await fetch(context, contract.LIST_CHOICES.at(context.vpd))
+    return context.page(
+        "requirements/level.html",
+        error.status if error else 200,
+        trust=context.trust,
+        number=number,
+        item=str(number or NEW),
+        level=level,
+        titles=[(title, "") for title in sorted(choices.subjects.values())],
+        all_of=_list_options(choices.competences, level["all_of"]),
+        any_of=_list_options(choices.competences, level["any_of"]),
+        seen=form_field(context, "seen") if error and number else editable.fingerprint,
+        problem=error.problem if error else None,
+    )

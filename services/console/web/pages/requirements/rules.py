@@ -1,0 +1,133 @@
+"""The form for one rule, with pick lists of the trust's training and people."""
+
+import json
+from typing import Final
+
+from starlette.responses import Response
+
+from services.console.web.context import PageRequest
+from services.console.web.page_helpers import fetch, form_field
+from services.console.web.pages.requirements.draft import (
+    NEW,
+    EditableRequirements,
+    FormError,
+    fetch_editable,
+    read_item_number,
+    read_ticked,
+    require_unchanged,
+    save_draft,
+)
+from shared.common.json_types import Json
+from shared.config.compliance import AUDIENCE_FIELDS
+from shared.contracts import requirements as contract
+
+AUDIENCE_LABELS: Final = {
+    "staff_groups": "Staff groups",
+    "job_roles": "Job roles",
+    "organisations": "Organisations",
+    "positions": "Positions",
+    "assignment_categories": "Assignment categories",
+    "non_staff": "People who are not staff",
+}
+_TRAINING_FIELDS: Final = ("subject", "level", "topic", "competence", "competence_id")
+
+
+async def show(context: PageRequest) -> Response:
+    """Show a rule, or an empty form."""
+    editable = await fetch_editable(context)
+    rules = editable.to_json()["rules"]
+    number = read_item_number(context, len(rules))
+    rule = rules[number - 1] if number else {}
+    applies_to = "some" if any(rule.get(field) for field in AUDIENCE_FIELDS) else "everyone" if number else ""
+    return await _render(context, editable, number, rule, applies_to)
+
+
+async def save(context: PageRequest) -> Response:
+    """Add, change or remove a rule in the draft."""
+    editable = await fetch_editable(context)
+    document = editable.to_json()
+    rules = document["rules"]
+    number = read_item_number(context, len(rules))
+    audience = {field: values for field in AUDIENCE_FIELDS if (values := read_ticked(context, field))}
+    training, applies_to = _parse_training(form_field(context, "training", 2000)), form_field(context, "applies_to")
+    try:
+        require_unchanged(context, editable, "training")
+        if number and form_field(context, "action") == "remove":
+            _remove(rules, number)
+            return await save_draft(context, document, f"Removed rule {number}", "training")
+        _validate(training, applies_to, audience)
+        saved = number or len(rules) + 1
+        rules[saved - 1 : saved] = [training | audience]
+        change = f"{'Changed' if number else 'Added'} rule {saved}"
+        return await save_draft(context, document, change, "training", rule=str(saved))
+    except FormError as error:
+        return await _render(context, editable, number, training | audience, applies_to, error)
+
+
+def _remove(rules: list[Json], number: int) -> None:
+    if len(rules) == 1:  # without rules, the eleven CSTF subjects would return
+        raise FormError("training", "Keep one rule, or choose in the draft to use only ESR's requirements")
+    del rules[number - 1]
+
+
+def _validate(training: Json, applies_to: str, audience: Json) -> None:
+    if not training:
+        raise FormError("training", "Choose the training that is required")
+    if applies_to == "everyone" and audience:
+        raise FormError("applies_to", "Clear the ticks in the lists, or choose 'Only the people ticked below'")
+    if applies_to != "everyone" and not audience:
+        raise FormError("applies_to", "Choose 'Every employee', or tick at least one entry in the lists")
+
+
+def _encode_training(rule: Json) -> str:
+    fields = {name: rule[name] for name in _TRAINING_FIELDS if rule.get(name)}
+    return json.dumps({name: text.casefold() if name in ("level", "topic") else text for name, text in fields.items()})
+
+
+def _parse_training(value: str) -> Json:
+    try:
+        fields = json.loads(value)
+    except (ValueError, RecursionError):
+        return {}
+    items = fields.items() if isinstance(fields, dict) else ()
+    return {name: text for name, text in items if name in _TRAINING_FIELDS and isinstance(text, str)}
+
+
+def _list_options(choices: list[contract.AudienceChoice], ticked: list[str]) -> list[Json]:
+    """Return a list's checkboxes. A value that was written another way stays, so that saving does not lose it."""
+    offered, chosen = {choice.value.casefold() for choice in choices}, {value.casefold() for value in ticked}
+    kept = [{"value": value, "label": value, "ticked": True} for value in ticked if value.casefold() not in offered]
+    return [*kept, *(choice.to_json() | {"ticked": choice.value.casefold() in chosen} for choice in choices)]
+
+
+async def _render(
+    context: PageRequest,
+    editable: EditableRequirements,
+    number: int,
+    rule: Json,
+    applies_to: str,
+    error: FormError | None = None,
+) -> Response:
+    choices = await fetch(context, contract.LIST_CHOICES.at(context.vpd))
+    training = {_encode_training(choice.rule): choice.label for choice in choices.training}
+    chosen = _encode_training(rule) if any(rule.get(name) for name in _TRAINING_FIELDS) else ""
+    if chosen and chosen not in training:
+        name = choices.competences.get(rule.get("competence_id", ""))
+        training = {chosen: name or ", ".join(json.loads(chosen).values())} | training
+    return context.page(
+        "requirements/rule.html",
+        error.status if error else 200,
+        trust=context.trust,
+        number=number,
+        item=str(number or NEW),
+        training=list(training.items()),
+        chosen=chosen,
+        applies_to=applies_to,
+        lists=[
+            (field, label, _list_options(choices.audiences[field], rule.get(field, [])))
+            for field, label in AUDIENCE_LABELS.items()
+        ],
+        # After a conflict, the rule with this number may be another one, so only a new rule can be sent again.
+        seen=form_field(context, "seen") if error and number else editable.fingerprint,
+        problem=error.problem if error else None,
+    )

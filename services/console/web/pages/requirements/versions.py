@@ -1,0 +1,194 @@
+"""Pages for versions of the requirements: view with their effect, preview, apply, discard and roll back."""
+
+import asyncio
+from collections.abc import Awaitable, Callable
+from typing import Final, get_args
+
+from starlette.responses import RedirectResponse, Response
+
+from services.console.web.context import Page, PageError, PageRequest
+from services.console.web.form_dates import DATE_FORMAT_MESSAGE, parse_form_date
+from services.console.web.page_helpers import (
+    REASON_REQUIRED_MESSAGE,
+    audit_as,
+    call_action,
+    fetch,
+    fetch_optional,
+    form_field,
+    form_reason,
+    parse_number,
+)
+from services.console.web.pages.requirements import levels, rules
+from services.console.web.pages.requirements.draft import FormError, fetch_editable, require_unchanged, save_draft
+from shared.common.json_types import Json
+from shared.config.compliance import AUDIENCE_FIELDS, ComplianceRule, EsrRequirements
+from shared.config.requirements import requirements_from_json
+from shared.contracts import requirements as contract
+from shared.contracts.operation import AnyOperation
+from shared.network.service_client import RefusedError
+
+SUCCESS_MESSAGES: Final = {
+    "draft": "The draft has been saved. It has no effect until it is applied.",
+    "discard": "The draft has been discarded.",
+    "apply": "The draft has been applied. It is active now, or will be on its start date.",
+    "undo": "The previous version is active again, or the scheduled version has been cancelled.",
+}
+ESR_MODES: Final = {
+    "added": "The rules are added to what ESR requires",
+    "first": "The rules apply only to people of whom ESR requires nothing",
+    "ignored": "Only the rules apply",
+    "only": "Only what ESR requires applies",
+}
+
+
+async def show_active(context: PageRequest, error: FormError | None = None) -> Response:
+    """Show the active requirements with their effect, the draft and the history."""
+    state = await fetch(context, contract.GET_REQUIREMENTS.at(context.vpd))
+    history = await fetch_optional(context, contract.LIST_HISTORY.at(context.vpd))
+    variables = await _describe(context, state.version, state.in_force)
+    return _render(context, "active", error, state=state, history=history, **variables)
+
+
+async def show_draft(context: PageRequest, error: FormError | None = None) -> Response:
+    """Show the draft with its effect. Without one, show the active version as the starting point for edits."""
+    editable = await fetch_editable(context)
+    state = editable.state
+    variables = await _describe(context, editable.version, editable.content.to_json())
+    saved = parse_number(context.query_param("rule"))
+    return _render(context, "draft", error, state=state, seen=editable.fingerprint, saved=saved, **variables)
+
+
+async def show_version(context: PageRequest) -> Response:
+    """Show any version, with the effect it would have today."""
+    number = str(context.request.path_params["version"])
+    try:
+        document = await fetch(context, contract.GET_VERSION.at(context.vpd, number))
+    except RefusedError:
+        raise PageError(404, "This version of the requirements does not exist.") from None
+    return _render(context, "version", None, **await _describe(context, parse_number(number), document))
+
+
+async def show_preview(context: PageRequest, error: FormError | None = None) -> Response:
+    """Show what applying the draft would change."""
+    # The fingerprint is read first: if the draft changes meanwhile, applying it is refused.
+    editable = await fetch_editable(context)
+    try:
+        preview = await fetch(context, contract.PREVIEW_DRAFT.at(context.vpd))
+    except RefusedError:
+        raise PageError(404, "There is no draft. It may have been applied or discarded.") from None
+    check = await fetch(context, contract.CHECK.at(context.vpd), version=preview.version)
+    return _render(context, "preview", error, preview=preview, check=check, seen=editable.fingerprint)
+
+
+async def save_options(context: PageRequest) -> Response:
+    """Set how the rules combine with ESR's requirements, and whether higher levels count."""
+    editable, mode = await fetch_editable(context), form_field(context, "esr_requirements")
+    require_unchanged(context, editable, "esr_requirements")
+    if mode not in get_args(EsrRequirements):
+        raise FormError("esr_requirements", "Choose how the rules combine with ESR's requirements")
+    options = {"esr_requirements": mode, "higher_levels": form_field(context, "higher_levels") == "yes"}
+    return await save_draft(context, editable.to_json() | options, "Changed the options", "esr_requirements")
+
+
+async def apply(context: PageRequest) -> Response:
+    """Activate the draft today or on a later date, only if it is unchanged since the user saw it."""
+    editable, day_text = await fetch_editable(context), form_field(context, "day", 30)
+    day = parse_form_date(day_text)
+    if day_text and day is None:
+        raise FormError("apply-day", f"{DATE_FORMAT_MESSAGE}, or leave it blank")
+    require_unchanged(context, editable, "apply-why")
+    return await _run_action(context, "apply", contract.APPLY_DRAFT, editable.version, {"day": day})
+
+
+async def discard(context: PageRequest) -> Response:
+    """Discard the draft, only if it is unchanged since the user saw it."""
+    editable = await fetch_editable(context)
+    require_unchanged(context, editable, "discard-why")
+    return await _run_action(context, "discard", contract.DISCARD_DRAFT, editable.version, {})
+
+
+async def undo(context: PageRequest) -> Response:
+    """Roll back to the previous version or cancel a scheduled one, only from the version the user saw."""
+    state = await fetch(context, contract.GET_REQUIREMENTS.at(context.vpd))
+    if form_field(context, "seen") != str((state.later or state).version):
+        raise FormError("undo-why", "A different version is now active. Check it, then try again", 409)
+    return await _run_action(context, "undo", contract.UNDO_VERSION, (state.later or state).version, {})
+
+
+async def _run_action(
+    context: PageRequest, action: str, operation: AnyOperation, version: int, fields: Json
+) -> Response:
+    if not (why := form_reason(context)):
+        raise FormError(f"{action}-why", REASON_REQUIRED_MESSAGE)
+    try:
+        audited = audit_as(operation.at(context.vpd), f"requirements: {action}", f"version {version}")
+        await call_action(context, audited, who=context.caller.who, why=why, **fields)
+    except RefusedError as error:
+        raise FormError(f"{action}-why", error.sentence[:1].upper() + error.sentence[1:], 409) from None
+    return RedirectResponse(context.path("requirements", done=action), 303)
+
+
+async def _describe(context: PageRequest, number: int, document: Json) -> Json:
+    """Return the template variables that show a version's rules, subjects and warnings."""
+    content = requirements_from_json(document, stored=True)
+    check, choices = await asyncio.gather(
+        fetch(context, contract.CHECK.at(context.vpd), version=number),
+        fetch(context, contract.LIST_CHOICES.at(context.vpd)),
+    )
+    organisations = {choice.value: choice.label for choice in choices.audiences["organisations"]}
+    audiences = [_describe_audience(rule, organisations) for rule in content.effective_rules]
+    return {
+        "content": content,
+        "check": check,
+        "rules": list(zip(check.rules, audiences, strict=False)),  # the draft may have changed between the calls
+        "levels": levels.list_levels(content),
+        "competences": choices.competences,
+        "esr_modes": ESR_MODES,
+    }
+
+
+def _describe_audience(rule: ComplianceRule, organisations: dict[str, str]) -> list[str]:
+    lists = {field: getattr(rule, field) for field in AUDIENCE_FIELDS}
+    lists["organisations"] = [organisations.get(key, key) for key in rule.organisations]
+    described = [f"{rules.AUDIENCE_LABELS[field]}: {', '.join(values)}" for field, values in lists.items() if values]
+    return described or ["Every employee"]
+
+
+def _render(context: PageRequest, template: str, error: FormError | None, **variables: object) -> Response:
+    return context.page(
+        f"requirements/{template}.html",
+        error.status if error else 200,
+        trust=context.trust,
+        problem=error.problem if error else None,
+        done=SUCCESS_MESSAGES.get(context.query_param("done"), ""),
+        **variables,
+    )
+
+
+def _show_errors(action: Page, page: Callable[[PageRequest, FormError], Awaitable[Response]]) -> Page:
+    """Return a handler that runs the action, and shows the form's page again if the action raises FormError."""
+
+    async def run(context: PageRequest) -> Response:
+        try:
+            return await action(context)
+        except FormError as error:
+            return await page(context, error)
+
+    return run
+
+
+_PATH: Final = "/trusts/{vpd}/requirements"
+PAGES: Final[dict[tuple[str, str], Page]] = {
+    ("GET", _PATH): show_active,
+    ("GET", f"{_PATH}/draft"): show_draft,
+    ("POST", f"{_PATH}/draft"): _show_errors(save_options, show_draft),
+    ("GET", f"{_PATH}/draft/rules/{{number}}"): rules.show,
+    ("POST", f"{_PATH}/draft/rules/{{number}}"): rules.save,
+    ("GET", f"{_PATH}/draft/levels/{{number}}"): levels.show,
+    ("POST", f"{_PATH}/draft/levels/{{number}}"): levels.save,
+    ("GET", f"{_PATH}/preview"): show_preview,
+    ("GET", f"{_PATH}/versions/{{version}}"): show_version,
+    ("POST", f"{_PATH}/apply"): _show_errors(apply, show_preview),
+    ("POST", f"{_PATH}/discard"): _show_errors(discard, show_draft),
+    ("POST", f"{_PATH}/undo"): _show_errors(undo, show_active),
+}

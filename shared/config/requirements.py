@@ -1,0 +1,54 @@
+"""Requirements as a document of their own, and the codes of the warnings about them."""
+
+from shared.codes import Code
+from shared.config.compliance import RequirementSet
+from shared.config.documents import parse_json, parse_yaml
+
+
+class RequirementCode(Code):
+    """Warnings about requirements that may not do what was meant. None prevents applying a draft."""
+
+    QW01 = ("QW01", "a rule applies to nobody", "Choose from the pick lists in the console, or remove the rule.")
+    QW02 = ("QW02", "a value in a rule matches nobody", "Correct or remove the value, unless the post is only vacant.")
+    QW03 = (
+        "QW03",
+        "ESR's requirements replace a rule",
+        "To apply both, add the rules to ESR's requirements (esr_requirements: added).",
+    )
+    QW04 = ("QW04", "a more specific requirement covers a rule for everyone", "Check the level, or remove the rule.")
+    QW05 = (
+        "QW05",
+        "no competence meets a rule",
+        "Check the level and the competence's name. Until then, everyone it applies to lacks the training.",
+    )
+    QW06 = (
+        "QW06",
+        "a rule accepts training for different patient groups",
+        "If that is not meant, require a level with a topic, such as adult basic life support.",
+    )
+    QW07 = (
+        "QW07",
+        "an ESR requirement is for a job, and ESR's files do not give anyone's job ID",
+        "Add a rule for the job role, with the rules added to ESR's requirements.",
+    )
+    QW08 = (
+        "QW08",
+        "an ESR requirement names a competence or organisation that ESR has not sent",
+        "Check for failed records, then ask for a full file.",
+    )
+    QW09 = ("QW09", "a subject names an unknown competence or level", "Correct it in the subject's levels.")
+    QW10 = (
+        "QW10",
+        "the requirements in bridge.yaml are not used",
+        "Remove them from bridge.yaml, or roll back the applied versions to use them again.",
+    )
+
+
+def requirements_from_yaml(text: str) -> RequirementSet:
+    """Parse requirements from YAML. Raises DecisionError with line and key."""
+    return parse_yaml(RequirementSet, text, "requirements")
+
+
+def requirements_from_json(data: object, *, stored: bool = False) -> RequirementSet:
+    """Parse requirements from JSON. Raises DecisionError naming each invalid key."""
+    return parse_json(RequirementSet, data, "requirements", stored=stored)

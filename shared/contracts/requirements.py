@@ -1,0 +1,164 @@
+"""HTTP contract of ``competency`` for a trust's training requirements. Versions work as they do for mappings."""
+
+from typing import Annotated, Any, Final
+
+from pydantic import Field
+
+from shared.contracts.base import MAX_BIGINT, TRUST, NoParameters, Reason, RequestModel, ResponseModel
+from shared.contracts.mappings import (
+    AppliedVersion,
+    ApplyRequest,
+    DiscardedDraft,
+    Draft,
+    MappingAction,
+    ScheduledVersion,
+    UndoneVersion,
+)
+from shared.contracts.operation import Audit, Operation
+
+_Document = Annotated[dict[str, Any], Field(description="Requirements, as described in docs/requirements.md.")]
+
+
+class RequirementsDraftRequest(Reason):
+    """A request to replace the draft's entire content."""
+
+    content: _Document
+
+
+class CheckQuery(RequestModel):
+    """The version to check."""
+
+    version: int | None = Field(
+        default=None, ge=0, le=MAX_BIGINT, description="Defaults to the draft, or else the active version."
+    )
+
+
+class RequirementsDraft(Draft):
+    """The draft, and who last changed it."""
+
+    content: _Document
+
+
+class RequirementVersions(ResponseModel):
+    """The active requirements, the scheduled version and the draft. Version 0 is ``bridge.yaml``."""
+
+    version: int
+    in_force: _Document
+    later: ScheduledVersion | None
+    draft: RequirementsDraft | None
+
+
+class SavedRequirements(ResponseModel):
+    """The draft's version number."""
+
+    version: int
+
+
+class RuleEffect(ResponseModel):
+    """The people that a rule names. ESR's requirements or a more specific rule may take its place for some."""
+
+    number: int
+    requirement: str
+    people: int
+    replaced_by_esr: int
+    covered: int
+
+
+class RuleWarning(ResponseModel):
+    """A reason why requirements may not do what was meant, and the numbers of the rules concerned."""
+
+    code: str
+    message: str
+    advice: str
+    rules: list[int]
+
+
+class RequirementCheck(ResponseModel):
+    """The effect of a version on today's staff. ``esr_requirements`` counts ESR's records in force."""
+
+    version: int
+    people: int
+    esr_requirements: int
+    rules: list[RuleEffect]
+    warnings: list[RuleWarning]
+
+
+class TrainingChoice(ResponseModel):
+    """Something that can be required, with the fields of a rule that requires it."""
+
+    label: str
+    rule: dict[str, str]
+
+
+class AudienceChoice(ResponseModel):
+    """A value for one of a rule's lists. ``depth`` is an organisation's level in the tree."""
+
+    value: str
+    label: str
+    depth: int
+    people: int
+
+
+class RequirementChoices(ResponseModel):
+    """The pick lists. ``subjects`` has titles by key, ``competences`` names by ID, and ``audiences`` is by list."""
+
+    training: list[TrainingChoice]
+    subjects: dict[str, str]
+    competences: dict[str, str]
+    audiences: dict[str, list[AudienceChoice]]
+
+
+class RequirementTotals(ResponseModel):
+    """How many requirements there are over all people, and how many are met."""
+
+    required: int
+    valid: int
+
+
+class RequirementChange(ResponseModel):
+    """The people who would newly need a requirement, no longer need it, or still need it with another result."""
+
+    requirement: str
+    added: int
+    added_lacking: int
+    removed: int
+    now_valid: int
+    now_lacking: int
+
+
+class RequirementPreview(ResponseModel):
+    """The changes that applying the draft would make today. ``people`` counts those affected."""
+
+    version: int
+    in_place_of: int
+    people: int
+    before: RequirementTotals
+    after: RequirementTotals
+    changes: list[RequirementChange]
+
+
+_PATH: Final = f"{TRUST}/requirements"
+
+GET_REQUIREMENTS: Final = Operation("competency", "GET", _PATH, NoParameters, RequirementVersions)
+GET_VERSION: Final = Operation("competency", "GET", f"{_PATH}/versions/{{number}}", NoParameters, dict[str, Any])
+LIST_HISTORY: Final = Operation("competency", "GET", f"{_PATH}/history", NoParameters, list[MappingAction])
+CHECK: Final = Operation("competency", "GET", f"{_PATH}/check", CheckQuery, RequirementCheck)
+LIST_CHOICES: Final = Operation("competency", "GET", f"{_PATH}/choices", NoParameters, RequirementChoices)
+PREVIEW_DRAFT: Final = Operation("competency", "GET", f"{_PATH}/preview", NoParameters, RequirementPreview, slow=True)
+SAVE_DRAFT: Final = Operation(
+    "competency",
+    "POST",
+    f"{_PATH}/draft",
+    RequirementsDraftRequest,
+    SavedRequirements,
+    Audit("requirements: draft", "draft"),
+)
+DISCARD_DRAFT: Final = Operation(
+    "competency", "POST", f"{_PATH}/discard", Reason, DiscardedDraft, Audit("requirements: discard", "draft")
+)
+APPLY_DRAFT: Final = Operation(
+    "competency", "POST", f"{_PATH}/apply", ApplyRequest, AppliedVersion, Audit("requirements: apply", "draft")
+)
+UNDO_VERSION: Final = Operation(
+    "competency", "POST", f"{_PATH}/undo", Reason, UndoneVersion, Audit("requirements: undo", "requirements")
+)
