@@ -9,9 +9,9 @@ from fastapi.responses import Response
 
 from services.competency.compliance import reports
 from services.competency.compliance.export import MEDIA_TYPES, Format, export_report
-from services.competency.compliance.loading import load_settings
 from services.competency.compliance.reports import ComplianceScope
 from services.competency.compliance.trend import compute_trend
+from services.competency.rules.versions import load_settings
 from shared.common.clock import Clock
 from shared.common.json_types import Json
 from shared.config import BridgeConfig
@@ -40,8 +40,9 @@ def add_compliance_routes(router: APIRouter, reader: TrustReader, config: Bridge
         compute: Callable[..., Awaitable[Json]], vpd: str, query: contract.ComplianceFilter, **options: object
     ) -> Json:
         async with reader.trust(vpd) as connection:
-            settings = await load_settings(connection, vpd, config)
-            return await compute(connection, vpd, settings, to_scope(query), today=clock.today(), **options)
+            scope = to_scope(query)
+            settings = await load_settings(connection, vpd, config, scope.day)
+            return await compute(connection, vpd, settings, scope, today=clock.today(), **options)
 
     @handle(router, contract.GET_STATISTICS, responses=_SPREADSHEETS)
     async def get_statistics(vpd: Vpd, query: contract.StatisticsQuery, accept: Accept = "") -> Json | Response:

@@ -6,8 +6,8 @@ from datetime import date
 from typing import Final
 
 from services.competency.compliance import month_end_store
-from services.competency.compliance.loading import load_settings
 from services.competency.compliance.reports import ComplianceScope, count_figures
+from services.competency.rules.versions import load_settings
 from shared.config import BridgeConfig
 from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.errors import DecisionError
@@ -39,7 +39,7 @@ def create_month_end_task(work: UnitOfWorkFactory, config: BridgeConfig) -> Sche
             await connection.execution_options(isolation_level="REPEATABLE READ")
             if await month_end_store.is_loading(connection, run.vpd):
                 raise DecisionError("the trust's data is still being loaded. The month end is stored when it has been")
-            settings = await load_settings(connection, run.vpd, config)
+            settings = await load_settings(connection, run.vpd, config, run.day)
             figures = await count_figures(connection, run.vpd, settings, ComplianceScope(run.day), only_started=True)
         if not figures.groups:
             return {"stored": 0}

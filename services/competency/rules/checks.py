@@ -8,6 +8,7 @@ from services.competency.compliance.audiences import list_rule_traits, list_valu
 from services.competency.compliance.requirements import Requirements
 from services.competency.compliance.targets import parse_patient_group
 from services.competency.rules.population import Population
+from shared.common.counts import format_count
 from shared.common.json_types import Json
 from shared.config.compliance import AUDIENCE_FIELDS, ComplianceRule
 from shared.config.requirements import RequirementCode
@@ -81,11 +82,17 @@ def find_unresolved_esr_requirements(requirements: Requirements) -> list[RuleWar
             for_unknown[title] += 1
     messages = [
         *(
-            (RequirementCode.QW07, f"ESR requires {title} of {_count(jobs, 'job')}, which cannot be linked to people.")
+            (
+                RequirementCode.QW07,
+                f"ESR requires {title} of {format_count(jobs, 'job')}, which cannot be linked to people.",
+            )
             for title, jobs in sorted(for_jobs.items())
         ),
         *(
-            (RequirementCode.QW08, f"ESR requires {title} in {_count(number, 'organisation')} that it has not sent.")
+            (
+                RequirementCode.QW08,
+                f"ESR requires {title} in {format_count(number, 'organisation')} that it has not sent.",
+            )
             for title, number in sorted(for_unknown.items())
         ),
         *(
@@ -99,8 +106,8 @@ def find_unresolved_esr_requirements(requirements: Requirements) -> list[RuleWar
 def _check_replaced(effects: Sequence[RuleEffect]) -> Iterator[RuleWarning]:
     if replaced := [effect for effect in effects if effect.replaced_by_esr]:
         most = max(effect.replaced_by_esr for effect in replaced)
-        people = f"{'up to ' if len(replaced) > 1 else ''}{most:,} {'person' if most == 1 else 'people'}"
-        message = f"ESR's requirements replace {_count(len(replaced), 'rule')} for {people}."
+        people = ("up to " if len(replaced) > 1 else "") + format_count(most, "person", "people")
+        message = f"ESR's requirements replace {format_count(len(replaced), 'rule')} for {people}."
         yield RuleWarning(RequirementCode.QW03, message, tuple(effect.number for effect in replaced))
 
 
@@ -141,7 +148,3 @@ def _check_subjects(requirements: Requirements) -> Iterator[RuleWarning]:
         included = {name.casefold() for level in subject.levels for name in level.includes}
         for name in sorted(included - {skill.level for skill in skills}):
             yield RuleWarning(RequirementCode.QW09, f"{title} has a level that includes '{name}', which is no level.")
-
-
-def _count(number: int, noun: str) -> str:
-    return f"{number:,} {noun}{'' if number == 1 else 's'}"
