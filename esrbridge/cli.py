@@ -26,6 +26,7 @@ COMMANDS: Final = {
     "codes": "documents",
     "serve": "running",
     "compliance": "compliance",
+    "starters": "starters",
     "reconcile": "reconciliation",
     "plan": "plan",
     "apply": "plan",

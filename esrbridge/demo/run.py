@@ -1,7 +1,8 @@
 """Runs the demo and prints its results."""
 
+from datetime import date
 from pathlib import Path
-from typing import Any
+from typing import Any, Final
 
 from rich.console import Console
 
@@ -10,11 +11,17 @@ from esrbridge.demo.summary import print_repairs, print_summary
 from esrbridge.embedded import Bridge
 from esrbridge.exit_codes import ATTENTION, SUCCESS
 from esrbridge.lms import IN_PROCESS
+from esrbridge.local_client import create_local_client
 from esrbridge.once import with_bridge
 from esrbridge.reports.report import collect_report
+from esrbridge.reports.starters import print_figures
 from esrbridge.simulation import trust_section, write_config
 from sandbox.hospital.structure import MEDICINE_ID
 from sandbox.hospital.training import build_compliance_settings
+from shared.contracts import starters
+
+STARTER_PERIODS: Final = ((date(2026, 1, 1), date(2026, 3, 3)), (date(2026, 4, 1), date(2026, 4, 30)))
+"""The year so far, and next month."""
 
 
 async def run_demo(folder: Path, people: int, seed: int, screen: Console) -> int:
@@ -33,12 +40,19 @@ async def run_demo(folder: Path, people: int, seed: int, screen: Console) -> int
 
     async def work(bridge: Bridge) -> dict[str, Any]:
         await scenario.run(bridge)
-        return await collect_report(bridge)
+        client, operation = create_local_client(bridge), starters.GET_STARTERS.at(VPD)
+        periods = [await client.call(operation, first=first, last=last, limit=0) for first, last in STARTER_PERIODS]
+        return await collect_report(bridge) | {"starters": periods}
 
-    trust = (await with_bridge(folder, scenario.clock, work))["trusts"][VPD]
+    report = await with_bridge(folder, scenario.clock, work)
+    trust = report["trusts"][VPD]
     print_summary(trust, screen)
     print_repairs(trust, scenario.correction, screen)
     screen.print(f"\nFiles from ESR:  {folder / VPD / 'from-esr'}\nFiles to ESR:    {folder / VPD / 'to-esr'}")
     screen.print(f"From the LMS:    {folder / VPD / 'from-lms'}\nState and log:   {folder / 'state'}")
     screen.print(f"Next: esrbridge status {folder}   esrbridge dead list {folder}")
+    screen.print(f"      esrbridge starters {folder} --now {scenario.clock.today()}")
+    for period in report["starters"]:
+        screen.print()
+        print_figures(period, screen)
     return SUCCESS if all(file["adds_up"] for file in trust["files"]) else ATTENTION

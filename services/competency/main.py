@@ -10,6 +10,7 @@ from services.competency.handlers import CompetencyHandlers
 from services.competency.republish import build_publishers
 from services.competency.rules.api import add_requirement_routes
 from services.competency.schema import METADATA
+from services.competency.starters.api import add_starter_routes
 from services.competency.subject_access import PERSONAL_DATA
 from services.competency.training_record.api import add_training_record_route
 from shared.messaging.consumer import Consumer
@@ -35,6 +36,7 @@ def build(context: Context) -> Component:
         add_compliance_routes(router, context.reader, context.config, context.clock)
         add_training_record_route(router, context.reader, context.config, context.clock)
         add_requirement_routes(router, context.reader, competency.requirement_commands)
+        add_starter_routes(router, context.reader, context.config, context.clock, competency.deriver)
         return add_export_route(router, NAME, context.reader, PERSONAL_DATA)
 
     give_up, lanes = context.work.dead_letter, context.lanes

@@ -24,6 +24,7 @@ from services.console.runs import lost_replays
 from services.console.runs.api import make_runs_router
 from services.console.runs.planning import BulkPlanner
 from services.console.runs.running import BulkRunner
+from services.console.starters_api import make_starters_router
 from services.console.subject_access_api import make_person_router
 from services.console.web.wiring import build_api_guard, build_pages
 from shared.messaging.audit import AUDIT_QUEUE
@@ -112,6 +113,7 @@ def _build_routes(
     router.include_router(make_router(context.reader, context.work, schemas, watch))
     router.include_router(make_runs_router(context.reader, planner))
     router.include_router(make_person_router(context.reader, context.work, client))
+    router.include_router(make_starters_router(client, context.clock))
     router.include_router(make_audit_router(context.reader))
     router.include_router(make_full_resync_router(client))
     router.include_router(make_notifications_router(notices))

@@ -5,6 +5,7 @@ from services.people.api import make_router
 from services.people.handlers import PeopleHandlers
 from services.people.republish import PUBLISHERS
 from services.people.schema import METADATA
+from services.people.starters_api import add_starter_routes
 from services.people.subject_access import PERSONAL_DATA
 from shared.messaging.consumer import Consumer
 from shared.platform.bundles import unchanged_filter
@@ -50,7 +51,12 @@ def build(context: Context) -> Component:
         retelling=republisher,
         attention=attention.find_issues,
         build_router=lambda: add_export_route(
-            make_router(context.reader, people.commands), NAME, context.reader, PERSONAL_DATA
+            add_starter_routes(
+                make_router(context.reader, people.commands), context.reader, people.deriver, context.clock
+            ),
+            NAME,
+            context.reader,
+            PERSONAL_DATA,
         ),
     )
 

@@ -44,4 +44,4 @@ def sign_in_to_demo(page: Page, account: str, password: str) -> None:
     page.fill("#account", account)
     page.fill("#password", password)
     page.get_by_role("button", name="Sign in").click()
-    page.wait_for_url("**/trusts/999/tonight")
+    page.wait_for_url("**/trusts/999/*")

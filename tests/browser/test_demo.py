@@ -73,3 +73,25 @@ def test_record_corrected_in_the_console_is_applied_and_resolved(
             eventually_sync(lambda: ">Resolved<" in client.get(dead_letter_url).raise_for_status().text)
         page.goto(dead_letter_url)
         expect(page.get_by_text("Resolved", exact=True)).to_be_visible()
+
+
+def test_next_months_induction_list_takes_two_clicks(
+    browser: Browser, axe: str, demonstration: tuple[str, str]
+) -> None:
+    url, password = demonstration
+    with open_page(browser, axe, url) as checker:
+        page = checker.page
+        sign_in_to_demo(page, "learning-manager", password)
+        page.get_by_role("link", name="Starters", exact=True).click()
+        page.get_by_role("link", name="Next month").click()
+        expect(page.get_by_role("heading", name="1 April 2026 to 30 April 2026")).to_be_visible()
+        doctor = page.locator(".app-starter", has_text="Fire safety (not accepted)").first
+        doctor.locator("summary").click()
+        expect(doctor.get_by_text("Not accepted under the trust's rules")).to_be_visible()
+        checker.check("starters")
+        with page.expect_download() as download:
+            page.get_by_role("link", name="Download as CSV").click()
+        name = doctor.get_by_role("link").inner_text()
+        assert name in download.value.path().read_text(encoding="utf-8-sig")
+        doctor.get_by_role("link").click()
+        expect(page.get_by_role("heading", level=1)).to_contain_text(name.rpartition(" ")[2])

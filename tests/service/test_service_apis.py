@@ -290,11 +290,13 @@ async def test_api_returns_503_during_a_database_outage(serve: Serve, service: s
         for method, path in routes(running.app):
             if path.endswith("/site"):  # the process's in-memory LMS state
                 continue
-            if (service, method) == ("console", "GET") and path.endswith("/retelling"):  # fetched from other services
-                continue
+            if (service, method) == ("console", "GET") and path.endswith(
+                ("/retelling", "/starters", "/starters/names")
+            ):
+                continue  # fetched from other services
             if path.endswith("/notices/test"):  # uses only the settings
                 continue
-            response = await send_request(running, method, f"{path}?q=1&name=a.csv")
+            response = await send_request(running, method, f"{path}?q=1&name=a.csv&first=2026-03-01&last=2026-03-31")
             assert (path, response.status_code) == (path, 503)
             assert response.json()["detail"] == "the database or broker is unavailable. Try again later"
             assert response.json()["code"] == "DATABASE_UNAVAILABLE"
@@ -310,6 +312,7 @@ VOLUNTEER = {
     "start": "2026-03-03",
 }
 BODIES = {
+    "/starters/report": {"first": "2026-03-01", "last": "2026-03-31"},
     "/completions": {"completions": [COMPLETION]},
     "/non-staff": {"people": [VOLUNTEER]},
     "/try": {"who": "an operator", "why": "a test"},

@@ -32,6 +32,7 @@ from services.console.web.pages import (
     runs,
     settings,
     sign_in,
+    starters,
     upcoming_suspensions,
     upload,
 )
@@ -105,6 +106,7 @@ _PAGES: Final[dict[tuple[str, str], Page]] = {
     **duplicates.PAGES,
     **training.PAGES,
     **guards.PAGES,
+    **starters.PAGES,
     **upcoming_suspensions.PAGES,
     **full_file.PAGES,
     **upload.PAGES,

@@ -44,6 +44,12 @@ MENU: Final = (
         "Who is up to date, by subject and organisation.",
         ("learning manager", "manager", "viewer"),
     ),
+    MenuEntry(
+        "starters",
+        "Starters",
+        "Who starts soon, and the training they bring and need.",
+        ("learning manager", "manager", "viewer"),
+    ),
     MenuEntry("guards", "Approvals", "Suspensions, withdrawals and files that are on hold.", ("operator",)),
     MenuEntry("completions", "Completions", "Training sent to ESR, and what ESR did with it.", ("operator",)),
     MenuEntry("requirements", "Requirements", "Who needs which training.", ("learning manager", "approver")),

@@ -8,6 +8,7 @@ from services.outbound.accounts import commands, guard, match_views
 from services.outbound.accounts.commands import AccountCommands
 from services.outbound.accounts.match_decisions import MatchDecision
 from services.outbound.accounts.neighbour_store import refuse_neighbours_accounts
+from services.outbound.accounts.starters_api import add_starter_routes
 from services.outbound.accounts.upcoming_api import add_upcoming_routes
 from services.outbound.lms import connection_state, refusals
 from services.outbound.reconcile import Reconciler
@@ -26,6 +27,7 @@ def make_people_router(work: UnitOfWorkFactory, reader: TrustReader, reconciler:
     _add_accounts(router, work, reader, BridgeConfig(trusts=tuple(item.trust for item in reconciler.trusts.values())))
     _add_suspensions(router, work, reader, reconciler)
     add_upcoming_routes(router, work, reader, reconciler)
+    add_starter_routes(router, reader)
     _add_lms(router, work, reader, reconciler)
     return router
 

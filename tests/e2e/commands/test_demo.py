@@ -110,3 +110,11 @@ def test_demo_runs_with_another_size_and_seed(tmp_path: Path) -> None:
 def test_correction_reaches_the_lms_and_the_lost_record_is_repaired(shown: tuple[DemoOutput, DemoOutput]) -> None:
     assert "the LMS shows the new date too" in shown[0].printed
     assert "; 1 repaired; 0 need attention" in shown[0].printed
+
+
+def test_demo_ends_with_the_starters_figures(shown: tuple[DemoOutput, DemoOutput]) -> None:
+    past, coming = shown[0].printed.split("Starters from ")[1:]
+
+    for label in ("Fully trained on day one", "Records transferred", "Hours saved", "Repeated although still valid"):
+        assert re.search(rf"{label} +[1-9]", past), label
+    assert "forecast" in coming

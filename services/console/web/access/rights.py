@@ -116,6 +116,8 @@ API: Final[Mapping[tuple[str, str], Right]] = MappingProxyType(
         ("POST", "/v1/trusts/{vpd}/needs/unacknowledge"): Right.RESOLVE,
         ("GET", "/v1/trusts/{vpd}/retelling"): Right.SEE,
         ("POST", "/v1/trusts/{vpd}/retelling"): Right.RESOLVE,
+        ("GET", "/v1/trusts/{vpd}/starters"): Right.SEE,
+        ("GET", "/v1/trusts/{vpd}/starters/names"): Right.PERSON,  # TRAINING would give a manager the whole trust
         ("GET", _RUNS): Right.SEE,
         ("POST", _RUNS): Right.RESOLVE,
         ("GET", _RUN): Right.SEE,
@@ -218,6 +220,8 @@ PAGES: Final[Mapping[tuple[str, str], Right | OpenAccess]] = MappingProxyType(
         ("POST", "/trusts/{vpd}/requirements/apply"): Right.APPLY,
         ("POST", "/trusts/{vpd}/requirements/discard"): Right.DRAFT,
         ("POST", "/trusts/{vpd}/requirements/undo"): Right.APPLY,
+        ("GET", "/trusts/{vpd}/starters"): Right.REPORTS,
+        ("GET", "/trusts/{vpd}/starters/download"): Right.REPORTS,
         ("GET", "/trusts/{vpd}/guards"): Right.SEE,
         ("POST", "/trusts/{vpd}/guards/suspensions"): Right.RELEASE,
         ("GET", "/trusts/{vpd}/guards/upcoming/{day}"): Right.SEE,

@@ -1,0 +1,85 @@
+"""``esrbridge starters``: who starts in a period, what they bring and need, from a folder or a running console."""
+
+from datetime import datetime
+from pathlib import Path
+from typing import TYPE_CHECKING, Annotated
+
+import typer
+from rich.console import Console
+
+from esrbridge.commands.options import (
+    JsonOption,
+    Now,
+    Trust,
+    create_target,
+    date_option,
+    exit_on_error,
+    print_json,
+    run_async,
+)
+from shared.common.atomic_files import create_private_file
+from shared.common.counts import format_count
+from shared.errors import ConfigurationError
+
+if TYPE_CHECKING:
+    from shared.contracts.starters import StartersReport
+
+
+def starters(
+    target: Annotated[str, typer.Argument(metavar="TARGET", help="A one-shot folder, or the URL of the console.")],
+    first: Annotated[datetime | None, date_option("--from", help="First start date. Default: today.")] = None,
+    last: Annotated[datetime | None, date_option("--to", help="Last start date. Default: 8 weeks on.")] = None,
+    organisation: Annotated[
+        list[str] | None, typer.Option("--organisation", help="Only this organisation ID and those beneath it.")
+    ] = None,
+    reveal: Annotated[bool, typer.Option("--reveal", help="Include names, e-mail addresses and managers.")] = False,
+    output: Annotated[Path | None, typer.Option("--output", help="Write a .xlsx or .csv file.", dir_okay=False)] = None,
+    json_: JsonOption = False,
+    trust: Trust = "",
+    now: Now = None,
+) -> None:
+    """List who starts in a period, what training they bring and still need, and the training that was saved."""
+    from esrbridge.reports.starters import print_starters
+    from shared.contracts import starters as contract
+
+    with exit_on_error():
+        if output is not None and (json_ or output.suffix.lower() not in (".xlsx", ".csv")):
+            raise ConfigurationError("--output needs a file name that ends in .xlsx or .csv, and no --json")
+        if any(day and not contract.EARLIEST_DAY <= day.date() <= contract.LATEST_DAY for day in (first, last)):
+            raise ConfigurationError("check the year in --from and --to. It must be between 1948 and 2199")
+        if first and last and last < first:
+            raise ConfigurationError("--to must be the same as or after --from")
+        destination = create_target(target, trust, now)
+    operation = contract.GET_NAMED_STARTERS if reveal else contract.GET_STARTERS
+    # The audit entry names the period, so the defaults are filled in here.
+    period = contract.resolve_period(
+        first.date() if first else None, last.date() if last else None, destination.resolve_day(None)
+    )
+    report = run_async(
+        destination.run_reads(
+            lambda session: session.call(
+                operation, first=period[0], last=period[1], within=",".join(organisation or ())
+            )
+        )
+    )
+    with exit_on_error():
+        if output is not None:
+            _write_file(report, output)
+        elif json_:
+            print_json(report.to_json())
+        else:
+            print_starters(report, Console(soft_wrap=True))
+
+
+def _write_file(report: "StartersReport", output: Path) -> None:
+    from shared.contracts.starters_sheet import build_sheets
+    from shared.formats.spreadsheets import write_csv, write_xlsx
+
+    sheets = build_sheets(report, has_people=True)
+    is_csv = output.suffix.lower() == ".csv"
+    content = write_csv([sheets[0].headings, *sheets[0].rows]).encode("utf-8-sig") if is_csv else write_xlsx(sheets)
+    part = output.with_name(f".{output.name}.part")
+    with create_private_file(part) as export:
+        export.write(content)
+    part.replace(output)
+    typer.echo(f"{output}: {format_count(len(sheets[0].rows), 'row')}")

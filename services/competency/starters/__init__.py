@@ -1,0 +1,1 @@
+"""Who starts in a period, what training they bring, and what they still need."""

@@ -1,0 +1,69 @@
+"""Converts an assessment to a row of the list of starters. No I/O."""
+
+from collections.abc import Mapping
+
+from services.competency.compliance.staff import Individual
+from services.competency.compliance.status import NEVER_EXPIRES
+from services.competency.starters.assessment import Assessment
+from shared.common.json_types import Json
+from shared.contracts.starters import AccountStatus
+
+
+def to_starter(
+    assessment: Assessment, accounts: Mapping[str, AccountStatus] | None, managers: Mapping[str, Individual] | None
+) -> Json:
+    """Return a ``Starter``. Without ``managers``, which are keyed by person ID, it has no names or addresses."""
+    start, person = assessment.start, assessment.start.person
+    personal = {}
+    if managers is not None:
+        manager = managers.get(person.manager_person_id)
+        personal = {
+            "name": person.name,
+            "email": person.email,
+            "manager_name": manager.name if manager else "",
+            "manager_email": manager.email if manager else "",
+        }
+    return {
+        "person_id": person.person_id,
+        **personal,
+        "manager_person_id": person.manager_person_id,
+        "employee_number": person.employee_number,
+        "starts_on": person.starts_on,
+        "kind": start.kind,
+        "organisation_id": person.organisation_id,
+        "organisation": person.organisation_name,
+        "staff_group": person.staff_group,
+        "job_role": person.job_role or person.position_name,
+        "account": start.find_account(accounts),
+        "required": len(assessment.needs),
+        "brought": _list_brought(assessment),
+        "needed": [
+            {"title": need.requirement.title, "gap": need.gap, "done_on": need.done_on}
+            for need in assessment.needs
+            if need.gap
+        ],
+    }
+
+
+def _list_brought(assessment: Assessment) -> list[Json]:
+    required = frozenset[str]().union(*(need.requirement.competence_ids for need in assessment.needs))
+    rows: list[Json] = [
+        {
+            "title": _shorten(item.name),
+            "achieved_on": item.achieved_on,
+            "expires_on": None if item.valid_until == NEVER_EXPIRES else item.valid_until,
+            "result": "not_required"
+            if item.result == "accepted" and item.competence_id not in required
+            else item.result,
+            "repeated_on": item.repeated_on,
+        }
+        for item in assessment.brought
+    ]
+    undefined = dict.fromkeys(("achieved_on", "expires_on", "repeated_on")) | {"result": "undefined"}
+    rows += [{"title": _shorten(name), **undefined} for name in assessment.undefined]
+    return sorted(rows, key=lambda row: row["title"].casefold())
+
+
+def _shorten(name: str) -> str:
+    """Return the title in a name such as ``NHS|CSTF|Fire Safety - 2 Years|``."""
+    return name.rstrip("|").rpartition("|")[2] or name

@@ -1,0 +1,89 @@
+"""HTTP API for the starts that other services cannot see in a person's present state.
+
+Future-dated hires and non-staff are published only on their first day, and a leaver's post is no longer published.
+"""
+
+from collections.abc import Sequence
+from datetime import date
+from typing import Final
+
+from fastapi import APIRouter
+from sqlalchemy import text
+from sqlalchemy.ext.asyncio import AsyncConnection
+
+from services.people import org_units, restriction_store
+from services.people.derivation.result import referenced_org_units
+from services.people.deriver import PersonDeriver
+from services.people.domain import derive_person
+from services.people.schema import SCHEMA
+from shared.common.clock import Clock
+from shared.common.json_types import Json
+from shared.contracts import starters as contract
+from shared.db.engine import TrustReader
+from shared.db.facts import FactStore
+from shared.events import Person
+from shared.facts import Fact
+from shared.platform.service.routing import Vpd, handle
+
+_PERSONAL: Final = frozenset({"first_name", "preferred_name", "last_name", "email"})
+
+_CANDIDATES: Final = text("""
+WITH starts AS MATERIALIZED (
+    SELECT DISTINCT owner, COALESCE(data->>'hire_date', data->>'start') AS day FROM people.facts
+    WHERE vpd = :vpd AND entity IN ('person', 'non_staff')
+    AND COALESCE(data->>'hire_date', data->>'start') BETWEEN :first AND :last
+)
+SELECT p.person_id, s.day, COALESCE(p.person->>'same_as', '') AS same_as
+FROM starts s CROSS JOIN LATERAL (
+    SELECT * FROM people.people p WHERE (p.vpd, p.person_id) = (:vpd, s.owner) OFFSET 0
+) p WHERE p.state NOT IN ('employee', 'non_staff') OR p.person->>'hire_date' IS DISTINCT FROM s.day ORDER BY 1, 2
+""")
+
+
+def add_starter_routes(router: APIRouter, reader: TrustReader, deriver: PersonDeriver, clock: Clock) -> APIRouter:
+    """Add the route."""
+
+    @handle(router, contract.LIST_OTHER_STARTS)
+    async def list_other_starts(vpd: Vpd, query: contract.OtherStartsQuery) -> list[Json]:
+        """List the starts in a period that are future-dated or whose employment has ended, as on the first day."""
+        async with reader.trust(vpd) as connection:
+            return await _list_starts(connection, deriver, vpd, query, clock.today())
+
+    return router
+
+
+async def _list_starts(
+    connection: AsyncConnection, deriver: PersonDeriver, vpd: str, query: contract.OtherStartsQuery, today: date
+) -> list[Json]:
+    params = {"vpd": vpd, "first": query.first.isoformat(), "last": query.last.isoformat()}
+    candidates = (await connection.execute(_CANDIDATES, params)).all()
+    facts = await FactStore(SCHEMA).load_live(connection, {(vpd, row.person_id) for row in candidates})
+    keys = {(vpd, *key) for own in facts.values() for key in referenced_org_units(own)}
+    units = {key[1:]: unit for key, unit in (await org_units.derive_org_units(connection, keys, today)).items()}
+    applied = await restriction_store.get_applied(connection, vpd)
+    settings = restriction_store.parse_settings(applied.content) if applied else deriver.configured_settings(vpd)
+    rules, starts = deriver.build_rules(vpd, settings), []
+    for row in candidates:
+        own, day = facts.get((vpd, row.person_id), []), date.fromisoformat(row.day)
+        person = derive_person(row.person_id, own, day, units, rules).person
+        current = derive_person(row.person_id, own, today, units, rules).person if day < today else person
+        if not _is_employment_of(person, row.day):
+            # A full file may hold only the records from after someone left.
+            if (current.state, current.hire_date) != ("leaver", row.day):
+                continue
+            person = current
+        has_left = not _is_employment_of(current, row.day)
+        starts.append(_to_json(person, own, reveal=query.reveal) | {"same_as": row.same_as, "has_left": has_left})
+    return starts
+
+
+def _is_employment_of(person: Person, hire_date: str) -> bool:
+    return person.state in ("employee", "non_staff") and person.hire_date == hire_date
+
+
+def _to_json(person: Person, facts: Sequence[Fact], *, reveal: bool) -> Json:
+    names = (
+        contract.OtherStart.model_fields.keys() - {"is_placement", "has_left"} - (frozenset() if reveal else _PERSONAL)
+    )
+    is_placement = any(fact.entity == "non_staff" and fact.data.get("employer_vpd") for fact in facts)
+    return {name: getattr(person, name) for name in sorted(names)} | {"is_placement": is_placement}
