@@ -29,7 +29,9 @@ _NOT_NAME_LETTERS: Final = re.compile(r"[._]")
 _LAST_NAME_BONUS: Final = 4
 _FIRST_NAME_BONUS: Final = 2
 
-_STATE_ORDER: Final = {"employee": 0, "applicant": 0, "non_staff": 0, "leaver": 1}
+CURRENT_STATES: Final = ("employee", "applicant", "non_staff")
+"""A merged record in one of these states adds its posts to those of the primary record."""
+_STATE_ORDER: Final = dict.fromkeys(CURRENT_STATES, 0) | {"leaver": 1}
 
 
 class SearchEntry(msgspec.Struct, frozen=True, gc=False):
@@ -94,7 +96,10 @@ class SearchIndex:
         self._by_word: dict[str, dict[str, int]] = defaultdict(dict)
         self._by_number: dict[str, list[str]] = defaultdict(list)
         self._by_email: dict[str, list[str]] = defaultdict(list)
+        self._merged_organisations: dict[str, tuple[str, ...]] = defaultdict(tuple)
         for person_id, entry in self._entries.items():
+            if entry.primary_id != person_id and entry.state in CURRENT_STATES:
+                self._merged_organisations[entry.primary_id] += entry.organisation_ids
             for word, bonus in entry.words:
                 self._by_word[word][person_id] = bonus
             for number in entry.numbers:
@@ -108,7 +113,8 @@ class SearchIndex:
         best: dict[str, int] = {}
         for person_id, score in self._score_records(text.strip()).items():
             primary = self._entries.get(self._entries[person_id].primary_id) or self._entries[person_id]
-            if organisation_ids is None or any(key in organisation_ids for key in primary.organisation_ids):
+            works_in = primary.organisation_ids + self._merged_organisations.get(primary.person_id, ())
+            if organisation_ids is None or any(key in organisation_ids for key in works_in):
                 best[primary.person_id] = max(score, best.get(primary.person_id, 0))
 
         def rank(match: tuple[str, int]) -> tuple[int, int, str, str]:

@@ -10,7 +10,7 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 from services.people.duplicates import pairs
 from services.people.schema import DUPLICATES, HIERARCHY, PEOPLE
 from services.people.search.index_cache import SearchIndexCache, load_people
-from services.people.search.matching import EXACT, list_organisation_ids
+from services.people.search.matching import CURRENT_STATES, EXACT, list_organisation_ids
 from shared.common.json_types import Json
 from shared.contracts.people import PersonFinder
 from shared.events import Job, Person
@@ -45,9 +45,10 @@ async def load_profile(connection: AsyncConnection, vpd: str, person_id: str, wi
         return None
     person = records.get(records[person_id].same_as, records[person_id])
     scope = await _load_scope(connection, vpd, within)
-    if not _is_in_scope(person, scope):
+    current = [person, *(item for item in records.values() if item is not person and item.state in CURRENT_STATES)]
+    if not any(_is_in_scope(record, scope) for record in current):
         return None
-    posts = _list_posts(person)
+    posts = [post for record in current for post in _list_posts(record)]
     suspected = await _list_suspected(connection, vpd, group)
     others = await load_people(connection, vpd, [*suspected, *{post.manager_person_id for post in posts}])
     organisations = await _load_organisation_names(connection, vpd, [post.organisation_id for post in posts])

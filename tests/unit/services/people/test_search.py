@@ -16,7 +16,9 @@ PEOPLE = (
     Person("5", "employee", first_name="Morgan", last_name="Abel"),
     Person("6", "employee", first_name="Zed", last_name="Morgan"),
     Person("7", "employee", first_name="Al", last_name="Morgen"),
-    Person("8", "leaver", first_name="Sian", last_name="Oldname", same_as="1", employee_number="888"),
+    Person("8", "leaver", first_name="Sian", last_name="Oldname", same_as="1", employee_number="888",
+           organisation_id="C"),
+    Person("10", "employee", last_name="Bankjob", same_as="1", organisation_id="D"),
     Person("9", "out_of_scope", first_name="Una", last_name="Unsuccessful", applicant_number="AP99"),
 )  # fmt: skip
 INDEX = SearchIndex(map(build_entry, PEOPLE))
@@ -49,5 +51,5 @@ def test_surnames_and_current_staff_come_first_and_other_spellings_last() -> Non
     assert find("morgan") == "6 4 5 7"
 
 
-def test_any_assignment_puts_a_person_in_an_organisation() -> None:
-    assert [find("oldname", keys) for keys in ({"A"}, {"B"}, {"C"}, set())] == ["1", "1", "", ""]
+def test_any_current_assignment_puts_a_person_in_an_organisation() -> None:
+    assert [find("oldname", keys) for keys in ({"A"}, {"B"}, {"D"}, {"C"}, set())] == ["1", "1", "1", "", ""]

@@ -31,3 +31,10 @@ PLAN: Final = Fix(("plan",), "View the go-live plan")
 DUPLICATES: Final = Fix(("duplicates",), "Compare the records")
 RECONCILIATION: Final = Fix(("reconciliation",), "View the differences")
 FULL_FILE: Final = Fix(("full-file",), "Request a full file")
+
+
+def append_code(meaning: str, code: str) -> str:
+    """Return the end of a sentence that gives a code and its meaning, which may be empty."""
+    is_acronym = meaning[:2].isalpha() and meaning[:2].isupper()
+    text = meaning if is_acronym else meaning[:1].lower() + meaning[1:]
+    return f": {text} ({code})" if text else f" ({code})"

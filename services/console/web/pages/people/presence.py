@@ -115,7 +115,7 @@ def _explain_unconfirmed(status: DeliveryStatus) -> Presence:
     if status.state in ("sent", "overdue"):
         late = "and its confirmation is overdue" if status.state == "overdue" else "which has not confirmed it yet"
         return Presence("Not yet", Note("esr_unconfirmed", f"It was sent to ESR, {late}.", fix))
-    meaning = f": {explain_completion_code(status.code)['meaning']} ({status.code})" if status.code else ""
+    meaning = notes.append_code(explain_completion_code(status.code)["meaning"], status.code) if status.code else ""
     if status.state == "rejected":
         return Presence("No", Note("esr_rejected", f"ESR rejected it{meaning}.", fix))
     return Presence("No", Note("esr_withheld", f"It is not being sent to ESR{meaning}.", fix))

@@ -62,8 +62,7 @@ class FailedRecord:
 
     def describe(self, subject: str) -> Note:
         """Return the note for it. ``subject`` begins the sentence."""
-        meaning = code_meaning(self.code)
-        sentence = f"{subject} could not be loaded{f': {meaning}' if meaning else ''} ({self.code})."
+        sentence = f"{subject} could not be loaded{notes.append_code(code_meaning(self.code), self.code)}."
         return Note("failed_record", sentence, Fix(("dead-letters", self.id), "View the failed record"))
 
     def is_about(self, row: SubjectRow) -> bool:
@@ -170,7 +169,9 @@ def _explain_gap(row: SubjectRow, evidence: Evidence) -> Note:
     if row.status == "expired":
         return Note("expired", f"It expired on {format_date(row.expires_on)}, and no renewal is recorded.")
     if row.other_levels:
-        return Note("wrong_level", f"They have {row.other_levels[0].title}, which is not the level that they need.")
+        return Note(
+            "wrong_level", f"They have {row.other_levels[0].title}, which is not the level or kind that they need."
+        )
     return _explain_no_record(row)
 
 
