@@ -95,6 +95,7 @@ class ReportRules(ResponseModel):
     target_percent: int | float
     esr_requirements: str
     higher_levels: bool
+    unresolved_esr_requirements: int = 0
     absent_people: int
     left_out_absent: int
     left_out_starters: int

@@ -15,7 +15,7 @@ from services.competency.compliance import reports
 from services.competency.compliance.export import as_csv, as_xlsx
 from services.competency.compliance.trend import compute_trend
 from shared.events import Job
-from tests.service.competency.compliance_rig import FIRE, SAFE1, ComplianceRig, achieved, person, running_rig
+from tests.service.competency.compliance_rig import FIRE, SAFE1, ComplianceRig, achieved, person, required, running_rig
 
 RULES = [
     {"subject": "fire_safety"},
@@ -149,3 +149,10 @@ async def test_absent_people_and_starters_can_be_left_out_and_every_report_says_
     assert (await rig.statistics(organisation="elm"))["rules"]["left_out_absent"] == 0
     trend = await rig.report(compute_trend, 1)
     assert [month["required"] for month in trend["months"][:3]] == [7, 7, 9]
+
+
+async def test_report_says_that_an_esr_requirement_for_a_job_was_not_applied(database, passwords):
+    async with running_rig(database, passwords) as rig:
+        await rig.deliver_people(person("1"))
+        await rig.deliver_records(required("R1", FIRE, job_id="77"))
+        assert "1 requirement from ESR could not be resolved" in " ".join((await rig.statistics())["notes"])

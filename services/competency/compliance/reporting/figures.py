@@ -17,7 +17,7 @@ from services.competency.compliance.organisations import Organisation, Organisat
 from services.competency.compliance.reporting.scope import ComplianceScope, Member
 from services.competency.compliance.requirements import Requirement, Requirements
 from services.competency.compliance.status import STATUSES, status_on
-from shared.config.compliance import ComplianceSettings
+from services.competency.rules.checks import find_unresolved_esr_requirements
 
 
 class Counts(NamedTuple):
@@ -74,6 +74,7 @@ class ReportRules(msgspec.Struct, frozen=True):
     target_percent: float
     esr_requirements: str
     higher_levels: bool
+    unresolved_esr_requirements: int = 0
 
 
 class Figures(msgspec.Struct, frozen=True):
@@ -85,9 +86,17 @@ class Figures(msgspec.Struct, frozen=True):
     subject_titles: dict[str, str]
 
 
-def extract_rules(settings: ComplianceSettings) -> ReportRules:
-    """Return the settings that a report states."""
-    return ReportRules(**{name: getattr(settings, name) for name in ReportRules.__struct_fields__})
+def extract_rules(requirements: Requirements) -> ReportRules:
+    """Return what a report states about its rules."""
+    settings = requirements.settings
+    return ReportRules(
+        settings.exclude_absent,
+        settings.starter_grace_days,
+        settings.target_percent,
+        settings.esr_requirements,
+        settings.higher_levels,
+        len(find_unresolved_esr_requirements(requirements)),
+    )
 
 
 def add_counts(counts: Iterable[Counts]) -> Counts:
@@ -110,7 +119,7 @@ def count_members(
         by_group[person.organisation_id, person.organisation_ids, person.staff_group].append(member)
     counter = _GroupCounter(holdings, day)
     return Figures(
-        extract_rules(requirements.settings),
+        extract_rules(requirements),
         [Group(*key, *counter.count(group)) for key, group in by_group.items()],
         list_organisations(requirements.organisations, (group[0] for group in by_group.values())),
         list_subject_titles(requirements),

@@ -100,6 +100,9 @@ def _describe_rules(rules: ReportRules, total: Counts) -> Iterator[str]:
         yield "Starters have no grace period."
     higher = " A higher level meets a lower one." if rules.higher_levels else ""
     yield f"Required training follows {_SOURCES[rules.esr_requirements]}.{higher}"
+    if rules.unresolved_esr_requirements:
+        unresolved = format_count(rules.unresolved_esr_requirements, "requirement")
+        yield f"{unresolved} from ESR could not be resolved. The warnings on the requirements say why."
     yield "Each person counts once, in the organisation and staff group of their main assignment."
 
 

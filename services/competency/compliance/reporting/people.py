@@ -54,7 +54,7 @@ class PeopleTables:
             left_out_starters=sum(member.exclusion == "starter" for member in members),
         )
         tree = OrganisationTree(list_organisations(requirements.organisations, members))
-        rules = extract_rules(requirements.settings)
+        rules = extract_rules(requirements)
         self._description = describe_report(scope, rules, people, tree, self._titles, basis=basis)
 
     def build_list(self, holdings: Holdings, status: ComplianceStatus, page: slice) -> Json:
