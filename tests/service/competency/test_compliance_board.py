@@ -82,10 +82,10 @@ async def test_every_report_keeps_to_a_managers_organisations(rig: ComplianceRig
     assert await count_people(rig, within={"medicine", "ash"}) == {"Ash": 2, "Elm": 1, "Medicine itself": 1}
     assert await count_people(rig, within={"ash", "elm"}) == {"Ash": 2, "Elm": 1}
     assert await count_people(rig, within={"ash"}, organisation="surgery") == {}
-    for within, people, required in (({"surgery"}, ["3", "4"], 5), (set(), [], 0)):
+    for within, people, expected in (({"surgery"}, ["3", "4"], 5), (set(), [], 0)):
         matrix = await rig.report(reports.compute_people_matrix, within=within)
         assert [row["person_id"] for row in matrix["rows"]] == people
-        assert len(await rig.people(within=within)) == required
+        assert len(await rig.people(within=within)) == expected
         assert (await rig.report(reports.compute_matrix, "organisation", within=within))["total"][
             "required"
         ] == required
