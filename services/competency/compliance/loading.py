@@ -1,7 +1,9 @@
 """Loads what compliance is worked out from: the requirements, the people and their training."""
 
-from collections.abc import Iterable
-from datetime import date
+import asyncio
+from collections.abc import Iterable, Sequence
+from datetime import date, timedelta
+from functools import cache
 from typing import Final
 
 from sqlalchemy import text
@@ -11,10 +13,14 @@ from services.competency.compliance import store
 from services.competency.compliance.holdings import Holding
 from services.competency.compliance.requirements import Requirements
 from services.competency.compliance.staff import Individual, Staff, combine_records
+from services.competency.compliance.status import NEVER_EXPIRES
 from services.competency.rules.versions import load_settings
 from services.competency.store import load_definitions
 from shared.config import BridgeConfig
 from shared.config.compliance import ComplianceSettings
+
+MAX_PEOPLE_LOADED_BY_ID: Final = 2_000
+"""For more people than this, reading the whole trust's training is faster."""
 
 
 async def load_requirements(connection: AsyncConnection, vpd: str, config: BridgeConfig, day: date) -> Requirements:
@@ -35,19 +41,11 @@ async def load_individuals(
     connection: AsyncConnection, vpd: str, humans: Iterable[str] | None = None
 ) -> list[Individual]:
     """Return everyone in the trust, including leavers, or only those who have one of the person IDs ``humans``."""
-    rows = await connection.execute(_STAFF[humans is not None], {"vpd": vpd, "humans": list(humans or ())})
-    return combine_records(
-        Individual(
-            row[0],
-            row[1],
-            tuple(row[2]),
-            *row[3:-2],
-            organisation_ids=tuple(row[-2]),  # type: ignore[misc]
-            expected_traits=tuple(row[-1]),
-            person_ids=(row[0],),
-        )
-        for row in rows.all()
-    )
+    result = await connection.execute(_STAFF[humans is not None], {"vpd": vpd, "humans": list(humans or ())})
+    columns = {name: values or () for name, values in result.mappings().one().items()}
+    for name in _STAFF_LISTS:
+        columns[name] = [tuple(items.split(_SEPARATOR)) if items else () for items in columns[name]]
+    return combine_records(map(Individual, *columns.values(), zip(columns["person_id"], strict=True)))
 
 
 async def load_holdings(
@@ -58,16 +56,45 @@ async def load_holdings(
     return {human: list(map(Holding, *columns)) for human, *columns in rows.all()}
 
 
+async def load_expiries(
+    connection: AsyncConnection, vpd: str, individuals: Sequence[Individual], day: date
+) -> dict[str, dict[str, date]]:
+    """Return people's ``latest_expiries`` by competence, then by ``Individual.human``. It is faster than holdings."""
+    human_of = {key: individual.human for individual in individuals for key in individual.person_ids}
+    is_filtered = len(human_of) <= MAX_PEOPLE_LOADED_BY_ID
+    params = {"vpd": vpd, "day": day, "people": list(human_of) if is_filtered else []}
+    rows = (await connection.execute(_EXPIRIES[is_filtered], params)).all()
+    to_date = cache(lambda days: day + timedelta(days))
+
+    def build_column(person_ids: str, days_left: list[int]) -> dict[str, date]:
+        column: dict[str, date] = {}
+        for human, until in zip(map(human_of.get, person_ids.split(_SEPARATOR)), map(to_date, days_left), strict=True):
+            if human is not None and column.setdefault(human, until) < until:
+                column[human] = until
+        return column
+
+    return await asyncio.to_thread(lambda: {competence: build_column(*columns) for competence, *columns in rows})
+
+
 _FILTERS: Final = {
     False: "s.vpd = :vpd",
     True: """s.vpd = :vpd AND s.human = ANY(CAST(:humans AS text[]) || ARRAY(
         SELECT human FROM competency.staff WHERE vpd = :vpd AND person_id = ANY(CAST(:humans AS text[]))))""",
 }
 
+_SEPARATOR: Final = "\x1f"
+_STAFF_LISTS: Final = {
+    "traits": "traits",
+    "organisation_ids": "coalesce(organisation_ids, ARRAY[organisation_id])",
+    "expected_traits": "expected_traits",
+}
 _STAFF_COLUMNS: Final = ", ".join(
-    "coalesce(organisation_ids, ARRAY[organisation_id])" if name == "organisation_ids" else name
+    f"array_agg(array_to_string({_STAFF_LISTS[name]}, '{_SEPARATOR}')) AS {name}"
+    if name in _STAFF_LISTS
+    else f"array_agg({name}) AS {name}"
     for name in Staff.__struct_fields__
 )
+"""One row of arrays: 20,000 rows with lists in them take twice as long, mostly in garbage collection."""
 
 _STAFF: Final = {
     is_filtered: text(f"SELECT {_STAFF_COLUMNS} FROM competency.staff s WHERE {condition}")  # noqa: S608 - constants
@@ -81,3 +108,13 @@ FROM competency.staff s JOIN competency.holdings h USING (vpd, person_id) WHERE 
 """)  # noqa: S608 - constants
     for is_filtered, condition in _FILTERS.items()
 }
+
+_EXPIRIES: Final = {
+    is_filtered: text(f"""
+SELECT competence_id, string_agg(person_id, '{_SEPARATOR}'),
+    array_agg(coalesce(expires_on, DATE '{NEVER_EXPIRES}') - CAST(:day AS date))
+FROM competency.holdings WHERE vpd = :vpd AND achieved_on <= :day {condition} GROUP BY competence_id
+""")  # noqa: S608 - constants
+    for is_filtered, condition in ((False, ""), (True, "AND person_id = ANY(CAST(:people AS text[]))"))
+}
+"""A row per competence needs no join or sort, and integers decode faster than dates."""

@@ -6,13 +6,12 @@
 import asyncio
 from collections.abc import Sequence
 from datetime import date
-from typing import Final
 
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.competency.compliance import month_end_store
-from services.competency.compliance.holdings import Holding
-from services.competency.compliance.loading import build_requirements, load_holdings, load_individuals
+from services.competency.compliance.loading import build_requirements, load_expiries, load_individuals
+from services.competency.compliance.reporting.expiries import ExpiryTable
 from services.competency.compliance.reporting.figures import Figures, count_members
 from services.competency.compliance.reporting.notes import choose_basis
 from services.competency.compliance.reporting.people import PeopleTables
@@ -23,9 +22,6 @@ from shared.config.compliance import ComplianceSettings
 from shared.contracts.choices import MAX_COMPLIANCE_ROWS, ComplianceGrouping, ComplianceStatus, MatrixGrouping
 
 __all__ = ["ComplianceScope"]
-
-MAX_PEOPLE_LOADED_BY_ID: Final = 5_000
-"""For more people than this, reading the whole trust's training is faster."""
 
 
 async def compute_statistics(
@@ -70,8 +66,8 @@ async def list_people(
 ) -> Json:
     """List a row for each person and requirement with a status. See ``CompliancePeople``."""
     tables = await _load_people_tables(connection, vpd, settings, scope, today, reveal=reveal)
-    holdings = await load_training(connection, vpd, tables.members)
-    return await asyncio.to_thread(tables.build_list, holdings, status, slice(offset, offset + limit))
+    expiries = await _load_expiries(connection, vpd, tables.members, scope.day)
+    return await asyncio.to_thread(tables.build_list, expiries, status, slice(offset, offset + limit))
 
 
 async def compute_people_matrix(
@@ -88,8 +84,8 @@ async def compute_people_matrix(
     """List a row for each person, with their status in each subject. See ``PeopleMatrix``."""
     tables = await _load_people_tables(connection, vpd, settings, scope, today, reveal=reveal)
     page = slice(offset, offset + limit)
-    holdings = await load_training(connection, vpd, tables.members[page])
-    return await asyncio.to_thread(tables.build_matrix, holdings, page)
+    expiries = await _load_expiries(connection, vpd, tables.members[page], scope.day)
+    return await asyncio.to_thread(tables.build_matrix, expiries, page)
 
 
 async def count_figures(
@@ -106,14 +102,12 @@ async def count_figures(
     if only_started:
         individuals = [person for person in individuals if (person.starts_on or date.min) <= scope.day]
     members = await asyncio.to_thread(select_members, individuals, requirements, scope)
-    holdings = await load_training(connection, vpd, members)
-    return await asyncio.to_thread(count_members, members, holdings, requirements, scope.day)
+    expiries = await _load_expiries(connection, vpd, members, scope.day)
+    return await asyncio.to_thread(count_members, members, expiries, requirements, scope.day)
 
 
-async def load_training(connection: AsyncConnection, vpd: str, members: Sequence[Member]) -> dict[str, list[Holding]]:
-    """Return the training of at least these people."""
-    humans = [member.individual.human for member in members] if len(members) <= MAX_PEOPLE_LOADED_BY_ID else None
-    return await load_holdings(connection, vpd, humans)
+async def _load_expiries(connection: AsyncConnection, vpd: str, members: Sequence[Member], day: date) -> ExpiryTable:
+    return ExpiryTable(await load_expiries(connection, vpd, [member.individual for member in members], day))
 
 
 async def _load_figure_tables(

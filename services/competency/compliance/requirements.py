@@ -15,6 +15,7 @@ import msgspec
 from services.competency.compliance.audiences import TraitExpander, list_rule_traits
 from services.competency.compliance.organisations import OrganisationTree
 from services.competency.compliance.staff import EVERYONE, make_trait
+from services.competency.compliance.status import NEVER_EXPIRES
 from services.competency.compliance.subjects import Parts, SubjectCatalogue
 from services.competency.compliance.targets import Target
 from services.competency.translation.catalogue import Definition
@@ -85,16 +86,22 @@ class Requirement:
 
         Training in several parts lasts until the first part expires.
         """
+        # Plain comparisons: min, max and comprehensions would triple the time of a report on a large trust.
         best = None
         for parts in self.options:
-            until = date.max
+            until = NEVER_EXPIRES
             for part in parts:
-                held = [expiries[competence] for competence in part if competence in expiries]
-                if not held:
+                latest = None
+                for competence in part:
+                    if competence in expiries and (latest is None or expiries[competence] > latest):
+                        latest = expiries[competence]
+                if latest is None:
                     break
-                until = min(until, max(held))
+                if latest < until:  # noqa: PLR1730
+                    until = latest
             else:
-                best = until if best is None else max(best, until)
+                if best is None or until > best:
+                    best = until
         return best
 
 

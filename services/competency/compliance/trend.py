@@ -11,14 +11,18 @@ from typing import Final
 
 from sqlalchemy.ext.asyncio import AsyncConnection
 
-from services.competency.compliance.loading import build_requirements, load_individuals
+from services.competency.compliance.loading import (
+    MAX_PEOPLE_LOADED_BY_ID,
+    build_requirements,
+    load_holdings,
+    load_individuals,
+)
 from services.competency.compliance.month_end_store import MonthEnd, load_month_ends
 from services.competency.compliance.organisations import OrganisationTree
 from services.competency.compliance.reporting.figures import add_counts, compute_percent, select_groups
 from services.competency.compliance.reporting.history import DayCount, count_days
 from services.competency.compliance.reporting.notes import choose_basis
 from services.competency.compliance.reporting.scope import ComplianceScope, select_members
-from services.competency.compliance.reports import load_training
 from services.competency.renewal.periods import Period, PeriodUnit
 from shared.common.json_types import Json
 from shared.config.compliance import ComplianceSettings
@@ -40,7 +44,8 @@ async def compute_trend(
     days = sample_dates(scope.day, months)
     requirements = await build_requirements(connection, vpd, settings, scope.day)
     members = await asyncio.to_thread(select_members, await load_individuals(connection, vpd), requirements, scope)
-    counts = await asyncio.to_thread(count_days, members, await load_training(connection, vpd, members), settings, days)
+    humans = [member.individual.human for member in members] if len(members) <= MAX_PEOPLE_LOADED_BY_ID else None
+    counts = await asyncio.to_thread(count_days, members, await load_holdings(connection, vpd, humans), settings, days)
     points = {
         (day.year, day.month): _to_point(day, count, scope) | {"basis": choose_basis(day, today or scope.day)}
         for day, count in zip(days, counts, strict=True)

@@ -5,18 +5,19 @@ end be stored in this form and then filtered and grouped like current figures.
 """
 
 from collections import defaultdict
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from datetime import date
 from functools import cache
 from typing import Final, NamedTuple
 
 import msgspec
 
-from services.competency.compliance.holdings import Holding, latest_expiries
 from services.competency.compliance.organisations import Organisation, OrganisationTree
-from services.competency.compliance.reporting.scope import ComplianceScope, Member
+from services.competency.compliance.reporting.expiries import ExpiryTable
+from services.competency.compliance.reporting.scope import ComplianceScope, Exclusion, Member
 from services.competency.compliance.requirements import Requirement, Requirements
-from services.competency.compliance.status import STATUSES, status_on
+from services.competency.compliance.staff import Individual
+from services.competency.compliance.status import STATUS_FILTERS, STATUSES, status_on
 from services.competency.rules.checks import find_unresolved_esr_requirements
 
 
@@ -47,17 +48,12 @@ class Counts(NamedTuple):
         return self.valid + self.expired + self.never
 
 
-_EXPIRED, _PEOPLE, _LACKING, _ABSENT = map(
-    Counts._fields.index, ("expired", "people", "lacking_people", "absent_people")
-)
-_LEFT_OUT: Final = {
-    "absent": Counts._fields.index("left_out_absent"),
-    "starter": Counts._fields.index("left_out_starters"),
-}
+_STATUS_INDEXES: Final = tuple(range(len(STATUSES)))
+_LACKING: Final = bytes(index for index, status in enumerate(STATUSES) if status in STATUS_FILTERS["lacking"])
 
 
 class Group(msgspec.Struct, frozen=True, gc=False):
-    """The people who have the same organisations and staff group."""
+    """People who have the same organisations, staff group and requirements."""
 
     organisation_id: str
     organisation_ids: tuple[str, ...]
@@ -109,21 +105,21 @@ def compute_percent(valid: int, required: int) -> float:
     return round(100 * valid / required, 1) if required else 100.0
 
 
-def count_members(
-    members: Iterable[Member], holdings: Mapping[str, Sequence[Holding]], requirements: Requirements, day: date
-) -> Figures:
+def count_members(members: Sequence[Member], expiries: ExpiryTable, requirements: Requirements, day: date) -> Figures:
     """Count the members' requirements on a day."""
-    by_group: dict[tuple[str, tuple[str, ...], str], list[Member]] = defaultdict(list)
+    by_needs: dict[tuple[Requirement, ...], dict[_GroupKey, list[Individual]]] = defaultdict(lambda: defaultdict(list))
     for member in members:
         person = member.individual
-        by_group[person.organisation_id, person.organisation_ids, person.staff_group].append(member)
-    counter = _GroupCounter(holdings, day)
-    return Figures(
-        extract_rules(requirements),
-        [Group(*key, *counter.count(group)) for key, group in by_group.items()],
-        list_organisations(requirements.organisations, (group[0] for group in by_group.values())),
-        list_subject_titles(requirements),
-    )
+        key = (person.organisation_id, person.organisation_ids, person.staff_group, member.exclusion)
+        by_needs[member.needs][key].append(person)
+    status_index = cache(lambda until: STATUSES.index(status_on(day, until)))
+    groups: list[Group] = []
+    for needs, people in by_needs.items():
+        humans = [person.human for group in people.values() for person in group]
+        statuses = {need: bytes(map(status_index, expiries.list_valid_until(need, humans))) for need in needs}
+        groups += _count_groups(people, statuses)
+    organisations = list_organisations(requirements.organisations, members)
+    return Figures(extract_rules(requirements), groups, organisations, list_subject_titles(requirements))
 
 
 def select_groups(figures: Figures, tree: OrganisationTree, scope: ComplianceScope) -> list[Group]:
@@ -157,7 +153,7 @@ def list_organisations(tree: OrganisationTree, members: Iterable[Member]) -> lis
     return [Organisation(key, name, *tree.ancestors(key)[1:2]) for key, name in names.items()]
 
 
-def group_by_subject(needs: Iterable[Requirement]) -> dict[str, list[Requirement]]:
+def _group_by_subject(needs: Iterable[Requirement]) -> dict[str, list[Requirement]]:
     """Return a person's requirements by subject. Some need a subject at several levels."""
     by_subject: dict[str, list[Requirement]] = {}
     for need in needs:
@@ -165,43 +161,44 @@ def group_by_subject(needs: Iterable[Requirement]) -> dict[str, list[Requirement
     return by_subject
 
 
-class _GroupCounter:
-    """Counts in plain lists that are laid out like ``Counts``, because a large trust has 200,000 requirements."""
+_GroupKey = tuple[str, tuple[str, ...], str, Exclusion | None]
 
-    def __init__(self, holdings: Mapping[str, Sequence[Holding]], day: date) -> None:
-        self._holdings = holdings
-        self._day = day
-        self._status_index = cache(lambda until: STATUSES.index(status_on(day, until)))
-        self._by_subject = cache(group_by_subject)
 
-    def count(self, members: Iterable[Member]) -> tuple[Counts, dict[str, Counts]]:
-        """Return the members' counts in total and by subject."""
-        total = [0] * len(Counts._fields)
-        subjects: dict[str, list[int]] = defaultdict(total.copy().copy)
-        for individual, needs, exclusion in members:
-            by_subject = self._by_subject(needs)
-            if exclusion is None:
-                total[_PEOPLE] += 1
-                total[_LACKING] += self._count_statuses(individual.human, by_subject, subjects)
-            if exclusion or individual.is_absent:
-                for counts in (total, *(subjects[subject] for subject in by_subject)):
-                    counts[_LEFT_OUT[exclusion] if exclusion else _ABSENT] += 1
-        total[:_PEOPLE] = list(map(sum, zip(*subjects.values(), strict=True)))[:_PEOPLE]
-        return Counts._make(total), {subject: Counts._make(counts) for subject, counts in subjects.items()}
+def _count_groups(
+    people: Mapping[_GroupKey, Sequence[Individual]], statuses: Mapping[Requirement, bytes]
+) -> Iterator[Group]:
+    """Count groups that have the same requirements. ``statuses`` has a byte for each person, in the groups' order."""
+    total = _StatusColumns(list(statuses.values()))
+    subjects = {
+        subject: _StatusColumns([statuses[need] for need in needs])
+        for subject, needs in _group_by_subject(statuses).items()
+    }
+    end = 0
+    for (main, assigned, staff_group, exclusion), group in people.items():
+        start, end = end, end + len(group)
+        if exclusion:
+            counts = (
+                Counts(left_out_absent=len(group)) if exclusion == "absent" else Counts(left_out_starters=len(group))
+            )
+            yield Group(main, assigned, staff_group, counts, dict.fromkeys(subjects, counts))
+            continue
+        absent = sum(person.is_absent for person in group)
+        by_subject = {subject: columns.count(start, end, absent) for subject, columns in subjects.items()}
+        yield Group(main, assigned, staff_group, total.count(start, end, absent), by_subject)
 
-    def _count_statuses(
-        self, human: str, by_subject: Mapping[str, Sequence[Requirement]], subjects: Mapping[str, list[int]]
-    ) -> bool:
-        """Add a person to the counts of their subjects, and return whether they lack any."""
-        expiries = latest_expiries(self._holdings.get(human, ()), self._day)
-        lacks_any = False
-        for subject, needs in by_subject.items():
-            counts, lacks = subjects[subject], False
-            for need in needs:
-                index = self._status_index(need.valid_until(expiries))
-                counts[index] += 1
-                if index >= _EXPIRED:
-                    lacks = lacks_any = True
-            counts[_PEOPLE] += 1
-            counts[_LACKING] += lacks
-        return lacks_any
+
+class _StatusColumns:
+    """People's statuses in some requirements, as indexes into ``STATUSES``, where a higher one is worse."""
+
+    def __init__(self, columns: Sequence[bytes]) -> None:
+        self._width = len(columns)
+        self._worst = columns[0] if self._width == 1 else bytes(map(max, *columns))
+        self._by_person = bytearray(len(self._worst) * self._width)
+        for offset, column in enumerate(columns):
+            self._by_person[offset :: self._width] = column
+
+    def count(self, start: int, end: int, absent: int) -> Counts:
+        """Return the counts for a range of people."""
+        statuses = self._by_person[start * self._width : end * self._width]
+        lacking = end - start - len(self._worst[start:end].translate(None, _LACKING))
+        return Counts(*map(statuses.count, _STATUS_INDEXES), end - start, lacking, absent)  # type: ignore[call-arg]

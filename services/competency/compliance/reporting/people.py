@@ -1,29 +1,27 @@
 """Lists the people behind the figures: a row for each requirement, or a matrix of person by subject."""
 
-from collections.abc import Iterable, Mapping, Sequence
+from collections import defaultdict
+from collections.abc import Iterator, Sequence
 from datetime import date
 from functools import cache, cached_property
 from operator import itemgetter
 
-from services.competency.compliance.holdings import Holding, latest_expiries
 from services.competency.compliance.organisations import OrganisationTree
+from services.competency.compliance.reporting.expiries import ExpiryTable
 from services.competency.compliance.reporting.figures import (
     Counts,
     extract_rules,
-    group_by_subject,
     list_organisations,
     list_subject_titles,
 )
 from services.competency.compliance.reporting.notes import Basis, describe_report
-from services.competency.compliance.reporting.scope import ComplianceScope, select_members
+from services.competency.compliance.reporting.scope import ComplianceScope, Member, select_members
 from services.competency.compliance.reporting.tables import list_columns
 from services.competency.compliance.requirements import Requirement, Requirements
 from services.competency.compliance.staff import Individual
 from services.competency.compliance.status import NEVER_EXPIRES, STATUS_FILTERS, status_on
 from shared.common.json_types import Json
 from shared.contracts.choices import ComplianceStatus
-
-Holdings = Mapping[str, Sequence[Holding]]
 
 
 class PeopleTables:
@@ -57,14 +55,16 @@ class PeopleTables:
         rules = extract_rules(requirements)
         self._description = describe_report(scope, rules, people, tree, self._titles, basis=basis)
 
-    def build_list(self, holdings: Holdings, status: ComplianceStatus, page: slice) -> Json:
+    def build_list(self, expiries: ExpiryTable, status: ComplianceStatus, page: slice) -> Json:
         """Return a row for each person and requirement with a status: never achieved first, then by expiry."""
         is_wanted = cache(lambda until: status_on(self._day, until) in STATUS_FILTERS[status])
-        matches: list[tuple[date, Individual, Requirement, date | None]] = []
-        for individual, needs, _ in sorted(self.members, key=lambda member: member.individual.person_id):
-            expiries = latest_expiries(holdings.get(individual.human, ()), self._day)
-            dated = ((need, need.valid_until(expiries)) for need in needs)
-            matches += [(until or date.min, individual, need, until) for need, until in dated if is_wanted(until)]
+        members = sorted(self.members, key=lambda member: member.individual.person_id)
+        matches = [
+            (until or date.min, member.individual, need, until)
+            for member, dates in _evaluate(members, expiries)
+            for need, until in zip(member.needs, dates, strict=True)
+            if is_wanted(until)
+        ]
         matches.sort(key=itemgetter(0))
         rows = [
             self._describe_person(individual, {"subject": need.subject, **self._describe_status(need, until)})
@@ -72,16 +72,17 @@ class PeopleTables:
         ]
         return {"day": self._day.isoformat(), "status": status, "total": len(matches), "rows": rows} | self._description
 
-    def build_matrix(self, holdings: Holdings, page: slice) -> Json:
+    def build_matrix(self, expiries: ExpiryTable, page: slice) -> Json:
         """Return a row for each person, with ``cells``: one for each of ``subjects``, None where it is not required."""
         needed = {need.subject for needs in {member.needs for member in self.members} for need in needs}
         subjects = list_columns(needed, self._titles)
         rows = []
-        for individual, needs, _ in self.members[page]:
-            expiries = latest_expiries(holdings.get(individual.human, ()), self._day)
-            by_subject = group_by_subject(needs)
-            cells = [self._describe_worst(by_subject.get(subject["key"], ()), expiries) for subject in subjects]
-            rows.append(self._describe_person(individual, {"cells": cells}))
+        for member, dates in _evaluate(self.members[page], expiries):
+            # A subject is met only if all its levels are, so the one that was never met or ends first is written last.
+            dated = sorted(zip(member.needs, dates, strict=True), key=lambda item: item[1] or date.min, reverse=True)
+            worst = {need.subject: self._describe_status(need, until) for need, until in dated}
+            cells = [worst.get(subject["key"]) for subject in subjects]
+            rows.append(self._describe_person(member.individual, {"cells": cells}))
         report = {"day": self._day.isoformat(), "subjects": subjects, "total": len(self.members), "rows": rows}
         return report | self._description
 
@@ -89,11 +90,6 @@ class PeopleTables:
         """Sort by organisation, then by surname if names are shown."""
         name = person.name.casefold() if self._reveal else ""
         return person.organisation_name.casefold(), name.rpartition(" ")[2], name, person.person_id
-
-    def _describe_worst(self, needs: Iterable[Requirement], expiries: Mapping[str, date]) -> Json | None:
-        """Describe the requirement that was never met or ends first: a subject is met only if all its levels are."""
-        dated = [(need, need.valid_until(expiries)) for need in needs]
-        return self._describe_status(*min(dated, key=lambda item: item[1] or date.min)) if dated else None
 
     def _describe_status(self, need: Requirement, until: date | None) -> Json:
         expires_on = until.isoformat() if until and until != NEVER_EXPIRES else None
@@ -119,3 +115,15 @@ class PeopleTables:
     @cached_property
     def _by_person_id(self) -> dict[str, Individual]:
         return {key: individual for individual in self._individuals for key in individual.person_ids}
+
+
+def _evaluate(members: Sequence[Member], expiries: ExpiryTable) -> Iterator[tuple[Member, tuple[date | None, ...]]]:
+    """Return each member with the last valid day of each of their requirements."""
+    by_needs: dict[tuple[Requirement, ...], list[str]] = defaultdict(list)
+    for member in members:
+        by_needs[member.needs].append(member.individual.human)
+    dates = {
+        needs: zip(*(expiries.list_valid_until(need, humans) for need in needs), strict=True)
+        for needs, humans in by_needs.items()
+    }
+    return ((member, next(dates[member.needs])) for member in members)

@@ -3,7 +3,9 @@
 from collections.abc import Collection, Iterable
 from dataclasses import dataclass
 from datetime import date
-from typing import Literal, NamedTuple
+from typing import Literal
+
+import msgspec
 
 from services.competency.compliance.organisations import OrganisationTree
 from services.competency.compliance.requirements import Requirement, Requirements
@@ -39,7 +41,7 @@ class ComplianceScope:
         return self.within is None or tree.is_within(assigned, self.within)
 
 
-class Member(NamedTuple):
+class Member(msgspec.Struct, frozen=True, gc=False):
     """A person in a report's scope."""
 
     individual: Individual
