@@ -17,7 +17,7 @@ Basis = Literal["current", "stored", "recalculated", "forecast"]
 _BASES: Final[dict[Basis, str]] = {
     "current": "Based on today's staff and training.",
     "recalculated": "Recalculated from today's staff, absences and rules. It changes when someone joins or leaves.",
-    "forecast": "A forecast for today's staff, absences and rules, with no further training.",
+    "forecast": "A forecast for today's staff and absences, with no further training.",
 }
 _SOURCES: Final = {
     "first": "ESR's requirements, or the trust's rules for people who have none",
