@@ -1,6 +1,5 @@
 """Queries for stored month-end figures. A row is written once and never changed."""
 
-import asyncio
 from datetime import date, datetime
 from typing import Final, NamedTuple
 
@@ -18,16 +17,17 @@ class MonthEnd(NamedTuple):
 
     day: date
     stored_on: date
-    figures: Figures
+    content: str
+
+    def decode(self) -> Figures:
+        """Return the figures. A large trust's take megabytes, so a trend decodes one month at a time."""
+        return _DECODER.decode(self.content)
 
 
 async def load_month_ends(connection: AsyncConnection, vpd: str, first: date, last: date) -> list[MonthEnd]:
     """Return the month ends stored for the days from ``first`` to ``last``, oldest first."""
     rows = (await connection.execute(_SELECT, {"vpd": vpd, "first": first, "last": last})).all()
-    return [
-        MonthEnd(day, at.astimezone(LONDON).date(), await asyncio.to_thread(_DECODER.decode, figures))
-        for day, at, figures in rows
-    ]
+    return [MonthEnd(day, at.astimezone(LONDON).date(), figures) for day, at, figures in rows]
 
 
 async def add_month_end(

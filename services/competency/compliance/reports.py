@@ -114,7 +114,8 @@ async def _load_figure_tables(
     connection: AsyncConnection, vpd: str, settings: ComplianceSettings, scope: ComplianceScope, today: date | None
 ) -> FigureTables:
     for stored in await month_end_store.load_month_ends(connection, vpd, scope.day, scope.day):
-        return await asyncio.to_thread(FigureTables, stored.figures, scope, "stored", stored.stored_on)
+        figures = await asyncio.to_thread(stored.decode)
+        return await asyncio.to_thread(FigureTables, figures, scope, "stored", stored.stored_on)
     figures = await count_figures(connection, vpd, settings, scope)
     return await asyncio.to_thread(FigureTables, figures, scope, choose_basis(scope.day, today or scope.day))
 

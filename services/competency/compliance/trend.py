@@ -67,7 +67,8 @@ def sample_dates(day: date, months: int) -> list[date]:
 
 def _list_stored_points(month_ends: Sequence[MonthEnd], scope: ComplianceScope) -> dict[tuple[int, int], Json]:
     points = {}
-    for day, stored_on, figures in month_ends:
+    for month_end in month_ends:
+        day, stored_on, figures = month_end.day, month_end.stored_on, month_end.decode()
         groups = select_groups(figures, OrganisationTree(figures.organisations), scope)
         total = add_counts(group.total for group in groups)
         point = _to_point(day, DayCount(total.required, total.valid), scope)
