@@ -36,7 +36,7 @@ def build(context: Context) -> Component:
         add_compliance_routes(router, context.reader, context.config, context.clock)
         add_training_record_route(router, context.reader, context.config, context.clock)
         add_requirement_routes(router, context.reader, competency.requirement_commands)
-        add_starter_routes(router, context.reader, context.config, context.clock, competency.deriver)
+        add_starter_routes(router, context.reader, context.config, context.clock)
         return add_export_route(router, NAME, context.reader, PERSONAL_DATA)
 
     give_up, lanes = context.work.dead_letter, context.lanes

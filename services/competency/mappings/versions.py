@@ -8,7 +8,8 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.competency.schema import MAPPING_STATE
 from services.competency.versioning.store import BRIDGE_YAML, MAPPINGS
-from shared.config.mappings import MappingSet, mappings_from_json, mappings_to_json
+from shared.config import BridgeConfig
+from shared.config.mappings import MappingSet, mappings_from_config, mappings_from_json, mappings_to_json
 from shared.errors import DecisionError
 
 
@@ -56,3 +57,12 @@ async def load_mappings(
 _LOCK_SHARED: Final = text(
     "SELECT vpd, version FROM competency.mapping_state WHERE vpd = ANY(CAST(:vpds AS text[])) ORDER BY vpd FOR SHARE"
 )
+
+
+async def load_active_mappings(connection: AsyncConnection, vpd: str, config: BridgeConfig) -> MappingSet:
+    """Return the active mappings without locking them."""
+    active = await MAPPINGS.get_active(connection, vpd)
+    trust = config.last_said_of(vpd)
+    return await load_mappings(
+        connection, vpd, active.version, lambda: mappings_from_config(trust.mappings if trust else ())
+    )

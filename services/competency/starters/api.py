@@ -12,7 +12,6 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 from services.competency import store
 from services.competency.compliance import loading
 from services.competency.compliance.holdings import Holding, compute_holdings
-from services.competency.deriver import DecisionDeriver
 from services.competency.domain import Decision, PersonState, decide
 from services.competency.mappings import versions
 from services.competency.starters import totals
@@ -39,11 +38,9 @@ WHERE vpd = :vpd AND person_id = ANY(CAST(:people AS text[])) AND verdict <> 're
 _DECODER: Final = msgspec.json.Decoder(list[Decision])
 
 
-def add_starter_routes(
-    router: APIRouter, reader: TrustReader, config: BridgeConfig, clock: Clock, deriver: DecisionDeriver
-) -> None:
+def add_starter_routes(router: APIRouter, reader: TrustReader, config: BridgeConfig, clock: Clock) -> None:
     """Add the route."""
-    reporter = _Reporter(config, clock, deriver)
+    reporter = _Reporter(config, clock)
 
     @handle(router, contract.BUILD_REPORT)
     async def build_starters_report(vpd: Vpd, body: contract.ReportRequest) -> Json:
@@ -53,10 +50,9 @@ def add_starter_routes(
 
 
 class _Reporter:
-    def __init__(self, config: BridgeConfig, clock: Clock, deriver: DecisionDeriver) -> None:
+    def __init__(self, config: BridgeConfig, clock: Clock) -> None:
         self._clock = clock
         self._config = config
-        self._deriver = deriver
 
     async def build(self, connection: AsyncConnection, vpd: str, request: contract.ReportRequest) -> Json:
         today = self._clock.today()
@@ -118,11 +114,9 @@ class _Reporter:
         """Decide, without storing it, the training that stays parked until a future-dated hire begins."""
         if not starts:
             return []
-        version = (await versions.get_active(connection, vpd)).version
-        mappings = await versions.load_mappings(
-            connection, vpd, version, lambda: self._deriver.configured_mappings(vpd)
+        catalogue = await store.load_catalogue(
+            connection, vpd, await versions.load_active_mappings(connection, vpd, self._config)
         )
-        catalogue = await store.load_catalogue(connection, vpd, mappings)
         facts = await FactStore(store.SCHEMA).load_live(connection, {(vpd, item.person.person_id) for item in starts})
         forecasts = []
         for start in starts:

@@ -17,10 +17,8 @@ from services.competency.training_record.rows import RecordInputs, build_rows
 from services.competency.training_record.trainings import PersonDecision, group_trainings
 from services.competency.translation.catalogue import Catalogue
 from services.competency.translation.training_records import Element
-from services.competency.versioning.store import MAPPINGS
 from shared.common.clock import Clock
 from shared.config import BridgeConfig
-from shared.config.mappings import MappingSet, mappings_from_config
 from shared.contracts import training_record as contract
 from shared.db.engine import TrustReader
 from shared.db.facts import FactStore
@@ -46,7 +44,7 @@ async def _load_record(
     requirements = await load_requirements(connection, vpd, config, day)
     catalogue = Catalogue(
         requirements.definitions,
-        await _load_active_mappings(connection, vpd, config),
+        await versions.load_active_mappings(connection, vpd, config),
         await load_certifications(connection, vpd),
     )
     # Training can arrive before its person, who then has no requirements yet.
@@ -83,11 +81,3 @@ async def _load_decisions(connection: AsyncConnection, vpd: str, person_ids: Seq
         if fact.entity == "competency_element" and fact.key in parked
     }
     return [PersonDecision(person_id, decision, elements.get(decision.key)) for person_id, decision in decisions]
-
-
-async def _load_active_mappings(connection: AsyncConnection, vpd: str, config: BridgeConfig) -> MappingSet:
-    active = await MAPPINGS.get_active(connection, vpd)
-    trust = config.last_said_of(vpd)
-    return await versions.load_mappings(
-        connection, vpd, active.version, lambda: mappings_from_config(trust.mappings if trust else ())
-    )
