@@ -13,6 +13,7 @@ from alembic import command
 from alembic.autogenerate import compare_metadata
 from alembic.migration import MigrationContext
 from sqlalchemy import (
+    JSON,
     BigInteger,
     Boolean,
     Connection,
@@ -323,6 +324,7 @@ def sample_row(table: Table, vpd: str) -> dict[str, Any]:
         Integer: 1,
         Boolean: True,
         Text: "x",
+        JSON: {"a": 1},
         JSONB: {"a": 1},
         ARRAY: ["x"],
         INT4MULTIRANGE: [Range(1, 2)],

@@ -86,11 +86,10 @@ async def test_every_report_keeps_to_a_managers_organisations(rig: ComplianceRig
         matrix = await rig.report(reports.compute_people_matrix, within=within)
         assert [row["person_id"] for row in matrix["rows"]] == people
         assert len(await rig.people(within=within)) == expected
-        assert (await rig.report(reports.compute_matrix, "organisation", within=within))["total"][
-            "required"
-        ] == required
+        wards = await rig.report(reports.compute_matrix, "organisation", within=within)
+        assert wards["total"]["required"] == expected
         trend = await rig.report(compute_trend, 1, within=within)
-        assert max((month["required"] for month in trend["months"]), default=0) == required
+        assert max((month["required"] for month in trend["months"]), default=0) == expected
 
 
 async def test_ward_matrix_has_a_cell_for_each_required_subject(rig: ComplianceRig) -> None:
