@@ -1,5 +1,6 @@
 """Simulates the hospital's days: transfers of training, first days, renewals, a leaver and a change of name."""
 
+from collections import Counter
 from datetime import date
 from typing import Final
 
@@ -41,14 +42,16 @@ class HospitalDay:
             self._hr.rename(renamed, self._today)
 
     def _transfer_training(self) -> None:
-        """Meet the requests for training. Every third person's fire safety is too old for the trust."""
+        """Meet the requests for training. In each intake, every fourth one's fire safety is too old to accept."""
         people = (self._ledger.get_latest("PRA", key) or {} for key in self._ledger.list_people("applicant"))
-        for index, person in enumerate([person for person in people if person.get("iat_status") == "REQUESTED"]):
+        histories, transferred = TrainingHistories(self._hr, self._today), Counter[date]()
+        for person in [person for person in people if person.get("iat_status") == "REQUESTED"]:
             key = person["person_id"]
+            starts_on = self._start(key) or self._today
             self._ledger.put("PRA", person | {"iat_status": "RECEIVED", "last_update": format_day(self._today)})
-            TrainingHistories(self._hr, self._today).add_transfer(
-                key, self._post(key).required, self._start(key) or self._today, self._today, old_fire=index % 3 == 0
-            )
+            old_fire = transferred[starts_on] % 4 == 0
+            histories.add_transfer(key, self._post(key).required, starts_on, self._today, old_fire=old_fire)
+            transferred[starts_on] += 1
 
     def _hire(self) -> None:
         """Hire those who start today. Every sixth is sent on a course although their training is valid."""

@@ -15,6 +15,9 @@ from tests.support.waiting import TIMEOUT_SECONDS, eventually_sync
 URL_VARIABLE_PART = re.compile(r"(?<=/)[^/?]*\d[^/?]*|(?<==)[^&]*")
 """Matches the parts that differ between URLs of the same kind of page: IDs, numbers and query values."""
 MAX_CHECKS_PER_KIND = 2
+MAX_CHECKS_PER_ROUTE = 3
+MAX_LOADS_PER_KIND = 3
+"""The demo has a page for every person, and a list for every combination of ward, staff group and subject."""
 
 
 @pytest.fixture(scope="module")
@@ -30,6 +33,7 @@ def test_every_demo_link_works_and_no_page_has_errors(
     with open_page(browser, axe, url) as checker:
         sign_in_to_demo(checker.page, "everything", password)
         pending, visited, kinds = ["/trusts/999/tonight"], set[str](), Counter[str]()
+        checked_routes = Counter[str]()
         while pending:
             path = pending.pop()
             if path in visited:
@@ -37,9 +41,13 @@ def test_every_demo_link_works_and_no_page_has_errors(
             visited.add(path)
             kind = URL_VARIABLE_PART.sub("", path)
             kinds[kind] += 1
-            if kinds[kind] > MAX_CHECKS_PER_KIND:  # for further pages of the same kind, only check that they load
+            if kinds[kind] > MAX_LOADS_PER_KIND:
+                continue
+            route = kind.partition("?")[0]
+            if kinds[kind] > MAX_CHECKS_PER_KIND or checked_routes[route] >= MAX_CHECKS_PER_ROUTE:
                 assert (path, checker.page.request.get(path).status) == (path, 200)
                 continue
+            checked_routes[route] += 1
             response = checker.page.goto(path)
             assert response is not None
             assert (path, response.status) == (path, 200)
