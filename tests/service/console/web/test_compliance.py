@@ -187,6 +187,17 @@ async def test_names_are_shown_and_downloaded_without_a_reason_and_audited(site:
     ]
 
 
+async def test_audit_records_filters_only_if_they_match_someone(site: ConsoleRig) -> None:
+    await get_text(site, f"{PEOPLE}?staff_group=Estates")
+    site.responses["competency/compliance/people?reveal=true"] = people_list(0)
+    await get_text(site, f"{PEOPLE}?staff_group={NAME}")
+    async with site.site.work.engine.connect() as connection:
+        subjects = await connection.scalars(
+            text("SELECT subject FROM console.deeds WHERE deed LIKE '%names%' ORDER BY id")
+        )
+        assert list(subjects) == ["due, Estates", "due"]
+
+
 async def test_form_of_earlier_releases_still_reveals_names_and_records_its_reason(site: ConsoleRig) -> None:
     refused = await site.form(PAGE, PEOPLE, status="due", why=" ")
     assert (refused.status_code, NAME in refused.text, await name_audit_events(site)) == (422, False, [])

@@ -68,11 +68,11 @@ async def download_groups(context: PageRequest) -> Response:
 async def show_people(context: PageRequest) -> Response:
     """Show each person's status in each subject."""
     query, problem = parse_query(context.query_param)
-    await audit_names(context, "matrix", query)
     offset = (query.page - 1) * PAGE_SIZE
     report = await fetch_compliance(
         context, compliance.GET_PEOPLE_MATRIX, reveal=True, offset=offset, limit=PAGE_SIZE, **query.params
     )
+    await audit_names(context, "matrix", query, report.total)
     return context.page(
         "compliance/people_matrix.html",
         422 if problem else 200,
@@ -91,10 +91,10 @@ async def download_people(context: PageRequest) -> Response:
     query, problem = parse_query(context.query_param)
     if problem:
         return await show_people(context)
-    await audit_names(context, "matrix", query, is_download=True)
     report = await fetch_compliance(
         context, compliance.GET_PEOPLE_MATRIX, reveal=True, limit=MAX_COMPLIANCE_ROWS, **query.params
     )
+    await audit_names(context, "matrix", query, report.total, is_download=True)
     subjects = (heading for subject in report.subjects for heading in (subject.name, f"{subject.name}, expires on"))
     rows = [
         [

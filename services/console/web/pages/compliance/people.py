@@ -49,20 +49,22 @@ async def reveal_names(context: PageRequest) -> Response:
     return await _download(context, query, requested_format)
 
 
-async def audit_names(context: PageRequest, what: str, query: ComplianceQuery, *, is_download: bool = False) -> None:
-    """Record that the user is about to see names."""
+async def audit_names(
+    context: PageRequest, what: str, query: ComplianceQuery, matches: int, *, is_download: bool = False
+) -> None:
+    """Record that the user is about to see names. Filters that match nobody are omitted: they could be any text."""
     action = "downloaded names of compliance" if is_download else "revealed names of compliance"
-    subject = ", ".join(part for part in (what, query.audit_subject) if part)
+    subject = ", ".join(part for part in (what, query.audit_subject if matches else "") if part)
     await context.site.sessions.record_audit(
         context.vpd, context.caller.who, action, subject=subject, why=form_reason(context)
     )
 
 
 async def _download(context: PageRequest, query: ComplianceQuery, requested_format: str) -> Response:
-    await audit_names(context, query.status, query, is_download=True)
     report = await fetch_compliance(
         context, compliance.LIST_PEOPLE, status=query.status, reveal=True, limit=MAX_COMPLIANCE_ROWS, **query.params
     )
+    await audit_names(context, query.status, query, report.total, is_download=True)
     rows = [
         [
             *exports.list_person_cells(row),
@@ -79,8 +81,6 @@ async def _download(context: PageRequest, query: ComplianceQuery, requested_form
 
 async def _render(context: PageRequest, query: ComplianceQuery, problem: tuple[str, str] | None) -> Response:
     named = context.may(Right.TRAINING)
-    if named:
-        await audit_names(context, query.status, query)
     report = await fetch_compliance(
         context,
         compliance.LIST_PEOPLE,
@@ -91,6 +91,8 @@ async def _render(context: PageRequest, query: ComplianceQuery, problem: tuple[s
         limit=PAGE_SIZE,
         **query.params,
     )
+    if named:
+        await audit_names(context, query.status, query, report.total)
     return context.page(
         "compliance/people.html",
         422 if problem else 200,
