@@ -11,7 +11,7 @@ import tempfile
 import time
 from collections.abc import Awaitable, Callable, Sequence
 from dataclasses import asdict, dataclass
-from datetime import UTC, date, datetime
+from datetime import UTC, date, datetime, timedelta
 from functools import partial
 from pathlib import Path
 from typing import Any, Final
@@ -92,6 +92,7 @@ async def time_pages(bridge: Bridge, clock: FixedClock, only: str) -> list[Timin
             return [partial(client.post, "/people", data={"csrf": csrf, "text": text}) for text in texts]
 
         matrix_pages = [f"/compliance/people-matrix?page={rng.randint(1, last_page)}" for _ in range(REPORTS + 1)]
+        other_days = [f"/compliance/matrix?day={DAY + timedelta(days)}" for days in range(1, REPORTS + 2)]
         links = [link for path in matrix_pages[:3] for link in _PERSON_LINK.findall((await client.get(path)).text)]
         typed = [name[:-1] + name[-1] * 2 if len(name) > 4 else name for name in surnames]
         found = f"/trusts/{VPD}/people/"
@@ -102,7 +103,13 @@ async def time_pages(bridge: Bridge, clock: FixedClock, only: str) -> list[Timin
             ("search by employee number", LOOKUP_GOAL_MS, found, search([person.employee_number for person in staff])),
             ("person page", LOOKUP_GOAL_MS, "Fire safety", get(rng.choices(links, k=LOOKUPS + 1))),
             ("starters", REPORT_GOAL_MS, found, get(["/starters"] * (REPORTS + 1))),
-            ("ward matrix", REPORT_GOAL_MS, "Fire safety", get(["/compliance/matrix"] * (REPORTS + 1))),
+            ("ward matrix, counted afresh", REPORT_GOAL_MS, "Fire safety", get(other_days)),
+            (
+                "ward matrix, nothing changed",
+                REPORT_GOAL_MS,
+                "Fire safety",
+                get(["/compliance/matrix"] * (REPORTS + 1)),
+            ),
             ("person matrix", REPORT_GOAL_MS, found, get(matrix_pages)),
         ]
         return [await time_page(*page) for page in pages if page[1] is None or only in page[0]]

@@ -9,6 +9,7 @@ from fastapi.responses import Response
 
 from services.competency.compliance import reports
 from services.competency.compliance.export import MEDIA_TYPES, Format, export_report
+from services.competency.compliance.figure_cache import FigureCache
 from services.competency.compliance.reports import ComplianceScope
 from services.competency.compliance.trend import compute_trend
 from services.competency.rules.versions import load_settings
@@ -30,6 +31,7 @@ _SPREADSHEETS: Final[dict[int, Json]] = {200: {"content": {MEDIA_TYPES["csv"]: {
 
 def add_compliance_routes(router: APIRouter, reader: TrustReader, config: BridgeConfig, clock: Clock) -> None:
     """Add the routes."""
+    cache = FigureCache()
 
     def to_scope(query: contract.ComplianceFilter) -> ComplianceScope:
         within = None if query.within is None else {key.strip() for key in query.within.split(",")} - {""}
@@ -48,14 +50,14 @@ def add_compliance_routes(router: APIRouter, reader: TrustReader, config: Bridge
     async def get_statistics(vpd: Vpd, query: contract.StatisticsQuery, accept: Accept = "") -> Json | Response:
         """Count the requirements that are met, expire soon, have expired or were never met, in total and by group."""
         file_format = query.format or _choose_format(accept)
-        report = await run(reports.compute_statistics, vpd, query, by=query.by)
+        report = await run(reports.compute_statistics, vpd, query, by=query.by, cache=cache)
         return await _render(report, file_format, f"compliance-{vpd}-{query.by}")
 
     @handle(router, contract.GET_MATRIX, responses=_SPREADSHEETS)
     async def get_matrix(vpd: Vpd, query: contract.MatrixQuery, accept: Accept = "") -> Json | Response:
         """Show the share of valid training for each organisation, division or staff group, in each subject."""
         file_format = query.format or _choose_format(accept)
-        report = await run(reports.compute_matrix, vpd, query, by=query.by)
+        report = await run(reports.compute_matrix, vpd, query, by=query.by, cache=cache)
         return await _render(report, file_format, f"compliance-{vpd}-{query.by}-matrix")
 
     @handle(router, contract.GET_TREND)

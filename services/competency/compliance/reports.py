@@ -6,10 +6,12 @@
 import asyncio
 from collections.abc import Sequence
 from datetime import date
+from functools import partial
 
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.competency.compliance import month_end_store
+from services.competency.compliance.figure_cache import FigureCache
 from services.competency.compliance.loading import build_requirements, load_expiries, load_individuals
 from services.competency.compliance.reporting.expiries import ExpiryTable
 from services.competency.compliance.reporting.figures import Figures, count_members
@@ -32,9 +34,10 @@ async def compute_statistics(
     by: ComplianceGrouping,
     *,
     today: date | None = None,
+    cache: FigureCache | None = None,
 ) -> Json:
     """Count requirements by status, in total and for each group. See ``ComplianceStatistics``."""
-    tables = await _load_figure_tables(connection, vpd, settings, scope, today)
+    tables = await _load_figure_tables(connection, vpd, settings, scope, today, cache=cache)
     return await asyncio.to_thread(tables.build_statistics, by)
 
 
@@ -46,9 +49,10 @@ async def compute_matrix(
     by: MatrixGrouping,
     *,
     today: date | None = None,
+    cache: FigureCache | None = None,
 ) -> Json:
     """Count each group's requirements by subject. See ``ComplianceMatrix``."""
-    tables = await _load_figure_tables(connection, vpd, settings, scope, today)
+    tables = await _load_figure_tables(connection, vpd, settings, scope, today, cache=cache)
     return await asyncio.to_thread(tables.build_matrix, by)
 
 
@@ -111,12 +115,19 @@ async def _load_expiries(connection: AsyncConnection, vpd: str, members: Sequenc
 
 
 async def _load_figure_tables(
-    connection: AsyncConnection, vpd: str, settings: ComplianceSettings, scope: ComplianceScope, today: date | None
+    connection: AsyncConnection,
+    vpd: str,
+    settings: ComplianceSettings,
+    scope: ComplianceScope,
+    today: date | None,
+    *,
+    cache: FigureCache | None,
 ) -> FigureTables:
     for stored in await month_end_store.load_month_ends(connection, vpd, scope.day, scope.day):
         figures = await asyncio.to_thread(stored.decode)
         return await asyncio.to_thread(FigureTables, figures, scope, "stored", stored.stored_on)
-    figures = await count_figures(connection, vpd, settings, scope)
+    count = partial(count_figures, connection, vpd, settings, scope)
+    figures = await (cache.get(connection, vpd, settings, scope, count) if cache else count())
     return await asyncio.to_thread(FigureTables, figures, scope, choose_basis(scope.day, today or scope.day))
 
 

@@ -89,10 +89,13 @@ def to_staff(person: Person) -> Staff:
 
 def combine_records(records: Iterable[Individual]) -> list[Individual]:
     """Return one individual for each person, given one for each record."""
-    by_human: dict[str, list[Individual]] = defaultdict(list)
+    # Only merged people get a list: one for everyone would trigger a full garbage collection in every report.
+    first: dict[str, Individual] = {}
+    others: dict[str, list[Individual]] = defaultdict(list)
     for record in records:
-        by_human[record.human].append(record)
-    return [group[0] if len(group) == 1 else _combine(group) for group in by_human.values()]
+        if first.setdefault(record.human, record) is not record:
+            others[record.human].append(record)
+    return [_combine([record, *others[human]]) if human in others else record for human, record in first.items()]
 
 
 def _combine(records: Sequence[Individual]) -> Individual:

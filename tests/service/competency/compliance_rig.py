@@ -118,7 +118,7 @@ class ComplianceRig:
 
     async def report(self, compute: Any, *arguments: Any, day: date = DAY, **filters: Any) -> dict[str, Any]:
         """Return the result of a function like those of ``reports``, at the clock's date."""
-        options = {name: filters.pop(name) for name in ("reveal", "offset", "limit") if name in filters}
+        options = {name: filters.pop(name) for name in ("reveal", "offset", "limit", "cache") if name in filters}
         async with self.reader.trust(VPD) as connection:
             scope, today = ComplianceScope(day, **filters), self.work.clock.today()
             return dict(await compute(connection, VPD, self.settings, scope, *arguments, today=today, **options))

@@ -13,9 +13,22 @@ from rich.console import Console
 from esrbridge.commands.compliance_tables import print_report
 from services.competency.compliance import reports
 from services.competency.compliance.export import as_csv, as_xlsx
+from services.competency.compliance.figure_cache import FigureCache
 from services.competency.compliance.trend import compute_trend
 from shared.events import Job
-from tests.service.competency.compliance_rig import FIRE, SAFE1, ComplianceRig, achieved, person, required, running_rig
+from tests.service.competency.compliance_rig import (
+    FIRE,
+    SAFE1,
+    ComplianceRig,
+    achieved,
+    definition,
+    person,
+    required,
+    running_rig,
+)
+from tests.service.competency.compliance_rig import (
+    required as require_in_esr,
+)
 
 RULES = [
     {"subject": "fire_safety"},
@@ -155,3 +168,33 @@ async def test_report_says_that_an_esr_requirement_for_a_job_was_not_applied(dat
         await rig.deliver_people(person("1"))
         await rig.deliver_records(required("R1", FIRE, job_id="77"))
         assert "1 requirement from ESR could not be resolved" in " ".join((await rig.statistics())["notes"])
+
+
+async def test_cached_figures_are_reused_until_anything_changes(
+    rig: ComplianceRig, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    cache = FigureCache()
+
+    async def count(**options: Any) -> dict[str, Any]:
+        return await rig.report(reports.compute_matrix, "division", **options)
+
+    async def exclude_absent() -> None:
+        rig.settings = rig.settings.model_copy(update={"exclude_absent": True})
+
+    for change in (
+        lambda: rig.deliver_records(achieved("2", FIRE, "2026-01-01", "2028-01-01", key="E")),
+        lambda: rig.deliver_records(achieved("2", FIRE, "2026-01-01", "2026-02-01", key="E")),
+        lambda: rig.deliver_records(("competency_element.delete", {"competency_element_id": "E"})),
+        lambda: rig.deliver_people(placed("6", "oak", revision=2)),
+        lambda: rig.deliver_organisations({"oak": "medicine"}),
+        lambda: rig.deliver_records(require_in_esr("R", SAFE1, person_id="5")),
+        lambda: rig.deliver_records(definition(FIRE, "991|LOCAL|Fire Warden|")),
+        exclude_absent,
+    ):
+        before = await count(cache=cache)
+        await change()
+        assert before != await count(cache=cache) == await count()
+    views: list[dict[str, Any]] = [{}, {"within": {"oak"}}, {"organisation": "medicine", "subject": "fire_safety"}]
+    counted = [await count(**view) for view in views]
+    monkeypatch.delattr(reports, "load_individuals")
+    assert [await count(cache=cache, **view) for view in views] == counted

@@ -8,7 +8,7 @@ from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from datetime import date
 from functools import cache
-from typing import Final, NamedTuple
+from typing import Final
 
 import msgspec
 
@@ -21,7 +21,7 @@ from services.competency.compliance.status import STATUS_FILTERS, STATUSES, stat
 from services.competency.rules.checks import find_unresolved_esr_requirements
 
 
-class Counts(NamedTuple):
+class Counts(msgspec.Struct, frozen=True, array_like=True, gc=False):
     """Requirements by status, then people. It is stored as an array, so add new fields at the end, with a default."""
 
     compliant: int = 0
@@ -48,8 +48,7 @@ class Counts(NamedTuple):
         return self.valid + self.expired + self.never
 
 
-_STATUS_INDEXES: Final = tuple(range(len(STATUSES)))
-_LACKING: Final = bytes(index for index, status in enumerate(STATUSES) if status in STATUS_FILTERS["lacking"])
+_VALID: Final = bytes(index for index, status in enumerate(STATUSES) if status in STATUS_FILTERS["valid"])
 
 
 class Group(msgspec.Struct, frozen=True, gc=False):
@@ -97,7 +96,7 @@ def extract_rules(requirements: Requirements) -> ReportRules:
 
 def add_counts(counts: Iterable[Counts]) -> Counts:
     """Return the sum."""
-    return Counts(*map(sum, zip(*counts, strict=True)))
+    return Counts(*map(sum, zip(*map(msgspec.structs.astuple, counts), strict=True)))
 
 
 def compute_percent(valid: int, required: int) -> float:
@@ -199,6 +198,6 @@ class _StatusColumns:
 
     def count(self, start: int, end: int, absent: int) -> Counts:
         """Return the counts for a range of people."""
-        statuses = self._by_person[start * self._width : end * self._width]
-        lacking = end - start - len(self._worst[start:end].translate(None, _LACKING))
-        return Counts(*map(statuses.count, _STATUS_INDEXES), end - start, lacking, absent)  # type: ignore[call-arg]
+        count = self._by_person[start * self._width : end * self._width].count
+        lacking = len(self._worst[start:end].translate(None, _VALID))
+        return Counts(count(0), count(1), count(2), count(3), count(4), count(5), end - start, lacking, absent)
