@@ -1,13 +1,17 @@
 """HTTP API of the ``people`` service: derived people, suspected duplicates and the scope restriction."""
 
+from functools import partial
+
 from fastapi import APIRouter, HTTPException
 
 from services.people import store, views
 from services.people.commands import PeopleCommands
 from services.people.links import views as link_views
+from services.people.projection import PersonProjector
 from services.people.schema import SCHEMA
 from services.people.search import profiles
 from services.people.search.index_cache import SearchIndexCache
+from services.people.search.loading import load_people
 from shared.common.json_types import Json
 from shared.contracts import people as contract
 from shared.contracts.base import Counts, Reason, RevealQuery
@@ -16,11 +20,11 @@ from shared.db.facts import FactStore
 from shared.platform.service.routing import Vpd, handle
 
 
-def make_router(reader: TrustReader, commands: PeopleCommands) -> APIRouter:
+def make_router(reader: TrustReader, commands: PeopleCommands, projector: PersonProjector) -> APIRouter:
     """Return the routes."""
     router = APIRouter(tags=["people"])
     _add_people(router, reader)
-    _add_search(router, reader)
+    _add_search(router, reader, projector)
     _add_duplicates(router, reader, commands)
     _add_links(router, reader)
     _add_restriction(router, commands)
@@ -58,8 +62,8 @@ def _add_people(router: APIRouter, reader: TrustReader) -> None:
         return person
 
 
-def _add_search(router: APIRouter, reader: TrustReader) -> None:
-    indexes = SearchIndexCache()
+def _add_search(router: APIRouter, reader: TrustReader, projector: PersonProjector) -> None:
+    indexes = SearchIndexCache(partial(load_people, projector))
 
     @handle(router, contract.FIND_PEOPLE)
     async def find_people(vpd: Vpd, body: contract.PersonFinder) -> Json:
@@ -77,7 +81,7 @@ def _add_search(router: APIRouter, reader: TrustReader) -> None:
     async def get_profile(vpd: Vpd, person_id: str, query: contract.ScopeQuery) -> Json:
         """Show who a person is and where they work. A merged record returns its primary record."""
         async with reader.trust(vpd) as connection:
-            profile = await profiles.load_profile(connection, vpd, person_id, query.within)
+            profile = await profiles.load_profile(connection, indexes.load_people, vpd, person_id, query.within)
         if profile is None:
             raise HTTPException(404, "person not found in this trust")
         return profile

@@ -3,6 +3,7 @@
 from services.people import attention, handlers
 from services.people.api import make_router
 from services.people.handlers import PeopleHandlers
+from services.people.projection import PersonProjector
 from services.people.republish import PUBLISHERS
 from services.people.schema import METADATA
 from services.people.starters_api import add_starter_routes
@@ -29,6 +30,7 @@ def build(context: Context) -> Component:
         context.work, context.config.trusts, [create_new_day_task(people.tick, context.work.prune_counters)], METADATA
     )
     republisher = StateRepublisher(context.work, context.broker, context.config.trusts, PUBLISHERS, METADATA)
+    projector = PersonProjector(people.deriver, context.clock)
     return Component(
         name=NAME,
         work=context.work,
@@ -52,7 +54,7 @@ def build(context: Context) -> Component:
         attention=attention.find_issues,
         build_router=lambda: add_export_route(
             add_starter_routes(
-                make_router(context.reader, people.commands), context.reader, people.deriver, context.clock
+                make_router(context.reader, people.commands, projector), context.reader, projector, context.clock
             ),
             NAME,
             context.reader,

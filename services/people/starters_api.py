@@ -11,16 +11,11 @@ from fastapi import APIRouter
 from sqlalchemy import text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
-from services.people import org_units, restriction_store
-from services.people.derivation.result import referenced_org_units
-from services.people.deriver import PersonDeriver
-from services.people.domain import derive_person
-from services.people.schema import SCHEMA
+from services.people.projection import PersonProjector
 from shared.common.clock import Clock
 from shared.common.json_types import Json
 from shared.contracts import starters as contract
 from shared.db.engine import TrustReader
-from shared.db.facts import FactStore
 from shared.events import Person
 from shared.facts import Fact
 from shared.platform.service.routing import Vpd, handle
@@ -40,33 +35,28 @@ FROM starts s CROSS JOIN LATERAL (
 """)
 
 
-def add_starter_routes(router: APIRouter, reader: TrustReader, deriver: PersonDeriver, clock: Clock) -> APIRouter:
+def add_starter_routes(router: APIRouter, reader: TrustReader, projector: PersonProjector, clock: Clock) -> APIRouter:
     """Add the route."""
 
     @handle(router, contract.LIST_OTHER_STARTS)
     async def list_other_starts(vpd: Vpd, query: contract.OtherStartsQuery) -> list[Json]:
         """List the starts in a period that are future-dated or whose employment has ended, as on the first day."""
         async with reader.trust(vpd) as connection:
-            return await _list_starts(connection, deriver, vpd, query, clock.today())
+            return await _list_starts(connection, projector, vpd, query, clock.today())
 
     return router
 
 
 async def _list_starts(
-    connection: AsyncConnection, deriver: PersonDeriver, vpd: str, query: contract.OtherStartsQuery, today: date
+    connection: AsyncConnection, projector: PersonProjector, vpd: str, query: contract.OtherStartsQuery, today: date
 ) -> list[Json]:
     params = {"vpd": vpd, "first": query.first.isoformat(), "last": query.last.isoformat()}
     candidates = (await connection.execute(_CANDIDATES, params)).all()
-    facts = await FactStore(SCHEMA).load_live(connection, {(vpd, row.person_id) for row in candidates})
-    keys = {(vpd, *key) for own in facts.values() for key in referenced_org_units(own)}
-    units = {key[1:]: unit for key, unit in (await org_units.derive_org_units(connection, keys, today)).items()}
-    applied = await restriction_store.get_applied(connection, vpd)
-    settings = restriction_store.parse_settings(applied.content) if applied else deriver.configured_settings(vpd)
-    rules, starts = deriver.build_rules(vpd, settings), []
+    projection, starts = await projector.load(connection, vpd, (row.person_id for row in candidates)), []
     for row in candidates:
-        own, day = facts.get((vpd, row.person_id), []), date.fromisoformat(row.day)
-        person = derive_person(row.person_id, own, day, units, rules).person
-        current = derive_person(row.person_id, own, today, units, rules).person if day < today else person
+        own, day = projection.facts.get(row.person_id, ()), date.fromisoformat(row.day)
+        person = projection.derive(row.person_id, day)
+        current = projection.derive(row.person_id, today) if day < today else person
         if not _is_employment_of(person, row.day):
             # A full file may hold only the records from after someone left.
             if (current.state, current.hire_date) != ("leaver", row.day):

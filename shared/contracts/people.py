@@ -148,6 +148,8 @@ class PersonProfile(NamedPerson):
     staff_group: str
     job_role: str
     is_absent: bool
+    is_future_dated: bool = False
+    """Whether their first record begins on ``starts_on``, so that no other service knows them yet."""
     starts_on: DayOrEmpty
     leaves_on: DayOrEmpty
     posts: list[Post]

@@ -38,15 +38,19 @@ NAMES = {
     1: ("Siân", "O'Brien-Testley"), 2: ("Fay", "Failedrow"), 3: ("Eli", "Expiredby"), 4: ("Nat", "Notaccepted"),
     5: ("Rem", "Removedson"), 6: ("Una", "Unmappedfield"), 7: ("Sam", "Sentwell"), 8: ("Dee", "Doubleton"),
     9: ("Dee", "Doubleton"), 10: ("Lee", "Leftwich"), 11: ("Pat", "Parkedale"), 12: ("Mo", "Mergeford"),
-    13: ("Mo", "Mergeford"), 14: ("Red", "Redated"),
+    13: ("Mo", "Mergeford"), 14: ("Red", "Redated"), 15: ("Fred", "Futureson"), 16: ("Eve", "Startley"),
+    17: ("Hal", "Twoposts"),
 }  # fmt: skip
 LEAVER = {"system_person_type": "EX_EMP", "actual_termination_date": "2025-12-31"}
+ON_LEAVE = {"user_assignment_status": "Career Break", "system_assignment_status": "SUSP_ASSIGN"}
 COLUMNS = {
     1: {"previous_last_name": "Maidenly", "preferred_name": "Shan"},
     4: {"hire_date": "2026-01-05"},
     9: LEAVER | {"ni_number": ""},
     10: LEAVER,
     13: LEAVER | {"ni_number": ""},
+    15: {"effective_start": "2026-04-13", "hire_date": "2026-04-13"},
+    16: {"hire_date": "2026-04-07"},
 }
 
 
@@ -73,9 +77,14 @@ def list_records() -> list[tuple[str, dict[str, str]]]:
         details = {"first_name": first, "last_name": last, "office_email": f"person{key}@trust.example"}
         records.append(feed.person(key, **details | COLUMNS.get(key, {})))
         post = {"position_name": "4400001|Staff Nurse|001|", "supervisor_person_id": "2"}
+        post |= {"primary_assignment": "N"} if key == 17 else {}
         records.append(feed.assignment(key, organisation_id=THEATRES if key == 3 else WARD, **post))
     return [
         *records,
+        feed.assignment(17, assignment_id="2", position_name="4400002|Tutor|001|", **ON_LEAVE),
+        achievement(16, 1, RESUSCITATION, "2025-12-01", "2026-03-25"),
+        achievement(17, 1, FIRE, "2025-06-01", "2027-06-01"),
+        achievement(17, 2, GASES, "2024-04-01", "2026-04-01"),
         *(achievement(key, 1, FIRE, "2025-06-01", "2027-06-01") for key in (1, 5, 9, 10, 13, 99)),
         achievement(1, 2, LEVEL_1, "2025-09-01", "2026-09-01"),
         achievement(1, 3, GASES, "2025-09-01", "2027-09-01"),
@@ -117,8 +126,10 @@ async def run_story(bridge: Bridge, folder: Path) -> None:
 
 def write_config(folder: Path) -> Path:
     rules = [{"subject": "fire_safety"}, {"subject": "resuscitation", "level": "2"}, {"subject": "conflict_resolution"}]
+    rules.append({"subject": "evacuation", "positions": ["Tutor"]})
+    subjects = [{"key": "evacuation", "levels": [{"all_of": [FIRE, GASES]}]}]
     trust = story.trust(VPD, {"driver": "sandbox", "url": f"{IN_PROCESS}lms.sqlite"})
-    trust |= {"mappings": [], "compliance": {"rules": rules}}
+    trust |= {"mappings": [], "compliance": {"rules": rules, "subjects": subjects}}
     grant = {"group": "medicine", "trust": VPD, "roles": ["manager"], "organisations": [MEDICINE]}
     lms = SandboxLms(folder / "lms.sqlite", VPD)
     for key in ("FIRE", "BLS"):

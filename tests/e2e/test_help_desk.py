@@ -79,6 +79,8 @@ def search(client: httpx2.Client, text: str) -> dict[str, str]:
         (12, FIRE, r"Valid Yes Yes ESR 1 June 2027$"),
         (13, FIRE, r"Valid Yes Yes ESR 1 June 2027$"),
         (14, FIRE, r"Valid Yes Yes ESR 1 May 2027$"),
+        (16, RESUSCITATION, r"Expired .* It expires on 25 March 2026, before their first day"),
+        (17, "Evacuation", r"Due soon .* The first part to expire is Medical Gases"),
     ],
 )
 def test_a_subject_shows_where_its_training_is_and_why(
@@ -95,6 +97,18 @@ def test_the_page_says_who_someone_is_and_whether_they_can_log_in(help_desk: htt
         assert expected in to_text(page)
     assert not re.search("QQ0|1980|Subject access", page)
     assert "Cannot log in" in help_desk.get(f"{PEOPLE}/10").text
+
+
+def test_someone_whose_first_record_is_dated_ahead_is_found(help_desk: httpx2.Client) -> None:
+    [link] = search(help_desk, "Futureson")
+    page = to_text(help_desk.get(link).text)
+    assert "Starts 13 April 2026" in page
+    assert "account is created on their first day" in page
+
+
+def test_someone_who_still_works_in_a_second_post_is_not_absent(help_desk: httpx2.Client) -> None:
+    page = help_desk.get(f"{PEOPLE}/17").text
+    assert ("(absent)" in page, "On long-term absence" in page) == (True, False)
 
 
 def test_a_manager_finds_and_opens_only_their_own_people(url: str, help_desk: httpx2.Client) -> None:

@@ -2,6 +2,7 @@
 
 import asyncio
 from dataclasses import asdict
+from datetime import date
 
 from services.competency.compliance.loading import build_requirements, load_holdings, load_individuals
 from services.competency.compliance.requirements import Requirements
@@ -18,6 +19,7 @@ from shared.config import BridgeConfig
 from shared.config.compliance import ComplianceSettings, RequirementSet
 from shared.config.requirements import RequirementCode
 from shared.db.unit_of_work import UnitOfWork, UnitOfWorkFactory
+from shared.errors import DecisionError
 
 
 class RequirementCommands(VersionCommands[RequirementSet]):
@@ -29,6 +31,12 @@ class RequirementCommands(VersionCommands[RequirementSet]):
     def __init__(self, work: UnitOfWorkFactory, config: BridgeConfig) -> None:
         super().__init__(work)
         self._config = config
+
+    async def apply(self, vpd: str, who: str, why: str, day: date | None = None) -> Json:
+        """Activate the draft. A past day is refused, because reports that were made since then would not change."""
+        if day is not None and day < self._work.clock.today():
+            raise DecisionError("the start date is in the past. Give today or a later day")
+        return await super().apply(vpd, who, why, day)
 
     async def check(self, vpd: str, number: int | None = None) -> Json:
         """Return each rule's effect and the warnings, for a version. By default the draft, or else the active one."""

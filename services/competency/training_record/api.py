@@ -41,21 +41,24 @@ def add_training_record_route(router: APIRouter, reader: TrustReader, config: Br
 async def _load_record(
     connection: AsyncConnection, vpd: str, config: BridgeConfig, day: date, person_id: str, duplicates: Sequence[str]
 ) -> contract.TrainingRecord:
-    requirements = await load_requirements(connection, vpd, config, day)
+    # Training can arrive before its person, who then has no requirements yet.
+    individual = next(iter(await load_individuals(connection, vpd, [person_id])), None)
+    is_expected = bool(individual and individual.expected_traits and not individual.traits)
+    # A starter is assessed on their first day, as in the starters' list.
+    assessed_on = max(day, individual.starts_on or day) if individual and is_expected else day
+    requirements = await load_requirements(connection, vpd, config, assessed_on)
     catalogue = Catalogue(
         requirements.definitions,
         await versions.load_active_mappings(connection, vpd, config),
         await load_certifications(connection, vpd),
     )
-    # Training can arrive before its person, who then has no requirements yet.
-    individual = next(iter(await load_individuals(connection, vpd, [person_id])), None)
     holdings = await load_holdings(connection, vpd, [person_id, *duplicates])
     own_holdings = holdings.pop(individual.human, []) if individual else []
     decisions = await _load_decisions(connection, vpd, individual.person_ids if individual else [person_id])
     inputs = RecordInputs(
         requirements,
         catalogue,
-        day,
+        assessed_on,
         group_trainings(decisions, own_holdings, catalogue, day),
         latest_expiries(own_holdings, day),
         latest_expiries([holding for held in holdings.values() for holding in held], day),
@@ -63,7 +66,7 @@ async def _load_record(
     traits = (individual.traits or individual.expected_traits) if individual else ()
     return contract.TrainingRecord(
         day=day,
-        is_expected=bool(individual and traits and not individual.traits),
+        is_expected=is_expected,
         rows=build_rows(requirements.for_traits(traits), inputs),
     )
 

@@ -6,10 +6,10 @@ each write, whichever replica made it, so only changed people are read again.
 
 import asyncio
 from collections import defaultdict
+from collections.abc import Awaitable, Callable
 from dataclasses import dataclass
 from typing import Final
 
-import msgspec
 from sqlalchemy import text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
@@ -21,17 +21,14 @@ MAX_CACHED_PEOPLE: Final = 60_000
 _PEOPLE_PER_READ: Final = 2000
 """Other requests and messages are served between reads."""
 
-_PERSON: Final = msgspec.json.Decoder(Person)
+PeopleLoader = Callable[[AsyncConnection, str, list[str]], Awaitable[dict[str, Person]]]
+"""Returns a trust's people by person ID."""
 
 _FINGERPRINT: Final = text(
     "SELECT count(*), COALESCE(sum(hashtextextended(person_id || ' ' || CAST(xmin AS text), 0)), 0) "
     "FROM people.people WHERE vpd = :vpd"
 )
 _VERSIONS: Final = text("SELECT person_id, CAST(xmin AS text) FROM people.people WHERE vpd = :vpd")
-_PEOPLE: Final = text(
-    "SELECT CAST(p.person AS text) FROM unnest(CAST(:people AS text[])) AS t(person_id) CROSS JOIN LATERAL ("
-    "SELECT person FROM people.people WHERE (vpd, person_id) = (:vpd, t.person_id) LIMIT 1) p"
-)
 
 
 @dataclass(frozen=True, slots=True)
@@ -45,7 +42,8 @@ class _CachedTrust:
 class SearchIndexCache:
     """The search indexes of the trusts that were searched most recently."""
 
-    def __init__(self) -> None:
+    def __init__(self, load_people: PeopleLoader) -> None:
+        self.load_people = load_people
         self._trusts: dict[str, _CachedTrust] = {}
         self._locks: defaultdict[str, asyncio.Lock] = defaultdict(asyncio.Lock)
 
@@ -55,7 +53,7 @@ class SearchIndexCache:
             fingerprint = tuple((await connection.execute(_FINGERPRINT, {"vpd": vpd})).one())
             cached = self._trusts.pop(vpd, None)
             if cached is None or cached.fingerprint != fingerprint:
-                cached = await _refresh(connection, vpd, fingerprint, cached)
+                cached = await _refresh(self.load_people, connection, vpd, fingerprint, cached)
             room = MAX_CACHED_PEOPLE - len(cached.entries)
             while self._trusts and sum(len(trust.entries) for trust in self._trusts.values()) > room:
                 del self._trusts[next(iter(self._trusts))]
@@ -63,14 +61,12 @@ class SearchIndexCache:
             return cached.index
 
 
-async def load_people(connection: AsyncConnection, vpd: str, person_ids: list[str]) -> dict[str, Person]:
-    """Return those of these people who exist, by person ID."""
-    rows = await connection.scalars(_PEOPLE, {"vpd": vpd, "people": person_ids})
-    return {person.person_id: person for person in map(_PERSON.decode, rows)}
-
-
 async def _refresh(
-    connection: AsyncConnection, vpd: str, fingerprint: tuple[object, ...], before: _CachedTrust | None
+    load_people: PeopleLoader,
+    connection: AsyncConnection,
+    vpd: str,
+    fingerprint: tuple[object, ...],
+    before: _CachedTrust | None,
 ) -> _CachedTrust:
     versions: dict[str, str] = {row[0]: row[1] for row in await connection.execute(_VERSIONS, {"vpd": vpd})}
     entries = {}

@@ -9,7 +9,8 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.people.duplicates import pairs
 from services.people.schema import DUPLICATES, HIERARCHY, PEOPLE
-from services.people.search.index_cache import SearchIndexCache, load_people
+from services.people.search.index_cache import PeopleLoader, SearchIndexCache
+from services.people.search.loading import is_future_dated
 from services.people.search.matching import CURRENT_STATES, EXACT, list_organisation_ids
 from shared.common.json_types import Json
 from shared.contracts.people import PersonFinder
@@ -25,7 +26,7 @@ async def find_people(connection: AsyncConnection, cache: SearchIndexCache, vpd:
     # The LMS shows a person ID with the trust's number in front.
     matches = index.search(query.text.strip().removeprefix(f"{vpd}-"), await _load_scope(connection, vpd, query.within))
     shown = dict(matches[: query.limit])
-    people = await load_people(connection, vpd, list(shown))
+    people = await cache.load_people(connection, vpd, list(shown))
     return {
         "total": len(matches),
         "people": [_summarise(people[key]) | {"is_exact": score >= EXACT} for key, score in shown.items()],
@@ -37,7 +38,9 @@ async def list_person_ids(connection: AsyncConnection, vpd: str) -> list[str]:
     return list(await connection.scalars(select(PEOPLE.c.person_id).where(PEOPLE.c.vpd == vpd)))
 
 
-async def load_profile(connection: AsyncConnection, vpd: str, person_id: str, within: str) -> Json | None:
+async def load_profile(
+    connection: AsyncConnection, load_people: PeopleLoader, vpd: str, person_id: str, within: str
+) -> Json | None:
     """Return the profile of a record's primary record; None if there is none within these organisations."""
     group = (await pairs.load_duplicate_groups(connection, [(vpd, person_id)])).get((vpd, person_id), (person_id,))
     records = await load_people(connection, vpd, list(group))
@@ -55,7 +58,8 @@ async def load_profile(connection: AsyncConnection, vpd: str, person_id: str, wi
     return _summarise(person) | {
         "staff_group": person.staff_group,
         "job_role": person.job_role,
-        "is_absent": person.paused,
+        "is_absent": all(post.paused for post in posts) if person.jobs else person.paused,
+        "is_future_dated": is_future_dated(person),
         "starts_on": person.projected_hire_date or person.hire_date,
         "leaves_on": person.leaving.last_day if person.leaving else person.termination_date,
         "posts": [_describe_post(post, organisations, others) for post in posts],
@@ -72,7 +76,7 @@ def _format_name(person: Person) -> str:
 def _summarise(person: Person) -> Json:
     return {
         "person_id": person.person_id,
-        "state": person.state,
+        "state": "applicant" if is_future_dated(person) else person.state,
         "name": _format_name(person),
         "preferred_name": person.preferred_name if person.preferred_name != person.first_name else "",
         "previous_last_name": person.previous_last_name if person.previous_last_name != person.last_name else "",

@@ -1,16 +1,19 @@
 """The search index follows the database, whichever replica writes to it."""
 
 from collections.abc import Mapping
+from functools import partial
 
+from services.people.projection import PersonProjector
 from services.people.search.index_cache import SearchIndexCache
+from services.people.search.loading import load_people
 from services.people.search.profiles import find_people
 from shared.contracts.people import PersonFinder
 from tests.service.people.rig import VPD, assignment, people_rigs, person
 
 
 async def test_a_search_sees_new_and_renamed_people(module_database: str, passwords: Mapping[str, str]) -> None:
-    cache = SearchIndexCache()
     async with people_rigs(module_database, passwords) as (rig,):
+        cache = SearchIndexCache(partial(load_people, PersonProjector(rig.people.deriver, rig.work.clock)))
 
         async def find(text: str, vpd: str = VPD) -> list[str]:
             async with rig.work.engine.connect() as connection:

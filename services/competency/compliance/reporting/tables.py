@@ -79,9 +79,12 @@ class FigureTables:
 
     def _label_organisation(self, key: str, *, rolls_up: bool) -> Json:
         has_children = bool(key and self._tree.children(key))
+        # A manager's people can have their main assignment elsewhere. Their few results are not that ward's figure.
+        is_partial = self._scope.within is not None and not self._tree.is_within([key], self._scope.within)
+        name = self._tree.name(key) or key
         return {
             "key": key,
-            "name": self._tree.name(key) or key,
+            "name": f"{name or 'No organisation'} (only your people)" if is_partial else name,
             "rolls_up": has_children and rolls_up,
             "direct": has_children and not rolls_up,
         }

@@ -9,6 +9,7 @@ import pytest
 
 from services.competency.compliance.loading import load_individuals, load_requirements
 from shared.config import BridgeConfig
+from shared.errors import DecisionError
 from tests.service.competency.compliance_rig import DAY, FIRE, LIFTING, NAMES, VPD
 from tests.service.console.web.requirements_rig import DRAFT, PAGE, attach_competency, deliver_organisations
 from tests.service.console.web.rig import open_console_rig
@@ -73,6 +74,10 @@ async def test_rule_takes_effect_when_applied_follows_a_reorganisation_and_is_ro
 
 async def test_scheduled_version_counts_from_its_day(site, rig):
     await submit(site, DRAFT, esr_requirements="ignored")
+    status, text = await submit(site, f"{PAGE}/preview", f"{PAGE}/apply", why="late", day="1/1/2026")
+    assert (status, "must be today or later" in text) == (422, True)
+    with pytest.raises(DecisionError, match="in the past"):
+        await rig.competency.requirement_commands.apply(VPD, "someone", "late", date(2026, 1, 1))
     await submit(site, f"{PAGE}/preview", f"{PAGE}/apply", why="new year", day="1/4/2026")
     assert (await needs(rig, "1"), await needs(rig, "1", date(2026, 4, 1))) == ([ESR_FIRE], ["Safeguarding adults"])
     rig.work.clock.set(datetime(2026, 4, 1, 6))  # noqa: DTZ001 - local

@@ -60,6 +60,8 @@ def explain_wait(subject: str, stage: str, deliveries: Deliveries) -> Note:
 
 
 def _explain_state(person: PersonProfile) -> Note | None:
+    if person.is_future_dated:
+        return Note("future", f"Their account is created on their first day, {format_date(person.starts_on)}.")
     if person.state == "leaver":
         left = f"left on {format_date(person.leaves_on)}" if person.leaves_on else "have left"
         return Note("leaver", f"ESR shows that they {left}.")

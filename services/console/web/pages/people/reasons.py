@@ -120,6 +120,9 @@ def _build_line(row: SubjectRow, evidence: Evidence) -> SubjectLine:
     found = list(_explain_uncounted(row, evidence))
     if _is_valid(row):
         found += [presence.note for presence in (in_lms, in_esr) if presence.note]
+        if row.status.startswith("due") and len(row.counting) > 1:
+            due = " and ".join(part.title for part in row.counting if part.expires_on == row.expires_on)
+            found.append(Note("part_due", f"The first part to expire is {due}."))
     elif not found and row.is_required:
         found = [_explain_gap(row, evidence)]
     origin = ", ".join(dict.fromkeys(_ORIGINS[training.origin] for training in shown))
@@ -166,6 +169,8 @@ def _explain_gap(row: SubjectRow, evidence: Evidence) -> Note:
         )
     if guess := _guess_lost_training(row, evidence):
         return guess
+    if row.status == "expired" and row.expires_on >= evidence.record.day.isoformat():
+        return Note("expires_first", f"It expires on {format_date(row.expires_on)}, before their first day.")
     if row.status == "expired":
         return Note("expired", f"It expired on {format_date(row.expires_on)}, and no renewal is recorded.")
     if row.other_levels:

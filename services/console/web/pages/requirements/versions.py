@@ -30,7 +30,7 @@ from shared.network.service_client import RefusedError
 SUCCESS_MESSAGES: Final = {
     "draft": "The draft has been saved. It has no effect until it is applied.",
     "discard": "The draft has been discarded.",
-    "apply": "The draft has been applied. It is active now, or will be on its start date.",
+    "apply": "The draft has been applied.",
     "undo": "The previous version is active again, or the scheduled version has been cancelled.",
 }
 ESR_MODES: Final = {
@@ -96,6 +96,8 @@ async def apply(context: PageRequest) -> Response:
     day = parse_form_date(day_text)
     if day_text and day is None:
         raise FormError("apply-day", f"{DATE_FORMAT_MESSAGE}, or leave it blank")
+    if day and day < context.site.clock.today():
+        raise FormError("apply-day", "The start date must be today or later")
     require_unchanged(context, editable, "apply-why")
     return await _run_action(context, "apply", contract.APPLY_DRAFT, editable.version, {"day": day})
 

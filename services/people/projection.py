@@ -1,0 +1,54 @@
+"""Derives people as they were, or will be, on another day. Nothing is stored or published."""
+
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import dataclass
+from datetime import date
+
+from sqlalchemy.ext.asyncio import AsyncConnection
+
+from services.people import org_units, restriction_store
+from services.people.derivation.hierarchy import OrgUnits
+from services.people.derivation.result import DerivationRules, referenced_org_units
+from services.people.deriver import PersonDeriver
+from services.people.domain import derive_person
+from services.people.schema import SCHEMA
+from shared.common.clock import Clock
+from shared.db.facts import FactStore
+from shared.events import Person
+from shared.facts import Fact
+
+
+@dataclass(frozen=True, slots=True)
+class Projection:
+    """Some people's facts, with today's organisations and restriction."""
+
+    facts: Mapping[str, Sequence[Fact]]
+    units: OrgUnits
+    rules: DerivationRules
+
+    def derive(self, person_id: str, day: date) -> Person:
+        """Return a person as of ``day``."""
+        return derive_person(person_id, self.facts.get(person_id, ()), day, self.units, self.rules).person
+
+
+class PersonProjector:
+    """Loads projections."""
+
+    def __init__(self, deriver: PersonDeriver, clock: Clock) -> None:
+        self._deriver = deriver
+        self._clock = clock
+
+    async def load(self, connection: AsyncConnection, vpd: str, person_ids: Iterable[str]) -> Projection:
+        """Return the projection of these people."""
+        facts = await FactStore(SCHEMA).load_live(connection, {(vpd, person_id) for person_id in person_ids})
+        keys = {(vpd, *key) for own in facts.values() for key in referenced_org_units(own)}
+        units = await org_units.derive_org_units(connection, keys, self._clock.today())
+        applied = await restriction_store.get_applied(connection, vpd)
+        settings = (
+            restriction_store.parse_settings(applied.content) if applied else self._deriver.configured_settings(vpd)
+        )
+        return Projection(
+            {person_id: own for (_, person_id), own in facts.items()},
+            {key[1:]: unit for key, unit in units.items()},
+            self._deriver.build_rules(vpd, settings),
+        )
