@@ -313,6 +313,7 @@ VOLUNTEER = {
 }
 BODIES = {
     "/starters/report": {"first": "2026-03-01", "last": "2026-03-31"},
+    "/search": {"text": "a"},
     "/completions": {"completions": [COMPLETION]},
     "/non-staff": {"people": [VOLUNTEER]},
     "/try": {"who": "an operator", "why": "a test"},
