@@ -57,7 +57,7 @@ class Subject(_Section):
 
 
 class ComplianceRule(_Section):
-    """One requirement and who it applies to: anyone who matches any list, or every employee if there is none.
+    """One requirement and who it applies to: those who match its lists, or every employee if there is none.
 
     Matching ignores case and covers all of a person's assignments.
     """
@@ -81,6 +81,8 @@ class ComplianceRule(_Section):
     assignment_categories: tuple[FilterValue, ...] = ()
     non_staff: tuple[NonStaffKind, ...] = ()
     """Kinds of non-staff. A rule with only this list does not apply to employees."""
+    match: Literal["any", "all"] = "any"
+    """Whether a person needs a match in any of the lists or in all of them."""
 
     @model_validator(mode="after")
     def _check_single_requirement(self) -> Self:
@@ -88,6 +90,10 @@ class ComplianceRule(_Section):
             raise ValueError("a rule needs exactly one of 'subject', 'competence' and 'competence_id'")
         if self.level and not self.subject:
             raise ValueError("'level' needs 'subject'")
+        if self.match == "all" and self.non_staff:
+            raise ValueError(
+                "'match: all' cannot be used with 'non_staff'. Give people who are not staff their own rule"
+            )
         if self.topic and not self.level:
             raise ValueError("'topic' needs 'level'")
         return self

@@ -8,12 +8,12 @@ from shared.config.documents import parse_json, parse_yaml
 class RequirementCode(Code):
     """Warnings about requirements that may not do what was meant. None prevents applying a draft."""
 
-    QW01 = ("QW01", "a rule applies to nobody", "Choose from the pick lists in the console, or remove the rule.")
+    QW01 = ("QW01", "a rule applies to nobody", "Correct who it applies to, or remove the rule.")
     QW02 = ("QW02", "a value in a rule matches nobody", "Correct or remove the value, unless the post is only vacant.")
     QW03 = (
         "QW03",
         "ESR's requirements replace a rule",
-        "To apply both, add the rules to ESR's requirements (esr_requirements: added).",
+        "To apply both, choose the option that adds the rules to what ESR requires ('added').",
     )
     QW04 = ("QW04", "a more specific requirement covers a rule for everyone", "Check the level, or remove the rule.")
     QW05 = (
@@ -29,7 +29,7 @@ class RequirementCode(Code):
     QW07 = (
         "QW07",
         "an ESR requirement is for a job, and ESR's files do not give anyone's job ID",
-        "Add a rule for the job role, with the rules added to ESR's requirements.",
+        "Ask the ESR team which job role that is. Add a rule for it, and have them end the requirement in ESR.",
     )
     QW08 = (
         "QW08",

@@ -73,12 +73,20 @@ class RuleWarning(ResponseModel):
     rules: list[int]
 
 
+class EsrRequirementEffect(ResponseModel):
+    """Training that ESR requires, and of how many people."""
+
+    requirement: str
+    people: int
+
+
 class RequirementCheck(ResponseModel):
     """The effect of a version on today's staff. ``esr_requirements`` counts ESR's records in force."""
 
     version: int
     people: int
     esr_requirements: int
+    from_esr: list[EsrRequirementEffect]
     rules: list[RuleEffect]
     warnings: list[RuleWarning]
 

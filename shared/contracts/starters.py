@@ -147,6 +147,8 @@ class Starter(ResponseModel):
     account: AccountStatus
     required: int
     brought: list[BroughtTraining]
+    met: list[str]
+    """The requirements that are met on the first day."""
     needed: list[NeededTraining]
 
 

@@ -110,7 +110,9 @@ def build_sheets(report: StartersReport, *, has_people: bool) -> list[Sheet]:
 def _build_people_sheet(report: StartersReport) -> Sheet:
     """One column for each requirement, so that a filter gives a course's list."""
     people = [*report.starters, *report.undated]
-    titles = sorted({need.title for person in people for need in person.needed})
+    titles = sorted(
+        {need.title for person in people for need in person.needed}.union(*(person.met for person in people))
+    )
     headings = (
         "Start date", "Name", "Email", "Person ID", "Employee number", "Organisation", "Staff group", "Job role",
         "Manager", "Manager's email", "Account", "Still needs", "Note", *titles,
@@ -124,6 +126,7 @@ def _build_people_sheet(report: StartersReport) -> Sheet:
 
 def _to_row(person: Starter, titles: list[str], starts_on: date | None, note: str) -> list[Any]:
     needs = {need.title: "Done since" if need.done_on else f"Needed: {GAPS[need.gap]}" for need in person.needed}
+    needs |= dict.fromkeys(person.met, "Valid")
     awaits_training = person.kind == "placement" and person.account == "on_first_day"
     return [
         starts_on, person.name, person.email, person.person_id, person.employee_number, person.organisation,

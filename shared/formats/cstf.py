@@ -76,6 +76,13 @@ def parse_core_skill(name: str) -> CoreSkill | None:
     return CoreSkill(subject, level or "1", " - ".join(topics), period)
 
 
+def shorten_competence_name(name: str) -> str:
+    """Return a competence's name without ESR's framework prefix, such as ``NHS|CSTF|``."""
+    if not name.endswith("|"):
+        return name
+    return name.removeprefix(PREFIX).rstrip("|").rpartition("|")[2].strip() or name
+
+
 def _shorten_level(text: str) -> str:
     """Shorten ``3, 4 & 5`` to ``3-5``. A level without numbers is only lower-cased."""
     numbers = re.findall(r"\d+", text)

@@ -110,6 +110,6 @@ def test_figures_and_names_without_javascript(browser: Browser, axe: str, consol
         page = checker.page
         page.goto(PAGE)
         page.get_by_role("link", name="By organisation").click()
-        page.get_by_role("link", name="people need training").first.click()
+        page.get_by_role("link", name="people lack training").first.click()
         page.get_by_role("link", name="page 2 of 3").click()
         expect(page.get_by_text(NAME).first).to_be_visible()

@@ -41,7 +41,7 @@ def test_subject_in_two_parts_is_required_of_a_division(browser, axe, served):
 
         page.get_by_role("link", name="Add a rule").click()
         page.get_by_label("Required training").select_option(label="Evacuation, any level")
-        page.get_by_label("Only the people ticked below").check()
+        page.get_by_label("Anyone who matches a tick below").check()
         page.locator("summary", has_text="Organisations").click()
         page.get_by_role("checkbox", name="Medicine (2 people)").check()
         checker.check("requirement-rule")

@@ -1,6 +1,6 @@
 """Who a requirement applies to, as traits. No I/O."""
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator
 from typing import Final
 
 from services.competency.compliance.organisations import OrganisationTree
@@ -23,10 +23,14 @@ def list_value_traits(field: str, value: str) -> list[str]:
     return [make_trait(kind, value) for kind in TRAIT_KINDS[field]]
 
 
-def list_rule_traits(rule: ComplianceRule) -> Sequence[str]:
-    """Return the traits that a rule applies to. Any one of them matches."""
-    values = [(field, value) for field in AUDIENCE_FIELDS for value in getattr(rule, field)]
-    return [trait for field, value in values for trait in list_value_traits(field, value)] or [EVERYONE]
+def list_conditions(rule: ComplianceRule) -> list[list[str]]:
+    """Return who a rule applies to: people who have at least one trait from each of these lists."""
+    lists = [
+        [trait for value in getattr(rule, field) for trait in list_value_traits(field, value)]
+        for field in AUDIENCE_FIELDS
+        if getattr(rule, field)
+    ]
+    return lists if rule.match == "all" and lists else [[trait for traits in lists for trait in traits] or [EVERYONE]]
 
 
 class TraitExpander:

@@ -40,7 +40,7 @@ def create_month_end_task(work: UnitOfWorkFactory, config: BridgeConfig) -> Sche
             if await month_end_store.is_loading(connection, run.vpd):
                 raise DecisionError("the trust's data is still being loaded. The month end is stored when it has been")
             settings = await load_settings(connection, run.vpd, config, run.day)
-            figures = await count_figures(connection, run.vpd, settings, ComplianceScope(run.day), only_started=True)
+            figures = await count_figures(connection, run.vpd, settings, ComplianceScope(run.day))
         if not figures.groups:
             return {"stored": 0}
         async with work.engine.begin() as connection:

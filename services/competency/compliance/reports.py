@@ -19,6 +19,7 @@ from services.competency.compliance.reporting.notes import choose_basis
 from services.competency.compliance.reporting.people import PeopleTables
 from services.competency.compliance.reporting.scope import ComplianceScope, Member, select_members
 from services.competency.compliance.reporting.tables import FigureTables
+from services.competency.compliance.staff import Individual
 from shared.common.json_types import Json
 from shared.config.compliance import ComplianceSettings
 from shared.contracts.choices import MAX_COMPLIANCE_ROWS, ComplianceGrouping, ComplianceStatus, MatrixGrouping
@@ -97,17 +98,18 @@ async def count_figures(
     vpd: str,
     settings: ComplianceSettings,
     scope: ComplianceScope,
-    *,
-    only_started: bool = False,
 ) -> Figures:
-    """Count a day's figures from current data. ``only_started`` omits people who were hired after that day."""
+    """Count a day's figures from current data."""
     requirements = await build_requirements(connection, vpd, settings, scope.day)
-    individuals = await load_individuals(connection, vpd)
-    if only_started:
-        individuals = [person for person in individuals if (person.starts_on or date.min) <= scope.day]
+    individuals = await _load_started(connection, vpd, scope.day)
     members = await asyncio.to_thread(select_members, individuals, requirements, scope)
     expiries = await _load_expiries(connection, vpd, members, scope.day)
     return await asyncio.to_thread(count_members, members, expiries, requirements, scope.day)
+
+
+async def _load_started(connection: AsyncConnection, vpd: str, day: date) -> list[Individual]:
+    """Return everyone except those who were hired after ``day``."""
+    return [person for person in await load_individuals(connection, vpd) if (person.starts_on or day) <= day]
 
 
 async def _load_expiries(connection: AsyncConnection, vpd: str, members: Sequence[Member], day: date) -> ExpiryTable:
@@ -141,6 +143,6 @@ async def _load_people_tables(
     reveal: bool,
 ) -> PeopleTables:
     requirements = await build_requirements(connection, vpd, settings, scope.day)
-    individuals = await load_individuals(connection, vpd)
+    individuals = await _load_started(connection, vpd, scope.day)
     basis = choose_basis(scope.day, today or scope.day)
     return await asyncio.to_thread(PeopleTables, individuals, requirements, scope, basis, reveal=reveal)

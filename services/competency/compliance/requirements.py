@@ -8,11 +8,12 @@ from collections import defaultdict
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 from datetime import date
+from itertools import count
 from typing import Final
 
 import msgspec
 
-from services.competency.compliance.audiences import TraitExpander, list_rule_traits
+from services.competency.compliance.audiences import TraitExpander, list_conditions
 from services.competency.compliance.organisations import OrganisationTree
 from services.competency.compliance.staff import EVERYONE, make_trait
 from services.competency.compliance.status import NEVER_EXPIRES
@@ -124,8 +125,11 @@ class Requirements:
         self.expander = TraitExpander(self.organisations)
         is_esr_used = settings.esr_requirements != "ignored"
         self.from_esr = [requirement for requirement in required if is_esr_used and requirement.applies_on(day)]
-        self.needs = sorted({*self._list_esr_needs(), *self._list_rule_needs()})
-        self.targets = sorted({need.target for need in self.needs})
+        rules = () if settings.esr_requirements == "only" else settings.effective_rules
+        ruled = [(self.resolve_rule(rule), list_conditions(rule)) for rule in rules]
+        simple = [TraitRequirement(trait, target) for target, lists in ruled if len(lists) == 1 for trait in lists[0]]
+        self.needs = sorted({*self._list_esr_needs(), *simple})
+        self.targets = sorted({need.target for need in self.needs} | {target for target, _ in ruled})
         self.by_target = {target: self.build_requirement(target) for target in self.targets}
         self._implied = self._find_implied()
         # A set of targets is a bit mask, with a second set of bits for those by which ESR replaces the rules. People
@@ -134,6 +138,16 @@ class Requirements:
         bits = {target: bit for bit, target in enumerate(self.targets)}
         for need in self.needs:
             self._masks[need.trait] |= 1 << (bits[need.target] + need.by_esr * len(bits))
+        # A rule that needs a match in several lists has a further bit for each list.
+        self._compound_rules: list[tuple[int, int]] = []
+        free_bits = count(2 * len(bits))
+        for target, lists in (entry for entry in ruled if len(entry[1]) > 1):
+            list_bits = [1 << next(free_bits) for _ in lists]
+            self._compound_rules.append((sum(list_bits), 1 << bits[target]))
+            for list_bit, traits in zip(list_bits, lists, strict=True):
+                for trait in traits:
+                    self._masks[trait] |= list_bit
+        self._target_bits = (1 << 2 * len(bits)) - 1
         self._expanded_masks: dict[str, int] = {}
         self._by_mask: dict[int, tuple[Requirement, ...]] = {}
 
@@ -183,7 +197,10 @@ class Requirements:
                     mask |= self._masks.get(implied, 0)
                 self._expanded_masks[trait] = mask
             combined |= mask
-        return combined
+        for conditions, target_bit in self._compound_rules:
+            if combined & conditions == conditions:
+                combined |= target_bit
+        return combined & self._target_bits
 
     def _find_implied(self) -> dict[Target, list[Target]]:
         """Return the more general targets that each one covers.
@@ -209,13 +226,4 @@ class Requirements:
             TraitRequirement(requirement.audience_trait, self.resolve_esr_requirement(requirement), replaces_rules)
             for requirement in self.from_esr
             if requirement.audience_trait
-        ]
-
-    def _list_rule_needs(self) -> list[TraitRequirement]:
-        if self.settings.esr_requirements == "only":
-            return []
-        return [
-            TraitRequirement(trait, self.resolve_rule(rule))
-            for rule in self.settings.effective_rules
-            for trait in list_rule_traits(rule)
         ]

@@ -1,10 +1,10 @@
 """Counts the people that each rule applies to, and finds rules and ESR requirements without effect. No I/O."""
 
-from collections import Counter
+from collections import Counter, defaultdict
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 
-from services.competency.compliance.audiences import list_rule_traits, list_value_traits
+from services.competency.compliance.audiences import list_conditions, list_value_traits
 from services.competency.compliance.requirements import Requirements
 from services.competency.compliance.targets import parse_patient_group
 from services.competency.rules.population import Population
@@ -47,11 +47,20 @@ def measure_rules(requirements: Requirements, population: Population) -> list[Ru
     }
     effects = []
     for number, rule in enumerate(requirements.settings.effective_rules, start=1):
-        target, people = requirements.resolve_rule(rule), population.find(list_rule_traits(rule))
+        target, people = requirements.resolve_rule(rule), set.intersection(*map(population.find, list_conditions(rule)))
         requirement = requirements.by_target.get(target) or requirements.build_requirement(target)
         covered = sum(requirement not in needed[index] for index in people - replaced)
         effects.append(RuleEffect(number, requirement.title, len(people), len(people & replaced), covered))
     return effects
+
+
+def count_esr_requirements(requirements: Requirements, population: Population) -> list[Json]:
+    """Return what ESR requires, each with the number of people that it applies to."""
+    traits: dict[str, set[str]] = defaultdict(set)
+    for required in requirements.from_esr:
+        title = requirements.resolve_esr_requirement(required).describe(requirements.subjects.titles)
+        traits[title].add(required.audience_trait)
+    return [{"requirement": title, "people": len(population.find(traits[title]))} for title in sorted(traits)]
 
 
 def find_warnings(
@@ -68,12 +77,13 @@ def find_warnings(
 
 def find_unresolved_esr_requirements(requirements: Requirements) -> list[RuleWarning]:
     """Return a warning for each competence that ESR requires of an unknown audience, or that it has not defined."""
-    for_jobs, for_unknown, undefined = Counter[str](), Counter[str](), set[str]()
+    for_jobs: dict[str, set[str]] = defaultdict(set)
+    for_unknown, undefined = Counter[str](), set[str]()
     for required in requirements.from_esr:
         target = requirements.resolve_esr_requirement(required)
         title = target.describe(requirements.subjects.titles)
         if not required.audience_trait:
-            for_jobs[title] += 1
+            for_jobs[title].add(required.job_id)
             continue
         if not requirements.by_target[target].options:
             undefined.add(title)
@@ -84,7 +94,7 @@ def find_unresolved_esr_requirements(requirements: Requirements) -> list[RuleWar
         *(
             (
                 RequirementCode.QW07,
-                f"ESR requires {title} of {format_count(jobs, 'job')}, which cannot be linked to people.",
+                f"ESR requires {title} of job ID {', '.join(sorted(jobs))}, which cannot be linked to people.",
             )
             for title, jobs in sorted(for_jobs.items())
         ),
@@ -121,7 +131,7 @@ def _check_audience(
         if not population.find(list_value_traits(field, value))
     )
     if not effect.people:
-        yield RequirementCode.QW01, f"applies to nobody: no one matches {unmatched or 'it'}"
+        yield RequirementCode.QW01, f"applies to nobody: no one matches {unmatched or 'all of its lists'}"
     elif unmatched:
         yield RequirementCode.QW02, f"names something that matches nobody: {unmatched}"
     if effect.covered and effect.covered == effect.people - effect.replaced_by_esr:

@@ -7,7 +7,7 @@ from datetime import date
 from services.competency.compliance.loading import build_requirements, load_holdings, load_individuals
 from services.competency.compliance.requirements import Requirements
 from services.competency.compliance.staff import Individual
-from services.competency.rules.checks import RuleWarning, find_warnings, measure_rules
+from services.competency.rules.checks import RuleWarning, count_esr_requirements, find_warnings, measure_rules
 from services.competency.rules.choices import list_choices
 from services.competency.rules.population import Population
 from services.competency.rules.preview import compare_requirements
@@ -34,9 +34,11 @@ class RequirementCommands(VersionCommands[RequirementSet]):
 
     async def apply(self, vpd: str, who: str, why: str, day: date | None = None) -> Json:
         """Activate the draft. A past day is refused, because reports that were made since then would not change."""
-        if day is not None and day < self._work.clock.today():
+        today = self._work.clock.today()
+        if day is not None and day < today:
             raise DecisionError("the start date is in the past. Give today or a later day")
-        return await super().apply(vpd, who, why, day)
+        affected = {"people": (await self.preview(vpd))["people"]} if day is not None and day > today else {}
+        return await super().apply(vpd, who, why, day) | affected
 
     async def check(self, vpd: str, number: int | None = None) -> Json:
         """Return each rule's effect and the warnings, for a version. By default the draft, or else the active one."""
@@ -105,6 +107,7 @@ def _check(requirements: Requirements, individuals: list[Individual]) -> Json:
     return {
         "people": len(population.people),
         "esr_requirements": len(requirements.from_esr),
+        "from_esr": count_esr_requirements(requirements, population),
         "rules": [asdict(effect) for effect in effects],
         "warnings": [warning.to_json() for warning in find_warnings(requirements, population, effects)],
     }

@@ -7,6 +7,7 @@ from services.competency.compliance.status import NEVER_EXPIRES
 from services.competency.starters.assessment import Assessment
 from shared.common.json_types import Json
 from shared.contracts.starters import AccountStatus
+from shared.formats.cstf import shorten_competence_name
 
 
 def to_starter(
@@ -37,6 +38,7 @@ def to_starter(
         "account": start.find_account(accounts),
         "required": len(assessment.needs),
         "brought": _list_brought(assessment),
+        "met": [need.requirement.title for need in assessment.needs if not need.gap],
         "needed": [
             {"title": need.requirement.title, "gap": need.gap, "done_on": need.done_on}
             for need in assessment.needs
@@ -49,7 +51,7 @@ def _list_brought(assessment: Assessment) -> list[Json]:
     required = frozenset[str]().union(*(need.requirement.competence_ids for need in assessment.needs))
     rows: list[Json] = [
         {
-            "title": _shorten(item.name),
+            "title": shorten_competence_name(item.name),
             "achieved_on": item.achieved_on,
             "expires_on": None if item.valid_until == NEVER_EXPIRES else item.valid_until,
             "result": "not_required"
@@ -60,10 +62,5 @@ def _list_brought(assessment: Assessment) -> list[Json]:
         for item in assessment.brought
     ]
     undefined = dict.fromkeys(("achieved_on", "expires_on", "repeated_on")) | {"result": "undefined"}
-    rows += [{"title": _shorten(name), **undefined} for name in assessment.undefined]
+    rows += [{"title": shorten_competence_name(name), **undefined} for name in assessment.undefined]
     return sorted(rows, key=lambda row: row["title"].casefold())
-
-
-def _shorten(name: str) -> str:
-    """Return the title in a name such as ``NHS|CSTF|Fire Safety - 2 Years|``."""
-    return name.rstrip("|").rpartition("|")[2] or name

@@ -7,10 +7,10 @@ from datetime import date
 
 from services.competency.compliance.requirements import Requirement, Requirements
 from services.competency.compliance.status import NEVER_EXPIRES, status_on
-from services.competency.training_record.trainings import Family, PlacedTraining, shorten_competence_name
+from services.competency.training_record.trainings import Family, PlacedTraining
 from services.competency.translation.catalogue import Catalogue, Definition, version_family
 from shared.contracts.training_record import SubjectRow, Training
-from shared.formats.cstf import parse_core_skill
+from shared.formats.cstf import parse_core_skill, shorten_competence_name
 
 
 @dataclass(frozen=True, slots=True)

@@ -12,7 +12,7 @@ from services.competency.translation.catalogue import Catalogue, Definition, ver
 from services.competency.translation.decision import Decision
 from services.competency.translation.training_records import Element
 from shared.contracts.training_record import RecordDecision, Training, TrainingState
-from shared.formats.cstf import PREFIX
+from shared.formats.cstf import shorten_competence_name
 
 Family = tuple[str, ...]
 
@@ -39,11 +39,6 @@ class PlacedTraining:
     training: Training
     family: Family
     definition: Definition | None
-
-
-def shorten_competence_name(name: str) -> str:
-    """Return a competence's name without ESR's framework prefix, such as ``NHS|CSTF|``."""
-    return name.removeprefix(PREFIX).rstrip("|").rpartition("|")[2].strip() or name
 
 
 def group_trainings(

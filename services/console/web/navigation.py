@@ -39,15 +39,15 @@ MENU: Final = (
         "dead-letters", "Failed records", "Records that could not be applied.", ("operator", "viewer", "approver")
     ),
     MenuEntry(
-        "compliance",
-        "Compliance",
-        "Who is up to date, by subject and organisation.",
-        ("learning manager", "manager", "viewer"),
-    ),
-    MenuEntry(
         "starters",
         "Starters",
         "Who starts soon, and the training they bring and need.",
+        ("learning manager", "manager", "viewer"),
+    ),
+    MenuEntry(
+        "compliance",
+        "Compliance",
+        "Who is up to date, by subject and organisation.",
         ("learning manager", "manager", "viewer"),
     ),
     MenuEntry("guards", "Approvals", "Suspensions, withdrawals and files that are on hold.", ("operator",)),

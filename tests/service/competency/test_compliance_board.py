@@ -198,3 +198,18 @@ async def test_cached_figures_are_reused_until_anything_changes(
     counted = [await count(**view) for view in views]
     monkeypatch.delattr(reports, "load_individuals")
     assert [await count(cache=cache, **view) for view in views] == counted
+
+
+async def test_nobody_counts_on_a_day_before_they_were_hired(database, passwords):
+    async with running_rig(database, passwords) as rig:
+        await rig.deliver_people(person("1", hire_date="2020-01-01"), person("2", hire_date="2026-02-01"))
+        days = (date(2026, 1, 31), date(2026, 2, 1))
+        assert [(await rig.statistics(day=day))["total"]["people"] for day in days] == [1, 2]
+        assert {row["person_id"] for row in await rig.people(day=days[0])} == {"1"}
+
+
+async def test_row_that_covers_only_a_managers_share_of_another_ward_says_so(database, passwords):
+    async with running_rig(database, passwords) as rig:
+        await rig.deliver_people(person("1", jobs=(Job("A1", organisation_id="W1"), Job("A2", organisation_id="W2"))))
+        [row] = (await rig.statistics("organisation", within={"W2"}))["rows"]
+        assert row["name"] == "Ward 1 (only your people)"

@@ -217,6 +217,7 @@ PAGES: Final[Mapping[tuple[str, str], Right | OpenAccess]] = MappingProxyType(
         ("POST", "/trusts/{vpd}/requirements/draft/levels/{number}"): Right.DRAFT,
         ("GET", "/trusts/{vpd}/requirements/preview"): Right.SEE,
         ("GET", "/trusts/{vpd}/requirements/versions/{version}"): Right.SEE,
+        ("POST", "/trusts/{vpd}/requirements/versions/{version}"): Right.DRAFT,
         ("POST", "/trusts/{vpd}/requirements/apply"): Right.APPLY,
         ("POST", "/trusts/{vpd}/requirements/discard"): Right.DRAFT,
         ("POST", "/trusts/{vpd}/requirements/undo"): Right.APPLY,

@@ -19,7 +19,7 @@ from sqlalchemy import text
 from esrbridge.embedded import as_role
 from services.competency.compliance.api import add_compliance_routes
 from services.console.web.app import create_pages_app
-from services.console.web.pages.compliance.plot import HEIGHT, WIDTH, build_plot
+from services.console.web.pages.compliance.plot import HEIGHT, WIDTH, build_plot, quarterly_change
 from services.console.web.pages.compliance.query import UNASSIGNED, ComplianceQuery
 from shared.contracts.compliance import ComplianceMonth
 from shared.db.engine import TrustReader, make_engine
@@ -90,7 +90,7 @@ async def test_statistics_are_shown_as_a_labelled_chart_and_a_table(site: Consol
     ]
     assert (spans, bars[0][-1].attrib["x1"]) == ([(0, 50), (50, 30), (80, 20)], "85")
     assert ("style=" in body, "12,345" in body, "Compliance on 4 March 2026" in body) == (False, True, True)
-    assert f'href="{PEOPLE}?status=lacking&amp;subject=fire_safety">2 people need this training' in body
+    assert f'href="{PEOPLE}?status=lacking&amp;subject=fire_safety">2 people lack this training' in body
 
 
 async def test_statistics_are_queried_by_date_grouping_and_filters(site: ConsoleRig) -> None:
@@ -278,3 +278,16 @@ async def test_pages_work_against_the_real_service(
             assert "Monthly trend" in figures.text
             assert "Mockford" in download.text
     await engine.dispose()
+
+
+def test_stored_month_end_is_compared_only_with_another_stored_one():
+    def change(*stored):
+        months = [MONTHS[n] | ({"stored_on": MONTHS[n]["day"]} if n in stored else {}) for n in range(4)]
+        return quarterly_change([ComplianceMonth.model_validate(month) for month in months])
+
+    assert (change(), change(0), change(0, 3), change(3)) == (10, 10, 10, 0)
+
+
+async def test_help_desk_cannot_list_the_whole_trust(site):
+    await site.sign_in("help desk")
+    assert (await site.browser.get(f"{PAGE}/people-matrix/download")).status_code == 403

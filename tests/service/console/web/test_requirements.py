@@ -70,6 +70,12 @@ async def test_rule_takes_effect_when_applied_follows_a_reorganisation_and_is_ro
     assert [event[2] for event in await site.audit_events()][1:] == [
         f"requirements: {action}" for action in ("draft", "draft", "apply", "undo")
     ]
+    _, text = await submit(site, f"{PAGE}/versions/1")
+    assert "Organisations: Medicine" in text
+    _, text = await submit(
+        site, f"{DRAFT}/rules/2", **LIFTING_RULE | {"applies_to": "all", "staff_groups.1": "Estates"}
+    )
+    assert "Rule 2 applies to 1 person." in text
 
 
 async def test_scheduled_version_counts_from_its_day(site, rig):

@@ -122,6 +122,15 @@ def test_second_assignment_counts(audience):
     assert needs(build({"subject": "fire_safety", **audience}), porter) == ["Fire safety"]
 
 
+@pytest.mark.parametrize(("organisation", "people"), [("D", 1), ("E", 0)])
+def test_rule_can_need_a_match_in_every_list(organisation, people):
+    rule = {"subject": "fire_safety", "job_roles": ["Staff Nurse"], "organisations": [organisation], "match": "all"}
+    requirements = build(rule, {"competence_id": "day"})
+    assert [len(needs(requirements, person)) - 1 for person in (NURSE, PORTER)] == [people, 0]
+    assert measure_rules(requirements, Population([NURSE, PORTER], requirements.expander))[0].people == people
+    assert not requirements.are_rules_replaced(NURSE.traits)
+
+
 def test_higher_level_for_other_patients_does_not_count():
     rule = {"subject": "resuscitation", "level": "2", "topic": "Adult Basic Life Support"}
     for written in (rule, {"competence_id": "adult2"}):
@@ -186,7 +195,7 @@ def test_rules_without_effect_are_reported():
         ),
         ("QW06", "Rule 3 (Resuscitation) is met by adult or newborn or paediatric training alike."),
         ("QW05", "Rule 5 (Moving and handling) cannot be met by any competence that ESR has sent."),
-        ("QW07", f"ESR requires {NAMES['day']} of 1 job, which cannot be linked to people."),
+        ("QW07", f"ESR requires {NAMES['day']} of job ID 77, which cannot be linked to people."),
         ("QW08", "ESR requires 991|LOCAL|Unheard of| in 1 organisation that it has not sent."),
         ("QW08", "ESR requires 991|LOCAL|Unheard of|, but has not sent a competence that meets it."),
     ]

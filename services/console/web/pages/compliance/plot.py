@@ -80,9 +80,14 @@ def build_plot(months: Sequence[ComplianceMonth], target: float) -> Plot | None:
 
 
 def quarterly_change(months: Sequence[ComplianceMonth]) -> float:
-    """Return the change in percentage points over the last 3 months; 0 if unknown."""
-    past = [month.percent for month in months if not month.ahead]
-    return round(past[-1] - past[-4], 1) if len(past) > 3 else 0.0
+    """Return the change in percentage points over the last 3 months; 0 if unknown.
+
+    A stored month end is compared only with another, because a recalculated figure would make its headline change.
+    """
+    past = [month for month in months if not month.ahead][-4:]
+    if len(past) < 4 or (past[-1].stored_on and not past[0].stored_on):
+        return 0.0
+    return round(past[-1].percent - past[0].percent, 1)
 
 
 def _polyline(points: Sequence[Point]) -> str:

@@ -14,6 +14,7 @@ from services.console.web.page_helpers import (
 from shared.contracts.choices import MAX_COMPLIANCE_ROWS
 from shared.contracts.compliance import ComplianceReport, ComplianceRow
 from shared.contracts.operation import Operation
+from shared.formats.cstf import shorten_competence_name
 
 Report = TypeVar("Report", bound=ComplianceReport)
 
@@ -150,7 +151,7 @@ def describe_filters(query: ComplianceQuery, report: ComplianceReport) -> list[t
 
 def name_row(row: ComplianceRow) -> str:
     """Return a row's label. A division's own row holds only the people who are not in one of its wards."""
-    return f"{row.name} (itself)" if row.direct else row.name or "None"
+    return f"{row.name} (itself)" if row.direct else shorten_competence_name(row.name) or "None"
 
 
 def get_target(context: PageRequest, report: ComplianceReport) -> float:
@@ -167,6 +168,8 @@ async def fetch_compliance(
     context: PageRequest, operation: Operation[..., Report], right: Right | None = None, **params: object
 ) -> Report:
     """Return a report of the organisations for which the user has ``right``, or the page's right. Raises PageError."""
+    if not context.may(Right.REPORTS):  # a help desk sees one person at a time
+        raise PageError(403, "You do not have permission to do this at this trust.")
     within = join_organisations(context.organisations_for(right) if right else context.organisations)
     response = await fetch_optional(context, operation.at(context.vpd), within=within, **params)
     # A service of an earlier release ignores ``within``, and sends no rules.

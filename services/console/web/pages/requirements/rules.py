@@ -38,7 +38,9 @@ async def show(context: PageRequest) -> Response:
     rules = editable.to_json()["rules"]
     number = read_item_number(context, len(rules))
     rule = rules[number - 1] if number else {}
-    applies_to = "some" if any(rule.get(field) for field in AUDIENCE_FIELDS) else "everyone" if number else ""
+    applies_to = "everyone" if number else ""
+    if any(rule.get(field) for field in AUDIENCE_FIELDS):
+        applies_to = "all" if rule.get("match") == "all" else "some"
     return await _render(context, editable, number, rule, applies_to)
 
 
@@ -57,7 +59,7 @@ async def save(context: PageRequest) -> Response:
             return await save_draft(context, document, f"Removed rule {number}", "training")
         _validate(training, applies_to, audience)
         saved = number or len(rules) + 1
-        rules[saved - 1 : saved] = [training | audience]
+        rules[saved - 1 : saved] = [training | audience | {"match": "all" if applies_to == "all" else "any"}]
         change = f"{'Changed' if number else 'Added'} rule {saved}"
         return await save_draft(context, document, change, "training", rule=str(saved))
     except FormError as error:
@@ -74,7 +76,9 @@ def _validate(training: Json, applies_to: str, audience: Json) -> None:
     if not training:
         raise FormError("training", "Choose the training that is required")
     if applies_to == "everyone" and audience:
-        raise FormError("applies_to", "Clear the ticks in the lists, or choose 'Only the people ticked below'")
+        raise FormError("applies_to", "Clear the ticks in the lists, or choose another option than 'Every employee'")
+    if applies_to == "all" and "non_staff" in audience:
+        raise FormError("applies_to", "Give people who are not staff a rule of their own")
     if applies_to != "everyone" and not audience:
         raise FormError("applies_to", "Choose 'Every employee', or tick at least one entry in the lists")
 

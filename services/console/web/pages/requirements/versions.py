@@ -58,14 +58,27 @@ async def show_draft(context: PageRequest, error: FormError | None = None) -> Re
     return _render(context, "draft", error, state=state, seen=editable.fingerprint, saved=saved, **variables)
 
 
-async def show_version(context: PageRequest) -> Response:
+async def show_version(context: PageRequest, error: FormError | None = None) -> Response:
     """Show any version, with the effect it would have today."""
+    number, document = await _fetch_version(context)
+    editable = await fetch_editable(context)
+    variables = await _describe(context, number, document)
+    return _render(context, "version", error, state=editable.state, seen=editable.fingerprint, **variables)
+
+
+async def copy_version(context: PageRequest) -> Response:
+    """Make a version's content the draft."""
+    number, document = await _fetch_version(context)
+    require_unchanged(context, await fetch_editable(context), "copy")
+    return await save_draft(context, document, f"Copied version {number}", "copy")
+
+
+async def _fetch_version(context: PageRequest) -> tuple[int, Json]:
     number = str(context.request.path_params["version"])
     try:
-        document = await fetch(context, contract.GET_VERSION.at(context.vpd, number))
+        return parse_number(number), await fetch(context, contract.GET_VERSION.at(context.vpd, number))
     except RefusedError:
         raise PageError(404, "This version of the requirements does not exist.") from None
-    return _render(context, "version", None, **await _describe(context, parse_number(number), document))
 
 
 async def show_preview(context: PageRequest, error: FormError | None = None) -> Response:
@@ -190,6 +203,7 @@ PAGES: Final[dict[tuple[str, str], Page]] = {
     ("POST", f"{_PATH}/draft/levels/{{number}}"): levels.save,
     ("GET", f"{_PATH}/preview"): show_preview,
     ("GET", f"{_PATH}/versions/{{version}}"): show_version,
+    ("POST", f"{_PATH}/versions/{{version}}"): _show_errors(copy_version, show_version),
     ("POST", f"{_PATH}/apply"): _show_errors(apply, show_preview),
     ("POST", f"{_PATH}/discard"): _show_errors(discard, show_draft),
     ("POST", f"{_PATH}/undo"): _show_errors(undo, show_active),
