@@ -161,6 +161,7 @@ async def measure(folder: Path, people: int, only: str) -> None:
     print(f"{people:,} people, {run['cores']} cores, load {run['load']:.1f}")
     print_timings(timings)
     if people == GOAL_PEOPLE and not only:
+        RESULTS.parent.mkdir(exist_ok=True)
         RESULTS.write_text(json.dumps(run | {"pages": [asdict(timing) for timing in timings]}, indent=2) + "\n")
 
 

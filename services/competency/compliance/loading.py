@@ -16,6 +16,7 @@ from services.competency.compliance.staff import Individual, Staff, combine_reco
 from services.competency.compliance.status import NEVER_EXPIRES
 from services.competency.rules.versions import load_settings
 from services.competency.store import load_definitions
+from shared.common.json_types import Json
 from shared.config import BridgeConfig
 from shared.config.compliance import ComplianceSettings
 
@@ -41,7 +42,8 @@ async def load_individuals(
     connection: AsyncConnection, vpd: str, humans: Iterable[str] | None = None
 ) -> list[Individual]:
     """Return everyone in the trust, including leavers, or only those who have one of the person IDs ``humans``."""
-    result = await connection.execute(_STAFF[humans is not None], {"vpd": vpd, "humans": list(humans or ())})
+    params = await _build_filter_params(connection, vpd, humans)
+    result = await connection.execute(_STAFF[humans is not None], params)
     columns = {name: values or () for name, values in result.mappings().one().items()}
     for name in _STAFF_LISTS:
         columns[name] = [tuple(items.split(_SEPARATOR)) if items else () for items in columns[name]]
@@ -52,7 +54,8 @@ async def load_holdings(
     connection: AsyncConnection, vpd: str, humans: Iterable[str] | None = None
 ) -> dict[str, list[Holding]]:
     """Return the training of all records of each person, by ``Individual.human``. ``humans`` is as above."""
-    rows = await connection.execute(_HOLDINGS[humans is not None], {"vpd": vpd, "humans": list(humans or ())})
+    params = await _build_filter_params(connection, vpd, humans)
+    rows = await connection.execute(_HOLDINGS[humans is not None], params)
     return {human: list(map(Holding, *columns)) for human, *columns in rows.all()}
 
 
@@ -76,11 +79,23 @@ async def load_expiries(
     return await asyncio.to_thread(lambda: {competence: build_column(*columns) for competence, *columns in rows})
 
 
-_FILTERS: Final = {
-    False: "s.vpd = :vpd",
-    True: """s.vpd = :vpd AND s.human = ANY(CAST(:humans AS text[]) || ARRAY(
-        SELECT human FROM competency.staff WHERE vpd = :vpd AND person_id = ANY(CAST(:humans AS text[]))))""",
-}
+async def _build_filter_params(connection: AsyncConnection, vpd: str, person_ids: Iterable[str] | None) -> Json:
+    """Return the parameters of ``_FILTERS``: the IDs, and those of their primary records.
+
+    This is a separate query because PostgreSQL hashes only a constant array. It would search one that a subquery builds
+    from end to end for each of the trust's rows, which takes a second for 1,000 people out of 20,000.
+    """
+    keys = list(person_ids or ())
+    if keys:
+        keys += await connection.scalars(_PRIMARY_RECORDS, {"vpd": vpd, "people": keys})
+    return {"vpd": vpd, "humans": keys}
+
+
+_PRIMARY_RECORDS: Final = text("""
+SELECT human FROM competency.staff WHERE vpd = :vpd AND person_id = ANY(CAST(:people AS text[])) AND human <> person_id
+""")
+
+_FILTERS: Final = {False: "s.vpd = :vpd", True: "s.vpd = :vpd AND s.human = ANY(CAST(:humans AS text[]))"}
 
 _SEPARATOR: Final = "\x1f"
 _STAFF_LISTS: Final = {
