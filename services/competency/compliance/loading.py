@@ -2,15 +2,17 @@
 
 import asyncio
 from collections.abc import Iterable, Sequence
-from datetime import date, timedelta
-from functools import cache
+from datetime import date
+from itertools import repeat
 from typing import Final
 
+import msgspec
 from sqlalchemy import text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.competency.compliance import store
 from services.competency.compliance.holdings import Holding
+from services.competency.compliance.reporting.expiries import ExpiryTable
 from services.competency.compliance.requirements import Requirements
 from services.competency.compliance.staff import Individual, Staff, combine_records
 from services.competency.compliance.status import NEVER_EXPIRES
@@ -39,15 +41,19 @@ async def build_requirements(
 
 
 async def load_individuals(
-    connection: AsyncConnection, vpd: str, humans: Iterable[str] | None = None
+    connection: AsyncConnection, vpd: str, humans: Iterable[str] | None = None, *, details: bool = True
 ) -> list[Individual]:
-    """Return everyone in the trust, including leavers, or only those who have one of the person IDs ``humans``."""
+    """Return everyone in the trust, including leavers, or only those who have one of the person IDs ``humans``.
+
+    Without ``details``, the fields that no count depends on (``_DETAILS``) are left empty.
+    """
     params = await _build_filter_params(connection, vpd, humans)
-    result = await connection.execute(_STAFF[humans is not None], params)
+    result = await connection.execute(_STAFF[humans is not None, details], params)
     columns = {name: values or () for name, values in result.mappings().one().items()}
     for name in _STAFF_LISTS:
         columns[name] = [tuple(items.split(_SEPARATOR)) if items else () for items in columns[name]]
-    return combine_records(map(Individual, *columns.values(), zip(columns["person_id"], strict=True)))
+    fields = (columns.get(field.name, repeat(field.default)) for field in _STAFF_FIELDS)
+    return combine_records(map(Individual, *fields, zip(columns["person_id"], strict=True)))
 
 
 async def load_holdings(
@@ -61,22 +67,14 @@ async def load_holdings(
 
 async def load_expiries(
     connection: AsyncConnection, vpd: str, individuals: Sequence[Individual], day: date
-) -> dict[str, dict[str, date]]:
-    """Return people's ``latest_expiries`` by competence, then by ``Individual.human``. It is faster than holdings."""
-    human_of = {key: individual.human for individual in individuals for key in individual.person_ids}
-    is_filtered = len(human_of) <= MAX_PEOPLE_LOADED_BY_ID
-    params = {"vpd": vpd, "day": day, "people": list(human_of) if is_filtered else []}
+) -> ExpiryTable:
+    """Return people's ``latest_expiries``. It is faster than holdings."""
+    people = [key for individual in individuals for key in individual.person_ids]
+    is_filtered = len(people) <= MAX_PEOPLE_LOADED_BY_ID
+    params = {"vpd": vpd, "day": day, "people": people if is_filtered else []}
     rows = (await connection.execute(_EXPIRIES[is_filtered], params)).all()
-    to_date = cache(lambda days: day + timedelta(days))
-
-    def build_column(person_ids: str, days_left: list[int]) -> dict[str, date]:
-        column: dict[str, date] = {}
-        for human, until in zip(map(human_of.get, person_ids.split(_SEPARATOR)), map(to_date, days_left), strict=True):
-            if human is not None and column.setdefault(human, until) < until:
-                column[human] = until
-        return column
-
-    return await asyncio.to_thread(lambda: {competence: build_column(*columns) for competence, *columns in rows})
+    held = ((competence, person_ids.split(_SEPARATOR), ordinals) for competence, person_ids, ordinals in rows)
+    return await asyncio.to_thread(ExpiryTable, individuals, held)
 
 
 async def _build_filter_params(connection: AsyncConnection, vpd: str, person_ids: Iterable[str] | None) -> Json:
@@ -103,17 +101,26 @@ _STAFF_LISTS: Final = {
     "organisation_ids": "coalesce(organisation_ids, ARRAY[organisation_id])",
     "expected_traits": "expected_traits",
 }
-_STAFF_COLUMNS: Final = ", ".join(
-    f"array_agg(array_to_string({_STAFF_LISTS[name]}, '{_SEPARATOR}')) AS {name}"
-    if name in _STAFF_LISTS
-    else f"array_agg({name}) AS {name}"
-    for name in Staff.__struct_fields__
+_STAFF_FIELDS: Final = msgspec.structs.fields(Staff)
+_DETAILS: Final = frozenset(
+    {"revision", "employee_number", "name", "position_name", "state", "email", "manager_person_id", "job_role"}
 )
+_STAFF_COLUMNS: Final = {
+    details: ", ".join(
+        f"array_agg(array_to_string({_STAFF_LISTS[name]}, '{_SEPARATOR}')) AS {name}"
+        if name in _STAFF_LISTS
+        else f"array_agg({name}) AS {name}"
+        for name in Staff.__struct_fields__
+        if details or name not in _DETAILS
+    )
+    for details in (False, True)
+}
 """One row of arrays: 20,000 rows with lists in them take twice as long, mostly in garbage collection."""
 
 _STAFF: Final = {
-    is_filtered: text(f"SELECT {_STAFF_COLUMNS} FROM competency.staff s WHERE {condition}")  # noqa: S608 - constants
+    (is_filtered, details): text(f"SELECT {columns} FROM competency.staff s WHERE {condition}")  # noqa: S608 - constants
     for is_filtered, condition in _FILTERS.items()
+    for details, columns in _STAFF_COLUMNS.items()
 }
 
 _HOLDINGS: Final = {
@@ -127,9 +134,9 @@ FROM competency.staff s JOIN competency.holdings h USING (vpd, person_id) WHERE 
 _EXPIRIES: Final = {
     is_filtered: text(f"""
 SELECT competence_id, string_agg(person_id, '{_SEPARATOR}'),
-    array_agg(coalesce(expires_on, DATE '{NEVER_EXPIRES}') - CAST(:day AS date))
+    array_agg(coalesce(expires_on, DATE '{NEVER_EXPIRES}') - DATE '{date.min}' + 1)
 FROM competency.holdings WHERE vpd = :vpd AND achieved_on <= :day {condition} GROUP BY competence_id
 """)  # noqa: S608 - constants
     for is_filtered, condition in ((False, ""), (True, "AND person_id = ANY(CAST(:people AS text[]))"))
 }
-"""A row per competence needs no join or sort, and integers decode faster than dates."""
+"""A row per competence needs no join or sort, and ordinals decode faster than dates."""

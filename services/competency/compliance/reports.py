@@ -101,19 +101,20 @@ async def count_figures(
 ) -> Figures:
     """Count a day's figures from current data."""
     requirements = await build_requirements(connection, vpd, settings, scope.day)
-    individuals = await _load_started(connection, vpd, scope.day)
+    individuals = await _load_started(connection, vpd, scope.day, details=False)
     members = await asyncio.to_thread(select_members, individuals, requirements, scope)
     expiries = await _load_expiries(connection, vpd, members, scope.day)
     return await asyncio.to_thread(count_members, members, expiries, requirements, scope.day)
 
 
-async def _load_started(connection: AsyncConnection, vpd: str, day: date) -> list[Individual]:
+async def _load_started(connection: AsyncConnection, vpd: str, day: date, *, details: bool = True) -> list[Individual]:
     """Return everyone except those who were hired after ``day``."""
-    return [person for person in await load_individuals(connection, vpd) if (person.starts_on or day) <= day]
+    individuals = await load_individuals(connection, vpd, details=details)
+    return [person for person in individuals if (person.starts_on or day) <= day]
 
 
 async def _load_expiries(connection: AsyncConnection, vpd: str, members: Sequence[Member], day: date) -> ExpiryTable:
-    return ExpiryTable(await load_expiries(connection, vpd, [member.individual for member in members], day))
+    return await load_expiries(connection, vpd, [member.individual for member in members], day)
 
 
 async def _load_figure_tables(

@@ -8,6 +8,7 @@ from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from datetime import date
 from functools import cache
+from itertools import chain
 from typing import Final
 
 import msgspec
@@ -114,8 +115,8 @@ def count_members(members: Sequence[Member], expiries: ExpiryTable, requirements
     status_index = cache(lambda until: STATUSES.index(status_on(day, until)))
     groups: list[Group] = []
     for needs, people in by_needs.items():
-        humans = [person.human for group in people.values() for person in group]
-        statuses = {need: bytes(map(status_index, expiries.list_valid_until(need, humans))) for need in needs}
+        dates = expiries.list_valid_until(needs, chain.from_iterable(people.values()))
+        statuses = {need: bytes(map(status_index, column)) for need, column in zip(needs, dates, strict=True)}
         groups += _count_groups(people, statuses)
     organisations = list_organisations(requirements.organisations, members)
     return Figures(extract_rules(requirements), groups, organisations, list_subject_titles(requirements))

@@ -119,11 +119,8 @@ class PeopleTables:
 
 def _evaluate(members: Sequence[Member], expiries: ExpiryTable) -> Iterator[tuple[Member, tuple[date | None, ...]]]:
     """Return each member with the last valid day of each of their requirements."""
-    by_needs: dict[tuple[Requirement, ...], list[str]] = defaultdict(list)
+    by_needs: dict[tuple[Requirement, ...], list[Individual]] = defaultdict(list)
     for member in members:
-        by_needs[member.needs].append(member.individual.human)
-    dates = {
-        needs: zip(*(expiries.list_valid_until(need, humans) for need in needs), strict=True)
-        for needs, humans in by_needs.items()
-    }
+        by_needs[member.needs].append(member.individual)
+    dates = {needs: zip(*expiries.list_valid_until(needs, people), strict=True) for needs, people in by_needs.items()}
     return ((member, next(dates[member.needs])) for member in members)
