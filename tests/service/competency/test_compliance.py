@@ -5,6 +5,7 @@ from datetime import date
 
 from alembic import command
 
+from services.competency.compliance.loading import load_holdings, load_individuals
 from shared.config.mappings import mappings_from_json
 from shared.db.engine import make_engine
 from shared.db.migrate import build_alembic_config, migrate
@@ -13,6 +14,7 @@ from tests.service.competency.compliance_rig import (
     LIFTING,
     SAFE1,
     SAFE2,
+    VPD,
     achieved,
     completed,
     definition,
@@ -180,6 +182,17 @@ async def test_merged_duplicates_are_shown_under_the_employed_record(
         await rig.deliver_records(achieved("1", FIRE, "2026-01-01"))
         (row,) = await rig.people()
         assert (row["person_id"], row["organisation_id"], row["status"]) == ("2", "W2", "compliant")
+
+
+async def test_either_id_of_a_merged_person_loads_both_records(database: str, passwords: Mapping[str, str]) -> None:
+    async with running_rig(database, passwords) as rig:
+        await rig.deliver_people(person("1"), person("2", same_as="1"), person("3"))
+        await rig.deliver_records(achieved("1", FIRE, "2026-01-01"), achieved("2", SAFE1, "2026-01-01"))
+        async with rig.reader.trust(VPD) as connection:
+            for key in ("1", "2"):
+                assert [found.person_ids for found in await load_individuals(connection, VPD, [key])] == [("1", "2")]
+                holdings = await load_holdings(connection, VPD, [key])
+                assert {holding.competence_id for holding in holdings["1"]} == {FIRE, SAFE1}
 
 
 async def test_older_person_revision_never_overwrites_a_newer_one(database: str, passwords: Mapping[str, str]) -> None:

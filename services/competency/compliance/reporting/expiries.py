@@ -21,7 +21,7 @@ class ExpiryTable:
     ) -> None:
         """``held`` has, for each competence, the person ID and the expiry's ``date.toordinal`` of every holding."""
         # A column has an ordinal for each person, or 0, and a spare last place for people who are not in the table.
-        # Arrays take half the time of a dictionary of dates for each competence.
+        # Arrays are faster to fill and read than a dictionary of dates for each competence.
         self._places = {key: place for place, person in enumerate(individuals) for key in person.person_ids}
         self._columns: dict[str, array[int]] = {}
         self._evaluators: dict[Requirement, Callable[..., date | None]] = {}
