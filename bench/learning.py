@@ -31,6 +31,7 @@ from services.console.web.access.rights import Caller
 from services.console.web.access.sessions import SessionStore
 from shared.common.clock import FixedClock
 from shared.contracts import compliance
+from shared.platform.service.runtime import freeze_loaded_code
 
 VPD: Final = "999"
 DAY: Final = date(2026, 3, 2)
@@ -151,6 +152,7 @@ def print_timings(timings: Sequence[Timing]) -> None:
 async def measure(folder: Path, people: int, only: str) -> None:
     """Seed a folder, time its pages, and save the figures of a complete run at the goals' size."""
     await seed(folder, people)
+    freeze_loaded_code()  # as each service does when it starts
     clock = FixedClock(NOW)
     run = {"people": people, "cores": os.cpu_count(), "load": os.getloadavg()[0], "at": f"{datetime.now(UTC):%Y-%m-%d}"}
 

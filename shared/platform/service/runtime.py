@@ -1,6 +1,7 @@
 """Runs a service's consumers, background tasks and HTTP server in one process."""
 
 import asyncio
+import gc
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 from typing import Final
@@ -50,12 +51,19 @@ def serve(name: str, build: Build) -> None:
         require_usable_config(settings)
         app = make_app(name, build, settings)
         server = uvicorn.Server(uvicorn.Config(app, log_config=None, access_log=False))
+        freeze_loaded_code()
         with bind_ports(settings.host, filter(None, (settings.port, settings.public_port))) as sockets:
             server.run(sockets)
     except ConfigurationError as error:
         raise SystemExit(str(error)) from error
     if not server.started:
         raise SystemExit(f"{name} did not start. Check the log for details")
+
+
+def freeze_loaded_code() -> None:
+    """Keep modules and classes out of garbage collections, which would otherwise scan them during a large report."""
+    gc.collect()
+    gc.freeze()
 
 
 def make_app(name: str, build: Build, settings: Settings, config: BridgeConfig | None = None) -> FastAPI:
