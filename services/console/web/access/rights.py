@@ -28,6 +28,8 @@ class Right(Enum):
     """See by name who is not compliant, with an audited reason."""
     TRAINING = auto()
     """Find people by name and see their training. It is audited, and no reason is asked."""
+    NAMED_LISTS = auto()
+    """List and download many people by name with their training. This is audited, without a reason."""
     REPORTS = auto()
     """View the figures on compliance and starters, without names."""
     RESOLVE = auto()
@@ -66,16 +68,16 @@ ROLES: Final[Mapping[RoleName, frozenset[Right]]] = MappingProxyType(
         "viewer": frozenset({Right.SEE, Right.REPORTS}),
         "learning manager": frozenset(
             {Right.SEE, Right.SETTINGS, Right.REVEAL, Right.PERSON, Right.NAMES, Right.MATCH, Right.DRAFT}
-            | {Right.TRAINING, Right.REPORTS}
+            | {Right.TRAINING, Right.NAMED_LISTS, Right.REPORTS}
         ),
         "operator": frozenset(
             {Right.SEE, Right.SETTINGS, Right.REVEAL, Right.PERSON, Right.RESOLVE, Right.DISCARD, Right.MATCH}
-            | {Right.RELEASE, Right.TRAINING, Right.REPORTS}
+            | {Right.RELEASE, Right.TRAINING, Right.NAMED_LISTS, Right.REPORTS}
         ),
         "approver": frozenset({Right.SEE, Right.SETTINGS, Right.APPROVE, Right.APPLY, Right.REPORTS}),
         "auditor": frozenset({Right.SEE, Right.SETTINGS, Right.AUDIT, Right.REPORTS}),
         "help desk": frozenset({Right.TRAINING}),
-        "manager": frozenset({Right.TRAINING, Right.REPORTS}),
+        "manager": frozenset({Right.TRAINING, Right.NAMED_LISTS, Right.REPORTS}),
     }
 )
 
@@ -176,11 +178,11 @@ PAGES: Final[Mapping[tuple[str, str], Right | OpenAccess]] = MappingProxyType(
         ("GET", "/trusts/{vpd}/compliance/download"): Right.REPORTS,
         ("GET", "/trusts/{vpd}/compliance/people"): Right.REPORTS,
         ("POST", "/trusts/{vpd}/compliance/people"): Right.NAMES,
-        ("GET", "/trusts/{vpd}/compliance/people/download"): Right.TRAINING,
+        ("GET", "/trusts/{vpd}/compliance/people/download"): Right.NAMED_LISTS,
         ("GET", "/trusts/{vpd}/compliance/matrix"): Right.REPORTS,
         ("GET", "/trusts/{vpd}/compliance/matrix/download"): Right.REPORTS,
-        ("GET", "/trusts/{vpd}/compliance/people-matrix"): Right.TRAINING,
-        ("GET", "/trusts/{vpd}/compliance/people-matrix/download"): Right.TRAINING,
+        ("GET", "/trusts/{vpd}/compliance/people-matrix"): Right.NAMED_LISTS,
+        ("GET", "/trusts/{vpd}/compliance/people-matrix/download"): Right.NAMED_LISTS,
         ("GET", "/trusts/{vpd}/people"): Right.TRAINING,
         ("POST", "/trusts/{vpd}/people"): Right.TRAINING,
         ("GET", "/trusts/{vpd}/people/{person}"): Right.TRAINING,

@@ -45,11 +45,11 @@ async def show(context: PageRequest) -> Response:
     period, problem = _read_period(context)
     page = max(parse_number(context.query_param("page"), MAX_PAGE), 1)
     listed = None
-    if context.may(Right.TRAINING):
-        listed = await _fetch(context, period, Right.TRAINING, (page - 1) * PAGE_SIZE, PAGE_SIZE)
+    if context.may(Right.NAMED_LISTS):
+        listed = await _fetch(context, period, Right.NAMED_LISTS, (page - 1) * PAGE_SIZE, PAGE_SIZE)
         await _audit(context, "revealed names of starters", period)
     # A manager who is also a viewer has the whole trust's figures, but only their own organisations' names.
-    is_same_scope = listed is not None and context.organisations == context.organisations_for(Right.TRAINING)
+    is_same_scope = listed is not None and context.organisations == context.organisations_for(Right.NAMED_LISTS)
     report = listed if listed and is_same_scope else await _fetch(context, period, Right.REPORTS, 0, 0)
     return context.page(
         "starters/starters.html",
@@ -72,9 +72,9 @@ async def download(context: PageRequest) -> Response:
     period, problem = _read_period(context)
     if problem:
         raise PageError(422, f"{problem[1]}. Choose the period on the starters page.")
-    has_people = context.may(Right.TRAINING)
+    has_people = context.may(Right.NAMED_LISTS)
     if has_people:
-        report = await _fetch(context, period, Right.TRAINING, 0, MAX_COMPLIANCE_ROWS)
+        report = await _fetch(context, period, Right.NAMED_LISTS, 0, MAX_COMPLIANCE_ROWS)
         await _audit(context, "downloaded names of starters", period)
     else:
         report = await _fetch(context, period, Right.REPORTS, 0, 0)
@@ -109,7 +109,7 @@ async def _fetch(context: PageRequest, period: Period, right: Right, offset: int
     site = context.site
     try:
         return await collect_starters(
-            site.client, context.vpd, query, site.clock.today(), reveal=right is Right.TRAINING
+            site.client, context.vpd, query, site.clock.today(), reveal=right is Right.NAMED_LISTS
         )
     except NotFoundError as error:
         raise PageError(404, f"The {error.service} service could not find this for the trust.") from None

@@ -80,11 +80,11 @@ async def _download(context: PageRequest, query: ComplianceQuery, requested_form
 
 
 async def _render(context: PageRequest, query: ComplianceQuery, problem: tuple[str, str] | None) -> Response:
-    named = context.may(Right.TRAINING)
+    named = context.may(Right.NAMED_LISTS)
     report = await fetch_compliance(
         context,
         compliance.LIST_PEOPLE,
-        Right.TRAINING if named else None,
+        Right.NAMED_LISTS if named else None,
         status=query.status,
         reveal=named,
         offset=(query.page - 1) * PAGE_SIZE,

@@ -168,8 +168,6 @@ async def fetch_compliance(
     context: PageRequest, operation: Operation[..., Report], right: Right | None = None, **params: object
 ) -> Report:
     """Return a report of the organisations for which the user has ``right``, or the page's right. Raises PageError."""
-    if not context.may(Right.REPORTS):  # a help desk sees one person at a time
-        raise PageError(403, "You do not have permission to do this at this trust.")
     within = join_organisations(context.organisations_for(right) if right else context.organisations)
     response = await fetch_optional(context, operation.at(context.vpd), within=within, **params)
     # A service of an earlier release ignores ``within``, and sends no rules.
