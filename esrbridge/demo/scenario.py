@@ -102,7 +102,7 @@ async def _apply_acceptance_rules(bridge: Bridge) -> None:
     client, who, why = create_local_client(bridge), "demo", "Accept fire safety from other employers only if recent"
     current = await client.call(mappings.GET_MAPPINGS.at(VPD))
     history = await client.call(mappings.LIST_HISTORY.at(VPD))
-    if all((entry.who, entry.action) == (who, "draft") for entry in history):
+    if current.in_force and all((entry.who, entry.action) == (who, "draft") for entry in history):
         content = current.in_force | {"accept": build_acceptance_rules()}
         await client.call(mappings.SAVE_DRAFT.at(VPD), who=who, why=why, content=content)
         await client.call(mappings.APPLY_DRAFT.at(VPD), who=who, why=why)
