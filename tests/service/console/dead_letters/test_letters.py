@@ -272,7 +272,7 @@ async def test_edit_and_replay_does_nothing_while_an_error_remains(rig: DeadLett
     assert (row.state, row.edits) == ("open", 0)
     assert await rig.audit() == []
     await rig.first_replica.operator().edit_and_replay(
-        VPD, letter, {"last_name": "A", "hire_date": "28/02/2026"}, "mended"
+        VPD, letter, {"last_name": "A", "hire_date": "28/02/2026"}, "corrected"
     )
     await rig.deliver()
     assert (await rig.row(letter)).state == "resolved"
