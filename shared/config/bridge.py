@@ -24,6 +24,7 @@ from shared.config.console import ConsoleSettings
 from shared.config.lms import LmsSettings
 from shared.config.notifications import NotificationChannel, TimeOfDay
 from shared.config.people import PeopleSettings
+from shared.config.retention import RetentionSettings
 from shared.config.secret_file import Sender
 from shared.config.validation_errors import describe_error
 
@@ -142,6 +143,8 @@ class TrustConfig(_Section):
     """Tokens for posting this trust's completions and non-staff records over HTTP."""
     archive_days: int = Field(default=400, ge=1)
     """Days to retain raw files. Their names and checksums are kept indefinitely."""
+    retention: RetentionSettings = RetentionSettings()
+    """How long personal data is stored."""
 
     @property
     def is_planning(self) -> bool:

@@ -1,0 +1,20 @@
+"""The ``retention`` section of a trust in ``bridge.yaml``: how long personal data is stored."""
+
+from pydantic import BaseModel, ConfigDict, Field
+
+
+class RetentionSettings(BaseModel):
+    """How long personal data is stored. Every period is off until it is set, and is then applied each night."""
+
+    model_config = ConfigDict(extra="forbid", frozen=True)
+
+    leavers_days: int | None = Field(default=None, ge=30, le=36_500)
+    """Days after their last day until a leaver, or a non-staff person whose record has ended, is erased."""
+    withdrawn_applicants_days: int | None = Field(default=None, ge=7, le=36_500)
+    """Days after ESR withdrew an applicant until they are erased."""
+    dead_letters_days: int | None = Field(default=None, ge=7, le=36_500)
+    """Days after a dead letter was resolved or discarded until it is deleted, with its edits. Open ones are kept."""
+    audit_days: int | None = Field(default=None, ge=365, le=36_500)
+    """Days until an entry of the audit trail is deleted."""
+    purge_delivered_files: bool = False
+    """Whether files that others put into the trust's folders are deleted after ``archive_days`` too."""
