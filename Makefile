@@ -13,7 +13,7 @@ PYTHON := $(RUN)/python
 PYTEST = deploy/local/with-rabbitmq $(PYTHON) -m pytest -n $(WORKERS)
 SOAK := $(RUN)/python -m pytest --timeout 0
 
-.PHONY: help install demo demo-console drill browser test test-system test-rabbitmq-installed coverage test-fast rabbitmq-4 e2e lint types check format openapi plugins up bench bench-release bench-national bench-nation bench-week bench-search bench-learning bench-reconcile bench-plan bench-matching crash-points fuzz histories tenants five-years month cluster replicas million big-file faulty-files clean
+.PHONY: help install demo demo-console drill browser test test-system test-rabbitmq-installed coverage test-fast rabbitmq-4 e2e lint types check format docs openapi plugins up bench bench-release bench-national bench-nation bench-week bench-search bench-learning bench-reconcile bench-plan bench-matching crash-points fuzz histories tenants five-years month cluster replicas million big-file faulty-files clean
 
 help: ## list the targets
 	@grep -hE '^[a-z0-9-]+:.*## ' $(MAKEFILE_LIST) | awk -F ':.*## ' '{printf "  make %-15s %s\n", $$1, $$2}'
@@ -85,9 +85,10 @@ format: .venv/.ready ## format the code
 	@$(RUN)/ruff format .
 	@$(RUN)/ruff check --fix .
 
-openapi: .venv/.ready ## update the OpenAPI snapshots in docs/openapi/ after changing a route or a contract
-	@for service in ingest people competency outbound confirmations console; do \
-		$(RUN)/esrbridge openapi $$service > docs/openapi/$$service.json || exit; done
+docs: .venv/.ready ## regenerate the reference in docs/ after changing a command, setting, route, event, metric or queue
+	@$(RUN)/python -m esrbridge.documents
+
+openapi: docs
 
 plugins: ## build installable zip files of the Moodle and Totara plugins (folder dist/)
 	@python3 deploy/build_plugins.py

@@ -62,6 +62,7 @@ class LazyCommands(Mapping[str, Any]):
     def __getitem__(self, name: str) -> Any:  # noqa: ANN401 - a command from Typer's vendored Click
         if name not in self._loaded:
             self._loaded[name] = _load_group(name) if name in GROUPS else _load_command(name)
+            _unwrap_help(self._loaded[name])
         return self._loaded[name]
 
     def __iter__(self) -> Iterator[str]:
@@ -84,6 +85,13 @@ def _load_command(name: str) -> object:
     single_command_app = typer.Typer(add_completion=False)
     single_command_app.command(name)(function)
     return get_command(single_command_app)
+
+
+def _unwrap_help(command: Any) -> None:  # noqa: ANN401 - a command from Typer's vendored Click
+    """Join the lines of each paragraph. Typer keeps a docstring's line breaks, which look ragged in a terminal."""
+    command.help = "\n\n".join(" ".join(paragraph.split()) for paragraph in (command.help or "").split("\n\n"))
+    for subcommand in getattr(command, "commands", {}).values():
+        _unwrap_help(subcommand)
 
 
 def _load_group(name: str) -> object:

@@ -1,5 +1,5 @@
 # Starter configuration: one trust with the sandbox LMS (docker compose --profile sandbox up). To use your own file, set
-# ESRBRIDGE_CONFIG_FILE. The schema is described in docs/cli.md.
+# ESRBRIDGE_CONFIG_FILE. The schema is described in docs/settings.md.
 trusts:
   - vpd: "999"
     name: 999 Example Hospital

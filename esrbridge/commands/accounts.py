@@ -87,7 +87,10 @@ def decide(
     trust: Trust = "",
     now: Now = None,
 ) -> None:
-    """Decide matches from a spreadsheet. If any row has a problem, nothing is decided."""
+    """Decide matches from a spreadsheet. If any row has a problem, nothing is decided.
+
+    A decision is link, new or empty.
+    """
     from shared.contracts import accounts as contract
     from shared.contracts.match_sheet import read_decisions
 
@@ -121,7 +124,11 @@ def link(
     trust: Trust = "",
     now: Now = None,
 ) -> None:
-    """Link any existing account to this person, in place of the one they have, if any."""
+    """Link any existing account to this person, in place of the one they have, if any.
+
+    What the bridge wrote to their previous account is reversed first. The next sync checks the ID and makes the link.
+    `note` warns if the account was not among the suggestions.
+    """
     from shared.contracts import accounts as contract
 
     destination = create_target(target, trust, now)
@@ -156,7 +163,10 @@ def decisions(
     after: Annotated[int, typer.Option("--after", min=0, help="Continue after this decision number.")] = 0,
     limit: Annotated[int, typer.Option("--limit", min=1, max=MAX_ROWS, help="Maximum number of rows.")] = MAX_ROWS,
 ) -> None:
-    """List decisions made by rules and operators, newest first."""
+    """List decisions made by rules and operators, newest first.
+
+    `stands` is true for the latest decision about a person's account.
+    """
     from shared.contracts import accounts as contract
 
     run_and_print(create_target(target, trust).read(contract.LIST_DECISIONS, subject=subject, after=after, limit=limit))
@@ -164,7 +174,10 @@ def decisions(
 
 @app.command()
 def guards(target: TargetArgument, trust: Trust = "") -> None:
-    """List the days on which suspensions were held."""
+    """List the days on which suspensions were held.
+
+    Suspensions that ESR has since cancelled no longer count as waiting.
+    """
     from shared.contracts import accounts as contract
 
     run_and_print(create_target(target, trust).read(contract.LIST_GUARD_DAYS))
@@ -191,7 +204,10 @@ def refuse(
     trust: Trust = "",
     now: Now = None,
 ) -> None:
-    """Reject the suspensions on hold. They stay on hold until the cause is fixed."""
+    """Reject the suspensions on hold. They stay on hold until the cause is fixed.
+
+    They can still be released later.
+    """
     from shared.contracts import accounts as contract
 
     destination = create_target(target, trust, now)
@@ -206,7 +222,10 @@ def release(
     trust: Trust = "",
     now: Now = None,
 ) -> None:
-    """Approve the suspensions on hold."""
+    """Approve the suspensions on hold.
+
+    Nothing is released if their number differs from --expected.
+    """
     from shared.contracts import accounts as contract
 
     destination = create_target(target, trust, now)
@@ -241,7 +260,10 @@ def approve(
     trust: Trust = "",
     now: Now = None,
 ) -> None:
-    """Approve a coming day's suspensions in advance. People added later are not covered."""
+    """Approve a coming day's suspensions in advance. People added later are not covered.
+
+    Nothing is approved if their number differs from --expected.
+    """
     from shared.contracts.suspensions import APPROVE_UPCOMING
 
     destination = create_target(target, trust, now)
@@ -250,7 +272,10 @@ def approve(
 
 @app.command()
 def revoke(target: TargetArgument, day: SuspensionDay, why: Why, trust: Trust = "", now: Now = None) -> None:
-    """Take back the approval of a day's suspensions."""
+    """Take back the approval of a day's suspensions.
+
+    Accounts that are already suspended stay suspended.
+    """
     from shared.contracts.suspensions import REVOKE_UPCOMING
 
     destination = create_target(target, trust, now)

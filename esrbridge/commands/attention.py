@@ -23,7 +23,10 @@ def acknowledge(
     trust: Trust = "",
     now: Now = None,
 ) -> None:
-    """Acknowledge an issue, so that it does not need attention unless it gets worse."""
+    """Acknowledge an issue, so that it does not need attention unless it gets worse.
+
+    The exit code is 2 if no such issue needs attention.
+    """
     from shared.contracts import console as contract
     from shared.contracts.issues import IssueKind
 

@@ -28,7 +28,10 @@ def audit(
     trust: Trust = "",
     json_: JsonOption = False,
 ) -> None:
-    """Print who did what, when and why, newest first."""
+    """Print who did what, when and why, newest first.
+
+    People appear as keyed hashes. A console token needs the role auditor. --person cannot be combined with --about.
+    """
     from shared.contracts import console as contract
 
     page = run_async(

@@ -19,7 +19,10 @@ def check(
 ) -> None:
     """Check settings, profiles and secrets without changing anything.
 
-    Lists each error with its file, line and remedy. Warnings do not change the exit code.
+    Lists each error with its file, line and remedy. The exit code is 1 if there are errors.
+
+    Warnings do not change the exit code. They include two trusts on one LMS site without a shared-site or merger
+    agreement, such an agreement between different sites, and an agreement that the other trust does not match.
     """
     from esrbridge.folder import CONFIG
     from esrbridge.settings.agreements import find_warnings

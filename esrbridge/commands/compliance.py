@@ -61,7 +61,11 @@ def compliance(
     trust: Trust = "",
     now: Now = None,
 ) -> None:
-    """Show how many people have their required training, or list who has it and who does not."""
+    """Show how many people have their required training, or list who has it and who does not.
+
+    An empty --organisation, --staff-group or --subject selects people without one. --format xlsx needs --output. For
+    --list, valid means compliant or due, and lacking means expired or never.
+    """
     from shared.contracts import compliance as contract
 
     with exit_on_error():

@@ -33,7 +33,10 @@ def list_(
     ] = DEFAULT_PAGE_SIZE,
     json_: JsonOption = False,
 ) -> None:
-    """List received files, newest first, with the counts of their records' outcomes."""
+    """List received files, newest first, with the counts of their records' outcomes.
+
+    The cursor for --after is the last file's received_at, name and sha256, joined by ~.
+    """
     from shared.contracts import ingest as contract
 
     files = run_async(create_target(target, trust).read(contract.LIST_FILES, status=status, after=after, limit=limit))
@@ -54,14 +57,22 @@ def list_(
 
 @app.command()
 def show(target: Target, name: Name, trust: Trust = "") -> None:
-    """Show one file: its outcomes, errors and confirmations, and the actions available."""
+    """Show one file: its outcomes, errors and confirmations, and the actions available.
+
+    Lists every file that arrived under this name.
+    """
     from shared.contracts import ingest as contract
 
     run_and_print(create_target(target, trust).read(contract.GET_FILE.at(name)))
 
 
 @app.command()
-def line(target: Target, name: Name, number: Annotated[int, typer.Argument(min=1)], trust: Trust = "") -> None:
+def line(
+    target: Target,
+    name: Name,
+    number: Annotated[int, typer.Argument(min=1, help="Line number. The header is line 1.")],
+    trust: Trust = "",
+) -> None:
     """Show the outcome of one line of a file."""
     from shared.contracts import ingest as contract
 
@@ -70,25 +81,36 @@ def line(target: Target, name: Name, number: Annotated[int, typer.Argument(min=1
 
 @app.command()
 def release(target: Target, name: Name, why: Why, trust: Trust = "", sha256: Sha = "", now: Now = None) -> None:
-    """Release a held file so that it is applied anyway."""
+    """Release a held file so that it is applied anyway.
+
+    Overrides a missing sequence number (F006), a gap or overlap between windows (F008), the lack of a full file (F016),
+    too many full files (F017) or too many absent people (F018). A refused file cannot be released. A file that waits
+    for a missing one continues by itself when that arrives.
+    """
     _decide(target, trust, now, "release", name, why, sha256)
 
 
 @app.command()
 def discard(target: Target, name: Name, why: Why, trust: Trust = "", sha256: Sha = "", now: Now = None) -> None:
-    """Discard a held file without applying it."""
+    """Discard a held or quarantined file without applying it.
+
+    ESR is notified, and later files no longer wait for its sequence number.
+    """
     _decide(target, trust, now, "discard", name, why, sha256)
 
 
 @app.command()
 def recheck(target: Target, name: Name, why: Why, trust: Trust = "", sha256: Sha = "", now: Now = None) -> None:
-    """Check a refused file again, for example after its profile was corrected."""
+    """Check a quarantined or refused file again, for example after its profile was corrected."""
     _decide(target, trust, now, "recheck", name, why, sha256)
 
 
 @app.command()
 def request(target: Target, why: Why, trust: Trust = "", now: Now = None) -> None:
-    """Request a full file from ESR, timed to avoid gaps and overlaps in the feed."""
+    """Request a full file from ESR, timed to avoid gaps and overlaps in the feed.
+
+    The request is for the end of the next window, and must reach ESR before then.
+    """
     from shared.contracts import ingest as contract
 
     destination = create_target(target, trust, now)
@@ -105,7 +127,10 @@ def requests(target: Target, trust: Trust = "") -> None:
 
 @app.command()
 def absent(target: Target, trust: Trust = "") -> None:
-    """List people who were missing from a full file and have not appeared in a later file."""
+    """List people who were missing from a full file and have not appeared in a later file.
+
+    Nobody is deleted for being absent.
+    """
     from shared.contracts import ingest as contract
 
     run_and_print(create_target(target, trust).read(contract.LIST_ABSENT_PEOPLE))

@@ -19,6 +19,7 @@ SIMULATION_START: Final = datetime(2026, 3, 2)  # noqa: DTZ001 - only the date i
 Folder = Annotated[
     Path, typer.Argument(help="Folder containing bridge.yaml and a subfolder for each trust.", file_okay=False)
 ]
+Seed = Annotated[int, typer.Option(help="A different seed generates different people.")]
 
 
 def once(
@@ -29,7 +30,11 @@ def once(
     now: Now = None,
     json_: JsonOption = False,
 ) -> None:
-    """Process everything that is waiting in a folder of trusts, and account for every line."""
+    """Process everything that is waiting in a folder of trusts, and account for every line.
+
+    Applies new files in order, updates the LMS and writes waiting completions for ESR, whatever the time of day. If a
+    run is killed, the next one finishes its work.
+    """
     from esrbridge.once import run_once
 
     del until_idle
@@ -42,7 +47,12 @@ def status(
     json_: JsonOption = False,
     now: Now = None,
 ) -> None:
-    """Show the current status and what needs attention, without changing anything."""
+    """Show the current status and what needs attention, without changing anything.
+
+    For a folder, prints the report of `once`. For a URL, lists the issues of all services; the exit code is 1 if any
+    needs attention or a service does not respond. A URL without --trust needs the shared token, and also lists trusts
+    that are not served and the installation's own issues.
+    """
     from esrbridge.targets.address import is_url
 
     if is_url(target):
@@ -97,7 +107,12 @@ def validate(
     json_: JsonOption = False,
     max_faults: Annotated[int, typer.Option(min=0, help="Maximum errors per file with --json.")] = DEFAULT_MAX_ERRORS,
 ) -> None:
-    """Check files offline without changing anything. Lists each error with its line, column, code and remedy."""
+    """Check files offline without changing anything. Lists each error with its line, column, code and remedy.
+
+    Needs no bridge.yaml. Checks the name, header, columns and trailer, then every record, even if the whole file would
+    be refused. In a folder, it lists what the bridge would skip and continues after an unreadable file. The exit code
+    is 0 if all files are valid.
+    """
     from rich.progress import Progress
 
     from esrbridge.validation import JsonReporter, TextReporter, validate_path
@@ -117,13 +132,16 @@ def validate(
 
 def simulate(
     folder: Folder,
-    trusts: Annotated[int, typer.Option(min=1, max=99)] = 1,
+    trusts: Annotated[int, typer.Option(min=1, max=99, help="Number of trusts.")] = 1,
     people: Annotated[int, typer.Option(min=1, help="Number of people per trust.")] = 2000,
     days: Annotated[int, typer.Option(min=0, help="Number of changes files after the full file.")] = 1,
-    seed: int = 1,
+    seed: Seed = 1,
     start: Annotated[datetime, date_option(help="Date of the full file.")] = SIMULATION_START,
 ) -> None:
-    """Generate ESR files and a bridge.yaml for fictional trusts. The same seed produces the same files."""
+    """Generate ESR files and a bridge.yaml for fictional trusts. The same seed produces the same files.
+
+    The trusts are numbered from 901. A few records have deliberate errors. An existing bridge.yaml is kept.
+    """
     from esrbridge.simulation import write_simulation
 
     with exit_on_error():
@@ -137,10 +155,15 @@ def simulate(
 
 def demo(
     folder: Folder = Path("demo"),
-    people: Annotated[int, typer.Option(min=10)] = 1000,
-    seed: int = 1,
+    people: Annotated[int, typer.Option(min=10, help="Number of people in the trust.")] = 1000,
+    seed: Seed = 1,
 ) -> None:
-    """Simulate 3 nights for a fictional trust, using a sandbox ESR and LMS. Safe to run again."""
+    """Simulate 3 nights for a fictional trust, using a sandbox ESR and LMS. Safe to run again.
+
+    The trust has 5 divisions, up to 80 wards and 7 staff groups, and is about 87% compliant. Doctors rotate to it on 3
+    March and 1 April 2026 and bring training with them. Give other commands --now 04/03/2026 to see its last day. The
+    exit code is 1 if a line is not accounted for.
+    """
     from esrbridge.demo.run import run_demo
 
     raise typer.Exit(run_async(run_demo(folder, people, seed, Console(soft_wrap=True))))

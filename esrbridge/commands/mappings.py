@@ -42,7 +42,11 @@ def definitions(target: TargetArgument, trust: Trust = "") -> None:
 
 @app.command()
 def certifications(target: TargetArgument, trust: Trust = "") -> None:
-    """List the LMS's certifications, if it reports them, and what is mapped to each."""
+    """List the LMS's certifications, if it reports them, and what is mapped to each.
+
+    Totara reports them through the plugin. Moodle reports its courses or, with moodle-rest, the competencies of its
+    framework.
+    """
     from shared.contracts import mappings as contract
 
     run_and_print(create_target(target, trust).read(contract.LIST_CERTIFICATIONS))
@@ -50,7 +54,10 @@ def certifications(target: TargetArgument, trust: Trust = "") -> None:
 
 @app.command()
 def proposal(target: TargetArgument, trust: Trust = "") -> None:
-    """List unmapped competences, each with a suggested certification and the reason."""
+    """List unmapped competences, each with a suggested certification and the reason.
+
+    If the LMS does not list its certifications, the suggestions come from those that people have completed.
+    """
     from shared.contracts import mappings as contract
 
     run_and_print(create_target(target, trust).read(contract.GET_PROPOSAL))
@@ -110,7 +117,10 @@ def export_(
         int | None, typer.Option(min=0, help="Version to export. Default: the draft, or else the active one.")
     ] = None,
 ) -> None:
-    """Print mappings as YAML that import can read."""
+    """Print mappings as YAML that import can read.
+
+    Version 0 is the mappings in bridge.yaml.
+    """
     from shared.config.mappings import mappings_from_json, mappings_to_yaml
     from shared.contracts import mappings as contract
 
@@ -124,7 +134,10 @@ def export_(
 
 @app.command("import")
 def import_(
-    target: TargetArgument, file: Annotated[Path, typer.Argument(help="YAML.")], why: Why, trust: Trust = ""
+    target: TargetArgument,
+    file: Annotated[Path, typer.Argument(help="A YAML file, as printed by export.")],
+    why: Why,
+    trust: Trust = "",
 ) -> None:
     """Replace the draft with the content of a file."""
     from shared.config.mappings import mappings_from_yaml, mappings_to_json
@@ -156,7 +169,10 @@ def add(
     period: Annotated[str, typer.Option("--period", help="Period for --expiry local, for example '2 years'.")] = "",
     trust: Trust = "",
 ) -> None:
-    """Add one mapping to the draft. A new draft starts from the active mappings."""
+    """Add one mapping to the draft. A new draft starts from the active mappings.
+
+    Needs --competence or --competence-id. With --expiry local and no --period, the competence never expires.
+    """
     from shared.config.mappings import mappings_from_json
 
     row = {
@@ -230,7 +246,10 @@ def apply(
     trust: Trust = "",
     now: Now = None,
 ) -> None:
-    """Make the draft active, today or on a later day."""
+    """Make the draft active, today or on a later day.
+
+    The training of the people affected is translated again.
+    """
     from shared.contracts import mappings as contract
 
     destination = create_target(target, trust, now)

@@ -28,7 +28,10 @@ _COLUMNS: Final = ("service", "step", "due", "state", "ended", "result")
 
 @app.command()
 def show(target: Target, trust: Trust = "", day: Day = None, json_: JsonOption = False, now: Now = None) -> None:
-    """Show one day's steps, and the late steps of any day. The exit code is 1 if any are late."""
+    """Show one day's steps, and the late steps of any day. The exit code is 1 if any are late.
+
+    A running service knows only its own steps.
+    """
     from shared.contracts import common as contract
 
     destination = create_target(target, trust, now)
@@ -60,7 +63,10 @@ def run(
     day: Day = None,
     now: Now = None,
 ) -> None:
-    """Run a step for a day, even if it has already run. The exit code is 1 if it fails."""
+    """Run a step for a day, even if it has already run. The exit code is 1 if it fails.
+
+    For a folder, runs it in every service that has it.
+    """
     from shared.contracts import common as contract
 
     destination = create_target(target, trust, now)

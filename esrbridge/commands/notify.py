@@ -21,7 +21,10 @@ def send_test(
     trust: Trust = "",
     hosting: Annotated[bool, typer.Option("--hosting", help="Test the hosting team's channels instead.")] = False,
 ) -> None:
-    """Send a test message to each of a trust's channels. The exit code is 1 if any fails or none is configured."""
+    """Send a test message to each of a trust's channels. The exit code is 1 if any fails or none is configured.
+
+    With a running console, --hosting needs the shared token.
+    """
     from shared.contracts import console as contract
 
     if hosting and trust:

@@ -29,7 +29,7 @@ OtherTrust = Annotated[
 ]
 
 LinkState = Literal["active", "proposed", "ended", "unlinked"]
-State = Literal["open", "gone", "same", "different"]
+State = Annotated[Literal["open", "gone", "same", "different"], typer.Option(help="Filter by state.")]
 
 
 @app.command()
@@ -41,7 +41,10 @@ def file(
     form: Annotated[Literal["json", "csv"], typer.Option("--format", help="Output format.")] = "json",
     output: Annotated[Path | None, typer.Option("--output", help="Write to this file.", dir_okay=False)] = None,
 ) -> None:
-    """Export all data stored about one person, unmasked, for a subject access request."""
+    """Export all data stored about one person, unmasked, for a subject access request.
+
+    The request and its reason are audited. As CSV, each row has the service, part, row, name and value.
+    """
     from services.console.subject_access import iter_values
     from shared.contracts import console as contract
     from shared.formats.spreadsheets import write_csv
@@ -72,7 +75,10 @@ def find(
     trust: Trust = "",
     limit: Limit = 20,
 ) -> None:
-    """Find people by name, e-mail address or number, best match first. Small typing errors do not matter."""
+    """Find people by name, e-mail address or number, best match first. Small typing errors do not matter.
+
+    Prints names. The audit trail records the search, but not its text.
+    """
     from shared.contracts import people as contract
 
     words = " ".join(text).strip()
@@ -91,7 +97,10 @@ def show(
     trust: Trust = "",
     reveal: Reveal = False,
 ) -> None:
-    """Show the person with this person ID or employee number: their current state and the facts behind it."""
+    """Show the person with this person ID or employee number: their current state and the facts behind it.
+
+    Each fact has its file and line. Personal values are masked unless you use --reveal.
+    """
     from shared.contracts import people as contract
 
     async def read(session: "Session") -> list[object]:
@@ -122,7 +131,10 @@ def duplicates(
         str, typer.Option("--after", help="Continue after this pair of person IDs, written ONE~OTHER or ONE~OTHER~VPD.")
     ] = "",
 ) -> None:
-    """List records that may be the same person, and which details match."""
+    """List records that may be the same person, and which details match.
+
+    The state gone means that the records no longer match.
+    """
     from shared.contracts import people as contract
 
     run_and_print(
@@ -206,7 +218,10 @@ def show_restriction(target: Target, trust: Trust = "", limit: Limit = 100, now:
 
 @restriction.command("apply")
 def apply_restriction(target: Target, why: Why, trust: Trust = "", now: Now = None) -> None:
-    """Apply the pending restriction in bridge.yaml."""
+    """Apply the pending restriction in bridge.yaml.
+
+    Decides again who is in scope.
+    """
     from shared.contracts import people as contract
 
     destination = create_target(target, trust, now)

@@ -26,7 +26,11 @@ def plan(
     trust: Trust = "",
     now: Now = None,
 ) -> None:
-    """Show what the bridge would write to the LMS and send to ESR, for a trust in plan mode."""
+    """Show what the bridge would write to the LMS and send to ESR, for a trust in plan mode.
+
+    For a folder, first processes pending files and reads the LMS's feed. The exit code is 2 if the trust is live or the
+    plan did not finish.
+    """
     from esrbridge.go_live import GoLive
 
     go_live = GoLive(create_target(target, trust, now), target, organisation, wait, as_json=json_)
@@ -46,7 +50,11 @@ def apply(
     trust: Trust = "",
     now: Now = None,
 ) -> None:
-    """Approve a stage of the plan and carry it out. If the stage has changed, show the new plan instead."""
+    """Approve a stage of the plan and carry it out. If the stage has changed, show the new plan instead.
+
+    The exit code is 1 if the plan was stale or incomplete, or if work, refusals, questions or held suspensions remain.
+    It is 2 if the request was refused.
+    """
     from esrbridge.go_live import GoLive
 
     go_live = GoLive(create_target(target, trust, now), target, organisation, wait, as_json=json_)
@@ -62,7 +70,10 @@ def rollback(
     trust: Trust = "",
     now: Now = None,
 ) -> None:
-    """Reverse what was written under a stage. New accounts are suspended, not deleted."""
+    """Reverse what was written under a stage. New accounts are suspended, not deleted.
+
+    The exit code is 1 until the rollback has finished, for example while ESR has yet to confirm withdrawals.
+    """
     from esrbridge.go_live import GoLive
 
     go_live = GoLive(create_target(target, trust, now), target, "", wait, as_json=json_)

@@ -43,7 +43,11 @@ def reconcile(
     trust: Trust = "",
     now: Now = None,
 ) -> None:
-    """Check the LMS against what it should hold, and repair it. The exit code is 1 if differences remain."""
+    """Check the LMS against what it should hold, and repair it. The exit code is 1 if differences remain.
+
+    For a folder, first processes pending files, unless it is a dry run. The exit code is 2 if the run did not finish;
+    in a running service it then continues.
+    """
     from shared.contracts import reconciliation as contract
 
     destination = create_target(target, trust, now)
@@ -137,7 +141,10 @@ def list_differences(
     trust: Trust = "",
     now: Now = None,
 ) -> None:
-    """List the accounts and training that need attention, with what to do about each."""
+    """List the accounts and training that need attention, with what to do about each.
+
+    The view repairs has the repairs that are planned, held, queued or just made.
+    """
     from shared.contracts import reconciliation as contract
 
     destination = create_target(target, trust, now)
@@ -146,7 +153,10 @@ def list_differences(
 
 @app.command()
 def approve(target: TargetArgument, why: Why, expected: Expected, trust: Trust = "", now: Now = None) -> None:
-    """Approve the repairs on hold."""
+    """Approve the repairs on hold.
+
+    Starts a run that makes them. Nothing is approved if their number differs from --expected.
+    """
     from shared.contracts import reconciliation as contract
 
     destination = create_target(target, trust, now)
@@ -186,7 +196,7 @@ def repair(
     trust: Trust = "",
     now: Now = None,
 ) -> None:
-    """Have the bridge repair a difference that needs attention."""
+    """Have the bridge repair a difference that needs attention or was accepted."""
     _decide(create_target(target, trust, now), "repair", why, entry, code, expected)
 
 

@@ -33,7 +33,10 @@ Version = Annotated[int | None, typer.Option(min=0, help="Default: the draft, or
 def check(
     target: TargetArgument, trust: Trust = "", version: Version = None, now: Now = None, json_: JsonOption = False
 ) -> None:
-    """Show how many people each rule applies to, and warn of rules and ESR requirements without effect."""
+    """Show how many people each rule applies to, and warn of rules and ESR requirements without effect.
+
+    Warnings do not change the exit code.
+    """
     from shared.contracts import requirements as contract
 
     result = run_async(create_target(target, trust, now).read(contract.CHECK, version=version))
@@ -60,7 +63,10 @@ def history(target: TargetArgument, trust: Trust = "") -> None:
 
 @app.command("export")
 def export_(target: TargetArgument, trust: Trust = "", version: Version = None) -> None:
-    """Print requirements as YAML that import can read."""
+    """Print requirements as YAML that import can read.
+
+    Version 0 is the requirements in bridge.yaml.
+    """
     from shared.config.documents import write_yaml
     from shared.config.requirements import requirements_from_json
     from shared.contracts import requirements as contract
@@ -78,7 +84,10 @@ def export_(target: TargetArgument, trust: Trust = "", version: Version = None) 
 
 @app.command("import")
 def import_(
-    target: TargetArgument, file: Annotated[Path, typer.Argument(help="YAML.")], why: Why, trust: Trust = ""
+    target: TargetArgument,
+    file: Annotated[Path, typer.Argument(help="A YAML file, as printed by export.")],
+    why: Why,
+    trust: Trust = "",
 ) -> None:
     """Replace the draft with the content of a file."""
     from shared.config.requirements import requirements_from_yaml

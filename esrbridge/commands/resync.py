@@ -10,7 +10,11 @@ Where = Annotated[str, typer.Argument(metavar="TARGET", help="A one-shot folder,
 
 
 def resync(target: Where, why: Why, trust: Trust = "", now: Now = None) -> None:
-    """Make every service republish a trust's state, for example after RabbitMQ has lost its data."""
+    """Make every service republish a trust's state, for example after RabbitMQ has lost its data.
+
+    Also resends the records of unfinished files. Use it when files are complete but accounts or training are missing.
+    Nothing is written twice to ESR or the LMS.
+    """
     from shared.contracts import console as contract
 
     bridge = create_target(target, trust, now)

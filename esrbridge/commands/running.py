@@ -31,6 +31,8 @@ def migrate(
     Reads ESRBRIDGE_ADMIN_DATABASE_URL and one password per service, ESRBRIDGE_PEOPLE_PASSWORD and so on, each from the
     environment or from a secret file of that name in lower case. ESRBRIDGE_ROLE_PREFIX gives a second installation on
     the same server its own roles.
+
+    Refuses roles that belong to another database on the server. One-shot folders migrate themselves.
     """
     from esrbridge.settings.passwords import read_roles, service_passwords
     from shared.db.migrate import migrate_at
@@ -46,9 +48,9 @@ def forget(
     vpd: Annotated[str, typer.Argument(help="The trust's VPD.")],
     yes: Annotated[bool, typer.Option("--yes", help="Delete the data. Without this, only count the rows.")] = False,
 ) -> None:
-    """Delete all database records of a trust that has left.
+    """Delete all database records of a trust that has left: people, training, files and audit entries.
 
-    Reads ESRBRIDGE_ADMIN_DATABASE_URL, as `migrate` does.
+    Refuses a trust that is still served. Reads ESRBRIDGE_ADMIN_DATABASE_URL, as `migrate` does.
     """
     from esrbridge.settings.passwords import administrators_url
     from shared.db.purge_trust import count_or_purge
@@ -65,8 +67,11 @@ def forget(
     )
 
 
-def serve(service: ServiceName) -> None:
-    """Run one service until it is stopped. For its settings, see docs/operating.md."""
+def serve(service: Annotated[ServiceName, typer.Argument(help="The service to run.")]) -> None:
+    """Run one service until it is stopped.
+
+    For its environment variables, see docs/settings.md. The exit code is 1 if it cannot start.
+    """
     from shared.platform.service.runtime import serve as run
 
     module = import_module(f"services.{service.value}.main")

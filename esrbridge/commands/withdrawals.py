@@ -41,7 +41,10 @@ def held(
 def approve(
     target: TargetArgument, system: From, expected: Expected, why: Why, trust: Trust = "", now: Now = None
 ) -> None:
-    """Approve the withdrawals on hold."""
+    """Approve the withdrawals on hold.
+
+    Nothing is approved if their number differs from --expected.
+    """
     from shared.contracts.withdrawals import APPROVE_WITHDRAWALS
 
     destination = create_target(target, trust, now)

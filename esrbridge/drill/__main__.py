@@ -15,7 +15,11 @@ def drill(
     check_: Annotated[bool, typer.Option("--check", help="Show which incidents are resolved.")] = False,
     solve_: Annotated[bool, typer.Option("--solve", help="Resolve them using the runbook and show the steps.")] = False,
 ) -> None:
-    """Start a drill of 5 incidents for an operator, or check its progress."""
+    """Start a drill of 5 incidents for an operator, or check its progress.
+
+    Prints a task sheet and saves it in the folder as TASKS.md. An earlier drill is replaced; a folder with other
+    content is refused. With --check or --solve, the exit code is 1 until every incident is resolved.
+    """
     with exit_on_error():
         if solve_:
             typer.echo("\n".join(solve(folder)).replace("FOLDER", str(folder)))

@@ -23,6 +23,7 @@ class DirectorySettings(_Section):
     bind: str = ""
     """The distinguished name to bind as; empty for an anonymous bind."""
     password_file: Path | None = None
+    """A file containing the password for ``bind``."""
     ca_file: Path | None = None
     """CA certificates (PEM) for the directory. The default is the bridge's usual trust store."""
     search: str = "employeeNumber"
@@ -32,6 +33,7 @@ class DirectorySettings(_Section):
     filter: str | None = None
     """An additional LDAP filter. By default, entries disabled in Active Directory are excluded."""
     timeout_seconds: float = Field(default=10.0, gt=0, le=60)
+    """The timeout for one request to the directory."""
 
     @field_validator("filter")
     @classmethod
@@ -51,29 +53,39 @@ class FieldOwners(_Section):
     """Who writes each part of an account. ``auto`` is the bridge, except on accounts of the trust's own HR import."""
 
     idnumber: Owner = "auto"
+    """The owner of the idnumber."""
     username: Owner = "auto"
-    """With ``auto``, an account that existed before the bridge keeps its user name."""
+    """The owner of the username. With ``auto``, an account that existed before the bridge keeps its username."""
     names: Owner = "auto"
+    """The owner of the first, middle and last names."""
     email: Owner = "auto"
+    """The owner of the e-mail address."""
     suspended: Owner = "auto"
+    """The owner of suspension and reactivation."""
     jobs: Owner = "auto"
+    """The owner of job assignments."""
 
 
 class AccountPolicy(_Section):
     """How accounts are created, updated and suspended."""
 
     username: Literal["employee_number", "email", "person_id", "directory"] = "employee_number"
-    """The source of the username. Applicants have no employee number, so they fall back to the person ID."""
+    """The source of the username. ``directory`` looks it up by employee number.
+
+    Applicants have no employee number, so they fall back to the person ID.
+    """
     auth: str = Field(default="manual", pattern=r"^[a-z][a-z0-9_]{0,19}$")
     """The LMS's authentication method for staff."""
     applicant_auth: str = Field(default="", pattern=r"^([a-z][a-z0-9_]{0,19})?$")
     """The authentication method for applicants, who are not yet in the trust's directory. Defaults to ``auth``."""
     fields: tuple[FieldMapping, ...] = ()
+    """The LMS profile fields to fill."""
     jobs: bool = False
     """Whether to sync job assignments and managers from ESR. Without ``hierarchies``, they name no organisation."""
     hierarchies: bool = False
     """Whether to sync organisations and positions from ESR."""
     suspend_on_termination: bool = True
+    """Whether leavers' accounts are suspended."""
     suspend_after_days: int = Field(default=0, ge=0, le=3650)
     """Days that an account stays open after the last day of employment; with 0 it is suspended the day after."""
     merger_wait_days: int = Field(default=14, ge=0, le=365)
@@ -85,8 +97,11 @@ class AccountPolicy(_Section):
     max_suspensions_always: int = Field(default=5, ge=0)
     """This many suspensions a day are always allowed, however few accounts there are."""
     link: LinkSettings = LinkSettings()
+    """How people are matched to accounts that existed before the bridge."""
     owners: FieldOwners = FieldOwners()
+    """Which system writes each part of an account."""
     directory: DirectorySettings = DirectorySettings()
+    """The trust's LDAP directory."""
 
     @model_validator(mode="after")
     def _check_consistency(self) -> Self:

@@ -24,8 +24,9 @@ class Agreement(BaseModel):
     model_config = ConfigDict(extra="forbid", frozen=True)
 
     trust: Vpd
-    """The other trust."""
+    """The other trust's VPD. Its settings must name this trust too."""
     purpose: Purpose
+    """Why the trusts share people."""
     role: Role = ""
     """This trust's own part: ``employer`` or ``host`` for placements, and ``old`` or ``new`` for a merger."""
 

@@ -1,6 +1,6 @@
 """The schema of ``bridge.yaml``: the trusts that this bridge serves and their settings.
 
-It is documented in ``docs/cli.md``. Unknown, missing or contradictory settings are refused; nothing is guessed.
+It is documented in ``docs/settings.md``. Unknown, missing or contradictory settings are refused; nothing is guessed.
 """
 
 from collections import Counter
@@ -47,10 +47,11 @@ class Mapping(_Section):
     competence: str = ""
     """The national or local name exactly as it appears in ESR, including the trailing ``|``."""
     competence_id: str = ""
-    """The competence's ESR ID in this trust. Takes precedence over the name."""
+    """The competence's ESR ID in this trust. Takes precedence over the name; one of the two is required."""
     certification: str = Field(min_length=1)
     """The certification's id number in the LMS."""
     direction: Direction = "both"
+    """``to-lms`` turns ESR achievements into certifications; ``to-esr`` turns completions into competences."""
 
     @model_validator(mode="after")
     def _require_competence(self) -> Self:
@@ -90,7 +91,10 @@ class ReconciliationPolicy(_Section):
     at: TimeOfDay = "04:00"
     """Local time of the nightly check."""
     max_changes_percent: float = Field(default=2.0, ge=0, le=100)
-    """Repairs or withdrawals above this share of the records in one day wait for approval."""
+    """Repairs above this share of the records in one day wait for approval.
+
+    Withdrawals from ESR and from the LMS each have the same limit.
+    """
     max_changes_always: int = Field(default=50, ge=0)
     """This many repairs or withdrawals a day never need approval."""
 
@@ -120,21 +124,37 @@ class TrustConfig(_Section):
     """One trust."""
 
     vpd: Vpd
+    """The trust's Virtual Private Database number in ESR: 3 or 4 digits. Its folder has this name."""
     name: str = ""
+    """The trust's name in reports."""
     mode: Literal["live", "plan"] = "live"
     """With ``plan``, nothing is written to the LMS or sent to ESR until its stage is approved."""
     profile: str = "esr-cstf"
-    """A built-in profile, or the path of a profile file relative to ``bridge.yaml``."""
+    """The layout of the trust's ESR files: a built-in profile, or a ``.yaml`` file relative to ``bridge.yaml``."""
     esr: Connection = Connection()
-    """The connection used to collect files from ESR and deliver files to it."""
+    """The connection for ESR's files. Without one, another system fills ``from-esr`` and empties ``to-esr``."""
     lms: LmsSettings = LmsSettings()
+    """The trust's learning management system."""
     mappings: tuple[Mapping, ...] = ()
+    """Which ESR competence corresponds to which LMS certification. Each competence may appear once.
+
+    An unmapped competence becomes evidence in the LMS. An unmapped completion is ignored, with its reason.
+    """
     people: PeopleSettings = PeopleSettings()
+    """Which people in ESR are in scope; by default, everyone.
+
+    A change takes effect with ``esrbridge people restriction apply``.
+    """
     accounts: AccountPolicy = AccountPolicy()
+    """How LMS accounts are created, matched and suspended."""
     completions: CompletionPolicy = CompletionPolicy()
+    """When completions are sent to ESR."""
     reconciliation: ReconciliationPolicy = ReconciliationPolicy()
+    """When the LMS is checked, and how much may change without approval."""
     calendar: FileCalendar = FileCalendar()
+    """When ESR's files are expected."""
     compliance: ComplianceSettings = ComplianceSettings()
+    """Who needs which training. By default, ESR's requirements apply, or else the 11 CSTF subjects."""
     agreements: tuple[Agreement, ...] = ()
     """Other trusts with which people and their training are shared."""
     notify: tuple[NotificationChannel, ...] = ()
@@ -203,9 +223,11 @@ class BridgeConfig(_Section):
     """The whole file."""
 
     trusts: tuple[TrustConfig, ...] = ()
+    """The trusts that this bridge serves. Required unless ``trusts_from`` is set."""
     trusts_from: str = ""
     """A folder next to ``bridge.yaml`` that holds additional trusts, one per file."""
     console: ConsoleSettings = ConsoleSettings()
+    """Access to the console and its API. Without it, nobody can sign in."""
 
     @model_validator(mode="after")
     def _check_unique_trusts(self) -> Self:

@@ -34,8 +34,9 @@ class SubjectLevel(_Section):
     """One way to reach a level of a subject. Several entries for the same level are alternatives."""
 
     level: LevelName = "1"
+    """The level's name."""
     all_of: tuple[CompetenceReference, ...] = ()
-    """Competences that must all be valid at the same time."""
+    """Competences, by ID or name, that must all be valid at the same time."""
     any_of: tuple[CompetenceReference, ...] = ()
     """Competences of which one must be valid, as well as those in ``all_of``."""
     includes: tuple[LevelName, ...] = ()
@@ -52,8 +53,11 @@ class Subject(_Section):
     """A subject of the trust's own, or further ways to meet a CSTF subject with the same key."""
 
     key: Annotated[str, StringConstraints(pattern=r"^[a-z][a-z0-9_]{0,59}$")]
+    """The name that rules use, such as ``oliver_mcgowan``."""
     title: str = Field(default="", max_length=120)
+    """The name that reports show. By default it is derived from the key."""
     levels: tuple[SubjectLevel, ...] = Field(min_length=1)
+    """The ways to reach each level."""
 
 
 class ComplianceRule(_Section):
@@ -63,7 +67,10 @@ class ComplianceRule(_Section):
     """
 
     subject: str = ""
-    """A key of ``shared.formats.cstf.SUBJECTS`` or of the trust's own subjects."""
+    """The key of a CSTF subject, such as ``fire_safety``, or of one in ``subjects``.
+
+    A rule needs this, ``competence`` or ``competence_id``.
+    """
     level: str = Field(default="", max_length=20)
     """The required level of the subject. If empty, any level is accepted."""
     topic: str = Field(default="", max_length=240)
@@ -77,8 +84,11 @@ class ComplianceRule(_Section):
     organisations: tuple[FilterValue, ...] = ()
     """ESR organisation IDs or names. Each includes the organisations beneath it."""
     staff_groups: tuple[FilterValue, ...] = ()
+    """Staff groups, such as ``Estates``."""
     job_roles: tuple[FilterValue, ...] = ()
+    """Job roles, such as ``Staff Nurse``."""
     assignment_categories: tuple[FilterValue, ...] = ()
+    """Assignment categories, such as ``Permanent``."""
     non_staff: tuple[NonStaffKind, ...] = ()
     """Kinds of non-staff. A rule with only this list does not apply to employees."""
     match: Literal["any", "all"] = "any"
@@ -103,11 +113,17 @@ class RequirementSet(_Section):
     """Who needs which training. This part can also be edited in the console, as numbered versions."""
 
     esr_requirements: EsrRequirements = "first"
+    """Whether ESR's requirements come ``first``, are ``added`` to the rules, are the ``only`` ones, or are ``ignored``.
+    """
     higher_levels: bool = False
     """Whether a higher level of a subject satisfies a requirement for a lower level."""
     subjects: tuple[Subject, ...] = ()
+    """The trust's own subjects, and additional ways to meet CSTF subjects."""
     rules: tuple[ComplianceRule, ...] = ()
-    """If there are no rules, every employee needs all 11 CSTF subjects, at any level."""
+    """The trust's requirements. If there are none, every employee needs all 11 CSTF subjects, at any level.
+
+    A rule without lists of people applies to every employee.
+    """
 
     @model_validator(mode="after")
     def _check_subjects(self) -> Self:

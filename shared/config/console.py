@@ -56,9 +56,11 @@ class TokenGrant(_Section):
     """The permissions of an API token at a trust."""
 
     trust: TrustSelector
+    """A trust's VPD, or ``*`` for all trusts."""
     roles: tuple[RoleName, ...] = Field(min_length=1)
+    """The roles to grant."""
     organisations: tuple[OrganisationId, ...] = ()
-    """The organisations, with those beneath them, that the role ``manager`` is limited to."""
+    """The ESR IDs of the organisations that a ``manager`` sees, with those beneath them. Required for that role."""
 
     @model_validator(mode="after")
     def _check_organisations(self) -> Self:
@@ -75,6 +77,7 @@ class Grant(TokenGrant):
     """The permissions of an identity provider group at a trust."""
 
     group: str = Field(min_length=1)
+    """The group's name at the provider."""
 
 
 class SignIn(_Section):
@@ -83,14 +86,19 @@ class SignIn(_Section):
     issuer: Issuer
     """Must exactly match the issuer that the provider reports."""
     client_id: str = Field(min_length=1)
+    """The console's client ID at the provider."""
     client_secret_file: Path | None = None
+    """A file containing the console's client secret."""
     scopes: tuple[str, ...] = ("openid", "profile")
+    """The scopes to request."""
     groups_claim: str = "groups"
     """The claim that lists a person's groups or roles."""
     person_claim: str = "sub"
     """The claim that identifies a person in the audit trail. It must be unique and never reassigned."""
     name_claim: str = "name"
+    """The claim with the name that pages show."""
     clock_skew_seconds: int = Field(default=60, ge=0, le=300)
+    """How far the clocks of the console and the provider may differ."""
     sign_out_everywhere: bool = True
     """Whether signing out of the console also ends the provider's session, if the provider supports it."""
 
@@ -101,36 +109,50 @@ class ServiceToken(_Section):
     name: Annotated[str, StringConstraints(pattern=r"^[a-z0-9][a-z0-9-]{0,60}$")]
     """The machine's name in the audit trail."""
     token_file: Path
+    """A file containing the token."""
     grants: tuple[TokenGrant, ...] = Field(min_length=1)
+    """The token's roles."""
 
 
 class SessionLimits(_Section):
     """Session timeouts."""
 
     idle_minutes: int = Field(default=30, ge=1, le=720)
+    """A session ends after this long without a request."""
     absolute_hours: int = Field(default=10, ge=1, le=24)
+    """A session ends after this long in any case."""
 
 
 class ServiceUrls(_Section):
     """The base URLs of the other services."""
 
     ingest: Url = "http://ingest:8000"
+    """The URL of ``ingest``."""
     people: Url = "http://people:8000"
+    """The URL of ``people``."""
     competency: Url = "http://competency:8000"
+    """The URL of ``competency``."""
     outbound: Url = "http://outbound:8000"
+    """The URL of ``outbound``."""
     confirmations: Url = "http://confirmations:8000"
+    """The URL of ``confirmations``."""
 
 
 class ConsoleSettings(_Section):
     """The whole section. Without ``sign_in`` nobody can sign in, but the API still accepts tokens."""
 
     address: SecureUrl | None = None
-    """The console's public URL, for example ``https://bridge.trust.example``."""
+    """The console's public URL, for example ``https://bridge.trust.example``. Required for ``sign_in``."""
     sign_in: SignIn | None = None
+    """The OpenID Connect provider that signs people in."""
     grants: tuple[Grant, ...] = ()
+    """The roles of each of the provider's groups."""
     tokens: tuple[ServiceToken, ...] = ()
+    """Tokens for machines that use the console's API."""
     session: SessionLimits = SessionLimits()
+    """When people have to sign in again."""
     services: ServiceUrls = ServiceUrls()
+    """The URLs at which the console reaches the other services."""
     mail: MailServer | None = None
     """The mail server for the e-mails that ``notify`` asks for."""
     notify: tuple[NotificationChannel, ...] = ()

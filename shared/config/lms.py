@@ -32,14 +32,18 @@ class Routes(Section):
     """Overrides ``lms.driver`` for individual kinds of data."""
 
     accounts: DriverName | None = None
+    """The driver for accounts. Defaults to ``lms.driver``, or ``totara-graphql`` for ``totara-plugin``."""
     jobs: DriverName | None = None
-    """The driver for job assignments, organisations and positions."""
+    """The driver for job assignments, organisations and positions. It has the same default as ``accounts``."""
     learning: DriverName | None = None
+    """The driver for completions and evidence. Defaults to ``lms.driver``."""
 
 
 class _DriverChoice(Section):
     driver: DriverName = DEFAULT_DRIVER
+    """How the bridge writes to the LMS. ``files`` writes operations into the folder ``to-lms``."""
     routes: Routes = Routes()
+    """Other drivers for individual kinds of data."""
 
 
 class LmsSettings(_ProductSettings, _DriverChoice):
@@ -48,9 +52,15 @@ class LmsSettings(_ProductSettings, _DriverChoice):
     connection: Connection = Connection()
     """The connection used to collect completion files and deliver files to the LMS."""
     completions_profile: str = "esrbridge-completions"
-    """The completion file format: a built-in profile name, or a profile path relative to ``bridge.yaml``."""
+    """The completion file format: a built-in profile name, or a profile path relative to ``bridge.yaml``.
+
+    Built in: ``esrbridge-completions``, ``totara-certification-report`` and ``totara-certification-history``.
+    """
     file_profiles: dict[str, str] = Field(default={})
-    """Maps file name patterns (``*`` is a wildcard) to profiles. The first match is used."""
+    """Maps file name patterns to profiles, such as ``{"History*.csv": totara-certification-history}``.
+
+    The first match is used.
+    """
 
     @model_validator(mode="after")
     def _validate_drivers(self) -> Self:

@@ -22,7 +22,9 @@ class QuietHours(_Section):
     """Hours without notifications. Alerts are sent afterwards if they still apply."""
 
     since: TimeOfDay = Field(alias="from")
+    """The local time at which quiet hours begin."""
     until: TimeOfDay
+    """The local time at which quiet hours end."""
 
     def contains(self, time: str) -> bool:
         """Whether a time of day (``HH:MM``) is within the hours, which may span midnight."""
@@ -35,14 +37,22 @@ class NotificationChannel(_Section):
     """One destination for notifications: e-mail recipients, a chat channel such as Teams or Slack, or a webhook."""
 
     mail: tuple[EmailAddress, ...] = ()
+    """The e-mail addresses to notify."""
     address_file: Path | None = None
-    """A file containing an Apprise URL. The URL is a secret, because anyone who has it can post there."""
+    """A file containing the Apprise URL of a channel in Teams, Slack or a similar service.
+
+    The URL is a secret, because anyone who has it can post there.
+    """
     webhook: Annotated[str, StringConstraints(pattern=r"^https?://[^\s@]+$")] | None = None
+    """A URL to post messages to."""
     secret_file: Path | None = None
-    """A file containing the secret that signs the webhook's messages."""
+    """A file containing the secret (``whsec_...`` or plain text) that signs messages. Required for ``webhook``."""
     alerts: tuple[IssueKind, ...] = URGENT_KINDS
+    """The kinds of issue that raise an alert; by default, the urgent ones. ``[]`` turns alerts off."""
     summary: TimeOfDay | Literal[""] = "07:30"
+    """The local time of the morning summary. ``""`` turns it off."""
     quiet: QuietHours | None = None
+    """The hours during which alerts are delayed."""
 
     @model_validator(mode="after")
     def _check_single_destination(self) -> Self:
@@ -75,21 +85,30 @@ class MailOAuth(_Section):
     token_url: Annotated[str, StringConstraints(pattern=r"^(https://|http://(127\.0\.0\.1|localhost)[:/])[^\s@]+$")]
     """The token endpoint. It receives the client secret, so plain HTTP is allowed only for localhost."""
     client_id: str = Field(min_length=1)
+    """The application's ID."""
     client_secret_file: Path
+    """A file containing the application's secret."""
     scope: str = Field(default="https://outlook.office365.com/.default", min_length=1)
+    """The scope to request."""
 
 
 class MailServer(_Section):
     """The mail server that sends the bridge's e-mails: ``console.mail``."""
 
     host: str = Field(min_length=1)
+    """The SMTP server."""
     port: int = Field(default=587, ge=1, le=65535)
+    """The server's port."""
     security: Literal["starttls", "tls", "none"] = "starttls"
+    """How the connection is encrypted. ``tls`` is implicit TLS."""
     user: str = ""
     """The login name. With ``oauth``, this is the mailbox and defaults to the sender's address."""
     password_file: Path | None = None
+    """A file containing the password."""
     oauth: MailOAuth | None = None
+    """Log in with OAuth2 instead of a password."""
     sender: EmailAddress
+    """The sender's e-mail address."""
 
     @model_validator(mode="after")
     def _check_login(self) -> Self:

@@ -18,13 +18,17 @@ class AssignmentFilter(_Section):
     """
 
     payrolls: tuple[FilterValue, ...] = ()
+    """Payroll names."""
     positions: tuple[FilterValue, ...] = ()
     """ESR position IDs or names."""
     organisations: tuple[FilterValue, ...] = ()
     """ESR organisation IDs."""
     staff_groups: tuple[FilterValue, ...] = ()
+    """Staff groups, such as ``Estates``."""
     assignment_categories: tuple[FilterValue, ...] = ()
+    """Assignment categories, such as ``Permanent``."""
     assignment_numbers: tuple[FilterValue, ...] = ()
+    """Assignment numbers, such as ``20001-2``."""
 
 
 class PeopleSettings(_Section):
@@ -34,4 +38,6 @@ class PeopleSettings(_Section):
     """
 
     include: AssignmentFilter = AssignmentFilter()
+    """The assignments to include; by default, all. One match in any list is enough."""
     exclude: AssignmentFilter = AssignmentFilter()
+    """The assignments to leave out. One match in any list is enough."""

@@ -35,6 +35,7 @@ class Sender(BaseModel):
     name: Annotated[str, StringConstraints(pattern=r"^[a-z0-9][a-z0-9-]{0,60}$")]
     """The token's name in the audit trail and the log."""
     token_file: Path
+    """A file containing the token, which has at least 20 characters."""
 
     def resolve_paths(self, folder: Path) -> Self:
         """Return the settings with a relative path resolved against ``folder``."""

@@ -40,7 +40,13 @@ class RunSummary(ResponseModel):
     operation: int
     vpd: str
     kind: str
+    """``replay`` or ``discard``."""
     state: str
+    """The plan's progress.
+
+    ``collecting``, ``proposed`` (awaiting approval), ``planned``, ``running``, ``paused``, ``halted`` (too many
+    failed), ``stopped`` or ``done``.
+    """
     who: str
     why: str
     total: int
@@ -52,8 +58,11 @@ class RunSummary(ResponseModel):
     insist: bool
     place: int
     sent: int
+    """The number of dead letters that were sent or closed."""
     stage: str
+    """``canary``, ``ramp`` or ``rest``."""
     reason: str
+    """Why the run is not continuing."""
     created_at: Timestamp
     changed_at: Timestamp
 
@@ -62,7 +71,9 @@ class RunDetail(RunSummary):
     """A run with its dead letters counted by expected and by actual outcome."""
 
     expected: Counts
+    """``apply``, ``fail_again``, ``superseded``, ``unchanged``, ``unknown``, ``left_out``; ``close`` in a discard."""
     letters: Counts
+    """``waiting``, ``sent``, ``quiet``, ``skipped``, ``failed``, ``discarded``, ``undone``, or the line's outcome."""
 
 
 class RunItem(ResponseModel):

@@ -108,13 +108,16 @@ class LetterSummary(ResponseModel):
     vpd: str
     id: str
     state: str
+    """``open``, ``replayed`` (outcome not known yet), ``resolved`` or ``discarded``."""
     code: str
+    """Why the record last failed."""
     reason: str
     meaning: str
     advice: str
     type: str
     queue: str
     cause: str
+    """The code, queue and type, by which dead letters are grouped."""
     file: str
     line: int
     failures: int
@@ -122,8 +125,10 @@ class LetterSummary(ResponseModel):
     first_at: Timestamp
     last_at: Timestamp
     sent_at: Timestamp | None
+    """When the record was last replayed."""
     closed_at: Timestamp | None
     outcome: str
+    """After a replay: ``applied``, ``unchanged``, ``superseded``, ``parked`` or ``ignored``."""
     edited: bool
     edits: int
     assignee: str

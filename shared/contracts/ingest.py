@@ -85,18 +85,37 @@ class FileSummary(ResponseModel):
     name: str
     received_at: Timestamp
     kind: str
+    """``CSF``, ``CSC`` or ``CMC`` from ESR, ``completions`` or ``certifications`` from the LMS, or ``non_staff``."""
     status: str
+    """How far the file has been processed.
+
+    ``ready``, ``splitting``, ``split``: in progress. ``complete``: every line has an outcome. ``checked``: valid, and
+    waiting for the previous file. ``held``: valid, and waiting for another file or an operator. ``discarded``: closed
+    by an operator. ``quarantined``: invalid; nothing was applied. ``refused``: valid, but will never be applied.
+    """
     code: str
+    """Why the file is held, quarantined or refused."""
     reason: str
     faults: list[FileFault]
+    """Up to 100 errors of a quarantined file, or the warnings about an accepted table."""
     warned_records: int
+    """Records accepted with a warning. ``esrbridge validate`` lists them."""
     repeats: int
+    """How often the same bytes arrived again. They are applied once."""
     records: int
+    """The number of lines between the header and the trailer."""
     accounted: Counts
+    """Lines by outcome, adding up to ``records``. Empty for a file that is not applied.
+
+    The outcomes are ``applied``, ``unchanged``, ``superseded``, ``parked``, ``ignored`` and ``dead_lettered``.
+    """
     reasons: Counts
     adds_up: bool
+    """Whether every line has an outcome."""
     released: bool
+    """Whether an operator released the file."""
     answered: bool
+    """Whether the sender has been sent a confirmation, or expects none."""
     sha256: str
 
 

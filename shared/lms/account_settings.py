@@ -44,7 +44,9 @@ class FieldMapping(Section):
     model_config = ConfigDict(populate_by_name=True)
 
     source: Source = Field(alias="from")
+    """The value to send."""
     to: Shortname
+    """The profile field's short name in the LMS."""
     kind: Literal["text", "menu", "checkbox", "date"] = "text"
     """The profile field's type in the LMS. ``date`` is for birth date, hire date and termination date only."""
     values: dict[str, str] = Field(default_factory=dict)
@@ -73,8 +75,11 @@ class LinkSettings(Section):
     """
 
     by: Literal["nothing", "auto", "ni_number", "employee_number", "email", "directory"] = "nothing"
+    """The value to match on. ``auto`` combines the available evidence; ``nothing`` turns matching off."""
     ni_number_field: Shortname | None = None
+    """The profile field that holds the NI number."""
     birth_date_field: Shortname | None = None
+    """The profile field that holds the birth date."""
     employee_number_field: Shortname | None = None
     """Where employee numbers are kept, if not in the idnumber. Those of eight digits are found in any field."""
 

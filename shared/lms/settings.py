@@ -17,16 +17,24 @@ class SiteSettings(Section):
     """Connection settings for an LMS site. Products subclass this to add their own sections."""
 
     url: str = ""
-    """The site's URL, for drivers that use HTTP."""
+    """The site's URL, for drivers that use HTTP.
+
+    For ``once`` and ``demo``, ``in-process:FILE`` names the state file of a sandbox LMS.
+    """
     token_file: Path | None = None
-    """The file containing the API token, for drivers that use one."""
+    """A file containing the API token for Moodle, the sandbox, or ``totara-plugin`` before Totara 17."""
     time_zone: str = "Europe/London"
-    """The site's time zone. See each product's manual page for the zone that its service account needs."""
+    """The site's time zone. Moodle's service account must have the same one; for Totara, see its manual page."""
     batch: int | None = Field(default=None, ge=1, le=10_000)
-    """The number of operations per sync pass. The default depends on the driver."""
+    """The number of operations per sync pass.
+
+    The default is 200, or 5,000 for ``totara-hr-import`` and ``completion_upload.rows`` for
+    ``totara-completion-upload``.
+    """
     calls_per_minute: int = Field(default=600, ge=1)
-    """The rate limit for all of this process's calls to the site."""
+    """The rate limit for calls to the site, by all replicas together."""
     timeout_seconds: float = Field(default=30.0, gt=0, le=300)
+    """The timeout for one call to the site."""
 
     @property
     def has_private_url(self) -> bool:

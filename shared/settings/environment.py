@@ -29,31 +29,41 @@ class Settings(BaseSettings):
     database_url: Annotated[Url, StringConstraints(pattern=r"^postgresql://")]
     """The service's database URL and login, for example ``postgresql://esrbridge_people:...@db/esrbridge``."""
     broker_url: Annotated[Url, StringConstraints(pattern=r"^amqps?://")]
+    """RabbitMQ's URL, starting with ``amqp://`` or ``amqps://``."""
     config: Path
     """The path of ``bridge.yaml``."""
     files: Path = Path("/var/lib/esrbridge/files")
-    """Holds ``<vpd>/from-esr``, ``from-lms``, ``to-esr`` and ``to-lms``."""
+    """The folder that holds each trust's ``from-esr``, ``from-lms``, ``to-esr`` and ``to-lms``."""
     archive: Path = Path("/var/lib/esrbridge/archive")
     """The folder in which received files are archived unchanged. Used only by ingest."""
     host: str = "127.0.0.1"
+    """The address on which the service listens for HTTP."""
     port: int = Field(default=8000, ge=1, le=65535)
+    """The port on which the service listens for HTTP."""
     public_port: int | None = Field(default=None, ge=1, le=65535)
     """A second port that serves only sender routes and pages. This is the port to expose publicly."""
     api_token: str = ""
-    """The services' shared token, which grants access to every route for every trust. Empty if there is none."""
+    """The services' shared token, which grants access to every route for every trust, so keep it internal.
+
+    Without one, only sender and console tokens are accepted. Commands send it when their target is a URL.
+    """
     log_level: Annotated[str, StringConstraints(pattern=r"^(DEBUG|INFO|WARNING|ERROR)$")] = "INFO"
+    """``DEBUG``, ``INFO``, ``WARNING`` or ``ERROR``."""
     scan_seconds: float = Field(default=2.0, gt=0)
-    """How often to poll folders and run background tasks."""
+    """How often to poll folders and run background tasks.
+
+    Tasks that nothing waits for run a fifth as often. Work caused by a message or a request starts at once.
+    """
     settle_seconds: float = Field(default=2.0, ge=0)
     """How long a file must be unchanged before it is processed."""
     claim_seconds: float = Field(default=15.0, gt=0)
-    """How long a replica's lease on a file that it is splitting lasts without renewal."""
+    """How long a replica's lease on a file or on a trust's LMS lasts without renewal."""
     every_record: bool = False
     """Also publishes a full file's unchanged records to ``esr.records``, for other consumers."""
     tracing: float = Field(default=0.0, ge=0, le=1)
-    """The fraction of traces to sample; see ``shared.messaging.tracing``."""
+    """The fraction of traces to sample. Give every service the same value."""
     now: datetime | None = None
-    """Freezes the business clock at this time (UK local time): for tests and rehearsals only."""
+    """Freezes the business clock at this UK local time, for rehearsals. It is also the default of ``--now``."""
 
     @model_validator(mode="after")
     def _ports_differ(self) -> Self:

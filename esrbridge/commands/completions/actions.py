@@ -30,7 +30,10 @@ def resend(
     trust: Trust = "",
     now: Now = None,
 ) -> None:
-    """Resend completions that ESR has not loaded, in the next file and marked as resends."""
+    """Resend completions that ESR has not loaded, in the next file and marked as resends.
+
+    Needs one of --reference, --file and --code.
+    """
     _decide(target, trust, now, decision="resend", why=why, reference=reference, file=file, code=code)
 
 
@@ -45,7 +48,10 @@ def withdraw(
     trust: Trust = "",
     now: Now = None,
 ) -> None:
-    """Withdraw a completion from ESR, or stop it being sent, whatever the LMS reports."""
+    """Withdraw a completion from ESR, or stop it being sent, whatever the LMS reports.
+
+    Needs --reference, or --person and --key. After --undo, the completion is sent again under a new reference.
+    """
     decision = "restore" if undo else "withdraw"
     _decide(target, trust, now, decision=decision, why=why, reference=reference, person_id=person, key=key)
 
@@ -61,7 +67,10 @@ def settle(
     trust: Trust = "",
     now: Now = None,
 ) -> None:
-    """Abandon a case. Nothing more is sent for it until the LMS reports a change."""
+    """Abandon a case. Nothing more is sent for it until the LMS reports a change.
+
+    Needs --reference, or --person and --key. A late confirmation from ESR still counts.
+    """
     decision = "reopen" if undo else "settle"
     _decide(target, trust, now, decision=decision, why=why, reference=reference, person_id=person, key=key)
 
@@ -88,7 +97,10 @@ def write(
     trust: Trust = "",
     now: Now = None,
 ) -> None:
-    """Write a completion file now, or rerun a day's cut-off, and deliver any undelivered files."""
+    """Write a completion file now, or rerun a day's cut-off, and deliver any undelivered files.
+
+    A rerun writes only what that day missed.
+    """
     from shared.contracts import outbound as contract
 
     destination = create_target(target, trust, now)
@@ -109,7 +121,11 @@ def advance(
     trust: Trust = "",
     now: Now = None,
 ) -> None:
-    """Continue numbering after a file that was sent before the database was restored. Numbers never decrease."""
+    """Continue numbering after a file that was sent before the database was restored. Numbers never decrease.
+
+    References also skip any number that a lost file may have used. Without --until, the file's window ends at the start
+    of its day.
+    """
     from shared.contracts import outbound as contract
 
     destination = create_target(target, trust, now)

@@ -46,7 +46,10 @@ def list_(
     limit: Limit = 100,
     trust: Trust = "",
 ) -> None:
-    """List sent items by file and position, with their status."""
+    """List sent items by file and position, with their status.
+
+    The cursor for --after is the last item's file and position, joined by ~.
+    """
     from shared.contracts import confirmations as contract
 
     run_and_print(
@@ -118,7 +121,10 @@ def night(
 
 @app.command()
 def refused(target: TargetArgument, trust: Trust = "") -> None:
-    """Show refusals by ESR's code, with the meaning, the advice, the bridge's next step, the count and the age."""
+    """Show refusals by ESR's code, with the meaning, the advice, the bridge's next step, the count and the age.
+
+    `standing` counts those of the last 400 days whose completion has not been sent again.
+    """
     from shared.contracts import confirmations as contract
 
     run_and_print(create_target(target, trust).read(contract.LIST_REFUSALS))

@@ -28,12 +28,14 @@ app = typer.Typer(no_args_is_help=True, help="Find, fix, replay and discard fail
 Target = Annotated[str, typer.Argument(help="A one-shot folder, or the URL of the console.")]
 LetterId = Annotated[str, typer.Argument(help="Dead letter ID, or an ID prefix.")]
 
+State = Annotated[DeadLetterState, typer.Option(help="Filter by state.")]
+
 
 @app.command("list")
 def list_(
     target: Target,
     trust: Trust = "",
-    state: DeadLetterState = "open",
+    state: State = "open",
     code: Annotated[str, typer.Option(help="Filter by code.")] = "",
     type_: Annotated[str, typer.Option("--type", help="Filter by record type, for example person.upsert.")] = "",
     cause: Annotated[str, typer.Option(help="Filter by cause, as shown by 'dead groups'.")] = "",
@@ -44,7 +46,10 @@ def list_(
     limit: Annotated[int, typer.Option(min=1, help="Maximum number of rows.")] = 10_000,
     json_: JsonOption = False,
 ) -> None:
-    """List failed records by file and line."""
+    """List failed records by file and line.
+
+    Without --trust, lists all trusts of a folder. The exit code is 0 even if there are failed records.
+    """
     from esrbridge.commands.dead import workflows
 
     filters = {"state": state, "code": code, "type": type_, "cause": cause, "file": file, "line": line}
@@ -61,7 +66,7 @@ def list_(
 
 
 @app.command("groups")
-def groups_(target: Target, trust: Trust = "", state: DeadLetterState = "open", json_: JsonOption = False) -> None:
+def groups_(target: Target, trust: Trust = "", state: State = "open", json_: JsonOption = False) -> None:
     """List the causes of failed records, largest group first, with what to do about each."""
     from shared.contracts import dead_letters as contract
 
@@ -82,10 +87,13 @@ def show(
     target: Target,
     letter: LetterId,
     trust: Trust = "",
-    reveal: bool = False,
+    reveal: Annotated[bool, typer.Option(help="Show the values. For a folder only.")] = False,
     edits: Annotated[bool, typer.Option("--edits", help="Show the edit history instead.")] = False,
 ) -> None:
-    """Show one failed record. Its values are masked unless you reveal them."""
+    """Show one failed record. Its values are masked unless you reveal them.
+
+    Also lists the record's current validation errors.
+    """
     from esrbridge.commands.dead import workflows
 
     run_and_print(workflows.show_letter(create_target(target, trust), letter, edits=edits, reveal=reveal))
@@ -101,7 +109,11 @@ def edit(
     replay: Annotated[bool, typer.Option("--replay", help="Replay the record immediately if it is valid.")] = False,
     now: Now = None,
 ) -> None:
-    """Change columns of a failed record before replaying it. The original is kept."""
+    """Change columns of a failed record before replaying it. The original is kept.
+
+    Every edit is kept too. An edit that adds an error is refused. With --replay, nothing is changed or sent if the
+    record still has an error.
+    """
     from esrbridge.commands.dead import workflows
     from shared.contracts import dead_letters as contract
 
@@ -122,7 +134,11 @@ def replay(
     now: Now = None,
     json_: JsonOption = False,
 ) -> None:
-    """Send failed records back to their queues, and show the results."""
+    """Send failed records back to their queues, and show the results.
+
+    A record keeps its version, so a replay never overwrites newer data. The exit code is 0 even if a record fails
+    again. For more than 500 records, use `dead plan`.
+    """
     from esrbridge.commands.dead import workflows
 
     with exit_on_error():
@@ -139,7 +155,10 @@ def replay(
 
 @app.command()
 def discard(target: Target, letter: LetterId, why: Why, trust: Trust = "") -> None:
-    """Close a failed record without replaying it. Needs a reason. For many at once, see 'dead plan --discard'."""
+    """Close a failed record without replaying it. Needs a reason. For many at once, see 'dead plan --discard'.
+
+    Its line still counts as dead-lettered.
+    """
     from esrbridge.commands.dead import workflows
     from shared.contracts import dead_letters as contract
 
@@ -177,7 +196,10 @@ def audit(
     limit: Annotated[int, typer.Option(min=1, max=1000, help="Maximum number of rows.")] = 100,
     trust: Trust = "",
 ) -> None:
-    """Print the audit trail for failed records as JSON, oldest first."""
+    """Print the audit trail for failed records as JSON, oldest first.
+
+    Entries hold no values from the records. `esrbridge audit` lists all other actions too.
+    """
     from shared.contracts import dead_letters as contract
 
     run_and_print(

@@ -122,7 +122,10 @@ def plan(
     ] = False,
     trust: Trust = "",
 ) -> None:
-    """Plan a replay of many failed records and predict each result. Nothing is sent yet."""
+    """Plan a replay of many failed records and predict each result. Nothing is sent yet.
+
+    Limits that you do not give come from the console's ESRBRIDGE_DEAD_ variables.
+    """
     from shared.contracts import dead_letter_runs as contract
 
     filters = _create_filters(letters, everything, code, type_, cause, file, staff)
@@ -136,7 +139,10 @@ def runs(
     letters: Annotated[bool, typer.Option("--letters", help="List the plan's dead letters.")] = False,
     trust: Trust = "",
 ) -> None:
-    """Show plans and runs, or the progress of one, as JSON."""
+    """Show plans and runs, or the progress of one, as JSON.
+
+    --letters lists at most 1,000.
+    """
     from shared.contracts import dead_letter_runs as contract
 
     destination = create_target(target, trust)

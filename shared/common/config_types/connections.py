@@ -40,26 +40,36 @@ class Connection(BaseModel):
     model_config = ConfigDict(extra="forbid", frozen=True)
 
     transport: Literal["folder", "sftp", "ftps"] = "folder"
+    """How files are transferred. ``ftps`` uses explicit TLS. ``folder`` without ``path`` means no connection."""
     path: Path | None = None
     """For the ``folder`` transport: a folder shared with another system, such as a mounted file share."""
     host: Annotated[str, StringConstraints(pattern=r"^[^\s/@]*$")] = ""
+    """The server. Required for SFTP and FTPS."""
     port: int | None = Field(default=None, ge=1, le=65535)
     """The default is 22 for SFTP and 21 for FTPS."""
     user: Annotated[str, StringConstraints(pattern=r"^[^\x00-\x1f\x7f]*$")] = ""
+    """The login name. Required for SFTP and FTPS."""
     password_file: Path | None = None
+    """A file containing the password. Required for FTPS; SFTP needs this or ``key_file``."""
     key_file: Path | None = None
-    """A private key in any OpenSSH-supported format."""
+    """For SFTP: a private key in any format that OpenSSH supports."""
     key_passphrase_file: Path | None = None
+    """A file containing the private key's passphrase."""
     host_key: str = ""
     """The server's public key in OpenSSH format (``ssh-ed25519 AAAA...``). During key rotation, list one per line."""
     host_key_file: Path | None = None
-    """A file of host keys, as an alternative to ``host_key``."""
+    """A file of host keys. SFTP needs this or ``host_key``."""
     ca_file: Path | None = None
-    """CA certificates (PEM) for an FTPS server. The default is the system's trust store."""
+    """CA certificates (PEM) for an FTPS server. The default is the system's and ``ESRBRIDGE_CA_FILE``."""
     collect_from: RemoteFolder = "Out"
+    """The remote folder to collect files from. If empty, nothing is collected."""
     deliver_to: RemoteFolder = "In"
+    """The remote folder to deliver files to. If empty, nothing is delivered."""
     pattern: Annotated[str, StringConstraints(min_length=1, pattern=r"^[^\x00-\x1f\x7f/]*$")] | None = None
-    """A case-insensitive glob pattern (``*``, ``?``, ``[...]``) that selects the files to collect."""
+    """A case-insensitive glob pattern (``*``, ``?``, ``[...]``) that selects the files to collect.
+
+    The default is ``*.DAT`` for ESR and ``*.csv`` for an LMS.
+    """
     remove: bool = False
     """Whether to delete a file from the server once it has been stored locally."""
     every_seconds: float = Field(default=60.0, ge=1, le=86400)

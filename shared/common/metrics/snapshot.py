@@ -28,7 +28,10 @@ GaugeReading = Mapping[SnapshotGauge, GaugeValues]
 """The values of several gauges from a single refresh."""
 
 ATTENTION: Final = SnapshotGauge(
-    "esrbridge_attention", "Issues of a trust that need attention.", ("vpd", "what", "code")
+    "esrbridge_attention",
+    "Issues that need attention, by kind (`what`), including acknowledged ones. "
+    "`vpd` is `*` for the hosting team's channels, and empty for settings that belong to no trust.",
+    ("vpd", "what", "code"),
 )
 ATTENTION_SECONDS: Final = SnapshotGauge(
     "esrbridge_attention_seconds", "Age of the oldest issue that needs attention.", ("vpd", "what", "code")
@@ -43,7 +46,7 @@ FILES: Final = SnapshotGauge(
     ("vpd", "status"),
 )
 LINES: Final = SnapshotGauge(
-    "esrbridge_recent_lines", "Lines in files received in the last 24 hours, by outcome.", ("vpd", "fate")
+    "esrbridge_recent_lines", "Lines in files received in the last 24 hours, by outcome or `pending`.", ("vpd", "fate")
 )
 
 

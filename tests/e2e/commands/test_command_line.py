@@ -13,11 +13,9 @@ from typing import Any
 import pytest
 import typer
 import yaml
-from pydantic import BaseModel
 from typer.testing import Result
 
 from esrbridge.cli import app
-from shared.config import BridgeConfig
 from shared.db.releases import SERVICES
 from tests.e2e import story
 from tests.support.cli import run_cli, run_cli_process
@@ -485,15 +483,6 @@ def test_help_works_as_a_process_and_lists_the_commands() -> None:
     assert [path[0] for path in COMMANDS if path[0] not in result.stdout] == []
 
 
-@pytest.mark.parametrize("path", COMMANDS, ids=" ".join)
-def test_every_command_and_option_is_in_the_documentation(path: tuple[str, ...]) -> None:
-    text = DOCS.read_text("utf-8")
-    options = [name for param in COMMANDS[path].params for name in param.opts if name.startswith("--")]
-    (section,) = re.findall(rf"^### `esrbridge {' '.join(path)}\b.*?(?=^##)", text, re.DOTALL | re.MULTILINE)
-
-    assert [name for name in options if f"`{name}" not in section] == []
-
-
 def _keys(value: Any, *, skip: bool = False) -> set[str]:
     """Return every key of a JSON value. With ``skip``, omit its top-level keys, which are data such as VPDs."""
     if isinstance(value, list):
@@ -536,39 +525,7 @@ def test_every_key_of_the_json_that_commands_print_is_in_the_documentation(
 
 def test_every_state_type_and_verdict_that_is_counted_is_in_the_documentation(story_runs: StoryRuns) -> None:
     documented = set(re.findall(r"`([A-Za-z0-9_.]+)`", DOCS.read_text("utf-8")))
+    documented |= {page.stem for page in (DOCS.parent / "events").iterdir()}
     groups = ("people", "accounts", "certifications", "evidence", "completions", "decisions", "events")
 
     assert sorted({name for group in groups for name in story_runs.trust[group]} - documented) == []
-
-
-def test_every_key_of_bridge_yaml_is_in_the_documentation() -> None:
-    rows = set(re.findall(r"^\| `([a-z_.\[\]]+)` \|", DOCS.read_text("utf-8"), re.MULTILINE))
-    connections = (DOCS.parent / "connections.md").read_text("utf-8")
-    connection_keys = {key for row in re.findall(r"^\| (`[a-z_]+`.*?) \|", connections, re.MULTILINE) for key in
-                       re.findall(r"`([a-z_]+)`", row)}  # fmt: skip
-    for prefix in (
-        "trusts[].esr",
-        "trusts[].lms.connection",
-        "trusts[].lms.hr_import.connection",
-        "trusts[].lms.completion_upload.connection",
-    ):
-        rows |= {f"{prefix}.{key}" for key in connection_keys}
-
-    assert sorted(set(_settings(BridgeConfig)) - rows) == []
-
-
-def _settings(model: type[BaseModel], prefix: str = "") -> Iterator[str]:
-    for field_name, field in model.model_fields.items():
-        name = field.alias or field_name
-        yield prefix + name
-        type_args = getattr(field.annotation, "__args__", ())
-        inner = type_args[0] if type_args else field.annotation
-        if isinstance(inner, type) and issubclass(inner, BaseModel):
-            optional = type(None) in type_args
-            yield from _settings(inner, f"{prefix}{name}{'[]' if type_args and not optional else ''}.")
-
-
-def test_the_example_of_bridge_yaml_in_the_documentation_is_valid() -> None:
-    example, *_ = re.findall(r"```yaml\n(.*?)```", DOCS.read_text("utf-8"), re.DOTALL)
-
-    assert BridgeConfig.model_validate(yaml.safe_load(example)).trusts[0].vpd == "999"

@@ -23,7 +23,9 @@ class MoodleCompletions(Section):
     report: int | None = Field(default=None, ge=1)
     """The report's id. If unset, no completions are read. It needs the filter "time completed"."""
     columns: ReportColumns = ReportColumns()
+    """The positions of the report's columns, counting from 0."""
     every_minutes: int = Field(default=60, ge=1)
+    """How often completions are read. This also applies to ``moodle-plugin``."""
     overlap_days: int = Field(default=7, ge=1)
     """How far back each read goes: completions can appear late, with the time when they were earned."""
     full_read_days: int = Field(default=7, ge=1)
@@ -43,15 +45,20 @@ class MoodleSettings(Section):
     variables: int = Field(default=900, ge=50, le=900)
     """Form variables per call. PHP silently drops those over its limit, which defaults to 1,000."""
     framework: int | None = Field(default=None, ge=1)
-    """The ID of the competency framework that has one competency per certification, matched by idnumber."""
+    """The ID of the competency framework that has one competency per certification, matched by idnumber.
+
+    ``moodle-rest`` needs it to write training.
+    """
     grade: int | None = Field(default=None, ge=1)
     """Position of the rating on the scale, from 1. Defaults to the highest proficient rating."""
     evidence_competency: str = ""
     """Idnumber of the competency that holds evidence. If empty, evidence cannot be recorded."""
     completions: MoodleCompletions = MoodleCompletions()
+    """How course completions are read: from a custom report, unless ``moodle-plugin`` supplies them."""
 
 
 class MoodleSiteSettings(SiteSettings):
     """The settings that Moodle's writer and readers receive."""
 
     moodle: MoodleSettings = MoodleSettings()
+    """Settings for Moodle's drivers."""

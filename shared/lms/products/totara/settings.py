@@ -13,7 +13,9 @@ class GraphqlSettings(Section):
     """Settings for the external GraphQL API (Totara 17+), using an OAuth2 client bound to a service account."""
 
     client_id: str = ""
+    """The ID of the API client."""
     client_secret_file: Path | None = None
+    """A file containing the API client's secret."""
     batch: int = Field(default=20, ge=1, le=50)
     """Mutations per request. Each is a separate document, since a multi-mutation document can be partly applied."""
 
@@ -32,7 +34,9 @@ class HrImportSettings(Section):
     date_format: Literal["d/m/Y", "Y-m-d", "m/d/Y"] = "d/m/Y"
     """The site's ``csvdateformat``."""
     delimiter: Literal[",", ";", "|", ":", "\t"] = ","
+    """The column delimiter, as configured for the source in Totara."""
     encoding: Literal["UTF-8", "ISO-8859-1"] = "UTF-8"
+    """The file encoding, as configured for the source in Totara."""
     delete_mode: Literal["suspend", "keep"] = "suspend"
     """The site's deletion setting. ``suspend`` uses the ``deleted`` column to suspend; ``keep`` uses ``suspended``."""
     columns: tuple[str, ...] = ()
@@ -60,7 +64,9 @@ class CompletionUploadSettings(Section):
     date_format: Literal["Y-m-d", "Y/m/d", "d/m/Y", "d-m-Y", "d.m.Y", "m/d/Y"] = "Y-m-d"
     """Must match the date format selected on the upload form."""
     delimiter: Literal[",", ";", "|", ":", "\t"] = ","
+    """Must match the delimiter selected on the upload form."""
     encoding: Literal["UTF-8", "ISO-8859-1"] = "UTF-8"
+    """Must match the encoding selected on the upload form."""
 
 
 class PluginSettings(Section):
@@ -74,9 +80,13 @@ class TotaraSiteSettings(SiteSettings):
     """The settings that Totara's writers and reader receive."""
 
     graphql: GraphqlSettings = GraphqlSettings()
+    """Settings for the drivers ``totara-graphql`` and ``totara-plugin``."""
     hr_import: HrImportSettings = HrImportSettings()
+    """Settings for the driver ``totara-hr-import``."""
     completion_upload: CompletionUploadSettings = CompletionUploadSettings()
+    """Settings for the driver ``totara-completion-upload``, which is for ``routes.learning`` only."""
     plugin: PluginSettings = PluginSettings()
+    """Settings for the driver ``totara-plugin``."""
 
     @property
     def plugin_secret(self) -> Path | None:

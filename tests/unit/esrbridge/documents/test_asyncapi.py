@@ -11,7 +11,7 @@ DOCUMENT = Path(__file__).parents[4] / "docs" / "asyncapi.json"
 
 
 def test_document_is_up_to_date() -> None:
-    assert json.loads(DOCUMENT.read_text()) == asyncapi(), "run: esrbridge asyncapi > docs/asyncapi.json"
+    assert json.loads(DOCUMENT.read_text()) == asyncapi(), "run: make docs"
 
 
 def test_every_event_type_exchange_and_queue_is_in_the_document() -> None:

@@ -14,7 +14,7 @@ ALL_CODES = [*FileCode, *RecordCode, *LmsCode, *MessageCode, *ConfirmationCode, 
 
 
 def test_document_is_up_to_date() -> None:
-    assert DOCUMENT.read_text() == as_markdown(), "run: esrbridge codes > docs/codes.md"
+    assert DOCUMENT.read_text() == as_markdown(), "run: make docs"
 
 
 def test_codes_are_unique() -> None:

@@ -10,7 +10,7 @@ DOCS = Path(__file__).parents[4] / "docs" / "events"
 
 def test_pages_are_up_to_date() -> None:
     stored = {path.name: path.read_text("utf-8") for path in DOCS.glob("*.md")}
-    assert stored == render_pages(), "run: esrbridge events docs/events"
+    assert stored == render_pages(), "run: make docs"
 
 
 def test_every_event_has_a_page_listing_its_fields() -> None:

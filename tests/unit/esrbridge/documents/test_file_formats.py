@@ -14,7 +14,7 @@ BUILT_IN = {path.stem for path in (Path(__file__).parents[4] / "shared/esr/profi
 
 
 def test_document_is_up_to_date() -> None:
-    assert DOCUMENT.read_text(encoding="utf-8") == as_document(), "run: esrbridge file-formats > docs/file-formats.md"
+    assert DOCUMENT.read_text(encoding="utf-8") == as_document(), "run: make docs"
 
 
 def test_every_built_in_profile_is_described() -> None:

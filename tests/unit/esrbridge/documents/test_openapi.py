@@ -1,16 +1,12 @@
-"""The OpenAPI documents: up to date, and with a schema for every JSON response."""
+"""The OpenAPI documents have a schema for every JSON response."""
 
-import json
 from functools import cache
-from pathlib import Path
 
 import pytest
 
 from esrbridge.documents.openapi import build_openapi
 from shared.db.releases import SERVICES
 from shared.errors import ConfigurationError
-
-SNAPSHOTS = Path(__file__).parents[4] / "docs" / "openapi"
 
 load_document = cache(build_openapi)
 
@@ -27,11 +23,6 @@ def is_typed(schema):
         values = schema.get("additionalProperties")
         return isinstance(values, dict) and is_typed(values)
     return "type" in schema
-
-
-@pytest.mark.parametrize("service", SERVICES)
-def test_the_snapshot_is_up_to_date(service):
-    assert json.loads((SNAPSHOTS / f"{service}.json").read_text()) == load_document(service), "run: make openapi"
 
 
 @pytest.mark.parametrize("service", SERVICES)

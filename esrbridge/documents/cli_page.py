@@ -1,0 +1,154 @@
+"""Generates ``docs/cli.md`` from the commands' docstrings and options."""
+
+from collections.abc import Iterator
+from datetime import datetime
+from enum import Enum
+from pathlib import Path
+from string import Template
+from types import NoneType
+from typing import Any, Final, Literal, get_args, get_origin
+
+import typer
+from typer.main import get_command
+
+from esrbridge.cli import app
+from esrbridge.documents.command_output import OutputModels, find_operations
+from esrbridge.documents.markdown import (
+    format_codes,
+    format_range,
+    read_template,
+    render_page,
+    render_prose,
+    render_table,
+    to_anchor,
+)
+from esrbridge.drill.__main__ import drill
+
+Command = Any
+Parameter = Any
+"""Typer's commands and parameters derive from its private copy of Click."""
+
+_GROUP_TITLES: Final = {"dead": "Dead letters", "merger": "Mergers", "notify": "Notifications"}
+_PLACEHOLDERS: Final = {int: "N", float: "N", Path: "PATH"}
+
+
+def list_commands(group: Command = None, prefix: str = "") -> dict[str, Command]:
+    """Return every command by its full name, such as ``dead list``."""
+    parent: Command = group or get_command(app)
+    commands: dict[str, Command] = {}
+    for name, command in parent.commands.items():
+        if hasattr(command, "commands"):
+            commands |= list_commands(command, f"{prefix}{name} ")
+        elif not command.hidden:
+            commands[prefix + name] = command
+    return commands
+
+
+def render_cli() -> str:
+    """Return the page."""
+    root: Command = get_command(app)
+    commands = list_commands(root)
+    operations = {name: find_operations(name, command.callback) for name, command in commands.items()}
+    models = OutputModels(operation for printed in operations.values() for operation in printed)
+
+    def render(name: str) -> Iterator[str]:
+        yield from _render_command(f"esrbridge {name}", commands[name])
+        if output := models.describe_output(name, operations[name]):
+            yield render_prose(f"JSON: {output}.")
+
+    index, single, grouped = [], [], []
+    for name, command in root.commands.items():
+        if name in commands:
+            heading = _format_usage(f"esrbridge {name}", command)
+            single += list(render(name))
+        elif hasattr(command, "commands"):
+            heading = _GROUP_TITLES.get(name, name.capitalize())
+            grouped += [f"## {heading}", render_prose(command.help)]
+            grouped += [block for full in commands if full.startswith(f"{name} ") for block in render(full)]
+        else:
+            continue
+        index.append((f"[`{name}`]({to_anchor(heading)})", command.help.partition("\n\n")[0]))
+    drill_app = typer.Typer(add_completion=False)
+    drill_app.command()(drill)
+    single += _render_command("python -m esrbridge.drill", get_command(drill_app))
+    body = Template(read_template("cli.md")).substitute(
+        index=render_table(("Command", "Purpose"), index),
+        options=_render_parameters(root),
+        commands="\n\n".join(filter(None, single + grouped)),
+        objects="\n\n".join(filter(None, models.render_objects())),
+    )
+    return render_page("Command line", "the commands' help, their models and `esrbridge/documents/cli.md`", [body])
+
+
+def _render_command(name: str, command: Command) -> list[str]:
+    return [f"### `{_format_usage(name, command)}`", render_prose(command.help or ""), _render_parameters(command)]
+
+
+def _format_usage(name: str, command: Command) -> str:
+    return " ".join([name, *(_format_argument(parameter) for parameter in command.params if _is_argument(parameter))])
+
+
+def _is_argument(parameter: Parameter) -> bool:
+    return bool(parameter.param_type_name == "argument")
+
+
+def _format_argument(parameter: Parameter) -> str:
+    name: str = (parameter.metavar or parameter.name.upper()).strip("[].")
+    name += "..." if parameter.nargs == -1 else ""
+    return name if parameter.required else f"[{name}]"
+
+
+def _render_parameters(command: Command) -> str:
+    parameters = sorted(command.params, key=lambda parameter: not _is_argument(parameter))
+    rows = [
+        (_format_name(parameter), _describe(parameter), _format_default(parameter))
+        for parameter in parameters
+        if not parameter.hidden
+    ]
+    return render_table(("Argument or option", "Meaning", "Default"), rows)
+
+
+def _format_name(parameter: Parameter) -> str:
+    if _is_argument(parameter):
+        return f"`{_format_argument(parameter).strip('[]')}`"
+    names = format_codes([*parameter.opts, *parameter.secondary_opts])
+    if parameter.is_flag:
+        return names
+    kind = _get_value_type(parameter)
+    return f"{names} {parameter.metavar or ('CHOICE' if _list_choices(kind) else _PLACEHOLDERS.get(kind, 'TEXT'))}"
+
+
+def _describe(parameter: Parameter) -> str:
+    choices, limits = _list_choices(_get_value_type(parameter)), format_range(parameter.min, parameter.max)
+    sentences = [
+        parameter.help,
+        choices and f"One of {format_codes(choices)}.",
+        limits and f"{limits.capitalize()}.",
+        parameter.multiple and "May be repeated.",
+    ]
+    return " ".join(filter(None, sentences))
+
+
+def _get_value_type(parameter: Parameter) -> Any:  # noqa: ANN401 - a type annotation
+    """Return the type of one value, without ``list`` and ``None``."""
+    kind = parameter.type_descriptor.annotation
+    while get_args(kind) and get_origin(kind) is not Literal:
+        kind = next(argument for argument in get_args(kind) if argument is not NoneType)
+    return kind
+
+
+def _list_choices(kind: object) -> list[object]:
+    if isinstance(kind, type) and issubclass(kind, Enum):
+        return [member.value for member in kind]
+    return list(get_args(kind))
+
+
+def _format_default(parameter: Parameter) -> str:
+    default = parameter.default
+    if parameter.required:
+        return "required"
+    if getattr(parameter, "is_flag", False):
+        return "on" if default else ""
+    if isinstance(default, datetime):
+        default = default.date()
+    return f"`{default.value if isinstance(default, Enum) else default}`" if default else ""

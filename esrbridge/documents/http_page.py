@@ -1,0 +1,51 @@
+"""Generates ``docs/http.md`` from the OpenAPI documents and the access rules."""
+
+from collections.abc import Mapping
+from typing import Final
+
+from esrbridge.documents.markdown import format_codes, render_page, render_table
+from services.console.web.access import rights
+from services.ingest.main import SENDER_ROUTES
+from shared.common.json_types import Json
+
+_CALLERS: Final = (
+    ("anyone", "No token is needed."),
+    ("shared token", "`ESRBRIDGE_API_TOKEN`, which is for the services themselves and opens every trust."),
+    ("sender token", "A token under the trust's `senders`."),
+    ("a role", "A token under `console.tokens` with this role at the trust."),
+)
+
+
+def render_http(documents: Mapping[str, Json]) -> str:
+    """Return the page, given each service's OpenAPI document."""
+    blocks = [
+        "Send tokens as `Authorization: Bearer TOKEN`. [access.md](access.md) explains them.",
+        render_table(("Caller", "Meaning"), _CALLERS),
+    ]
+    for service, document in documents.items():
+        rows = [
+            (
+                f"`{method.upper()} {path}`",
+                _describe_callers(service, method.upper(), path) if operation.get("security") else "anyone",
+                operation.get("description", operation["summary"]).partition("\n\n")[0],
+            )
+            for path, methods in document["paths"].items()
+            for method, operation in methods.items()
+        ]
+        blocks += [
+            f"## {service}",
+            f"[openapi/{service}.json](openapi/{service}.json) has the parameters and responses.",
+            render_table(("Route", "Caller", "Purpose"), rows),
+        ]
+    return render_page("HTTP routes", "the OpenAPI documents and the access rules", blocks)
+
+
+def _describe_callers(service: str, method: str, path: str) -> str:
+    if service == "ingest" and (method, path) in SENDER_ROUTES:
+        return "shared token, sender token"
+    right = rights.API.get((method, path)) if service == "console" else None
+    if right is None or "{vpd}" not in path:
+        return "shared token"
+    roles = [role for role, granted in rights.ROLES.items() if right in granted]
+    accepts_shared_token = not set(roles).isdisjoint(rights.BRIDGE_TOKEN_ROLES)
+    return ("shared token, " if accepts_shared_token else "") + format_codes(roles)

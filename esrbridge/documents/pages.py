@@ -1,0 +1,52 @@
+"""Lists and writes every generated file of ``docs/``."""
+
+import json
+from pathlib import Path
+from typing import Final
+
+from esrbridge.documents import event_pages
+from esrbridge.documents.asyncapi import asyncapi
+from esrbridge.documents.cli_page import render_cli
+from esrbridge.documents.codes import as_markdown
+from esrbridge.documents.file_formats import as_document
+from esrbridge.documents.http_page import render_http
+from esrbridge.documents.metrics_page import render_metrics
+from esrbridge.documents.openapi import build_openapi
+from esrbridge.documents.queues_page import render_queues
+from esrbridge.documents.settings_page import render_settings
+from shared.db.releases import SERVICES
+
+GENERATED_FOLDERS: Final = ("events", "openapi")
+"""The folders that hold nothing but generated files."""
+
+
+def render_all() -> dict[str, str]:
+    """Return the content of each generated file, keyed by its path in ``docs/``."""
+    openapi = {service: build_openapi(service) for service in SERVICES}
+    return {
+        "cli.md": render_cli(),
+        "settings.md": render_settings(),
+        "metrics.md": render_metrics(),
+        "queues.md": render_queues(),
+        "http.md": render_http(openapi),
+        "codes.md": as_markdown(),
+        "file-formats.md": as_document(),
+        "asyncapi.json": _to_json(asyncapi()),
+        **{f"openapi/{service}.json": _to_json(document) for service, document in openapi.items()},
+        **{f"events/{name}": text for name, text in event_pages.render_pages().items()},
+    }
+
+
+def write_all(docs: Path) -> None:
+    """Write the generated files, and delete those of removed events and services."""
+    pages = {docs / name: text for name, text in render_all().items()}
+    for folder in GENERATED_FOLDERS:
+        (docs / folder).mkdir(parents=True, exist_ok=True)
+        for path in set((docs / folder).iterdir()) - pages.keys():
+            path.unlink()
+    for path, text in pages.items():
+        path.write_text(text, encoding="utf-8")
+
+
+def _to_json(document: object) -> str:
+    return json.dumps(document, indent=2) + "\n"
