@@ -13,10 +13,12 @@ from rich.markup import escape
 from rich.progress import Progress
 
 from esrbridge.documents.codes import advice
+from esrbridge.reports.differences import format_differences, summarise_differences
 from shared.common.counts import format_count
 from shared.errors import ConfigurationError
+from shared.esr.differences.scan import find_differences
 from shared.esr.faults import Fault, FileCode
-from shared.esr.profile import Profile, load_profile
+from shared.esr.profile import Profile, list_profiles, load_profile
 from shared.esr.validate import Validation, validate_file
 from shared.formats.parsing.names import is_ignored_name
 from shared.lms.files import LmsProfile, LmsValidation, is_lms_profile, load_lms_profile, validate_lms_file
@@ -92,11 +94,13 @@ def _create_checker(name: str, vpd: str | None, bars: Progress) -> Callable[[Pat
     if is_lms_profile(name):
         lms = load_lms_profile(name)
         return lambda file, reporter: _check_lms(file, lms, vpd, bars, reporter)
-    esr = load_profile(name)
-    return lambda file, reporter: _check_esr(file, esr, vpd, bars, reporter)
+    esr, built_in = load_profile(name), name if name in list_profiles() else ""
+    return lambda file, reporter: _check_esr(file, esr, vpd, bars, reporter, built_in=built_in)
 
 
-def _check_esr(file: Path, profile: Profile, vpd: str | None, bars: Progress, reporter: ValidationReporter) -> bool:
+def _check_esr(
+    file: Path, profile: Profile, vpd: str | None, bars: Progress, reporter: ValidationReporter, *, built_in: str
+) -> bool:
     reporter.begin(file.name)
     task = bars.add_task(escape(file.name), total=None)
 
@@ -105,9 +109,10 @@ def _check_esr(file: Path, profile: Profile, vpd: str | None, bars: Progress, re
 
     try:
         validation = validate_file(file, profile, on_fault=reporter.report_error, vpd=vpd, progress=progress)
+        differences = find_differences(file, profile, validation.structure, validation.fault_counts)
     finally:
         bars.remove_task(task)
-    reporter.end(_result(file, profile.name, validation))
+    reporter.end(_result(file, profile.name, validation) | summarise_differences(differences, built_in))
     return validation.status == "valid"
 
 
@@ -160,6 +165,10 @@ class TextReporter:
         more = sum(result.get("faults_by_code", {}).values()) - self._printed_errors
         if more > 0:  # a file that becomes unreadable has no counts
             typer.echo(f"  and {format_count(more, 'more error')}")
+        if result.get("differences"):
+            typer.echo(
+                "\n".join(["Differences from the profile (--summary prints only these):", *format_differences(result)])
+            )
         text = result["reason"] if "reason" in result else _describe_records(result)
         typer.echo(f"{result['file']}: {result['status']}, {text}")
 

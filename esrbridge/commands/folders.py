@@ -106,22 +106,38 @@ def validate(
     vpd: Annotated[str, typer.Option(help="VPD of the trust that the file must belong to.")] = "",
     json_: JsonOption = False,
     max_faults: Annotated[int, typer.Option(min=0, help="Maximum errors per file with --json.")] = DEFAULT_MAX_ERRORS,
+    summary: Annotated[
+        bool,
+        typer.Option("--summary", help="Print only how ESR files differ from the profile. It holds no personal data."),
+    ] = False,
 ) -> None:
     """Check files offline without changing anything. Lists each error with its line, column, code and remedy.
 
     Needs no bridge.yaml. Checks the name, header, columns and trailer, then every record, even if the whole file would
     be refused. In a folder, it lists what the bridge would skip and continues after an unreadable file. The exit code
     is 0 if all files are valid.
+
+    For ESR files, it also summarises the differences by record type and column, and suggests a profile that accepts
+    them. The output of --summary can be shared outside the trust.
     """
     from rich.progress import Progress
 
+    from esrbridge.reports.differences import SummaryReporter
     from esrbridge.validation import JsonReporter, TextReporter, validate_path
+    from shared.errors import ConfigurationError
+    from shared.lms.files import is_lms_profile
 
     screen, is_terminal = Console(stderr=True), sys.stdout.isatty()
     hidden = json_ or not screen.is_terminal
     # Errors are printed while the progress bar is shown. On a shared terminal, the bar is redrawn below each line.
     with exit_on_error(), Progress(console=screen, transient=True, disable=hidden, redirect_stdout=is_terminal) as bars:
-        if json_:
+        if summary:
+            if is_lms_profile(profile):
+                raise ConfigurationError("--summary is for ESR files. Leave it out to check a file from the LMS")
+            shareable = SummaryReporter(as_json=json_, many=path.is_dir())
+            is_valid = validate_path(path, profile, vpd or None, bars, shareable)
+            shareable.close()
+        elif json_:
             as_json = JsonReporter(many=path.is_dir(), max_faults=max_faults)
             is_valid = validate_path(path, profile, vpd or None, bars, as_json)
             as_json.close()

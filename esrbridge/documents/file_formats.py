@@ -3,10 +3,12 @@
 import re
 from collections.abc import Iterable, Mapping, Sequence
 from datetime import date
-from importlib import resources
+from string import Template
 from textwrap import fill
 from typing import Final
 
+from esrbridge.documents.markdown import read_template
+from shared.esr.differences.record_types import MIN_EVIDENCE_LINES
 from shared.esr.framing import MAX_PARTS
 from shared.esr.lines import MAX_LINE_BYTES
 from shared.esr.profile import Profile, load_profile
@@ -37,8 +39,11 @@ _TYPES: Final = {
 
 def as_document() -> str:
     """Return the document."""
-    introduction = resources.files("esrbridge.documents").joinpath("file_formats.md").read_text(encoding="utf-8")
-    lines = [introduction.format(parts=MAX_PARTS, kilobytes=MAX_LINE_BYTES // 1024)]
+    introduction = Template(read_template("file_formats.md"))
+    lines = [
+        introduction.substitute(parts=MAX_PARTS, kilobytes=MAX_LINE_BYTES // 1024, evidence=MIN_EVIDENCE_LINES),
+        "",
+    ]
     lines += ["## How to read the tables", "", *_table(("Type", "Content"), _coded(_TYPES))]
     lines += _table(("Use", "Meaning"), _coded(_USES))
     for name in PROFILES:

@@ -9,25 +9,28 @@ from dataclasses import dataclass
 from datetime import date
 from functools import lru_cache
 from importlib import resources
+from importlib.resources.abc import Traversable
 from pathlib import Path
 
 from shared.errors import ConfigurationError
 from shared.esr.rows import RowFormat
 from shared.esr.specification.control import Control, TrailerCount, read_control
+from shared.esr.specification.extension import EXTENDS, require_complete
 from shared.esr.specification.file_names import FileNames, read_file_names
 from shared.esr.specification.kinds import read_kinds
 from shared.esr.specification.layout import Column, FileName, Kind, RecordLayout, ValueList
 from shared.esr.specification.parts import read_lists, read_records
+from shared.esr.specification.record_edits import extend_profile
 from shared.esr.specification.syntax import Syntax, read_syntax
 from shared.esr.specification.yaml_source import Section, parse_yaml
 from shared.formats.file_snapshot import read_snapshot_or_file
 from shared.formats.parsing.text import NotTextError
 
-__all__ = ["Column", "FileName", "Kind", "Profile", "RecordLayout", "ValueList", "load_profile"]
+__all__ = ["Column", "FileName", "Kind", "Profile", "RecordLayout", "ValueList", "list_profiles", "load_profile"]
 
 _SETTINGS = (
     "profile", "profile_version", "standing", "borrowed_from", "physical", "file_name", "kinds", "control", "records",
-    "kinds_records", "lists", "routing",
+    "kinds_records", "lists", "routing", EXTENDS,
 )  # fmt: skip
 
 
@@ -83,7 +86,7 @@ class Profile:
 
 
 def load_profile(name_or_path: str | Path) -> Profile:
-    """Load a profile by its built-in name (``esr-cstf``) or from a YAML file.
+    """Load a profile by its built-in name (``esr-cstf``) or from a YAML file, which may extend a built-in one.
 
     A string with a slash or ending in ``.yaml`` or ``.yml`` is a path. Raises ConfigurationError naming the mistake and
     its location.
@@ -104,12 +107,25 @@ def _parse_profile(text: str, location: str) -> Profile:
 
     The cache is keyed by content, so an edited file is parsed again.
     """
-    return _build_profile(parse_yaml(text, location))
+    source = parse_yaml(text, location)
+    if EXTENDS in source:
+        source = extend_profile(source, {name: _read_built_in(name) for name in list_profiles()})
+    require_complete(source, "profile")
+    return _build_profile(source)
+
+
+def list_profiles() -> list[str]:
+    """Return the names of the built-in profiles."""
+    return sorted(_list_built_in_files())
+
+
+def _list_built_in_files() -> dict[str, Traversable]:
+    folder = resources.files("shared.esr.profiles")
+    return {entry.name.removesuffix(".yaml"): entry for entry in folder.iterdir() if entry.name.endswith(".yaml")}
 
 
 def _read_built_in(name: str) -> str:
-    folder = resources.files("shared.esr.profiles")
-    files = {entry.name.removesuffix(".yaml"): entry for entry in folder.iterdir() if entry.name.endswith(".yaml")}
+    files = _list_built_in_files()
     if name not in files:
         known = ", ".join(sorted(files))
         raise ConfigurationError(f"Unknown built-in profile {name!r}. Use one of {known}, or the path of a YAML file.")

@@ -2,7 +2,7 @@
 
 import re
 from collections.abc import Collection, Iterator
-from typing import Final, cast
+from typing import Any, Final, cast
 
 from shared.errors import ConfigurationError
 from shared.formats.parsing.yaml_reader import InvalidYamlError, read_yaml
@@ -31,6 +31,10 @@ class Section:
 
     def __contains__(self, key: str) -> bool:
         return key in self._values
+
+    def to_dict(self) -> dict[str, Any]:
+        """Return the mapping itself, not a copy."""
+        return self._values
 
     def only(self, allowed: Collection[str]) -> None:
         """Reject unknown keys, which are usually typos."""
@@ -104,6 +108,8 @@ def parse_yaml(text: str, place: str) -> Section:
         raise ConfigurationError(f"{place} is not valid YAML: {error.text}.") from error
     for duplicate in document.duplicates:
         raise ConfigurationError(f"{place}: {duplicate.place[-1]} {duplicate.text}. {duplicate.remedy}")
+    if document.data is None:
+        raise ConfigurationError(f'{place} is empty. It must be a mapping of settings, such as "extends: esr-cstf".')
     return Section(place, document.data)
 
 

@@ -1,5 +1,6 @@
 """Reads hand-written YAML, keeping scalars as text and tracking each setting's line."""
 
+import re
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 from typing import Any, Final
@@ -8,6 +9,9 @@ import yaml
 
 KeyPath = tuple[int | str, ...]
 """The path to a setting: keys and list indexes."""
+
+_MISPLACED_NBSP: Final = re.compile(r" *(?:-|(?:- +)?[\w-]+:)?\xa0")
+"""A non-breaking space where YAML needs a space: in the indentation, or after a dash or a key."""
 
 
 class InvalidYamlError(ValueError):
@@ -98,6 +102,12 @@ def _describe_error(error: yaml.MarkedYAMLError, lines: list[str]) -> InvalidYam
         source_line = lines[mark.line] if mark.line < len(lines) else ""
         if "\t" in source_line[: len(source_line) - len(source_line.lstrip())]:
             return InvalidYamlError(f"line {mark.line + 1} is indented with a tab. Use spaces", mark.line + 1)
+        if source_line.lstrip().startswith("```"):
+            return InvalidYamlError(f"line {mark.line + 1} is a Markdown code fence. Delete it", mark.line + 1)
+    # The parser may fail on a later line than the one with the invisible character.
+    for number, line in enumerate(lines[: marks[0].line + 1] if marks else (), start=1):
+        if _MISPLACED_NBSP.match(line):
+            return InvalidYamlError(f"line {number} contains a non-breaking space. Use an ordinary space", number)
     if not marks:
         return InvalidYamlError("it cannot be parsed", 0)
     return InvalidYamlError(f"check line {marks[0].line + 1}, column {marks[0].column + 1}", marks[0].line + 1)

@@ -13,10 +13,12 @@ from typing import Final, Literal, cast, get_args
 from zoneinfo import ZoneInfo
 
 from shared.errors import ConfigurationError
+from shared.esr.specification.extension import EXTENDS, require_complete
 from shared.esr.specification.yaml_source import Section, parse_yaml
 from shared.formats.file_snapshot import read_snapshot_or_file
 from shared.formats.parsing.headings import ExtraColumnPolicy, Heading, Headings
 from shared.formats.parsing.text import NotTextError
+from shared.lms.files.extension import extend_lms_profile
 from shared.lms.files.patterns import has_month_first, read_formats, read_time_zone
 from shared.lms.files.subjects import HISTORY, PLACEMENT_FIELDS, STATUSES, SUBJECTS, Subject
 
@@ -45,6 +47,7 @@ _SETTINGS: Final = (
     "ignore_rows_without",
     "subject",
     "statuses",
+    EXTENDS,
 )
 
 
@@ -120,7 +123,8 @@ def is_lms_profile(name_or_path: str | Path) -> bool:
     """Return whether this is a completion file profile, not an ESR one. Raises ConfigurationError."""
     if not _is_path(name_or_path):
         return name_or_path in _read_built_in_profiles()
-    return "lms_profile" in _load_source(name_or_path)
+    source = _load_source(name_or_path, "Profile")
+    return "lms_profile" in source or (EXTENDS in source and source.raw(EXTENDS) in list_lms_profiles())
 
 
 def load_lms_profile(name_or_path: str | Path) -> LmsProfile:
@@ -129,7 +133,10 @@ def load_lms_profile(name_or_path: str | Path) -> LmsProfile:
     A string with a slash or ending in ``.yaml`` or ``.yml`` is a path. Raises ConfigurationError naming the mistake and
     its location.
     """
-    return _build_profile(_load_source(name_or_path))
+    source = _load_source(name_or_path)
+    if EXTENDS in source:
+        source = extend_lms_profile(source, _read_built_in_profiles())
+    return _build_profile(source)
 
 
 def completions_profile(name_or_path: str) -> LmsProfile:
@@ -168,8 +175,8 @@ def _read_built_in_profiles() -> dict[str, str]:
     return {entry.name.removesuffix(".yaml"): entry.read_text(encoding="utf-8") for entry in files}
 
 
-def _load_source(name_or_path: str | Path) -> Section:
-    location = f"Completion profile {name_or_path}"
+def _load_source(name_or_path: str | Path, kind: str = "Completion profile") -> Section:
+    location = f"{kind} {name_or_path}"
     if not _is_path(name_or_path):
         known = _read_built_in_profiles()
         if name_or_path not in known:
@@ -186,6 +193,7 @@ def _load_source(name_or_path: str | Path) -> Section:
 
 def _build_profile(source: Section) -> LmsProfile:
     source.only(_SETTINGS)
+    require_complete(source, "lms_profile")
     file, times, columns = source.section("file"), source.section("times"), source.section("columns")
     file.only(("encoding", "delimiter", "quote", "further_columns"))
     subject = SUBJECTS[source.one_of("subject", tuple(SUBJECTS), "completions")]

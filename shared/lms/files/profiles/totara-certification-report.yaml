@@ -1,5 +1,5 @@
 # The CSV export of a Totara report on certification completion. Column headings are whatever the report's owner
-# typed: give the report these headings, or copy this file and write yours into it. Such a report tells everything anew
+# typed: give the report these headings, or write yours into a profile that extends it. Such a report tells everything anew
 # each time; of its rows those are taken that are new or different, and who is in it no more is told of once.
 lms_profile: totara-certification-report
 profile_version: "2"

@@ -1,0 +1,136 @@
+"""Reads a file once, in bounded memory, and lists its differences from a profile."""
+
+from collections import Counter
+from collections.abc import Collection, Iterator
+from dataclasses import replace
+from pathlib import Path
+from typing import Final
+
+from shared.errors import FileRefusedError
+from shared.esr.differences.model import Difference, ProfileChange
+from shared.esr.differences.record_types import UnknownTypes
+from shared.esr.differences.values import VALUE_CODES, InvalidValues
+from shared.esr.differences.widths import ColumnCounts
+from shared.esr.faults import FaultList, FileCode, RecordCode
+from shared.esr.framing import DATA, Form, Frame, read_rows
+from shared.esr.header import read_header
+from shared.esr.lines import open_content
+from shared.esr.profile import Profile, list_profiles, load_profile
+from shared.esr.specification.layout import Kind
+from shared.esr.structure import Structure
+
+_LAYOUT_CODES: Final = VALUE_CODES | {
+    FileCode.F001, FileCode.F002, FileCode.F005, FileCode.F009, FileCode.F010, RecordCode.R105, RecordCode.R111,
+}  # fmt: skip
+_DELIMITERS: Final = "~|,;^\t"
+_START_BYTES: Final = 16
+
+
+def find_differences(path: Path, profile: Profile, structure: Structure, codes: Collection[str]) -> list[Difference]:
+    """Return the differences of a file whose validation found errors with these codes. Raises OSError."""
+    if _LAYOUT_CODES.isdisjoint(codes) or FileCode.F020 in codes:
+        return []
+    built_in = [load_profile(name) for name in list_profiles()]
+    differences = []
+    if structure.name is None:
+        misnamed = Difference("file_name", 1, profile.names.form, "another name", advice="Set file_name in a profile.")
+        if other := next((candidate for candidate in built_in if _accepts_name(candidate, path.name)), None):
+            return [replace(misnamed, found=other.names.form, advice=f"Use --profile {other.name}.")]
+        differences.append(misnamed)
+    # A misnamed file is still compared, as the kind that allows the most record types.
+    kind = structure.kind or max(profile.kinds.values(), key=lambda candidate: len(candidate.records))
+    if delimiter := _find_other_delimiter(path, profile, kind):
+        change = ProfileChange(("physical", "delimiter"), delimiter)
+        return [*differences, Difference("delimiter", 1, repr(profile.delimiter), repr(delimiter), changes=(change,))]
+    scan = _Scan(profile, kind, {code for candidate in built_in for code in candidate.records})
+    scan.read(path)
+    return [*differences, *scan.compare_control_lines(structure), *scan.compare_records()]
+
+
+def _accepts_name(profile: Profile, name: str) -> bool:
+    try:
+        profile.parse_file_name(name)
+    except FileRefusedError:
+        return False
+    return True
+
+
+def _find_other_delimiter(path: Path, profile: Profile, kind: Kind) -> str:
+    with open_content(path) as file:
+        start = file.read(_START_BYTES).decode("iso-8859-1")
+    header = profile.records[kind.header].code
+    return next((sign for sign in _DELIMITERS if sign != profile.delimiter and start.startswith(header + sign)), "")
+
+
+class _Scan:
+    def __init__(self, profile: Profile, kind: Kind, public_codes: Collection[str]) -> None:
+        self._profile = profile
+        self._kind = kind
+        self._unknown = UnknownTypes(profile, kind, public_codes)
+        self._values = InvalidValues(profile)
+        self._widths = {name: ColumnCounts(profile, name) for name in (*kind.records, kind.header)}
+        self._totals: Counter[str] = Counter()
+        self._checked_rows = 0
+        self._data_rows = 0
+        self._controls: dict[Form, bytes] = {}
+
+    def read(self, path: Path) -> None:
+        profile = self._profile
+        with open_content(path) as file:
+            for form, code, body, line, _, _ in read_rows(file, Frame(profile, self._kind)):
+                self._unknown.add(form, code, body)
+                if form not in DATA:
+                    self._controls.setdefault(form, body)
+                    continue
+                self._data_rows += 1
+                if form in (Form.RECORD, Form.BROKEN, Form.MISCOUNTED):
+                    name, row = code.decode("ascii"), body.decode(profile.encoding, "replace")
+                    self._totals[name] += 1
+                    if form is Form.MISCOUNTED:
+                        self._widths[name].add(row)
+                        continue
+                    self._checked_rows += 1
+                    fields, faults = profile.rows[name].read(row, line)
+                    if faults:
+                        self._values.add(name, fields, faults)
+
+    def compare_control_lines(self, structure: Structure) -> Iterator[Difference]:
+        yield from self._compare_header(structure)
+        _, _, count = self._controls.get(Form.TRAILER, b"").partition(self._profile.delimiter.encode("ascii"))
+        counted = self._profile.trailer_count
+        for other, number in (("data_records", self._data_rows), ("all_lines", self._data_rows + 2)):
+            if (
+                counted not in (other, "ignore")
+                and count.isdigit()
+                and count.lstrip(b"0") == (b"%d" % number).lstrip(b"0")
+            ):
+                change = ProfileChange(("control", "trailer_count"), other)
+                yield Difference("trailer_count", 1, f"a count of {counted}", f"a count of {other}", changes=(change,))
+
+    def _compare_header(self, structure: Structure) -> Iterator[Difference]:
+        profile, name = self._profile, self._kind.header
+        body = self._controls.get(Form.HEADER)
+        if body is None:
+            yield Difference("header", 1, f"a line of type {profile.records[name].code}", "none")
+            return
+        row = body.decode(profile.encoding, "replace")
+        if row.count(profile.delimiter) + 1 != len(profile.records[name].columns):
+            self._widths[name].add(row)
+            yield from self._widths[name].list_differences(1)
+        elif structure.name is not None:
+            faults = FaultList(len(profile.records[name].columns))
+            read_header(profile, structure.name, self._kind, body, 1, faults)
+            for fault in faults.listed:
+                if fault.code == FileCode.F009:
+                    versions, advice = " or ".join(profile.interface_versions), "Set control.interface_versions."
+                    yield Difference("header", 1, versions, "another version", name, fault.column or "", 1, advice)
+                elif fault.code == FileCode.F002:
+                    pattern, advice = profile.syntax.timestamps.pattern, "Check physical.timestamp and null_timestamp."
+                    yield Difference("date_form", 1, pattern, "another form", name, fault.column or "", 1, advice)
+
+    def compare_records(self) -> Iterator[Difference]:
+        for name in self._profile.records:
+            if total := self._totals[name]:
+                yield from self._widths[name].list_differences(total)
+                yield from self._values.list_differences(name, total, self._checked_rows)
+        yield from self._unknown.list_differences()
