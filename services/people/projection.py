@@ -8,7 +8,7 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.people import org_units, restriction_store
 from services.people.derivation.hierarchy import OrgUnits
-from services.people.derivation.result import DerivationRules, referenced_org_units
+from services.people.derivation.result import DerivationRules, DerivedPerson, referenced_org_units
 from services.people.deriver import PersonDeriver
 from services.people.domain import derive_person
 from services.people.schema import SCHEMA
@@ -28,7 +28,20 @@ class Projection:
 
     def derive(self, person_id: str, day: date) -> Person:
         """Return a person as of ``day``."""
-        return derive_person(person_id, self.facts.get(person_id, ()), day, self.units, self.rules).person
+        return self._derive(person_id, day).person
+
+    def find_first_day(self, person_id: str, earliest: date) -> tuple[date, Person] | None:
+        """Return the first day from ``earliest`` on which someone works for the trust, and the person on that day."""
+        day: date | None = earliest
+        while day:
+            derived = self._derive(person_id, day)
+            if derived.person.state in ("employee", "non_staff"):
+                return day, derived.person
+            day = derived.due
+        return None
+
+    def _derive(self, person_id: str, day: date) -> DerivedPerson:
+        return derive_person(person_id, self.facts.get(person_id, ()), day, self.units, self.rules)
 
 
 class PersonProjector:

@@ -149,10 +149,20 @@ def test_no_page_shows_a_link_that_the_role_cannot_follow(url: str, account: str
             targets = re.findall(
                 r'<a [^>]*href="(/[^"#]*)|<form [^>]*action="(/trusts[^"]*)" method="get"', response.text
             )
-            for link in {html.unescape("".join(target)) for target in targets} - seen if is_page else ():
+            for link in sorted({html.unescape("".join(target)) for target in targets} - seen) if is_page else ():
                 seen.add(link)
                 kind = re.sub(r"(?<=/)[^/?]*\d[^/?]*|(?<==)[^&]*", "", link)
                 kinds[kind] += 1
-                if kinds[kind] == 1:  # one page of each kind is enough, because rights belong to routes
+                # Rights belong to routes, so one page of each kind is enough. A manager's also depend on the person.
+                if kinds[kind] == 1 or (account == "manager" and re.fullmatch(rf"{PEOPLE}/\w+", link)):
                     pending.append((link, path))
     assert len(seen) > 3
+
+
+def test_a_manager_can_open_every_starter_in_their_list(url: str) -> None:
+    with sign_in(url, "manager") as manager:
+        page = manager.get(f"/trusts/{VPD}/starters").text
+        statuses = {
+            name: manager.get(link).status_code for link, name in re.findall(f'"({PEOPLE}/\\w+)">([^<]+)', page)
+        }
+    assert statuses == {"Eve Startley": 200, "Fred Futureson": 200}

@@ -1,5 +1,6 @@
-"""Loads people for search results and profiles, including those whose first record is dated in the future."""
+"""Loads people for search results and profiles, including those whose hire is dated in the future."""
 
+from datetime import date
 from typing import Final
 
 import msgspec
@@ -10,6 +11,9 @@ from services.people.projection import PersonProjector
 from shared.events import Person
 
 _PERSON: Final = msgspec.json.Decoder(Person)
+
+_WORKING_STATES: Final = ("employee", "non_staff")
+_POST_FIELDS: Final = ("jobs", "position_name", "organisation_id", "organisation_name", "staff_group", "job_role")
 
 _PEOPLE: Final = text(
     "SELECT CAST(p.person AS text), p.due FROM unnest(CAST(:people AS text[])) AS t(person_id) CROSS JOIN LATERAL ("
@@ -22,17 +26,25 @@ async def load_people(
 ) -> dict[str, Person]:
     """Return those of these people who exist, by person ID.
 
-    Someone whose first record has not begun is stored without details, and gets those of their first day.
+    Someone whose hire is dated ahead gets the post of their first day, as in the list of starters. Until then they
+    are stored without a post, or without any details.
     """
     rows = await connection.execute(_PEOPLE, {"vpd": vpd, "people": person_ids})
     stored = [(_PERSON.decode(person), due) for person, due in rows]
     people = {person.person_id: person for person, _ in stored}
-    if first_days := {person.person_id: due for person, due in stored if due and person.state == "unknown"}:
-        projection = await projector.load(connection, vpd, first_days)
-        for person_id, day in first_days.items():
-            if (person := projection.derive(person_id, day)).state in ("employee", "non_staff"):
-                people[person_id] = msgspec.structs.replace(person, state="unknown", projected_hire_date=str(day))
+    if changes := {person.person_id: due for person, due in stored if due and person.state not in _WORKING_STATES}:
+        projection = await projector.load(connection, vpd, changes)
+        for person_id, due in changes.items():
+            if start := projection.find_first_day(person_id, due):
+                people[person_id] = _add_first_day(people[person_id], *start)
     return people
+
+
+def _add_first_day(today: Person, day: date, hired: Person) -> Person:
+    if today.state == "unknown":
+        return msgspec.structs.replace(hired, state="unknown", projected_hire_date=str(day))
+    post = {name: getattr(hired, name) for name in _POST_FIELDS}
+    return msgspec.structs.replace(today, projected_hire_date=str(day), **post)
 
 
 def is_future_dated(person: Person) -> bool:
