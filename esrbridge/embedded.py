@@ -223,6 +223,7 @@ async def open_bridge(
     *,
     site: DriverFactory = create_drivers,
     chaos: Chaos | None = None,
+    settle_seconds: float = 0.0,
 ) -> AsyncIterator[Bridge]:
     """Start PostgreSQL in ``folder/state``, migrate it and connect all services to an in-memory broker."""
     state = folder / STATE
@@ -254,6 +255,7 @@ async def open_bridge(
                     files=folder,
                     archive=archive_of(folder),
                     embedded=True,
+                    settle_seconds=settle_seconds,
                     peers=connect_peer,
                 )
                 for name, engine in engines.items()

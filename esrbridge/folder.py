@@ -1,6 +1,5 @@
-"""A one-shot folder's layout, lock and clock."""
+"""A one-shot folder's layout, log and clock."""
 
-import fcntl
 import os
 from collections.abc import Iterator
 from contextlib import contextmanager
@@ -71,22 +70,6 @@ def _format_vpds(config: BridgeConfig) -> str:
     named = [trust.vpd for trust in config.trusts[:MAX_LISTED_TRUSTS]]
     more = len(config.trusts) - len(named)
     return ", ".join(named) + (f" and {more} more" if more else "")
-
-
-@contextmanager
-def lock_folder(folder: Path) -> Iterator[None]:
-    """Lock a folder against other commands, which have their own brokers and would miss this one's messages.
-
-    The operating system releases the lock however the process ends. Raises ConfigurationError.
-    """
-    state = folder / STATE
-    state.mkdir(parents=True, exist_ok=True)
-    with (state / "lock").open("a") as file:
-        try:
-            fcntl.flock(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
-        except BlockingIOError:
-            raise ConfigurationError(f"another command is using {folder}. Try again when it has finished") from None
-        yield
 
 
 @contextmanager

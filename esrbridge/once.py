@@ -9,7 +9,8 @@ from typing import Any
 from rich.console import Console
 
 from esrbridge.embedded import Bridge, open_bridge
-from esrbridge.folder import CONFIG, NOW, STATE, clock_at, lock_folder, log_file
+from esrbridge.folder import CONFIG, NOW, STATE, clock_at, log_file
+from esrbridge.folder_lock import lock_folder
 from esrbridge.lms import embedded_site
 from esrbridge.notifications import create_notifier
 from esrbridge.progress import progress_bars

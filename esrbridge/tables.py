@@ -7,7 +7,8 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import TypeVar
 
-from esrbridge.folder import CONFIG, STATE, lock_folder, log_file
+from esrbridge.folder import CONFIG, STATE, log_file
+from esrbridge.folder_lock import lock_folder
 from esrbridge.local.postgres import postgres
 from shared.common.clock import Clock
 from shared.config import BridgeConfig, load_config

@@ -199,7 +199,6 @@ an incident. Resolve them using the runbook in docs/operating.md. Files that oth
     esrbridge status {folder}              or any other esrbridge command, with {folder} as the target
     python -m esrbridge.console {folder} --now {NOW}     the console, at http://127.0.0.1:8106
 
-The console and a command cannot use the folder at the same time. Stop one before you start the other.
 Give a reason for each action. To see what is left to do, run `python -m esrbridge.drill {folder} --check`.
 
 {tasks}

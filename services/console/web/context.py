@@ -16,6 +16,7 @@ from services.console.attention import SettingsErrors, create_issue_check
 from services.console.issues.collection import AttentionReport, collect_issues
 from services.console.web import formatting, navigation, uploads
 from services.console.web.access.demo import DemoAccounts
+from services.console.web.access.local_link import SignInLinks
 from services.console.web.access.oidc import IdentityProvider
 from services.console.web.access.rights import PAGES, Caller, OpenAccess, Right
 from services.console.web.access.sessions import Session, SessionStore, hash_secret
@@ -55,6 +56,10 @@ class ConsoleContext:
     provider: IdentityProvider | None = None
     demo: DemoAccounts | None = None
     """Local accounts, used only in the demo."""
+    links: SignInLinks | None = None
+    """One-time links, used only by a folder's console."""
+    is_fictional: bool = False
+    """Whether every page says that the data is invented."""
     faults: SettingsErrors = dict
     """Settings errors by trust; the key ``files`` holds those that belong to no trust."""
     person_ids: dict[str, dict[str, str]] = field(default_factory=dict)
@@ -79,8 +84,8 @@ class ConsoleContext:
 
     @property
     def secure(self) -> bool:
-        """Whether cookies are HTTPS-only. The demo runs on localhost, where some browsers need plain HTTP."""
-        return self.demo is None
+        """Whether cookies are HTTPS-only. A folder's console runs on localhost, where some browsers need plain HTTP."""
+        return self.demo is None and self.links is None
 
     def cookie_name(self, name: str) -> str:
         """Return a cookie's full name. The prefix makes browsers reject a cookie set by another host."""
@@ -197,7 +202,7 @@ class PageRequest:
             "csrf": self.csrf,
             "trusts": self._trusts(),
             "here": self.request.url.path,
-            "demo": self.site.demo is not None,
+            "demo": self.site.is_fictional,
         }
         response = HTMLResponse(self.site.templates.get_template(template).render(**frame | variables), status)
         if self.fresh:

@@ -5,6 +5,7 @@ from starlette.types import ASGIApp
 from services.console.peers import create_peer_client
 from services.console.web.access.demo import DemoAccounts
 from services.console.web.access.guard import api_guard, load_api_clients
+from services.console.web.access.local_link import SignInLinks
 from services.console.web.access.sessions import SessionStore
 from services.console.web.app import create_identity_provider, create_pages_app
 from services.console.web.context import ConsoleContext
@@ -43,14 +44,26 @@ def build_pages(context: Context) -> ASGIApp:
     )
 
 
-def build_demo_pages(
+def build_folder_pages(
     config: BridgeConfig,
     work: UnitOfWorkFactory,
     reader: TrustReader,
     clock: Clock,
     client: ServiceClient,
-    accounts: DemoAccounts,
+    sign_in: DemoAccounts | SignInLinks,
+    *,
+    is_fictional: bool,
 ) -> ASGIApp:
-    """Return the pages application for the demo, with local accounts."""
-    sessions = SessionStore(work.engine, config.console.session)
-    return create_pages_app(ConsoleContext(config, work, reader, clock, client, sessions, demo=accounts))
+    """Return the pages application for a folder on the user's own machine."""
+    context = ConsoleContext(
+        config,
+        work,
+        reader,
+        clock,
+        client,
+        SessionStore(work.engine, config.console.session),
+        demo=sign_in if isinstance(sign_in, DemoAccounts) else None,
+        links=sign_in if isinstance(sign_in, SignInLinks) else None,
+        is_fictional=is_fictional,
+    )
+    return create_pages_app(context)

@@ -26,10 +26,16 @@ log = structlog.get_logger(__name__)
 
 
 async def sign_in(context: PageRequest) -> Response:
-    """Show the sign-in page, or redirect a user who is already signed in."""
+    """Show the sign-in page or redeem a one-time link, unless the user is already signed in."""
     if context.session is not None:
         return RedirectResponse(safe_path(context.query_param("next")), 303)
-    return _render_form(context, 200, "")
+    links, code = context.site.links, context.query_param("code")
+    if links is None or not code:
+        return _render_form(context, 200, "")
+    caller = links.redeem(code, [trust.vpd for trust in context.site.config.trusts])
+    if caller is None:
+        return _render_form(context, 403, "This link has been used already, or is from an earlier start.")
+    return await _start_session(context, caller, "/")
 
 
 async def sign_in_locally(context: PageRequest) -> Response:
@@ -136,5 +142,5 @@ async def _count_ip_attempt(context: PageRequest) -> bool:
 def _render_form(context: PageRequest, status: int, problem: str) -> Response:
     path = context.form.get("next") or context.query_param("next")
     site = context.site
-    method = "local" if site.demo else "provider" if site.provider else ""
+    method = "local" if site.demo else "link" if site.links else "provider" if site.provider else ""
     return context.page("frame/sign_in.html", status, next=safe_path(path), problem=problem, way=method)
