@@ -13,7 +13,7 @@ PYTHON := $(RUN)/python
 PYTEST = deploy/local/with-rabbitmq $(PYTHON) -m pytest -n $(WORKERS)
 SOAK := $(RUN)/python -m pytest --timeout 0
 
-.PHONY: help install demo demo-console drill browser test test-system test-rabbitmq-installed coverage test-fast rabbitmq-4 e2e lint types check format docs openapi sbom plugins up bench bench-release bench-national bench-nation bench-week bench-search bench-learning bench-reconcile bench-plan bench-matching crash-points fuzz histories tenants five-years month cluster replicas million big-file faulty-files clean
+.PHONY: help install demo demo-console drill browser test test-system test-rabbitmq-installed coverage test-fast rabbitmq-4 e2e lint types check format docs openapi sbom wheel plugins up bench bench-release bench-national bench-nation bench-week bench-search bench-learning bench-reconcile bench-plan bench-matching crash-points fuzz histories tenants five-years month cluster replicas million big-file faulty-files clean
 
 help: ## list the targets
 	@grep -hE '^[a-z0-9-]+:.*## ' $(MAKEFILE_LIST) | awk -F ':.*## ' '{printf "  make %-15s %s\n", $$1, $$2}'
@@ -92,6 +92,9 @@ openapi: docs
 
 sbom: .venv/.ready ## write a CycloneDX list of the runtime dependencies and browser assets (folder dist/)
 	@$(RUN)/python deploy/build_sbom.py $(UV)
+
+wheel: .venv/.ready ## build the installable package (folder dist/)
+	@$(RUN)/python -m hatchling build --target wheel
 
 plugins: ## build installable zip files of the Moodle and Totara plugins (folder dist/)
 	@python3 deploy/build_plugins.py

@@ -2,13 +2,17 @@
 
 import importlib
 from collections.abc import Iterator, Mapping
-from typing import Any, Final
+from typing import Annotated, Any, Final
 
 import typer
 from typer.core import TyperGroup
 from typer.main import get_command, get_group
 
 COMMANDS: Final = {
+    "init": "setup",
+    "doctor": "setup",
+    "schema": "setup",
+    "console": "setup",
     "once": "folders",
     "status": "folders",
     "acknowledge": "attention",
@@ -103,8 +107,20 @@ def _load_group(name: str) -> object:
 app = typer.Typer(cls=LazyCommandGroup, no_args_is_help=True, pretty_exceptions_enable=False)
 
 
+def _print_version(is_requested: bool) -> None:
+    if is_requested:
+        from importlib.metadata import version  # noqa: PLC0415 - slow to import
+
+        typer.echo(f"esrbridge {version('esrbridge')}")
+        raise typer.Exit
+
+
 @app.callback()
-def main() -> None:
+def main(
+    _: Annotated[
+        bool, typer.Option("--version", callback=_print_version, is_eager=True, help="Print the version and exit.")
+    ] = False,
+) -> None:
     """Synchronise people and training records between ESR and a learning management system."""
 
 

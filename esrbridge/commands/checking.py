@@ -19,7 +19,8 @@ def check(
 ) -> None:
     """Check settings, profiles and secrets without changing anything.
 
-    Lists each error with its file, line and remedy. The exit code is 1 if there are errors.
+    Lists each error with its file, line and remedy. The exit code is 1 if there are errors. It connects to nothing;
+    `esrbridge doctor` tests the connections.
 
     Warnings do not change the exit code. They include two trusts on one LMS site without a shared-site or merger
     agreement, such an agreement between different sites, and an agreement that the other trust does not match.

@@ -16,6 +16,7 @@ from shared.contracts import (
     accounts,
     common,
     compliance,
+    connections,
     console,
     ingest,
     mappings,
@@ -32,6 +33,7 @@ from shared.contracts.operation import AnyOperation, Operation
 
 _INDIRECT: Final[dict[tuple[str, ...], tuple[AnyOperation, ...]]] = {
     ("acknowledge",): (console.ACKNOWLEDGE_ISSUE,),
+    ("doctor",): (connections.CHECK_ALL_CONNECTIONS,),
     ("audit",): (console.LIST_AUDIT_ENTRIES,),
     ("compliance",): (
         compliance.GET_STATISTICS,

@@ -13,6 +13,7 @@ from esrbridge.documents.http_page import render_http
 from esrbridge.documents.metrics_page import render_metrics
 from esrbridge.documents.openapi import build_openapi
 from esrbridge.documents.queues_page import render_queues
+from esrbridge.documents.schema import render_schema
 from esrbridge.documents.settings_page import render_settings
 from shared.db.releases import SERVICES
 
@@ -26,6 +27,7 @@ def render_all() -> dict[str, str]:
     return {
         "cli.md": render_cli(),
         "settings.md": render_settings(),
+        "bridge.schema.json": render_schema(),
         "metrics.md": render_metrics(),
         "queues.md": render_queues(),
         "http.md": render_http(openapi),

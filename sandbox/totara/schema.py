@@ -7,7 +7,7 @@ from pathlib import Path
 from typing import Final
 
 PLUGIN: Final = Path(__file__).parents[2] / "lms-plugins" / "totara" / "webapi" / "external" / "esrbridge.graphqls"
-"""Present only in the source tree; an installed bridge does not need it."""
+"""In the source tree and the wheel. The container image lacks it, so its simulated site has no plugin."""
 
 SDL: Final = """
 scalar core_id

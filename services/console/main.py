@@ -9,6 +9,7 @@ from services.console import attention, handlers
 from services.console.api import make_router
 from services.console.audit_api import make_audit_router
 from services.console.audit_store import AuditStore
+from services.console.connection_checks import make_all_connections_router
 from services.console.dead_letters.age import AgeMonitor
 from services.console.dead_letters.validation import RecordValidator
 from services.console.handlers import ConsoleHandlers
@@ -116,6 +117,7 @@ def _build_routes(
     router.include_router(make_starters_router(client, context.clock))
     router.include_router(make_audit_router(context.reader))
     router.include_router(make_full_resync_router(client))
+    router.include_router(make_all_connections_router(context.config, client))
     router.include_router(make_notifications_router(notices))
     router.include_router(make_attention_router(context, client, check_issues))
     return router

@@ -1,5 +1,6 @@
 """Entry point of the ``ingest`` service (``python -m services.ingest.main``)."""
 
+from functools import partial
 from typing import Final
 
 from fastapi import APIRouter
@@ -15,6 +16,7 @@ from services.ingest.arrival.feed_days_api import make_feed_days_router
 from services.ingest.arrival.inbox_scanner import InboxScanner
 from services.ingest.arrival.upload import add_upload_route
 from services.ingest.checking.admission import AdmissionController, build_policy
+from services.ingest.connection_checks import check_connections
 from services.ingest.esr.files import EsrFileSource
 from services.ingest.handlers import QUEUE, FileAccountant
 from services.ingest.lms.api import add_completion_routes
@@ -35,6 +37,7 @@ from shared.config.trust_profiles import load_profiles
 from shared.lms.files.profile import completions_profile
 from shared.lms.registry import list_feeds
 from shared.messaging.consumer import Consumer
+from shared.platform.connection_checks import make_connections_router
 from shared.platform.republish.republisher import JOB as REPUBLISH_JOB
 from shared.platform.republish.republisher import StateRepublisher
 from shared.platform.scheduler import runner
@@ -104,6 +107,7 @@ def build(context: Context) -> Component:
         routes = APIRouter()
         routes.include_router(add_export_route(router, NAME, context.reader, PERSONAL_DATA))
         routes.include_router(make_feed_days_router(context))
+        routes.include_router(make_connections_router(context.config, partial(check_connections, context.files)))
         return routes
 
     async def start_over() -> int:

@@ -6,8 +6,9 @@ from fastapi import APIRouter
 
 from services.outbound import attention, barriers, handlers, reconcile, scheduled_tasks
 from services.outbound.accounts.api import make_people_router
-from services.outbound.accounts.directory import Directory
+from services.outbound.accounts.directory import make_directory
 from services.outbound.api import make_router
+from services.outbound.connection_checks import check_connections
 from services.outbound.delivery.deliverer import JOB, FileDeliverer
 from services.outbound.handlers import OutboundHandlers
 from services.outbound.learner_api import make_learner_router
@@ -24,9 +25,9 @@ from services.outbound.to_esr.completions import CompletionFileService
 from services.outbound.to_esr.republish import PUBLISHERS
 from services.outbound.trust_reconciler import TrustReconciler
 from shared.config import TrustConfig
-from shared.config.secret_file import create_secret_reader
 from shared.config.trust_profiles import load_profiles
 from shared.messaging.consumer import Consumer
+from shared.platform.connection_checks import make_connections_router
 from shared.platform.republish.republisher import JOB as REPUBLISH_JOB
 from shared.platform.republish.republisher import StateRepublisher
 from shared.platform.scheduler import runner
@@ -36,16 +37,6 @@ from shared.platform.service.runtime import serve
 from shared.platform.subject_access import add_export_route
 
 NAME = "outbound"
-
-
-def make_directory(trust: TrustConfig) -> Directory | None:
-    """Create a trust's LDAP directory client, or return None if it has none. Raises ConfigurationError."""
-    settings = trust.accounts.directory
-    if not settings.url:
-        return None
-    password = create_secret_reader(trust.vpd, settings.password_file)
-    password()
-    return Directory(settings, password)
 
 
 def build(context: Context, site: DriverFactory = create_drivers) -> Component:
@@ -81,6 +72,8 @@ def build(context: Context, site: DriverFactory = create_drivers) -> Component:
         router.include_router(make_reconciliation_router(context.work, context.reader, reconciler))
         router.include_router(make_learner_router(context.reader, context.config))
         router.include_router(make_plan_router(context.work, context.reader, trusts))
+        check = partial(check_connections, site, context.files, context.clock)
+        router.include_router(make_connections_router(context.config, check))
         router.include_router(make_merger_router(context.work, context.reader, context.config))
         return add_export_route(router, NAME, context.reader, PERSONAL_DATA)
 

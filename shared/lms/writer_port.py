@@ -246,6 +246,23 @@ class Channel(Protocol):
         ...
 
 
+@dataclass(frozen=True, slots=True)
+class PluginDescription:
+    """The installed plugin's version and, if it is older than this release's, what it cannot do."""
+
+    version: str
+    limits: str = ""
+
+
+@runtime_checkable
+class PluginDescriber(Protocol):
+    """A driver that works through a plugin in the LMS."""
+
+    async def describe_plugin(self) -> PluginDescription:
+        """Ask the plugin for its version."""
+        ...
+
+
 class Accounts(Channel, Protocol):
     """Account operations."""
 

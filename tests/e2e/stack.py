@@ -178,7 +178,8 @@ def running_stack(
         story.prepare_lms(folder / f"lms-{vpd}.sqlite", vpd)
         lms = {"driver": "sandbox", "url": f"http://127.0.0.1:{ports[f'lms-{vpd}']}", "token_file": "lms-token"}
         trusts.append(story.trust(vpd, lms) | {"accounts": dict(accounts)})
-    (folder / "bridge.yaml").write_text(yaml.safe_dump({"trusts": trusts}))
+    peers = {name: f"http://127.0.0.1:{ports[name]}" for name in SERVICES if name in ports and name != "console"}
+    (folder / "bridge.yaml").write_text(yaml.safe_dump({"trusts": trusts, "console": {"services": peers}}))
     with postgres(cluster, prefer_wheel=True) as server:
         tune_for_tests(server.url)
         asyncio.run(migrate_at(server.url, passwords))

@@ -294,7 +294,7 @@ async def test_api_returns_503_during_a_database_outage(serve: Serve, service: s
                 ("/retelling", "/starters", "/starters/names")
             ):
                 continue  # fetched from other services
-            if path.endswith("/notices/test"):  # uses only the settings
+            if path.endswith(("/notices/test", "/connections")):  # uses only the settings
                 continue
             response = await send_request(running, method, f"{path}?q=1&name=a.csv&first=2026-03-01&last=2026-03-31")
             assert (path, response.status_code) == (path, 503)

@@ -17,7 +17,9 @@ from ldap3.core.exceptions import LDAPException
 from ldap3.core.results import RESULT_REFERRAL, RESULT_SIZE_LIMIT_EXCEEDED, RESULT_SUCCESS, RESULT_TIME_LIMIT_EXCEEDED
 from ldap3.utils.conv import escape_filter_chars
 
+from shared.config import TrustConfig
 from shared.config.accounts import DirectorySettings
+from shared.config.secret_file import create_secret_reader
 from shared.errors import ConfigurationError, DirectoryUnavailableError
 from shared.network.tls import (
     UNTRUSTED_FINDING,
@@ -135,6 +137,16 @@ class Directory:
             for number in _as_strings(attributes.get(search)):
                 if number.casefold() in requested and names:
                     usernames.setdefault(requested[number.casefold()], set()).add(names[0])
+
+
+def make_directory(trust: TrustConfig) -> Directory | None:
+    """Create a trust's LDAP directory client, or return None if it has none. Raises ConfigurationError."""
+    settings = trust.accounts.directory
+    if not settings.url:
+        return None
+    password = create_secret_reader(trust.vpd, settings.password_file)
+    password()
+    return Directory(settings, password)
 
 
 def _require_success(connection: ldap3.Connection) -> None:

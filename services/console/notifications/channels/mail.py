@@ -50,13 +50,20 @@ class Mailer:
         """
         content = _compose(self._server.sender, all_recipients, message_id, text)
         refused: Results = {}
-        failure = None
+        failure = await self._try_submit(recipients, content, refused)
+        return {address: refused.get(address, failure) for address in recipients}
+
+    async def check(self) -> DeliveryFailure | None:
+        """Connect, log in and name the sender. Without recipients, no message is sent."""
+        return await self._try_submit((), b"", {})
+
+    async def _try_submit(self, recipients: Sequence[str], content: bytes, refused: Results) -> DeliveryFailure | None:
         try:
             async with self._connections:
                 await self._submit(recipients, content, refused)
         except (OSError, DeliveryError, ConfigurationError) as error:  # smtplib errors subclass OSError
-            failure = DeliveryFailure.from_error(error, f"the mail server {self._server.host}")
-        return {address: refused.get(address, failure) for address in recipients}
+            return DeliveryFailure.from_error(error, f"the mail server {self._server.host}")
+        return None
 
     async def _submit(self, recipients: Sequence[str], content: bytes, refused: Results) -> None:
         session = partial(_run_session, self._server, recipients, content, refused)

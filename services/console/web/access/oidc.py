@@ -103,6 +103,11 @@ class IdentityProvider:
         parts = urlsplit(self._settings.issuer)
         return f"{parts.scheme}://{parts.netloc}"
 
+    async def check(self) -> str:
+        """Fetch the provider's metadata and keys, and return its issuer. Raises ProviderUnavailableError."""
+        _parse_key_set(await self._request_json("GET", (await self._discover()).keys))
+        return self._settings.issuer
+
     async def start(self, pending: PendingSignIn) -> str:
         """Return the authorization URL to redirect the user to. Raises ProviderUnavailableError."""
         endpoints = await self._discover()

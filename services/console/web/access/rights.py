@@ -116,6 +116,7 @@ API: Final[Mapping[tuple[str, str], Right]] = MappingProxyType(
         ("GET", "/v1/trusts/{vpd}/needs"): Right.SEE,
         ("POST", "/v1/trusts/{vpd}/needs/acknowledge"): Right.RESOLVE,
         ("POST", "/v1/trusts/{vpd}/needs/unacknowledge"): Right.RESOLVE,
+        ("GET", "/v1/trusts/{vpd}/connections"): Right.RESOLVE,  # failed logins can lock an account
         ("GET", "/v1/trusts/{vpd}/retelling"): Right.SEE,
         ("POST", "/v1/trusts/{vpd}/retelling"): Right.RESOLVE,
         ("GET", "/v1/trusts/{vpd}/starters"): Right.SEE,

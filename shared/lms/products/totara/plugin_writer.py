@@ -13,6 +13,7 @@ from shared.errors import LmsMisconfiguredError
 from shared.lms.linking_port import CompletionPreview
 from shared.lms.products.totara import plugin_listing
 from shared.lms.products.totara.plugin_client import (
+    CORRECTIONS_PROTOCOL_VERSION,
     LINKS_PROTOCOL_VERSION,
     MAX_LIGHT_ROWS_PER_CALL,
     MAX_ROWS_PER_CALL,
@@ -21,7 +22,15 @@ from shared.lms.products.totara.plugin_client import (
     require_protocol,
 )
 from shared.lms.responses import TOO_LARGE
-from shared.lms.writer_port import Candidate, Certification, Evidence, Finding, ObservedTraining, OperationResult
+from shared.lms.writer_port import (
+    Candidate,
+    Certification,
+    Evidence,
+    Finding,
+    ObservedTraining,
+    OperationResult,
+    PluginDescription,
+)
 
 MAX_CERTIFICATIONS_PER_CALL: Final = 4
 """To assign one person, Totara's import rechecks everyone in the certification: over a second for 18,000 people."""
@@ -70,6 +79,18 @@ class TotaraPlugin:
                 Finding("time-zone", f"The site's time zone is {site['time_zone']}, but lms.time_zone is {self._zone}.")
             )
         return findings
+
+    async def describe_plugin(self) -> PluginDescription:
+        """Ask the plugin for its version and Totara's."""
+        site = await self._plugin.request("site")
+        limits = ""
+        if site["protocol"] < LINKS_PROTOCOL_VERSION:
+            limits = "which cannot link accounts without replacing their ID numbers"
+        if site["protocol"] < CORRECTIONS_PROTOCOL_VERSION:
+            limits += ", or carry corrections"
+        return PluginDescription(
+            f"plugin {site['plugin']} (protocol {site['protocol']}), Totara {site['totara']}", limits
+        )
 
     async def close(self) -> None:
         """Close connections."""

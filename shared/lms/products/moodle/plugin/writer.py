@@ -11,7 +11,14 @@ from shared.lms.products.moodle.plugin.accounts import PluginAccounts
 from shared.lms.products.moodle.plugin.checks import check_site
 from shared.lms.products.moodle.plugin.client import PluginClient
 from shared.lms.products.moodle.plugin.responses import Page, Training
-from shared.lms.writer_port import Certification, Evidence, Finding, ObservedTraining, OperationResult
+from shared.lms.writer_port import (
+    Certification,
+    Evidence,
+    Finding,
+    ObservedTraining,
+    OperationResult,
+    PluginDescription,
+)
 
 MAX_COMPLETIONS_PER_CALL: Final = 250
 """Each may enrol a user and rate a competency."""
@@ -36,6 +43,10 @@ class MoodlePluginWriter(PluginAccounts):
             return list(check_site(await self._plugin.fetch_site(), self._fields, self._zone))
         except LmsMisconfiguredError as error:
             return [Finding(error.finding, error.sentence)]
+
+    async def describe_plugin(self) -> PluginDescription:
+        """Ask the plugin for its protocol version. One that is too old fails ``check``."""
+        return PluginDescription(f"plugin protocol {(await self._plugin.fetch_site()).protocol}")
 
     async def close(self) -> None:
         """Close connections."""

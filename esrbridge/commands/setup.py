@@ -1,0 +1,136 @@
+"""Commands for setting up a trust and using its folder: ``init``, ``doctor``, ``schema`` and ``console``."""
+
+import sys
+from pathlib import Path
+from typing import Annotated, Any
+
+import typer
+
+from esrbridge.commands.folders import Folder
+from esrbridge.commands.options import JsonOption, Now, create_target, exit_on_error, print_json, run_async
+from esrbridge.exit_codes import ATTENTION, SUCCESS
+
+
+def _days_option(what: str) -> Any:  # noqa: ANN401 - as in typer.Option
+    return typer.Option(metavar="DAYS", help=f"Days until {what}. Default: never.")
+
+
+def _secret_option(what: str) -> Any:  # noqa: ANN401 - as in typer.Option
+    return typer.Option(exists=True, dir_okay=False, help=f"An existing file with {what}. It is not copied.")
+
+
+def _is_terminal() -> bool:
+    return sys.stdin.isatty()
+
+
+def init(
+    folder: Annotated[Path, typer.Argument(help="The folder to create. It must have no bridge.yaml.", file_okay=False)],
+    vpd: Annotated[str, typer.Option(help="The trust's three-digit VPD.")] = "",
+    name: Annotated[str, typer.Option(help="The trust's name.")] = "",
+    lms: Annotated[str, typer.Option(help="totara or moodle, each with its plugin, or files for any other.")] = "",
+    lms_url: Annotated[str, typer.Option(metavar="URL", help="The LMS's address.")] = "",
+    client_id: Annotated[str, typer.Option(help="The ID of Totara's API client.")] = "",
+    lms_secret_file: Annotated[Path | None, _secret_option("Totara's client secret or Moodle's token")] = None,
+    esr: Annotated[str, typer.Option(help="How ESR's files arrive: folder (the default), sftp or ftps.")] = "",
+    esr_host: Annotated[str, typer.Option(help="The host name of the server with ESR's files.")] = "",
+    esr_port: Annotated[int | None, typer.Option(min=1, max=65535, help="That server's port, if unusual.")] = None,
+    esr_user: Annotated[str, typer.Option(help="The user name on that server.")] = "",
+    esr_host_key: Annotated[str, typer.Option(help="The SFTP server's public key: 'ssh-ed25519 AAAA...'.")] = "",
+    esr_password_file: Annotated[Path | None, _secret_option("that user's password")] = None,
+    leavers_days: Annotated[int | None, _days_option("a leaver is erased")] = None,
+    withdrawn_applicants_days: Annotated[int | None, _days_option("a withdrawn applicant is erased")] = None,
+    dead_letters_days: Annotated[int | None, _days_option("a resolved failed record is deleted")] = None,
+    audit_days: Annotated[int | None, _days_option("an audit entry is deleted")] = None,
+    archive_days: Annotated[
+        int | None, typer.Option(metavar="DAYS", help="Days until raw files are deleted. Default: 400.")
+    ] = None,
+    ask: Annotated[bool, typer.Option(help="In a terminal, ask for whatever the options leave out.")] = True,
+    sample: Annotated[
+        bool, typer.Option("--sample", help="Set up an invented trust with an ESR file and a simulated Totara.")
+    ] = False,
+    sample_port: Annotated[int, typer.Option(min=1, max=65535, help="The simulated Totara's port.")] = 8200,
+) -> None:
+    """Create a folder for one trust, with a short commented bridge.yaml, and print the next steps.
+
+    The settings are the safe ones: plan mode, automatic matching, existing ID numbers kept, and your own training rules
+    added to ESR's. Secrets typed at the prompt are saved in the subfolder secrets, readable only by you.
+    """
+    from esrbridge.folder import CONFIG, clock_at
+    from esrbridge.setup import new_folder
+    from esrbridge.setup.answers import RETENTION_QUESTIONS, Answers, Interviewer
+
+    periods = (leavers_days, withdrawn_applicants_days, dead_letters_days, audit_days)
+    answers = Answers(
+        vpd, name, lms, lms_url, client_id, lms_secret_file,
+        esr, esr_host, esr_port, esr_user, esr_host_key, esr_password_file,
+        dict(zip(RETENTION_QUESTIONS, periods, strict=True)), archive_days,
+    )  # fmt: skip
+    if sample and (lms or lms_url or client_id or lms_secret_file or esr):
+        raise typer.BadParameter("--sample sets up its own LMS and ESR, so leave out their options")
+    with exit_on_error():
+        new_folder.require_new(folder)
+        if sample:
+            from esrbridge.setup.sample import fill_sample_answers, list_sample_steps, write_sample
+
+            fill_sample_answers(answers, sample_port)
+            Interviewer(can_ask=False).complete(answers)
+            write_sample(folder, answers, clock_at(None).today())
+            steps = list_sample_steps(folder, sample_port)
+        else:
+            Interviewer(can_ask=ask and _is_terminal()).complete(answers)
+            new_folder.write_folder(folder, answers)
+            steps = new_folder.list_next_steps(folder, answers)
+    typer.echo(f"Wrote {folder / CONFIG}. Next:")
+    typer.echo("\n".join(f"  {step}" for step in steps))
+
+
+def doctor(
+    target: Annotated[str, typer.Argument(help="A one-shot folder, or the URL of the console.")],
+    trust: Annotated[str, typer.Option("--trust", help="Test only the trust with this VPD.")] = "",
+    json_: JsonOption = False,
+) -> None:
+    """Test every configured connection without changing anything, and give a remedy for each failure.
+
+    It tests ESR's server, the LMS and its plugin, the directory, the mail server and the identity provider. With a URL,
+    each test runs in the service that uses the connection. Nothing is uploaded and no message is sent, so write access
+    is not tested; `esrbridge notify test` tests the notification channels. The exit code is 1 if a test fails.
+
+    The JSON has `exit`, and `trusts` with a list of results for each VPD.
+    """
+    from esrbridge.setup import doctor as checks
+
+    destination = create_target(target, trust)
+    is_remote = destination.is_remote
+    results = run_async(
+        destination.run_reads(checks.check_services) if is_remote else checks.check_folder(Path(target), trust)
+    )
+    code = ATTENTION if checks.count_failures(results) else SUCCESS
+    if json_:
+        trusts = {vpd: [result.to_json() for result in listed] for vpd, listed in results.items()}
+        print_json({"exit": code, "trusts": trusts})
+    else:
+        typer.echo("\n".join(checks.describe_results(results)))
+    raise typer.Exit(code)
+
+
+def schema() -> None:
+    """Print the JSON Schema of bridge.yaml, with which an editor can complete and check it."""
+    from esrbridge.documents.schema import render_schema
+
+    typer.echo(render_schema(), nl=False)
+
+
+def console(
+    folder: Folder,
+    port: Annotated[int, typer.Option(min=1, max=65535, help="The port on 127.0.0.1.")] = 8106,
+    now: Now = None,
+) -> None:
+    """Serve a folder's console on this machine only, and print a sign-in link that works once.
+
+    You sign in under your login name, with every role. While it is open, the console processes new files and runs the
+    nightly steps. It pauses for any other command on the folder, so a scheduled `esrbridge once` still works.
+    """
+    from esrbridge.folder_console.server import serve_with_links
+
+    with exit_on_error():
+        serve_with_links(folder, now, port)

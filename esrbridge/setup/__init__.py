@@ -1,0 +1,1 @@
+"""Setting up a trust: ``esrbridge init``, ``doctor`` and ``schema``."""

@@ -1,0 +1,186 @@
+"""What ``esrbridge init`` needs to know, and the questions that ask for whatever its options left out."""
+
+import re
+from collections.abc import Callable
+from dataclasses import dataclass, field
+from pathlib import Path
+from typing import Any, Final
+
+import typer
+from pydantic import TypeAdapter, ValidationError
+
+from shared.common.config_types.connections import check_host_keys
+from shared.config.agreements import Vpd
+from shared.config.retention import RetentionSettings
+from shared.errors import ConfigurationError
+from shared.lms.settings import SiteSettings
+
+DEFAULT_ARCHIVE_DAYS: Final = 400
+
+RETENTION_QUESTIONS: Final = {
+    "leavers_days": "Days until a leaver is erased",
+    "withdrawn_applicants_days": "Days until a withdrawn applicant is erased",
+    "dead_letters_days": "Days until a resolved failed record is deleted",
+    "audit_days": "Days until an audit entry is deleted",
+}
+
+Parser = Callable[[str], Any]
+"""Converts an answer. Raises ValueError with what to enter instead."""
+
+
+@dataclass(slots=True)
+class Answers:
+    """The options of ``init``. An empty or None value has not been given."""
+
+    vpd: str = ""
+    name: str = ""
+    lms: str = ""
+    lms_url: str = ""
+    client_id: str = ""
+    lms_secret_file: Path | None = None
+    esr: str = ""
+    esr_host: str = ""
+    esr_port: int | None = None
+    esr_user: str = ""
+    esr_host_key: str = ""
+    esr_password_file: Path | None = None
+    retention: dict[str, int | None] = field(default_factory=lambda: dict.fromkeys(RETENTION_QUESTIONS))
+    archive_days: int | None = None
+    lms_secret: str = field(default="", repr=False)
+    """A secret typed at the prompt, like ``esr_password``. Neither is an option, which other users could see."""
+    esr_password: str = field(default="", repr=False)
+
+
+class Interviewer:
+    """Checks the given answers and asks for the others. Without a terminal it uses the defaults."""
+
+    def __init__(self, *, can_ask: bool) -> None:
+        self._can_ask = can_ask
+        self._problems: list[str] = []
+
+    def complete(self, answers: Answers) -> None:
+        """Fill in the answers. Raises ConfigurationError, naming every option that is wrong or missing."""
+        answers.vpd = self._ask("vpd", answers.vpd, "The trust's VPD (three digits)", _parse_vpd)
+        answers.name = self._ask("name", answers.name, "The trust's name", str, "")
+        answers.lms = self._ask(
+            "lms", answers.lms, "The LMS (totara, moodle or files)", _choose("totara", "moodle", "files")
+        )
+        if answers.lms in ("totara", "moodle"):
+            self._complete_lms(answers)
+        question = "How ESR's files arrive (folder, sftp or ftps)"
+        answers.esr = self._ask("esr", answers.esr, question, _choose("folder", "sftp", "ftps"), "folder")
+        if answers.esr in ("sftp", "ftps"):
+            self._complete_esr(answers)
+        for key, question in RETENTION_QUESTIONS.items():
+            days = answers.retention[key]
+            answers.retention[key] = self._ask(key, days, f"{question} (empty: never)", _parse_period(key), "")
+        question = "Days until raw files are deleted"
+        answers.archive_days = self._ask(
+            "archive_days", answers.archive_days, question, _parse_days, str(DEFAULT_ARCHIVE_DAYS)
+        )
+        self._problems += _find_unused_options(answers)
+        if self._problems:
+            raise ConfigurationError(f"{'; '.join(self._problems)}. Nothing was written")
+
+    def _complete_lms(self, answers: Answers) -> None:
+        answers.lms_url = self._ask("lms_url", answers.lms_url, "The site's address", _parse_url)
+        if answers.lms == "totara":
+            answers.client_id = self._ask("client_id", answers.client_id, "The API client's ID", _require_text)
+        if not (answers.lms_secret_file or answers.lms_secret):
+            answers.lms_secret = self._ask_secret("The API client's secret" if answers.lms == "totara" else "The token")
+
+    def _complete_esr(self, answers: Answers) -> None:
+        answers.esr_host = self._ask("esr_host", answers.esr_host, "The server's host name", _require_text)
+        answers.esr_user = self._ask("esr_user", answers.esr_user, "The user name", _require_text)
+        if answers.esr == "sftp":
+            question = "The server's public key (ssh-ed25519 AAAA...)"
+            answers.esr_host_key = self._ask("esr_host_key", answers.esr_host_key, question, _parse_host_key)
+        if answers.esr_password_file is None:
+            answers.esr_password = self._ask_secret("The password")
+
+    def _ask(self, key: str, given: str | int | None, question: str, parse: Parser, default: str | None = None) -> Any:  # noqa: ANN401 - what ``parse`` returns
+        option, is_given = f"--{key.replace('_', '-')}", given not in ("", None)
+        while self._can_ask and not is_given:
+            try:
+                return parse(typer.prompt(question, default=default, show_default=bool(default)).strip())
+            except ValueError as error:
+                typer.echo(f"  {error}")
+        if not is_given and default is None:
+            self._problems.append(f"{option} is missing")
+            return ""
+        try:
+            return parse(str(given if is_given else default).strip())
+        except ValueError as error:
+            self._problems.append(f"{option}: {error}")
+            return ""
+
+    def _ask_secret(self, name: str) -> str:
+        if not self._can_ask:
+            return ""
+        secret: str = typer.prompt(f"{name} (hidden; empty: add it later)", "", hide_input=True, show_default=False)
+        return secret.strip()
+
+
+def _find_unused_options(answers: Answers) -> list[str]:
+    needs = {
+        ("--lms totara", answers.lms in ("totara", "")): ("client_id",),
+        ("--lms totara or moodle", answers.lms != "files"): ("lms_url", "lms_secret_file"),
+        ("--esr sftp or ftps", answers.esr != "folder"): ("esr_host", "esr_port", "esr_user", "esr_password_file"),
+        ("--esr sftp", answers.esr in ("sftp", "")): ("esr_host_key",),
+    }
+    return [
+        f"--{key.replace('_', '-')} needs {choice}"
+        for (choice, is_chosen), keys in needs.items()
+        for key in keys
+        if getattr(answers, key) and not is_chosen
+    ]
+
+
+def _parse_vpd(text: str) -> str:
+    try:
+        return TypeAdapter[str](Vpd).validate_python(text)
+    except ValidationError:
+        raise ValueError("enter the three digits that are in the names of ESR's files, such as 999") from None
+
+
+def _choose(*choices: str) -> Parser:
+    def parse(text: str) -> str:
+        if text.lower() not in choices:
+            raise ValueError(f"enter one of {', '.join(choices)}")
+        return text.lower()
+
+    return parse
+
+
+def _require_text(text: str) -> str:
+    if not text:
+        raise ValueError("enter a value")
+    return text
+
+
+def _parse_url(text: str) -> str:
+    if not re.match(r"https?://[^\s/@]+(/\S*)?$", text) or not SiteSettings(url=text).has_private_url:
+        raise ValueError("enter an address that starts with https://, such as https://learn.trust.example")
+    return text.rstrip("/")
+
+
+def _parse_host_key(text: str) -> str:
+    return "\n".join(check_host_keys(text))
+
+
+def _parse_days(text: str) -> int:
+    if not text.isdecimal() or int(text) < 1:
+        raise ValueError("enter a number of days, at least 1")
+    return int(text)
+
+
+def _parse_period(key: str) -> Parser:
+    def parse(text: str) -> int | None:
+        try:
+            days: int | None = getattr(RetentionSettings.model_validate({key: text or None}), key)
+        except ValidationError:
+            limits = RetentionSettings.model_json_schema()["properties"][key]["anyOf"][0]
+            raise ValueError(f"enter a number of days from {limits['minimum']} to {limits['maximum']}") from None
+        return days
+
+    return parse

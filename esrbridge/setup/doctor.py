@@ -1,0 +1,62 @@
+"""Tests the connections of a folder or of running services, and describes the results."""
+
+import asyncio
+from collections.abc import Iterator, Mapping, Sequence
+from pathlib import Path
+from typing import Final
+
+from esrbridge.folder import CONFIG, clock_at, select_trusts
+from esrbridge.targets.session import Session
+from shared.config import load_config
+from shared.contracts import connections as contract
+from shared.contracts import console as console_contract
+from shared.contracts.connections import ConnectionCheck
+
+Results = Mapping[str, Sequence[ConnectionCheck]]
+"""The results by VPD."""
+
+_LABELS: Final = {"ok": "ok", "warning": "warning", "failed": "FAILED"}
+
+
+async def check_folder(folder: Path, vpd: str) -> Results:
+    """Test a folder's connections without opening its database, so that it works beside a running command."""
+    from esrbridge.lms import embedded_site  # noqa: PLC0415 - slow, and not needed for a URL
+    from services.console import connection_checks as console  # noqa: PLC0415
+    from services.ingest import connection_checks as ingest  # noqa: PLC0415
+    from services.outbound import connection_checks as outbound  # noqa: PLC0415
+
+    config = load_config(folder / CONFIG)
+    trusts, results = select_trusts(config, vpd), {}
+    shared = await console.check_connections(config)
+    for trust in trusts:
+        files, lms = await asyncio.gather(
+            ingest.check_connections(folder, trust),
+            outbound.check_connections(embedded_site, folder, clock_at(None), trust),
+        )
+        results[trust.vpd] = [*files, *lms, *shared]
+    return results
+
+
+async def check_services(session: Session) -> Results:
+    """Have the running services test the connections of one trust, or of all."""
+    vpds = [session.trust] if session.trust else await session.call(console_contract.GET_ALL_ATTENTION)
+    return {vpd: await session.call_for(vpd, contract.CHECK_ALL_CONNECTIONS) for vpd in vpds}
+
+
+def count_failures(results: Results) -> int:
+    """Return the number of failed tests."""
+    return sum(check.status == "failed" for checks in results.values() for check in checks)
+
+
+def describe_results(results: Results) -> Iterator[str]:
+    """Yield the lines to print."""
+    for vpd, checks in results.items():
+        yield f"Trust {vpd}"
+        width = max(len(check.name) for check in checks)
+        for check in checks:
+            code = f" ({check.code})" if check.code else ""
+            yield f"  {_LABELS[check.status]:<7}  {check.name:<{width}}  {check.detail}{code}"
+            if check.remedy:
+                yield f"  {'':<7}  {'':<{width}}  {check.remedy}"
+    failures = count_failures(results)
+    yield f"Failed: {failures}. Nothing was changed." if failures else "Every connection works. Nothing was changed."

@@ -1,0 +1,83 @@
+"""Writes a new folder for one trust: its settings, its subfolders and its secrets."""
+
+import json
+import os
+import shlex
+import tempfile
+from collections.abc import Mapping, Sequence
+from pathlib import Path
+from typing import Final
+
+from jinja2 import Environment, StrictUndefined
+
+from esrbridge.documents.schema import render_schema
+from esrbridge.folder import CONFIG
+from esrbridge.setup.answers import Answers
+from shared.config import load_config
+from shared.errors import ConfigurationError
+from shared.network.transport.local import translate_storage_errors
+
+SCHEMA: Final = "bridge.schema.json"
+SECRETS: Final = "secrets"
+TRUST_FOLDERS: Final = ("from-esr", "from-lms", "from-trust", "to-esr", "to-lms")
+
+_LMS_SECRET: Final = f"{SECRETS}/lms"
+_ESR_PASSWORD: Final = f"{SECRETS}/esr"
+
+
+def require_new(folder: Path) -> None:
+    """Raise ConfigurationError if the folder already has settings."""
+    if os.path.lexists(folder / CONFIG):
+        raise ConfigurationError(f"{folder / CONFIG} already exists. Edit it, or choose another folder")
+
+
+def write_folder(folder: Path, answers: Answers, mappings: Sequence[Mapping[str, str]] = ()) -> None:
+    """Create the folder. Raises ConfigurationError before writing anything, or StorageUnavailableError."""
+    settings = _render_settings(answers, mappings)
+    with tempfile.TemporaryDirectory() as scratch:
+        (Path(scratch) / CONFIG).write_text(settings, "utf-8")
+        try:
+            load_config(Path(scratch) / CONFIG)
+        except ConfigurationError as error:
+            raise ConfigurationError(error.sentence.replace(scratch, str(folder))) from None
+    with translate_storage_errors():
+        folder.mkdir(parents=True, exist_ok=True)
+        # Other accounts may pass through the folder itself, because PostgreSQL runs as one of them under root.
+        (folder / answers.vpd).mkdir(0o770, exist_ok=True)
+        for name in TRUST_FOLDERS:
+            (folder / answers.vpd / name).mkdir(exist_ok=True)
+        (folder / SECRETS).mkdir(0o700, exist_ok=True)
+        for name, secret in ((_LMS_SECRET, answers.lms_secret), (_ESR_PASSWORD, answers.esr_password)):
+            if secret:
+                (folder / name).touch(0o600)
+                (folder / name).write_text(f"{secret}\n", "utf-8")
+        (folder / SCHEMA).write_text(render_schema(), "utf-8")
+        (folder / CONFIG).write_text(settings, "utf-8")  # last, so that a failed attempt can be repeated
+
+
+def list_next_steps(folder: Path, answers: Answers) -> list[str]:
+    """Return what the user does next."""
+    steps, address = [], shlex.quote(str(folder))
+    if answers.lms != "files":
+        steps.append(f"Install the plugin in {answers.lms.title()}, if it is not there: see docs/lms-{answers.lms}.md")
+        if not (answers.lms_secret or answers.lms_secret_file):
+            steps.append(f"Save the {'client secret' if answers.client_id else 'token'} in {folder / _LMS_SECRET}")
+    if answers.esr == "folder":
+        steps.append(f"Put a full file from ESR into {folder / answers.vpd / 'from-esr'}")
+    elif not (answers.esr_password or answers.esr_password_file):
+        steps.append(f"Save the server's password in {folder / _ESR_PASSWORD}")
+    return [*steps, f"esrbridge doctor {address}", f"esrbridge plan {address}"]
+
+
+def _render_settings(answers: Answers, mappings: Sequence[Mapping[str, str]]) -> str:
+    environment = Environment(undefined=StrictUndefined, trim_blocks=True, keep_trailing_newline=True)  # noqa: S701 - YAML
+    # A JSON string is also a YAML string, so no answer can change the file's structure.
+    environment.filters["quote"] = lambda value: json.dumps(str(value), ensure_ascii=False)
+    template = environment.from_string(Path(__file__).with_name("bridge.yaml.jinja").read_text("utf-8"))
+    return template.render(
+        answers=answers,
+        mappings=mappings,
+        schema=SCHEMA,
+        lms_secret_file=answers.lms_secret_file.absolute() if answers.lms_secret_file else _LMS_SECRET,
+        esr_password_file=answers.esr_password_file.absolute() if answers.esr_password_file else _ESR_PASSWORD,
+    )

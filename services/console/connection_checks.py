@@ -1,0 +1,63 @@
+"""Tests the mail server and the identity provider, and gathers the other services' tests of their connections."""
+
+import asyncio
+from functools import partial
+
+from fastapi import APIRouter, Depends
+
+from services.console.api import reject_nul_characters
+from services.console.notifications.channels.mail import Mailer
+from services.console.web.app import create_identity_provider
+from shared.config import BridgeConfig
+from shared.config.notifications import MailServer
+from shared.contracts import connections as contract
+from shared.contracts.connections import ConnectionCheck
+from shared.network.service_client import ServiceClient, ServiceError
+from shared.platform.connection_checks import Probe, get_served_trust, report_failure, run_probes
+from shared.platform.service.routing import Vpd, handle
+
+
+async def check_connections(config: BridgeConfig) -> list[ConnectionCheck]:
+    """Test the connections that all trusts share. No message is sent."""
+    probes: dict[str, Probe] = {}
+    if config.console.mail:
+        probes["console.mail"] = partial(_check_mail, config.console.mail)
+    if config.console.sign_in:
+        probes["console.sign_in"] = partial(_check_identity_provider, config)
+    return await run_probes(probes)
+
+
+async def _check_mail(server: MailServer) -> str | list[ConnectionCheck]:
+    if failure := await Mailer(server).check():
+        remedy = "Check 'host', 'port', 'security' and the login, and that this machine may reach the server."
+        return [report_failure("console.mail", failure.code, failure.reason, remedy)]
+    return f"{server.host}:{server.port} accepts the connection and the sender"
+
+
+async def _check_identity_provider(config: BridgeConfig) -> str:
+    provider = create_identity_provider(config)
+    return f"{await provider.check()}: found its keys. Only a sign-in tests the client's secret" if provider else ""
+
+
+def make_all_connections_router(config: BridgeConfig, client: ServiceClient) -> APIRouter:
+    """Return the route."""
+    router = APIRouter(tags=["connections"], dependencies=[Depends(reject_nul_characters)])
+
+    async def ask(service: str, vpd: str) -> list[ConnectionCheck]:
+        try:
+            return await client.call(contract.CHECK_CONNECTIONS.on(service).at(vpd))
+        except ServiceError:
+            remedy = "Check that the service is running, and is of this release."
+            detail = f"{service} did not respond, so its connections were not tested"
+            return [report_failure(f"console.services.{service}", "SERVICE_UNAVAILABLE", detail, remedy)]
+
+    @handle(router, contract.CHECK_ALL_CONNECTIONS)
+    async def check_all_connections(vpd: Vpd) -> list[ConnectionCheck]:
+        """Test every connection of the trust, each from the service that uses it. Nothing is changed."""
+        get_served_trust(config, vpd)
+        results = await asyncio.gather(
+            *(ask(service, vpd) for service in contract.CONNECTED_SERVICES), check_connections(config)
+        )
+        return [check for checks in results for check in checks]
+
+    return router

@@ -1,0 +1,48 @@
+"""Tests a trust's file connections by listing their folders. Nothing is fetched or written."""
+
+import asyncio
+import os
+from functools import partial
+from pathlib import Path
+
+from shared.common.config_types.connections import Connection
+from shared.common.counts import format_count
+from shared.config import TrustConfig
+from shared.contracts.connections import ConnectionCheck
+from shared.formats.parsing.names import is_ignored_name
+from shared.network.transport.remote import make_remote
+from shared.platform.connection_checks import Probe, report_failure, run_probes
+
+
+async def check_connections(files: Path, trust: TrustConfig) -> list[ConnectionCheck]:
+    """Test the trust's own folder, and its connections to ESR and to the LMS's files."""
+    probes: dict[str, Probe] = {"folder": partial(asyncio.to_thread, _check_local_folders, files / trust.vpd)}
+    for name, connection in (("esr", trust.esr), ("lms.connection", trust.lms.connection)):
+        if connection.remote:
+            probes[name] = partial(_list_remote_folders, connection)
+    return await run_probes(probes)
+
+
+async def _list_remote_folders(connection: Connection) -> str:
+    counts = []
+    async with make_remote(connection).open() as session:
+        for folder in filter(None, (connection.collect_from, connection.deliver_to)):
+            entries = await session.entries(folder, lambda name: not is_ignored_name(name))
+            counts.append(f"{folder} has {format_count(len(entries), 'file')}")
+    return f"{connection.transport} {connection.address}: {', '.join(counts)}. Writing was not tested"
+
+
+def _check_local_folders(folder: Path) -> str | list[ConnectionCheck]:
+    # The bridge creates what is missing, so the nearest folder that exists decides.
+    nearest = next(path for path in (folder, *folder.absolute().parents) if path.exists())
+    subfolders = sorted(path for pattern in ("from-*", "to-*") for path in folder.glob(pattern))
+    unusable = [
+        path
+        for path in (nearest, *subfolders)
+        if not path.is_dir() or not os.access(path, os.R_OK | os.X_OK | (0 if path.match("from-*") else os.W_OK))
+    ]
+    if unusable:
+        remedy = "Make it a folder that the bridge's account can read and write."
+        return [report_failure("folder", "STORAGE_UNAVAILABLE", f"{path} cannot be used", remedy) for path in unusable]
+    waiting = [path for path in (folder / "from-esr").glob("*") if not is_ignored_name(path.name)]
+    return f"{folder / 'from-esr'} has {format_count(len(waiting), 'file')}"

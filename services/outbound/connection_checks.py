@@ -1,0 +1,86 @@
+"""Tests a trust's LMS and directory. Nothing is changed, and no stored state is used."""
+
+import tempfile
+from collections.abc import Sequence
+from functools import partial
+from pathlib import Path
+from typing import Final
+
+from services.outbound.accounts.directory import make_directory
+from services.outbound.lms.drivers import DriverFactory
+from shared.common.clock import Clock
+from shared.config import TrustConfig
+from shared.contracts.connections import ConnectionCheck
+from shared.lms.driver_state import DriverStateStorage, StateEntries
+from shared.lms.writer_port import Account, Channel, PluginDescriber
+from shared.platform.connection_checks import Probe, report_failure, report_success, report_warning, run_probes
+
+_NOBODY: Final = "00000000"
+"""An employee number that ESR does not issue."""
+_FINDING_REMEDY: Final = "Correct this in the LMS or in bridge.yaml. The LMS's manual page lists the code."
+
+
+class _EmptyRecords:
+    """Stands in for the stored records, so that a driver's check can neither read nor change them."""
+
+    async def get_account(self, idnumber: str) -> Account | None:
+        return None
+
+    async def list_idnumbers(self) -> Sequence[str]:
+        return ()
+
+    async def list_certifications(self) -> Sequence[str]:
+        return ()
+
+    def driver_storage(self, driver: str) -> DriverStateStorage:
+        return self
+
+    async def load(self) -> StateEntries:
+        return {}
+
+    async def save(self, changed: StateEntries) -> None:
+        """Discard the entries."""
+
+
+async def check_connections(
+    create_drivers: DriverFactory, files: Path, clock: Clock, trust: TrustConfig
+) -> list[ConnectionCheck]:
+    """Test the trust's LMS and, if it has one, its directory."""
+    probes: dict[str, Probe] = {"lms": partial(_check_lms, create_drivers, files, clock, trust)}
+    if trust.accounts.directory.url:
+        probes["accounts.directory"] = partial(_check_directory, trust)
+    return await run_probes(probes)
+
+
+async def _check_lms(
+    create_drivers: DriverFactory, files: Path, clock: Clock, trust: TrustConfig
+) -> list[ConnectionCheck]:
+    with tempfile.TemporaryDirectory() as scratch:
+        # File drivers create their folders. Only the sandbox's address is a path within ``files``.
+        is_in_files = bool(trust.lms.url) and "://" not in trust.lms.url
+        drivers = await create_drivers(trust, files if is_in_files else Path(scratch), clock, _EmptyRecords())
+        try:
+            findings = dict.fromkeys([finding for channel in drivers.channels for finding in await channel.check()])
+            if findings:
+                return [report_failure("lms", item.code, item.sentence, _FINDING_REMEDY) for item in findings]
+            summary = f"{', '.join(sorted(trust.lms.drivers))} {trust.lms.url}".strip()
+            return [report_success("lms", summary), *await _describe_plugins(drivers.channels)]
+        finally:
+            await drivers.close()
+
+
+async def _describe_plugins(channels: Sequence[Channel]) -> list[ConnectionCheck]:
+    plugins = [await channel.describe_plugin() for channel in channels if isinstance(channel, PluginDescriber)]
+    return [
+        report_warning("lms.plugin", f"{plugin.version}, {plugin.limits}", "Install the plugin from this release.")
+        if plugin.limits
+        else report_success("lms.plugin", plugin.version)
+        for plugin in plugins
+    ]
+
+
+async def _check_directory(trust: TrustConfig) -> str:
+    directory = make_directory(trust)
+    if directory is not None:
+        await directory.find_usernames([_NOBODY])
+    return f"{trust.accounts.directory.url}: signed in and searched"

@@ -1,0 +1,71 @@
+"""The quick start's own commands, run from an installed wheel in an empty folder."""
+
+import os
+import re
+import shlex
+import shutil
+import signal
+import subprocess
+import sys
+import sysconfig
+import venv
+from importlib.metadata import version
+from pathlib import Path
+
+from esrbridge.local.processes import free_ports
+from sandbox.totara.site import SandboxTotara
+from tests.support.manual import read_commands
+from tests.support.waiting import wait_for_port
+
+ROOT = Path(__file__).parents[2]
+
+
+def install_wheel(wheel: Path, environment: Path) -> None:
+    """Install the wheel as pip would. Its dependencies come from this environment, so no network is needed."""
+    venv.create(environment, symlinks=True)
+    uv = shutil.which("uv") or ROOT / ".tools/bin/uv"
+    options = ["--quiet", "--offline", "--no-deps", "--no-cache", "--python", environment / "bin/python"]
+    subprocess.run([uv, "pip", "install", *options, wheel], check=True)
+    [packages] = environment.glob("lib/python*/site-packages")
+    # A plain path adds no .pth files of its own, so the working tree stays out of reach.
+    (packages / "zz-dependencies.pth").write_text(sysconfig.get_path("purelib"))
+
+
+def test_five_commands_lead_from_an_empty_folder_to_a_plan(tmp_path):
+    folder, environment, [port] = tmp_path / "empty", tmp_path / "venv", free_ports(1)
+    build = [sys.executable, "-m", "hatchling", "build", "--target", "wheel", "--directory", folder]
+    subprocess.run(build, cwd=ROOT, check=True, capture_output=True)
+    variables = {name: value for name, value in os.environ.items() if not name.startswith(("ESRBRIDGE_", "PYTHON"))}
+    variables["PATH"] = f"{environment / 'bin'}{os.pathsep}{os.defpath}"
+
+    def run(command):
+        result = subprocess.run(
+            shlex.split(command), cwd=folder, env=variables, capture_output=True, text=True, check=False
+        )
+        assert result.returncode == 0, result.stdout + result.stderr
+        return result.stdout
+
+    install, init, totara, doctor, plan = read_commands(
+        "quick-start.md", "## Try it with an invented trust"
+    ).splitlines()
+    [wheel] = folder.glob(install.removeprefix("pip install ./"))
+    install_wheel(wheel, environment)
+    assert run("python -c 'import services; print(services.__file__)'").startswith(str(environment))
+    assert run("esrbridge --version") == f"esrbridge {version('esrbridge')}\n"
+    # Only the port differs from the page, because another program may have 8200.
+    totara = totara.replace("8200", str(port))
+    printed = run(f"{init} --sample-port {port}")
+    assert all(command in printed for command in (totara.removeprefix("python"), doctor, plan))
+    site = SandboxTotara(folder / "trust/sample-totara.sqlite")
+    before = site.users()
+    with subprocess.Popen(shlex.split(totara.removesuffix("&")), cwd=folder, env=variables) as server:
+        try:
+            wait_for_port(port)
+            assert "Totara 17.3" in run(doctor)
+            counts = {kind: int(count) for count, kind in re.findall(r"^ +(\d+)  (.+)$", run(plan), re.MULTILINE)}
+        finally:
+            server.send_signal(signal.SIGINT)
+    assert counts["Links to existing accounts"] == sum(user["username"].startswith("user") for user in before)
+    assert counts["New accounts"] > 0
+    assert counts["Certifications"] > 0
+    assert (site.users(), site.completions()) == (before, [])
