@@ -48,7 +48,7 @@ REAL_COSTS_MS: Final = {
     "save_accounts": 6.19,
     "set_idnumbers": 4.01,
 }
-"""The time per row of each function, including each call's own, as docs/performance.md describes.
+"""The time per row of each function, including each call's own, measured on a real site.
 
 The feed and the listing of training return nothing on a first night, so theirs is the time per call.
 """

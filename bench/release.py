@@ -105,14 +105,14 @@ def main(arguments: Sequence[str] | None = None) -> None:
     sections = [format_comparison(runs, options.release, options.only.split(","))]
     if current_only:
         cost = compute_cost([run["alone"] for run in runs["now"]], current_only["again"])
-        sections = [
+        for_manual = [
             format_machine(current_only),
-            *sections,
             format_new_figures(current_only),
             sizing.format_capacity_table(cost),
             sizing.format_duration_table(cost),
         ]
-        update_document("\n\n".join(sections))
+        update_document("\n\n".join(for_manual))
+        sections += for_manual
     print("\n\n".join(sections))
 
 
@@ -159,7 +159,7 @@ def format_new_figures(results: Results) -> str:
     return (
         f"* A full file of {again['records']:,} records, 99 % of them known, takes 1/{again['times as fast']:.1f} of "
         f"the time of the first, and 1/{again['times less cpu']:.1f} of its processor time.\n"
-        f"* {idle['trusts']} trusts for which nothing comes cost all services together "
+        f"* {idle['trusts']} idle trusts cost all services together "
         f"{100 * idle['cores of the services']:.0f} % of a core, and the database "
         f"{idle['statements per second']:.0f} statements a second."
     )

@@ -38,9 +38,9 @@ class Cost:
 
 def format_capacity_table(cost: Cost) -> str:
     """Return a table of the maximum throughput of each component on one core."""
-    rows = ["| One core of | carries at most, records a second |", "|---|---:|"]
+    rows = ["| One core of | Estimated records a second |", "|---|---:|"]
     names = {name: f"`{name}`, one replica" for name in SINGLE_CORE_SERVICES}
-    names |= {"rabbitmq": "RabbitMQ, which takes several", "postgres": "PostgreSQL, which takes several"}
+    names |= {"rabbitmq": "RabbitMQ", "postgres": "PostgreSQL"}
     for name, label in names.items():
         rows.append(f"| {label} | {_round_to_hundreds(1e6 / cost.first[name]):,} |")
     return "\n".join(rows)
@@ -49,11 +49,14 @@ def format_capacity_table(cost: Cost) -> str:
 def format_duration_table(cost: Cost) -> str:
     """Return a table of nightly run times by number of trusts and cores."""
     headings = " | ".join(f"{cores} cores" for cores in CORES)
-    rows = [f"| Trusts | What comes for each | Records | {headings} |", "|---:|---|---:|" + "---:|" * len(CORES)]
+    rows = [
+        f"| Trusts | Estimated time if each sends | Records | {headings} |",
+        "|---:|---|---:|" + "---:|" * len(CORES),
+    ]
     for trusts in TRUSTS:
         for scenario, records, costs in (
             (f"a changes file of {CHANGES}", CHANGES, cost.first),
-            ("a full file that is known but for 1 %", RECORDS, cost.again),
+            ("a full file with 1 % changed", RECORDS, cost.again),
             ("its first full file", RECORDS, cost.first),
         ):
             seconds = trusts * records * sum(costs.values()) / 1e6

@@ -1,4 +1,4 @@
-"""Format the results as Markdown, ratios first, for printing and for ``docs/performance.md``."""
+"""Format all results as Markdown for printing, and write their summary into ``docs/performance.md``."""
 
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from functools import partial
@@ -8,6 +8,7 @@ from typing import Any, Final
 from bench.national import plot
 from bench.national.goals import SERVERS, evaluate_goals
 from bench.national.stages.limits import BUNDLE_SIZE
+from bench.national.summary import summarise
 
 Results = Mapping[str, Any]
 DOCUMENT: Final = Path(__file__).parents[2] / "docs" / "performance.md"
@@ -29,14 +30,19 @@ def format_report(results: Results) -> str:
     return "\n\n".join(part for section in sections if (part := section(results))) + "\n"
 
 
+def format_summary(results: Results) -> str:
+    """Return the figures that a user needs, without the project's own goals."""
+    return f"{format_machine(results)}\n\n{_format_table(('Measure', 'Result'), list(summarise(results)))}\n"
+
+
 def update_document(results: Results) -> None:
-    """Write the tables between the document's markers, and the plots next to the document."""
+    """Write the summary between the document's markers, and the plots next to the document."""
     before, begin, rest = DOCUMENT.read_text().partition(BEGIN)
     _, end, after = rest.partition(END)
     if not (begin and end):
         raise SystemExit(f"{DOCUMENT.name} has no markers for the measurements: {BEGIN} ... {END}")
     images = [f"![{title}]({name})\n" for name, title in _write_plots(results)]
-    DOCUMENT.write_text("\n".join([f"{before}{BEGIN}\n", format_report(results), *images, f"{END}{after}"]))
+    DOCUMENT.write_text("\n".join([f"{before}{BEGIN}\n", format_summary(results), *images, f"{END}{after}"]))
 
 
 def _write_plots(results: Results) -> Iterator[tuple[str, str]]:
@@ -60,8 +66,7 @@ def format_machine(results: Results) -> str:
     return (
         f"Measured on {figures['at']}: {figures['cores']} cores ({figures['processor']}), {figures['memory GiB']} GiB, "
         f"{figures['system']}, Python {figures['python']}, RabbitMQ {figures['rabbitmq']}, PostgreSQL "
-        f"{figures['postgresql']}; "
-        f"servers, bridge and benchmark all on it. Load when it began: {figures['load']}."
+        f"{figures['postgresql']}. The load average at the start was {figures['load']}."
     )
 
 

@@ -1,4 +1,4 @@
-"""Print the results, save them as JSON and write them into the marked section of ``docs/performance.md``."""
+"""Print the results, save them as JSON and summarise them in the marked section of ``docs/performance.md``."""
 
 import json
 import os
@@ -29,10 +29,10 @@ class Results:
 
 
 def save_results(results: Results) -> None:
-    """Save the figures and write the table into the document."""
+    """Save the figures and write their summary into the document."""
     data = asdict(results) | {"goal_ms": GOAL_MS, "times": REPETITIONS, "at": f"{datetime.now(UTC):%Y-%m-%d %H:%M} UTC"}
     RESULTS.write_text(json.dumps(data, indent=2) + "\n")
-    DOCUMENT.write_text(replace_section(DOCUMENT.read_text(), format_table(results)))
+    DOCUMENT.write_text(replace_section(DOCUMENT.read_text(), format_summary(results)))
     print(format_table(results))
 
 
@@ -45,17 +45,22 @@ def replace_section(document: str, section: str) -> str:
     return f"{before}{BEGIN}\n\n{section}\n{END}{after}"
 
 
-def format_table(results: Results) -> str:
-    """Return the figures as Markdown: a summary, and every query with its group."""
-    met = sum(timing.met for timing in results.asked)
-    summary = (
-        f"{results.letters:,} dead letters and {results.lines:,} accounted lines of one trust, beside two small ones; "
-        f"PostgreSQL {results.postgresql} and the bridge on {os.cpu_count()} cores, {platform.system()}; "
-        f"{datetime.now(UTC):%Y-%m-%d}, load {results.load:.1f} when it began. Of {len(results.asked)} questions, "
-        f"each asked {REPETITIONS} times with other values, "
-        f"{met} are answered within {GOAL_MS:.0f} ms at the 95th percentile."
+def format_summary(results: Results) -> str:
+    """Return the size of the run and its slowest query, for the manual."""
+    return (
+        f"With {results.letters:,} failed records and {results.lines:,} lines in one trust, the slowest of "
+        f"{len(results.asked)} lists, searches and pages took {max(timing.p95 for timing in results.asked):.0f} ms at "
+        f"the 95th percentile.\nEach was requested {REPETITIONS} times. Measured on {datetime.now(UTC):%Y-%m-%d}: "
+        f"{os.cpu_count()} cores, {platform.system()}, PostgreSQL {results.postgresql}, load average "
+        f"{results.load:.1f}.\n"
     )
-    lines = [summary, "", "| Asked | | 95th percentile, ms | Slowest, ms |", "|---|---|---:|---:|"]
+
+
+def format_table(results: Results) -> str:
+    """Return the figures as Markdown: the summary, and every query with its group."""
+    met = sum(timing.met for timing in results.asked)
+    summary = f"{format_summary(results)}{met} of {len(results.asked)} are within the goal of {GOAL_MS:.0f} ms."
+    lines = [summary, "", "| Query | | 95th percentile, ms | Slowest, ms |", "|---|---|---:|---:|"]
     lines += [
         f"| {timing.group} | {timing.name} | {_format_ms(timing.p95)} | {_format_ms(timing.slowest)} |"
         for timing in results.asked

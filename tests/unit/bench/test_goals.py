@@ -123,3 +123,15 @@ def test_stages_that_were_not_run_have_no_goal_and_no_table() -> None:
     assert report.format_report({"machine": machine} | _results()).index("| Goal |") < report.format_report(
         {"machine": machine} | _results()
     ).index("| What |")
+
+
+def test_the_manual_gets_no_goals_and_a_labelled_extrapolation() -> None:
+    machine = dict.fromkeys(
+        ("at", "cores", "processor", "memory GiB", "system", "python", "rabbitmq", "postgresql", "load"), "?"
+    )
+
+    summary = report.format_summary({"machine": machine} | _results())
+
+    assert "| 25,000,000 records, extrapolated from that file, without an LMS | 1.7 hours |" in summary
+    assert "| Memory of the largest service, with 1,000,000 records | 130 MiB |" in summary
+    assert "Goal" not in summary

@@ -2,7 +2,7 @@
 
 import pytest
 
-from bench.search.report import BEGIN, END, Results, format_table, replace_section
+from bench.search.report import BEGIN, END, Results, format_summary, format_table, replace_section
 from bench.search.timing import QueryTiming, percentile
 
 RESULTS = Results(
@@ -17,9 +17,14 @@ def test_percentile_uses_the_nearest_rank(number: int, place: int) -> None:
 
 def test_table_counts_goals_met_and_highlights_misses() -> None:
     markdown = format_table(RESULTS)
-    assert "Of 2 questions" in markdown
-    assert "1 are answered within 300 ms" in markdown
+    assert "1 of 2 are within the goal of 300 ms" in markdown
     assert markdown.splitlines()[-2:] == ["| letters | open | 2.0 | 9.0 |", "| letters | all | **300** | **1234** |"]
+
+
+def test_summary_gives_the_slowest_query_and_no_goal() -> None:
+    summary = format_summary(RESULTS)
+    assert "the slowest of 2 lists, searches and pages took 300 ms" in summary
+    assert "goal" not in summary
 
 
 def test_table_replaces_the_text_between_its_markers() -> None:
