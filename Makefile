@@ -31,7 +31,7 @@ demo: .venv/.ready ## run three nights of a fictional trust of 1,000 people, in 
 demo-console: .venv/.ready ## serve the demo's console on http://127.0.0.1:8106
 	@$(RUN)/python -m esrbridge.console demo
 
-drill: .venv/.ready ## create five practice incidents and a task sheet for an operator (folder .drill/); see docs/operating.md
+drill: .venv/.ready ## create five practice incidents and a task sheet for an operator (folder .drill/); see docs/runbook.md
 	@$(RUN)/python -m esrbridge.drill .drill
 
 # A program that cannot be installed does not stop the run: pytest lists the skipped tests, or fails them in CI.

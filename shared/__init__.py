@@ -1,1 +1,1 @@
-"""Code that all services share, in layers; docs/architecture.md lists them."""
+"""Code that all services share, in layers; the import contracts in pyproject.toml list them."""

@@ -313,7 +313,7 @@ class ConfirmationCode(Code):
     C101 = (
         "C101",
         "the confirmation refers to a completion file that was never sent",
-        "Ask ESR who sent the file. If a database was restored, see docs/operating.md. Then acknowledge the issue.",
+        "Ask ESR who sent the file. If a database was restored, see docs/recovery.md. Then acknowledge the issue.",
     )
     C102 = (
         "C102",
@@ -365,6 +365,6 @@ class ConfirmationCode(Code):
         "the confirmation is for a different person from the record with that reference, so it was not applied",
         (
             "Ask ESR which person it loaded the record for. If a database was restored from a backup, see "
-            "docs/operating.md."
+            "docs/recovery.md."
         ),
     )

@@ -1,4 +1,4 @@
-# Prometheus alert rules for issues that need attention in a trust. docs/monitoring.md lists every alert.
+# Prometheus alert rules for issues that need attention in a trust. docs/runbook.md has an entry for each.
 groups:
   - name: esrbridge-attention
     rules:
@@ -12,7 +12,7 @@ groups:
         annotations:
           summary: "Trust {{ $labels.vpd }}: expected files that have not arrived: {{ $value }}"
           description: "Ask the ESR service desk for the file."
-          runbook_url: docs/operating.md#the-file-calendar
+          runbook_url: docs/runbook.md#filelate
       - alert: FeedSilent
         expr: >-
           max by (vpd) (esrbridge_attention{what="feed-silent"}
@@ -23,7 +23,7 @@ groups:
         annotations:
           summary: "Trust {{ $labels.vpd }}: no files have arrived from ESR for several days"
           description: "Check that the bridge can access the ESR files, then contact the ESR service desk."
-          runbook_url: docs/operating.md#the-file-calendar
+          runbook_url: docs/runbook.md#feedsilent
       - alert: FileHeld
         expr: >-
           max by (vpd, code) (esrbridge_attention{what="file-held"}
@@ -34,7 +34,7 @@ groups:
         annotations:
           summary: "Trust {{ $labels.vpd }}: files on hold: {{ $value }} ({{ $labels.code }})"
           description: "Get the missing file, or release or discard this one."
-          runbook_url: docs/operating.md#files-that-wait-for-somebody
+          runbook_url: docs/runbook.md#fileheld
       - alert: FilesHeldForADay
         expr: >-
           max by (vpd) (esrbridge_attention_seconds{what="file-held"}
@@ -45,7 +45,7 @@ groups:
         annotations:
           summary: "Trust {{ $labels.vpd }}: a file has been on hold for a day and may be blocking later files"
           description: "Get the missing file, or release or discard this one."
-          runbook_url: docs/operating.md#files-that-wait-for-somebody
+          runbook_url: docs/runbook.md#filesheldforaday
       - alert: FileRefused
         expr: >-
           max by (vpd, code) (esrbridge_attention{what="file-quarantined"}
@@ -56,7 +56,7 @@ groups:
         annotations:
           summary: "Trust {{ $labels.vpd }}: quarantined files: {{ $value }} ({{ $labels.code }})"
           description: "Ask for the file to be sent again, correct the profile and recheck the file, or discard it."
-          runbook_url: docs/operating.md#files-that-wait-for-somebody
+          runbook_url: docs/runbook.md#filerefused
       - alert: FileStuck
         expr: >-
           max by (vpd) (esrbridge_attention{what="file-stuck"}
@@ -67,7 +67,7 @@ groups:
         annotations:
           summary: "Trust {{ $labels.vpd }}: files with no progress for more than an hour: {{ $value }}"
           description: "Check whether the services are waiting for anything. If they are not, resync the trust."
-          runbook_url: docs/operating.md#a-file-stands-still
+          runbook_url: docs/runbook.md#filestuck
       - alert: FileLost
         expr: >-
           max by (vpd) (esrbridge_attention{what="file-lost"}
@@ -78,7 +78,7 @@ groups:
         annotations:
           summary: "Trust {{ $labels.vpd }}: required files missing from the archive: {{ $value }}"
           description: "Ask the sender for the same file, then put it in its folder."
-          runbook_url: docs/operating.md#after-a-lost-disk
+          runbook_url: docs/runbook.md#filelost
       # The metric drops out during each retry, so take its maximum over 15 minutes.
       - alert: LmsWaits
         expr: >-
@@ -90,7 +90,7 @@ groups:
         annotations:
           summary: "Trust {{ $labels.vpd }}: LMS updates are paused: {{ $labels.code }}"
           description: "Fix the problem shown by the error code."
-          runbook_url: docs/operating.md#when-the-lms-waits
+          runbook_url: docs/runbook.md#lmswaits
       - alert: LmsShutForADay
         expr: >-
           max by (vpd) (max_over_time(esrbridge_attention{what="lms-waits"}[15m])
@@ -101,7 +101,7 @@ groups:
         annotations:
           summary: "Trust {{ $labels.vpd }}: LMS updates have been paused for a day, so starters have no account and leavers are not suspended"
           description: "Fix the problem shown by the error code."
-          runbook_url: docs/operating.md#when-the-lms-waits
+          runbook_url: docs/runbook.md#lmsshutforaday
       - alert: SuspensionsWait
         expr: >-
           max by (vpd) (esrbridge_attention{what="suspensions"}
@@ -112,7 +112,7 @@ groups:
         annotations:
           summary: "Trust {{ $labels.vpd }}: account suspensions awaiting approval: {{ $value }}"
           description: "Ask HR whether these people have left. Then approve or reject the suspensions."
-          runbook_url: docs/operating.md#many-accounts-are-to-be-closed-in-one-day
+          runbook_url: docs/runbook.md#suspensionswait
       - alert: MatchesWait
         expr: >-
           max by (vpd) (esrbridge_attention{what="matches"}
@@ -123,7 +123,7 @@ groups:
         annotations:
           summary: "Trust {{ $labels.vpd }}: people awaiting a decision on a possible existing account: {{ $value }}"
           description: "Decide whether the account is theirs."
-          runbook_url: docs/operating.md#decisions-that-wait-for-somebody
+          runbook_url: docs/runbook.md#matcheswait
       - alert: AccountsMissing
         expr: >-
           max by (vpd) (esrbridge_attention{what="accounts-missing"}
@@ -134,7 +134,7 @@ groups:
         annotations:
           summary: "Trust {{ $labels.vpd }}: people without an account for more than a day: {{ $value }}"
           description: "Check why the LMS did not create the account."
-          runbook_url: docs/operating.md#people-have-no-account
+          runbook_url: docs/runbook.md#accountsmissing
       - alert: AccountsRefused
         expr: >-
           max by (vpd, code) (esrbridge_attention{what="accounts-refused"}
@@ -145,7 +145,7 @@ groups:
         annotations:
           summary: "Trust {{ $labels.vpd }}: accounts rejected by the LMS: {{ $value }} ({{ $labels.code }})"
           description: "Fix the problem shown by the error code."
-          runbook_url: docs/operating.md#decisions-that-wait-for-somebody
+          runbook_url: docs/runbook.md#accountsrefused
       - alert: LearningRefused
         expr: >-
           max by (vpd, code) (esrbridge_attention{what="learning-refused"}
@@ -156,7 +156,7 @@ groups:
         annotations:
           summary: "Trust {{ $labels.vpd }}: training records rejected by the LMS: {{ $value }} ({{ $labels.code }})"
           description: "Fix the problem shown by the error code."
-          runbook_url: docs/operating.md#decisions-that-wait-for-somebody
+          runbook_url: docs/runbook.md#learningrefused
       - alert: CompletionsNeedSomebody
         expr: >-
           max by (vpd, code) (esrbridge_attention{what="completions"}
@@ -167,7 +167,7 @@ groups:
         annotations:
           summary: "Trust {{ $labels.vpd }}: completions not recorded in ESR: {{ $value }} ({{ $labels.code }})"
           description: "Fix the problem shown by the error code. Then resend the completion or abandon it."
-          runbook_url: docs/operating.md#esr-does-not-hold-what-was-sent-to-it
+          runbook_url: docs/runbook.md#completionsneedsomebody
       - alert: ReplaysWait
         expr: >-
           max by (vpd, code) (esrbridge_attention{what="replays"}
@@ -178,7 +178,7 @@ groups:
         annotations:
           summary: "Trust {{ $labels.vpd }}: dead-letter replays that are {{ $labels.code }}: {{ $value }}"
           description: "Approve it, or fix the cause and resume it."
-          runbook_url: docs/operating.md#many-records-failed-for-one-reason
+          runbook_url: docs/runbook.md#replayswait
       - alert: DuplicatesSuspected
         expr: >-
           max by (vpd) (esrbridge_attention{what="duplicates"}
@@ -189,7 +189,7 @@ groups:
         annotations:
           summary: "Trust {{ $labels.vpd }}: pairs of ESR records that may be the same person: {{ $value }}"
           description: "Decide whether they are the same person. If they are, ask for ESR to be corrected."
-          runbook_url: docs/operating.md#decisions-that-wait-for-somebody
+          runbook_url: docs/runbook.md#duplicatessuspected
       - alert: PlacementsNotLinked
         expr: >-
           sum by (vpd) (max by (vpd, code) (esrbridge_attention{what="placements"}
@@ -200,7 +200,7 @@ groups:
         annotations:
           summary: "Trust {{ $labels.vpd }}: placements that are not linked to the employer's record: {{ $value }}"
           description: "List the unlinked placements and follow the advice for each one."
-          runbook_url: docs/agreements.md#a-placement-is-not-linked
+          runbook_url: docs/runbook.md#placementsnotlinked
       - alert: RestrictionNotApplied
         expr: >-
           max by (vpd) (esrbridge_attention{what="restriction"}
@@ -211,7 +211,7 @@ groups:
         annotations:
           summary: "Trust {{ $labels.vpd }}: a changed restriction has not been applied yet"
           description: "Check who it affects, then apply it."
-          runbook_url: docs/operating.md#decisions-that-wait-for-somebody
+          runbook_url: docs/runbook.md#restrictionnotapplied
       - alert: TrustRemoved
         expr: >-
           max by (vpd) (esrbridge_attention{what="trust-removed"}
@@ -222,7 +222,7 @@ groups:
         annotations:
           summary: "Trust {{ $labels.vpd }} has been removed from the settings"
           description: "Add the trust again, or acknowledge that it has left."
-          runbook_url: docs/operating.md#changing-the-settings-of-trusts
+          runbook_url: docs/runbook.md#trustremoved
       - alert: NotificationsFailing
         expr: >-
           max by (vpd, code) (esrbridge_attention{what="notifications-failing"}
@@ -233,7 +233,7 @@ groups:
         annotations:
           summary: "Trust {{ $labels.vpd }}: failing notification channels: {{ $value }} ({{ $labels.code }})"
           description: "Correct the recipient or the channel's settings, then run `esrbridge notify test`."
-          runbook_url: docs/notices.md#a-channel-fails
+          runbook_url: docs/runbook.md#notificationsfailing
       - alert: FullFileNeeded
         expr: >-
           max by (vpd) (esrbridge_attention{what="full-file-needed"}
@@ -244,7 +244,7 @@ groups:
         annotations:
           summary: "Trust {{ $labels.vpd }}: discarded files not replaced by a full file: {{ $value }}"
           description: "Request a full file from ESR."
-          runbook_url: docs/attention.md#a-discarded-file-is-not-replaced
+          runbook_url: docs/runbook.md#fullfileneeded
       - alert: JobsRefused
         expr: >-
           max by (vpd, code) (esrbridge_attention{what="jobs-refused"}
@@ -255,7 +255,7 @@ groups:
         annotations:
           summary: "Trust {{ $labels.vpd }}: job assignments, organisations and positions rejected by the LMS: {{ $value }} ({{ $labels.code }})"
           description: "Fix the problem shown by the error code."
-          runbook_url: docs/operating.md#decisions-that-wait-for-somebody
+          runbook_url: docs/runbook.md#jobsrefused
       - alert: NothingMapped
         expr: >-
           max by (vpd) (esrbridge_attention{what="nothing-mapped"}
@@ -266,7 +266,7 @@ groups:
         annotations:
           summary: "Trust {{ $labels.vpd }}: training is arriving, but no competences are mapped"
           description: "Map competences to certifications."
-          runbook_url: docs/mapping.md#from-nothing-to-an-applied-mapping
+          runbook_url: docs/runbook.md#nothingmapped
       - alert: MappingDraftWaits
         expr: >-
           max by (vpd) (esrbridge_attention{what="mapping-draft"}
@@ -277,7 +277,7 @@ groups:
         annotations:
           summary: "Trust {{ $labels.vpd }}: a draft of the mappings needs approval"
           description: "Preview it, then apply or discard it."
-          runbook_url: docs/mapping.md#in-the-browser
+          runbook_url: docs/runbook.md#mappingdraftwaits
       - alert: RequirementsDraftWaits
         expr: >-
           max by (vpd) (esrbridge_attention{what="requirements-draft"}
@@ -288,7 +288,7 @@ groups:
         annotations:
           summary: "Trust {{ $labels.vpd }}: a draft of the training requirements needs approval"
           description: "Preview it, then apply or discard it."
-          runbook_url: docs/requirements.md#change-them-in-the-console
+          runbook_url: docs/runbook.md#requirementsdraftwaits
       - alert: MissingInEsr
         expr: >-
           max by (vpd) (esrbridge_attention{what="missing-in-esr"}
@@ -299,7 +299,7 @@ groups:
         annotations:
           summary: "Trust {{ $labels.vpd }}: confirmed completions missing from ESR: {{ $value }}"
           description: "Ask the ESR service desk whether it was removed on purpose."
-          runbook_url: docs/attention.md#training-is-missing-on-the-other-side
+          runbook_url: docs/runbook.md#missinginesr
       - alert: MissingInLms
         expr: >-
           max by (vpd) (esrbridge_attention{what="missing-in-lms"}
@@ -310,7 +310,7 @@ groups:
         annotations:
           summary: "Trust {{ $labels.vpd }}: uploaded training records missing from the LMS: {{ $value }}"
           description: "Check that the files are being submitted, and check the import log in the LMS."
-          runbook_url: docs/attention.md#training-is-missing-on-the-other-side
+          runbook_url: docs/runbook.md#missinginlms
       - alert: CompletionsParked
         expr: >-
           max by (vpd) (esrbridge_attention{what="completions-parked"}
@@ -321,7 +321,7 @@ groups:
         annotations:
           summary: "Trust {{ $labels.vpd }}: completions waiting for ESR to send the person's record: {{ $value }}"
           description: "Check the learner's ID number in the LMS."
-          runbook_url: docs/attention.md#a-completion-waits-for-its-person
+          runbook_url: docs/runbook.md#completionsparked
       - alert: RepairsHeld
         expr: >-
           max by (vpd) (esrbridge_attention{what="repairs"}
@@ -332,7 +332,7 @@ groups:
         annotations:
           summary: "Trust {{ $labels.vpd }}: repairs to the LMS waiting for approval: {{ $value }}"
           description: "Check that the LMS was restored or replaced on purpose. Then approve or reject the repairs."
-          runbook_url: docs/reconciliation.md#many-repairs-wait-for-approval
+          runbook_url: docs/runbook.md#repairsheld
       - alert: LmsDiffers
         expr: >-
           max by (vpd) (esrbridge_attention{what="lms-differs"}
@@ -343,7 +343,7 @@ groups:
         annotations:
           summary: "Trust {{ $labels.vpd }}: differences in the LMS that have not been repaired: {{ $value }}"
           description: "Run `esrbridge reconcile`, or wait for the nightly run."
-          runbook_url: docs/reconciliation.md#run-it
+          runbook_url: docs/runbook.md#lmsdiffers
       - alert: DifferencesNeedDecision
         expr: >-
           max by (vpd) (esrbridge_attention{what="differences"}
@@ -354,7 +354,7 @@ groups:
         annotations:
           summary: "Trust {{ $labels.vpd }}: accounts and training records that need a decision: {{ $value }}"
           description: "Follow the advice for each one, then repair or accept it."
-          runbook_url: docs/reconciliation.md#differences-that-need-attention
+          runbook_url: docs/runbook.md#differencesneeddecision
       - alert: LmsUnchecked
         expr: >-
           max by (vpd) (esrbridge_attention{what="lms-unchecked"}
@@ -365,7 +365,7 @@ groups:
         annotations:
           summary: "Trust {{ $labels.vpd }}: the LMS could not be read, so it has not been checked"
           description: "Fix the problem shown by the error code, then run `esrbridge reconcile`."
-          runbook_url: docs/reconciliation.md#when-the-lms-cannot-be-read
+          runbook_url: docs/runbook.md#lmsunchecked
       - alert: EsrWithdrawalsHeld
         expr: >-
           max by (vpd) (esrbridge_attention{what="esr-withdrawals"}
@@ -376,7 +376,7 @@ groups:
         annotations:
           summary: "Trust {{ $labels.vpd }}: withdrawals from ESR awaiting approval: {{ $value }}"
           description: "Check whether the LMS has lost data. Then approve or reject the withdrawals."
-          runbook_url: docs/completions.md#too-many-withdrawals
+          runbook_url: docs/runbook.md#esrwithdrawalsheld
       - alert: LmsWithdrawalsHeld
         expr: >-
           max by (vpd) (esrbridge_attention{what="lms-withdrawals"}
@@ -387,7 +387,7 @@ groups:
         annotations:
           summary: "Trust {{ $labels.vpd }}: withdrawals from the LMS awaiting approval: {{ $value }}"
           description: "Check that they were removed from ESR on purpose. Then approve or reject the withdrawals."
-          runbook_url: docs/completions.md#too-many-withdrawals
+          runbook_url: docs/runbook.md#lmswithdrawalsheld
       - alert: ValuesNotCleared
         expr: >-
           max by (vpd) (esrbridge_attention{what="values-not-cleared"}
@@ -398,7 +398,7 @@ groups:
         annotations:
           summary: "Trust {{ $labels.vpd }}: values that ESR cleared and the LMS still has: {{ $value }}"
           description: "Clear the value in the LMS, then acknowledge this issue."
-          runbook_url: docs/accounts.md#values-that-esr-clears
+          runbook_url: docs/runbook.md#valuesnotcleared
       - alert: UpcomingSuspensionsOverLimit
         expr: >-
           max by (vpd) (esrbridge_attention{what="upcoming-suspensions"}
@@ -409,4 +409,4 @@ groups:
         annotations:
           summary: "Trust {{ $labels.vpd }}: suspensions that would be held on a coming day: {{ $value }}"
           description: "Check the leavers with HR, then approve that day's suspensions in advance."
-          runbook_url: docs/accounts.md#rotation-day-approving-in-advance
+          runbook_url: docs/runbook.md#upcomingsuspensionsoverlimit

@@ -1,4 +1,4 @@
-# Prometheus alert rules for ESR's confirmations of completion files. docs/monitoring.md lists every alert.
+# Prometheus alert rules for ESR's confirmations of completion files. docs/runbook.md has an entry for each.
 groups:
   - name: esrbridge-confirmations
     rules:
@@ -12,7 +12,7 @@ groups:
         annotations:
           summary: "Trust {{ $labels.vpd }}: completions with an overdue confirmation from ESR: {{ $value }}"
           description: "Ask the ESR service desk what happened to the file."
-          runbook_url: docs/confirmations.md#an-answer-is-overdue
+          runbook_url: docs/runbook.md#completionsoverdue
       - alert: CompletionsOpenForAWeek
         expr: >-
           max by (vpd) (esrbridge_completions_oldest_open_seconds) > 7 * 86400
@@ -23,7 +23,7 @@ groups:
         annotations:
           summary: "Trust {{ $labels.vpd }}: a completion has been awaiting confirmation for more than a week"
           description: "Ask the ESR service desk what happened to the file, then resend its completions."
-          runbook_url: docs/confirmations.md#an-answer-is-overdue
+          runbook_url: docs/runbook.md#completionsopenforaweek
       - alert: ConfirmationsUnmatched
         expr: >-
           max by (vpd) (esrbridge_confirmations_unmatched) > 0
@@ -34,7 +34,7 @@ groups:
         annotations:
           summary: "Trust {{ $labels.vpd }}: unmatched or conflicting confirmations from ESR: {{ $value }}"
           description: "Follow the advice for its code."
-          runbook_url: docs/confirmations.md#an-answer-is-odd
+          runbook_url: docs/runbook.md#confirmationsunmatched
       - alert: CompletionsRefused
         # The counter first appears at the first rejection, and increase() does not count that.
         expr: >-
@@ -45,4 +45,4 @@ groups:
         annotations:
           summary: "Trust {{ $labels.vpd }}: ESR rejected completions with {{ $labels.code }}"
           description: "Follow the advice for the code. Most completions are resent automatically."
-          runbook_url: docs/confirmations.md#a-completion-was-refused
+          runbook_url: docs/runbook.md#completionsrefused

@@ -1,4 +1,4 @@
-# Prometheus alert rules for dead letters. docs/monitoring.md lists every alert.
+# Prometheus alert rules for dead letters. docs/runbook.md has an entry for each.
 groups:
   - name: esrbridge-dead-letters
     rules:
@@ -12,7 +12,7 @@ groups:
         annotations:
           summary: "Trust {{ $labels.vpd }}: a dead letter has been open for longer than the limit"
           description: "Fix the cause, then replay the record."
-          runbook_url: docs/dead-letters.md#an-alert-came
+          runbook_url: docs/runbook.md#deadletterswaittoolong
       - alert: DeadLettersForgotten
         expr: >-
           max by (vpd) (esrbridge_dead_letter_oldest_seconds) > 259200
@@ -23,4 +23,4 @@ groups:
         annotations:
           summary: "Trust {{ $labels.vpd }}: a dead letter has been open for more than 3 days"
           description: "Fix the cause, then replay the record. Or put it on hold with a reason."
-          runbook_url: docs/dead-letters.md#an-alert-came
+          runbook_url: docs/runbook.md#deadlettersforgotten

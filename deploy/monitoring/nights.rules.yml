@@ -1,4 +1,4 @@
-# Prometheus alert rules for scheduled steps. docs/monitoring.md lists every alert.
+# Prometheus alert rules for scheduled steps. docs/runbook.md has an entry for each.
 groups:
   - name: esrbridge-nights
     rules:
@@ -12,7 +12,7 @@ groups:
         annotations:
           summary: "Trust {{ $labels.vpd }}: step {{ $labels.step }} in {{ $labels.service }} did not finish on time"
           description: "Check what is blocking the step. Fix the cause, then run the step."
-          runbook_url: docs/schedules.md#a-step-is-late
+          runbook_url: docs/runbook.md#nightlysteplate
       - alert: CompletionFileLate
         expr: >-
           max by (vpd) (esrbridge_late_steps{step="completion-file"}) > 0
@@ -23,4 +23,4 @@ groups:
         annotations:
           summary: "Trust {{ $labels.vpd }}: tonight's completion file has not been sent to ESR"
           description: "Check what is blocking the step. Fix the cause, then run the step."
-          runbook_url: docs/schedules.md#a-step-is-late
+          runbook_url: docs/runbook.md#completionfilelate

@@ -193,7 +193,7 @@ def render_task_sheet(folder: Path, incidents: Sequence[Incident]) -> str:
     return f"""# The drill
 
 The clock is fixed at 11:00 on Monday 9 March 2026. You run a bridge for {len(incidents)} trusts, and each has
-an incident. Resolve them using the runbook in docs/operating.md. Files that others have sent you are in mail/.
+an incident. Resolve them using the runbook in docs/runbook.md. Files that others have sent you are in mail/.
 
     export ESRBRIDGE_NOW={NOW}
     esrbridge status {folder}              or any other esrbridge command, with {folder} as the target

@@ -109,7 +109,7 @@ class Incident(ABC):
 
     @abstractmethod
     def solve(self, shell: Shell) -> None:
-        """Resolve the incident using the commands in ``docs/operating.md``."""
+        """Resolve the incident using the commands in ``docs/runbook.md``."""
 
     def feed(self, night: int, records: Sequence[Record], *, full: bool = False) -> tuple[str, bytes]:
         """Return the name and content of the given night's feed file."""

@@ -37,7 +37,7 @@ def _add_decisions(router: APIRouter, reader: TrustReader) -> None:
 
     @handle(router, competency.GET_COMPARISON)
     async def get_comparison(vpd: Vpd, query: competency.SampleQuery) -> Json:
-        """Show differences between ESR's latest full file and its confirmations (see docs/confirmations.md)."""
+        """Show differences between ESR's latest full file and its confirmations."""
         async with reader.trust(vpd) as connection:
             return await comparisons.latest_comparison(connection, vpd, query.limit)
 
@@ -73,7 +73,7 @@ def _add_mappings(router: APIRouter, reader: TrustReader, commands: MappingComma
 
     @handle(router, mappings.LIST_WARNINGS)
     async def list_warnings(vpd: Vpd, query: competency.SampleQuery) -> Json:
-        """List date discrepancies between ESR and the LMS. The codes are described in docs/renewal.md."""
+        """List date discrepancies between ESR and the LMS. The codes are described in docs/codes.md."""
         async with reader.trust(vpd) as connection:
             return await views.list_warnings(connection, vpd, query.limit)
 

@@ -2,7 +2,13 @@
 
 An *item* is one record of a completion file. ESR confirms a record (``CFD``: reference, position, type, outcome) and a
 whole file (``CFH``). A record confirmation takes precedence over a file confirmation, and the newest confirmation file
-wins. The rules are in ``docs/confirmations.md``.
+wins.
+
+A ``CFD`` does not name its file: the nearest ``CFH`` above it does. One that arrives before that line, or before the
+item, is parked. A wrong position still matches; a wrong file, record type or person does not. Each is reported once, as
+a ``ConfirmationCode``. ``FAIL`` rejects every item that has no confirmation of its own, and ``DUPLICATE`` changes
+nothing. Where ESR lists only exceptions, the other items are confirmed only if as many rejections came as the ``CFH``
+counts, because a missing rejection could be about any of them.
 """
 
 from collections.abc import Mapping, Sequence

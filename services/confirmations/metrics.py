@@ -1,4 +1,4 @@
-"""Metrics of ``confirmations`` that alerts use. See docs/confirmations.md."""
+"""Metrics of ``confirmations`` that alerts use. See docs/runbook.md."""
 
 from collections.abc import Iterable
 from typing import Final

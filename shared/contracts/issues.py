@@ -33,241 +33,241 @@ class IssueKind(StrEnum):
         "file-late",
         "an expected file has not arrived",
         "Ask the ESR service desk for the file.",
-        "operating.md#the-file-calendar",
+        "runbook.md#filelate",
     )
     FEED_SILENT = (
         "feed-silent",
         "no files have arrived from ESR for several days",
         "Check that the bridge can access the ESR files, then contact the ESR service desk.",
-        "operating.md#the-file-calendar",
+        "runbook.md#feedsilent",
     )
     FILE_HELD = (
         "file-held",
         "a file is on hold and has not been applied",
         "Get the missing file, or release or discard this one.",
-        "operating.md#files-that-wait-for-somebody",
+        "runbook.md#fileheld",
     )
     FILE_QUARANTINED = (
         "file-quarantined",
         "a file was rejected and has been quarantined",
         "Ask for the file to be sent again, correct the profile and recheck the file, or discard it.",
-        "operating.md#files-that-wait-for-somebody",
+        "runbook.md#filerefused",
     )
     FILE_STUCK = (
         "file-stuck",
         "a file has made no progress for an hour",
         "Check whether the services are waiting for anything. If they are not, resync the trust.",
-        "operating.md#a-file-stands-still",
+        "runbook.md#filestuck",
     )
     FILE_LOST = (
         "file-lost",
         "a file was lost from the archive before it was fully read",
         "Ask the sender for the same file, then put it in its folder.",
-        "operating.md#after-a-lost-disk",
+        "runbook.md#filelost",
     )
     STEP_LATE = (
         "step-late",
         "a scheduled step did not finish on time",
         "Check what is blocking the step. Fix the cause, then run the step.",
-        "schedules.md#a-step-is-late",
+        "runbook.md#nightlysteplate",
     )
     LMS_WAITS = (
         "lms-waits",
         "the LMS is unavailable or is rejecting the bridge's requests",
         "Fix the problem shown by the error code.",
-        "operating.md#when-the-lms-waits",
+        "runbook.md#lmswaits",
     )
     SUSPENSIONS = (
         "suspensions",
         "the number of accounts to suspend is over the trust's daily limit",
         "Ask HR whether these people have left. Then approve or reject the suspensions.",
-        "operating.md#many-accounts-are-to-be-closed-in-one-day",
+        "runbook.md#suspensionswait",
     )
     MATCHES = (
         "matches",
         "a person may already have an account",
         "Decide whether the account is theirs.",
-        "operating.md#decisions-that-wait-for-somebody",
+        "runbook.md#matcheswait",
     )
     ACCOUNTS_MISSING = (
         "accounts-missing",
         "a person has had no account for more than a day",
         "Check why the LMS did not create the account.",
-        "operating.md#people-have-no-account",
+        "runbook.md#accountsmissing",
     )
     ACCOUNTS_REFUSED = (
         "accounts-refused",
         "the LMS rejected an account",
         "Fix the problem shown by the error code.",
-        "operating.md#decisions-that-wait-for-somebody",
+        "runbook.md#accountsrefused",
     )
     LEARNING_REFUSED = (
         "learning-refused",
         "the LMS rejected a training record",
         "Fix the problem shown by the error code.",
-        "operating.md#decisions-that-wait-for-somebody",
+        "runbook.md#learningrefused",
     )
     COMPLETIONS = (
         "completions",
         "a completion is not in ESR, and resending it unchanged will not help",
         "Fix the problem shown by the error code. Then resend the completion or abandon it.",
-        "operating.md#esr-does-not-hold-what-was-sent-to-it",
+        "runbook.md#completionsneedsomebody",
     )
     ANSWERS_OVERDUE = (
         "answers-overdue",
         "a confirmation from ESR is overdue",
         "Ask the ESR service desk what happened to the file.",
-        "confirmations.md#an-answer-is-overdue",
+        "runbook.md#completionsoverdue",
     )
     ANSWERS_ODD = (
         "answers-odd",
         "a confirmation from ESR is unmatched or conflicts with another",
         "Follow the advice for its code.",
-        "confirmations.md#an-answer-is-odd",
+        "runbook.md#confirmationsunmatched",
     )
     DEAD_LETTERS = (
         "dead-letters",
         "a record could not be applied",
         "Fix the cause, then replay the record.",
-        "operating.md#one-record-failed",
+        "runbook.md#deadletterswaittoolong",
     )
     REPLAYS = (
         "replays",
         "a replay of failed records needs a second person's approval or was halted",
         "Approve it, or fix the cause and resume it.",
-        "operating.md#many-records-failed-for-one-reason",
+        "runbook.md#replayswait",
     )
     DUPLICATES = (
         "duplicates",
         "2 ESR records may be the same person",
         "Decide whether they are the same person. If they are, ask for ESR to be corrected.",
-        "operating.md#decisions-that-wait-for-somebody",
+        "runbook.md#duplicatessuspected",
     )
     PLACEMENTS = (
         "placements",
         "a placement is not linked to the employer's record, so no training crosses",
         "List the unlinked placements and follow the advice for each one.",
-        "agreements.md#a-placement-is-not-linked",
+        "runbook.md#placementsnotlinked",
     )
     RESTRICTION = (
         "restriction",
         "a restriction was changed in bridge.yaml but has not been applied yet",
         "Check who it affects, then apply it.",
-        "operating.md#decisions-that-wait-for-somebody",
+        "runbook.md#restrictionnotapplied",
     )
     SETTINGS = (
         "settings",
         "the trust's settings are not valid, so its previous settings are still active",
         "Run `esrbridge check` and fix the errors it lists.",
-        "operating.md#changing-the-settings-of-trusts",
+        "runbook.md#settingsfaulty",
     )
     TRUST_REMOVED = (
         "trust-removed",
         "the trust has been removed from the settings, so its data is not being processed",
         "Add the trust again, or acknowledge that it has left.",
-        "operating.md#changing-the-settings-of-trusts",
+        "runbook.md#trustremoved",
     )
     NOTIFICATIONS_FAILING = (
         "notifications-failing",
         "notifications are not reaching a recipient",
         "Correct the recipient or the channel's settings, then run `esrbridge notify test`.",
-        "notices.md#a-channel-fails",
+        "runbook.md#notificationsfailing",
     )
     FULL_FILE_NEEDED = (
         "full-file-needed",
         "an ESR file was discarded and has not been replaced by a full file",
         "Request a full file from ESR.",
-        "attention.md#a-discarded-file-is-not-replaced",
+        "runbook.md#fullfileneeded",
     )
     JOBS_REFUSED = (
         "jobs-refused",
         "the LMS rejected a job assignment, organisation or position",
         "Fix the problem shown by the error code.",
-        "operating.md#decisions-that-wait-for-somebody",
+        "runbook.md#jobsrefused",
     )
     NOTHING_MAPPED = (
         "nothing-mapped",
         "no competences are mapped, so training does not count between ESR and the LMS",
         "Map competences to certifications.",
-        "mapping.md#from-nothing-to-an-applied-mapping",
+        "runbook.md#nothingmapped",
     )
     MAPPING_DRAFT = (
         "mapping-draft",
         "a draft of the mappings needs approval",
         "Preview it, then apply or discard it.",
-        "mapping.md#in-the-browser",
+        "runbook.md#mappingdraftwaits",
     )
     REQUIREMENTS_DRAFT = (
         "requirements-draft",
         "a draft of the training requirements needs approval",
         "Preview it, then apply or discard it.",
-        "requirements.md#change-them-in-the-console",
+        "runbook.md#requirementsdraftwaits",
     )
     MISSING_IN_ESR = (
         "missing-in-esr",
         "a completion that ESR confirmed is missing from its latest full file",
         "Ask the ESR service desk whether it was removed on purpose.",
-        "attention.md#training-is-missing-on-the-other-side",
+        "runbook.md#missinginesr",
     )
     MISSING_IN_LMS = (
         "missing-in-lms",
         "training was included in upload files 3 times but is still not in the LMS",
         "Check that the files are being submitted, and check the import log in the LMS.",
-        "attention.md#training-is-missing-on-the-other-side",
+        "runbook.md#missinginlms",
     )
     COMPLETIONS_PARKED = (
         "completions-parked",
         "a completion has been waiting a week for ESR to send the person's record",
         "Check the learner's ID number in the LMS.",
-        "attention.md#a-completion-waits-for-its-person",
+        "runbook.md#completionsparked",
     )
     REPAIRS = (
         "repairs",
         "the number of repairs to the LMS is over the trust's daily limit",
         "Check that the LMS was restored or replaced on purpose. Then approve or reject the repairs.",
-        "reconciliation.md#many-repairs-wait-for-approval",
+        "runbook.md#repairsheld",
     )
     LMS_DIFFERS = (
         "lms-differs",
         "a check found differences in the LMS that have not been repaired yet",
         "Run `esrbridge reconcile`, or wait for the nightly run.",
-        "reconciliation.md#run-it",
+        "runbook.md#lmsdiffers",
     )
     DIFFERENCES = (
         "differences",
         "an account or training record differs between ESR and the LMS, and needs a decision",
         "Follow the advice for each one, then repair or accept it.",
-        "reconciliation.md#differences-that-need-attention",
+        "runbook.md#differencesneeddecision",
     )
     LMS_UNCHECKED = (
         "lms-unchecked",
         "the LMS could not be read, so it has not been checked",
         "Fix the problem shown by the error code, then run `esrbridge reconcile`.",
-        "reconciliation.md#when-the-lms-cannot-be-read",
+        "runbook.md#lmsunchecked",
     )
     ESR_WITHDRAWALS = (
         "esr-withdrawals",
         "the number of completions to withdraw from ESR is over the trust's daily limit",
         "Check whether the LMS has lost data. Then approve or reject the withdrawals.",
-        "completions.md#too-many-withdrawals",
+        "runbook.md#esrwithdrawalsheld",
     )
     LMS_WITHDRAWALS = (
         "lms-withdrawals",
         "the number of training records to withdraw from the LMS is over the trust's daily limit",
         "Check that they were removed from ESR on purpose. Then approve or reject the withdrawals.",
-        "completions.md#too-many-withdrawals",
+        "runbook.md#lmswithdrawalsheld",
     )
     VALUES_NOT_CLEARED = (
         "values-not-cleared",
         "ESR has cleared a value, but the import cannot clear it in the LMS",
         "Clear the value in the LMS, then acknowledge this issue.",
-        "accounts.md#values-that-esr-clears",
+        "runbook.md#valuesnotcleared",
     )
     UPCOMING_SUSPENSIONS = (
         "upcoming-suspensions",
         "the number of accounts to suspend on a coming day is over the trust's daily limit",
         "Check the leavers with HR, then approve that day's suspensions in advance.",
-        "accounts.md#rotation-day-approving-in-advance",
+        "runbook.md#upcomingsuspensionsoverlimit",
     )
 
 

@@ -24,7 +24,7 @@ class TrainingRecordQuery(RequestModel):
 
 
 class RecordDecision(ResponseModel):
-    """The decision on one side's record of some training. docs/mapping.md lists the verdicts."""
+    """The decision on one side's record of some training. docs/glossary.md lists the verdicts."""
 
     person_id: str
     source: str

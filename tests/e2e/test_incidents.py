@@ -1,6 +1,16 @@
 """Reproduces incidents that a comparable system suffered, to show that this bridge survives them.
 
-The numbers refer to the list of incidents in docs/tests.md.
+The exchange between ESR and England's doctors-in-training system publishes its outages. The numbers are those of:
+
+1, 2, 4, 14, 15. Dead letters piled up behind a slow or unavailable neighbour, and were moved by hand
+   (``tests/service/console/dead_letters/test_incidents.py``).
+3, 11. The broker ran short of memory, once through a queue that nobody emptied (the messaging tests).
+5, 6. A backslash and an over-long field lost a batch, and the file was edited by hand.
+7. More than 500 records in one call restarted a service.
+8. Nine full files came where three a week were agreed.
+9. The programs disagreed with the specification about the length of a number.
+10. A night's records were not exported.
+13. Three days of silence were followed by several days' files at once.
 """
 
 import io

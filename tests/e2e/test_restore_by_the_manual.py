@@ -76,7 +76,7 @@ async def test_a_dump_is_restored_on_a_new_server_and_no_number_is_used_twice(st
 
     for service in SERVICES:
         await asyncio.to_thread(stack.kill, service)
-    purge_commands = read_commands("operating.md", "### After a restored database")
+    purge_commands = read_commands("recovery.md", "## After a restored database")
     await asyncio.to_thread(rabbitmqctl, stack, purge_commands)
     with postgres(tmp_path / "new", prefer_wheel=True) as new:
         passwords = {f"ESRBRIDGE_{name.upper()}_PASSWORD": password for name, password in stack.passwords.items()}

@@ -21,7 +21,7 @@ tests:
             exp_annotations:
               summary: "ingest is not responding"
               description: "Check its log to see why it stopped, then start it."
-              runbook_url: docs/operating.md#a-service-is-down
+              runbook_url: docs/runbook.md#servicedown
 
   - name: a short wait for the database raises nothing, a long one pages once however many replicas wait
     interval: 1m
@@ -38,7 +38,7 @@ tests:
             exp_annotations:
               summary: "people is blocked: DATABASE_UNAVAILABLE"
               description: "Fix the problem shown by the error code (docs/codes.md). Processing resumes automatically."
-              runbook_url: docs/operating.md#when-something-is-down
+              runbook_url: docs/runbook.md#servicewaits
 
   - name: a file that never arrived raises a ticket, and a feed that is silent for days pages
     interval: 1m
@@ -54,7 +54,7 @@ tests:
             exp_annotations:
               summary: "Trust 991: expected files that have not arrived: 1"
               description: Ask the ESR service desk for the file.
-              runbook_url: docs/operating.md#the-file-calendar
+              runbook_url: docs/runbook.md#filelate
       - eval_time: 6m
         alertname: FeedSilent
         exp_alerts:
@@ -62,7 +62,7 @@ tests:
             exp_annotations:
               summary: "Trust 992: no files have arrived from ESR for several days"
               description: Check that the bridge can access the ESR files, then contact the ESR service desk.
-              runbook_url: docs/operating.md#the-file-calendar
+              runbook_url: docs/runbook.md#feedsilent
 
   - name: an LMS that rejects the bridge raises a ticket despite retries, and pages after a day
     interval: 5m
@@ -78,7 +78,7 @@ tests:
             exp_annotations:
               summary: "Trust 991: LMS updates are paused: LMS_MISCONFIGURED token-refused"
               description: Fix the problem shown by the error code.
-              runbook_url: docs/operating.md#when-the-lms-waits
+              runbook_url: docs/runbook.md#lmswaits
       - {eval_time: 23h, alertname: LmsShutForADay, exp_alerts: []}
       - eval_time: 25h
         alertname: LmsShutForADay
@@ -87,7 +87,7 @@ tests:
             exp_annotations:
               summary: "Trust 991: LMS updates have been paused for a day, so starters have no account and leavers are not suspended"
               description: Fix the problem shown by the error code.
-              runbook_url: docs/operating.md#when-the-lms-waits
+              runbook_url: docs/runbook.md#lmsshutforaday
 
   - name: a held file raises nothing if its predecessor arrives within two hours, and pages after a day
     interval: 5m
@@ -104,7 +104,7 @@ tests:
             exp_annotations:
               summary: "Trust 992: files on hold: 1 (F018)"
               description: Get the missing file, or release or discard this one.
-              runbook_url: docs/operating.md#files-that-wait-for-somebody
+              runbook_url: docs/runbook.md#fileheld
       - {eval_time: 24h, alertname: FilesHeldForADay, exp_alerts: []}
       - eval_time: 25h
         alertname: FilesHeldForADay
@@ -113,7 +113,7 @@ tests:
             exp_annotations:
               summary: "Trust 992: a file has been on hold for a day and may be blocking later files"
               description: Get the missing file, or release or discard this one.
-              runbook_url: docs/operating.md#files-that-wait-for-somebody
+              runbook_url: docs/runbook.md#filesheldforaday
 
   - name: a queue that is an hour behind raises a ticket
     interval: 1m
@@ -128,7 +128,7 @@ tests:
             exp_annotations:
               summary: Queue people.records is behind by 1h 15m 0s
               description: "Check whether the service is waiting for anything. If it is just slow, run more replicas."
-              runbook_url: docs/operating.md#when-something-is-down
+              runbook_url: docs/runbook.md#messagesold
 
   - name: the first rejection with a code is reported for a day, like later ones
     interval: 5m
@@ -143,7 +143,7 @@ tests:
             exp_annotations:
               summary: "Trust 991: ESR rejected completions with B202"
               description: "Follow the advice for the code. Most completions are resent automatically."
-              runbook_url: docs/confirmations.md#a-completion-was-refused
+              runbook_url: docs/runbook.md#completionsrefused
       - {eval_time: 26h, alertname: CompletionsRefused, exp_alerts: []}
 
   - name: a file whose events never arrived raises a ticket, even if it is the trust's first
@@ -160,7 +160,7 @@ tests:
             exp_annotations:
               summary: "Trust 991: timed out waiting for a file's events and continued without them"
               description: "Resync the trust. Accounts or training may be missing."
-              runbook_url: docs/operating.md#after-a-lost-broker
+              runbook_url: docs/runbook.md#gatesforced
       - {eval_time: 3h, alertname: GatesShut, exp_alerts: []}
 
   - name: a night without issues raises nothing

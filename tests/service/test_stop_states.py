@@ -1,9 +1,8 @@
-"""Every state in which processing stops is retried, is a policy or is an issue, as docs/attention.md lists."""
+"""Every state in which processing stops is retried, is a policy or is an issue."""
 
 import re
 from collections.abc import AsyncIterator
 from datetime import UTC, date, datetime, timedelta
-from pathlib import Path
 from typing import get_args
 
 import pytest
@@ -24,22 +23,12 @@ from shared.db.engine import TrustReader, make_engine
 from shared.db.releases import SERVICES
 from shared.esr.faults import RecordCode
 from tests.integration.db.test_migrations import TABLES, sample_row
-from tests.unit.deploy.test_monitoring import anchors
+from tests.service.stop_states import STOP_STATES
 
 VPD = "991"
 NOW = datetime(2026, 3, 20, 11, tzinfo=UTC)
 LAST_WEEK = NOW - timedelta(days=7)
 MAPPED = TrustConfig(vpd=VPD, mappings=[{"competence_id": "1", "certification": "FIRE"}])
-
-PAGE = (Path(__file__).parents[2] / "docs" / "attention.md").read_text("utf-8")
-ROWS = {
-    f"{thing}: {state}": (result.strip("`"), details)
-    for thing, state, result, details in re.findall(
-        r"^\| (\w+) \| (.+?) \| (retried|policy|`[a-z-]+`) \|(.*)\|$",
-        PAGE.partition("## Where things")[2],
-        re.MULTILINE,
-    )
-}
 
 # The states in the code, except those in which processing has finished or moved on.
 STATES = {
@@ -184,19 +173,18 @@ TESTED_WITH_SERVICES = {
 
 
 @pytest.mark.parametrize("thing", STATES)
-def test_the_page_lists_every_state_of_the_code(thing) -> None:
-    listed = {state for name in ROWS if name.startswith(f"{thing}:") for state in re.findall(r"`([a-z_]+)`", name)}
+def test_the_table_lists_every_state_of_the_code(thing) -> None:
+    listed = {
+        state for name in STOP_STATES if name.startswith(f"{thing}:") for state in re.findall(r"`([a-z_]+)`", name)
+    }
     assert listed == STATES[thing]
 
 
-def test_every_row_is_retried_or_a_policy_with_a_link_or_an_issue_with_an_example() -> None:
-    issues = {name for name, (result, _) in ROWS.items() if result not in ("retried", "policy")}
+def test_every_row_is_retried_or_a_policy_or_an_issue_with_an_example() -> None:
+    issues = {name for name, result in STOP_STATES.items() if result not in ("retried", "policy")}
     assert issues - EXAMPLES.keys() == TESTED_WITH_SERVICES.keys()
-    assert EXAMPLES.keys() <= ROWS.keys()
-    assert {ROWS[name][0] for name in issues} == set(IssueKind)
-    for name in ROWS.keys() - issues:
-        [(page, heading)] = re.findall(r"\]\((\S+\.md)#(\S+)\)", ROWS[name][1])
-        assert heading in anchors(f"docs/{page}"), name
+    assert EXAMPLES.keys() <= STOP_STATES.keys()
+    assert {STOP_STATES[name] for name in issues} == set(IssueKind)
 
 
 class Store:
@@ -237,7 +225,7 @@ async def store(module_database, passwords) -> AsyncIterator[Store]:
 
 @pytest.mark.parametrize("name", EXAMPLES)
 async def test_state_needs_attention_as_documented_until_acknowledged(store: Store, name) -> None:
-    result, _ = ROWS[name]
+    result = STOP_STATES[name]
     for rows in EXAMPLES[name]:
         assert await store.list_kinds(*rows) == ([] if result in ("retried", "policy") else [result]), rows
         if result == IssueKind.COMPLETIONS:

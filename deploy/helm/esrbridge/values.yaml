@@ -66,7 +66,7 @@ defaults:
     requests: {cpu: 100m, memory: 192Mi}
     # A running service uses at most one core. The second core is for start-up.
     limits: {cpu: "2", memory: 384Mi}
-  # Environment variables, including the settings in docs/operating.md. Secret settings are rejected.
+  # Environment variables, including the settings in docs/settings.md. Secret settings are rejected.
   env:
     ESRBRIDGE_LOG_LEVEL: INFO
   # Standard Kubernetes scheduling settings.
@@ -102,7 +102,7 @@ podSecurityContext:
   seccompProfile: {type: RuntimeDefault}
 
 migrate:
-  # Runs `esrbridge migrate` before every install and upgrade. If false, run it yourself (docs/kubernetes.md).
+  # Runs `esrbridge migrate` before every install and upgrade. If false, run it yourself (docs/upgrading.md).
   enabled: true
   resources:
     requests: {cpu: 100m, memory: 192Mi}
@@ -133,10 +133,10 @@ autoscaling:
   # Target number of queued messages per replica. While other trusts' files are being processed, ingest has at most 500
   # records of a file in flight, and a replica prefetches up to 2,000. A much higher target is never reached.
   messagesPerReplica: 500
-  # From the first scheduled steps of the night until ESR's files are due (docs/schedules.md).
+  # From the first scheduled steps of the night until ESR's files are due (docs/operating.md).
   night: {start: "50 23 * * *", end: "0 11 * * *", timezone: Europe/London}
   # Daytime, night-time and maximum replicas. Services not listed here are not autoscaled. people, competency and
-  # confirmations can have 0 during the day; see docs/kubernetes.md#none-at-day for what is then unavailable.
+  # confirmations can have 0 during the day; see docs/kubernetes.md#no-replicas-by-day for what is then unavailable.
   services:
     ingest: {day: 2, night: 2, most: 4}
     people: {day: 2, night: 3, most: 6}

@@ -46,7 +46,7 @@ class Decision(msgspec.Struct, frozen=True, gc=False):
     need: str = ""
     """The ID or name of the competence that a parked decision is waiting for."""
     why: str = ""
-    """A code explaining why the achievement did not become a certification (see docs/mapping.md)."""
+    """A code explaining why the achievement did not become a certification (see docs/glossary.md)."""
     due_on: str = ""
     """The last expiry the LMS showed for an expired certification. Totara counts the next expiry from it."""
     reason: str = ""

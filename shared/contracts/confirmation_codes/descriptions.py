@@ -1,6 +1,6 @@
 """Describes completion codes for operators: the meaning, the advice and what the bridge does next. No I/O here.
 
-``confirmations`` returns them from its API and ``console`` shows them; docs/confirmations.md lists ESR's.
+``confirmations`` returns them from its API and ``console`` shows them; docs/codes.md lists them.
 """
 
 from itertools import chain

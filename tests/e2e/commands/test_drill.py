@@ -35,7 +35,7 @@ from services.console.dead_letters.actions import DeadLetterCommands
 from shared.errors import ConfigurationError
 from tests.support.embedded import keep_database_running
 
-RUNBOOK = Path(__file__).parents[3] / "docs" / "operating.md"
+RUNBOOK = [Path(__file__).parents[3] / "docs" / page for page in ("runbook.md", "dead-letters.md")]
 ALL_KINDS = tuple(kind.kind for kind in KINDS)
 
 
@@ -160,13 +160,21 @@ def test_edit_with_replay_prints_the_outcome(drill_results: DrillResults) -> Non
 
 
 def test_every_command_of_the_model_solution_is_in_the_runbook(drill_results: DrillResults) -> None:
-    """Words in capitals are placeholders. The options for trust, time and output format are ignored."""
-    (runbook,) = re.findall(r"^## Runbook$.*?(?=^## )", RUNBOOK.read_text("utf-8"), re.DOTALL | re.MULTILINE)
+    """Words in capitals are placeholders. The options for trust, time and output format are ignored.
+
+    The solution also copies files from the drill's own ``mail`` folder, which a real installation does not have.
+    """
+    runbook = "".join(page.read_text("utf-8") for page in RUNBOOK)
     patterns = [
-        re.compile(re.sub(r"\b(?!FOLDER\b)[A-Z]{2,}\b", ".+?", re.escape(line.partition("  #")[0].strip())))
-        for line in re.findall(r"^ {4,6}((?:esrbridge|cp) .*)$", runbook, re.MULTILINE)
+        re.compile(re.sub(r"\b[A-Z]{2,}\b", ".+?", re.escape(line.strip().replace("TARGET", "folder"))))
+        for line in re.findall(r"esrbridge [^`#\n]+", runbook)
     ]
-    typed = [re.sub(r" --(trust \S+|now \S+|json)", "", line) for line in drill_results.typed]
+    typed = [
+        re.sub(r" --(trust \S+|now \S+|json)", "", line).replace("FOLDER", "folder")
+        for line in drill_results.typed
+        if not line.startswith("cp ")
+    ]
+    assert typed
     assert [line for line in typed if not any(pattern.fullmatch(line) for pattern in patterns)] == []
 
 

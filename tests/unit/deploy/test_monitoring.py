@@ -1,4 +1,4 @@
-"""Every alert has advice and a runbook link, and is listed on the monitoring page."""
+"""Every alert has advice, and links to its own entry in the runbook."""
 
 import json
 import re
@@ -17,8 +17,12 @@ RULES = {
     for group in yaml.safe_load(path.read_text("utf-8"))["groups"]
     for rule in group["rules"]
 }
-PAGE = (ROOT / "docs" / "monitoring.md").read_text("utf-8")
-TITLES = {"critical": "### Pages", "warning": "### Tickets", "info": "### For information"}
+RUNBOOK = dict(
+    re.findall(
+        r"^### (\w+)\n(.*?)(?=^#|\Z)", (ROOT / "docs" / "runbook.md").read_text("utf-8"), re.DOTALL | re.MULTILINE
+    )
+)
+"""The text of each entry, by the alert's name."""
 BY_OTHER_METRICS = {
     IssueKind.STEP_LATE: "NightlyStepLate",
     IssueKind.ANSWERS_OVERDUE: "CompletionsOverdue",
@@ -29,48 +33,29 @@ BY_OTHER_METRICS = {
 """Issue kinds that had their own metric before the common one was added."""
 
 
-def anchors(page: str) -> set[str]:
-    """Return a page's heading anchors, as GitHub generates them."""
-    headings = re.findall(r"^#+ (.+)$", (ROOT / page).read_text("utf-8"), re.MULTILINE)
-    return {re.sub(r"[^\w\- ]", "", heading.lower()).replace(" ", "-") for heading in headings}
-
-
-@pytest.mark.parametrize("rule", RULES.values(), ids=RULES)
-def test_alert_has_a_summary_description_and_valid_runbook_link(rule: dict[str, dict[str, str]]) -> None:
-    annotations = rule["annotations"]
+@pytest.mark.parametrize("name", RULES)
+def test_alert_has_a_summary_a_description_and_a_link_to_its_entry(name: str) -> None:
+    annotations = RULES[name]["annotations"]
     assert set(annotations) == {"summary", "description", "runbook_url"}
-    page, _, anchor = annotations["runbook_url"].partition("#")
-    assert anchor in anchors(page)
-    assert rule["labels"]["severity"] in TITLES
+    assert annotations["runbook_url"] == f"docs/runbook.md#{name.lower()}"
+    assert RULES[name]["labels"]["severity"] in ("critical", "warning", "info")
+
+
+def test_the_runbook_has_an_entry_for_every_alert_and_no_other() -> None:
+    assert RUNBOOK.keys() == RULES.keys()
 
 
 @pytest.mark.parametrize("what", IssueKind)
 def test_every_issue_kind_has_an_alert_with_the_same_advice(what: IssueKind) -> None:
-    page, _, anchor = what.page.partition("#")
-    assert anchor in anchors(f"docs/{page}")
-    row = f"| `{what}` | {what.meaning} | [{what.advice}]({what.page}) | {'yes ' if what in URGENT_KINDS else ''}|"
-    assert row in (ROOT / "docs" / "attention.md").read_text("utf-8")
-    matching = [
-        rule["annotations"] for rule in RULES.values() if f'what="{what}"' in rule["expr"].partition("unless")[0]
-    ]
+    (name,) = [name for name in RULES if what.page == f"runbook.md#{name.lower()}"]
+    assert f"(`{what}`{', urgent' if what in URGENT_KINDS else ''})" in " ".join(RUNBOOK[name].split())
+    matching = {other for other, rule in RULES.items() if f'what="{what}"' in rule["expr"].partition("unless")[0]}
     if what in BY_OTHER_METRICS:
-        assert matching == []
-        assert f'esrbridge_attention_acknowledged{{what="{what}"}}' in RULES[BY_OTHER_METRICS[what]]["expr"]
+        assert (name, matching) == (BY_OTHER_METRICS[what], set())
+        assert f'esrbridge_attention_acknowledged{{what="{what}"}}' in RULES[name]["expr"]
     else:
-        assert {(annotation["description"], annotation["runbook_url"]) for annotation in matching} == {
-            (what.advice, f"docs/{what.page}")
-        }
-
-
-def test_docs_list_every_alert_with_its_severity_and_link() -> None:
-    listed = {}
-    for severity, title in TITLES.items():
-        part = re.split(r"^##", PAGE.partition(f"{title}\n")[2], flags=re.MULTILINE)[0]
-        for name, link in re.findall(r"^\| `(\w+)` \|.*\]\((.+)\) \|$", part, re.MULTILINE):
-            listed[name] = (severity, f"docs/{'monitoring.md' if link.startswith('#') else ''}{link}")
-    assert listed == {
-        name: (rule["labels"]["severity"], rule["annotations"]["runbook_url"]) for name, rule in RULES.items()
-    }
+        assert name in matching
+        assert {RULES[other]["annotations"]["description"] for other in matching} == {what.advice}
 
 
 def test_dashboard_and_panel_ids_are_unique() -> None:

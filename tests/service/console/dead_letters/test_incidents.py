@@ -1,4 +1,4 @@
-"""Reproduces a similar system's public incidents that concern dead letters. docs/tests.md lists them all."""
+"""A similar system's public incidents that concern dead letters. ``tests/e2e/test_incidents.py`` lists them all."""
 
 import asyncio
 import re

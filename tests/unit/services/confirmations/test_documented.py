@@ -1,4 +1,4 @@
-"""The operator documentation, alert rules and dashboard match the code."""
+"""The advice on rejections, the alert rules and dashboard match the code."""
 
 import json
 import re
@@ -14,7 +14,6 @@ from shared.contracts.confirmation_codes.remedies import Remedy
 from shared.esr.faults import FileCode, RecordCode
 
 ROOT = Path(__file__).parents[4]
-PAGE = (ROOT / "docs" / "confirmations.md").read_text("utf-8")
 MONITORING = ROOT / "deploy" / "monitoring"
 REFUSALS = [
     *(code for code in RecordCode if code.startswith("B")),
@@ -24,27 +23,8 @@ REFUSALS = [
 """Codes with which ESR may reject our files; higher codes are the bridge's own."""
 
 
-def rows(first: str) -> list[list[str]]:
-    """Return the page's table rows whose first cell starts with this pattern and a digit."""
-    return [
-        [cell.strip() for cell in line.strip("|").split(" | ")]
-        for line in PAGE.splitlines()
-        if re.match(rf"\| {first}\d", line)
-    ]
-
-
-def test_page_lists_meaning_advice_and_next_step_of_every_rejection() -> None:
-    described = [describe_code(code) for code in REFUSALS]
-    assert rows("[BRF]") == [[entry["code"], entry["meaning"], entry["advice"], entry["next"]] for entry in described]
-
-
-def test_page_lists_meaning_and_advice_of_every_anomaly() -> None:
-    assert rows("C") == [[entry.value, entry.meaning, entry.advice] for entry in ConfirmationCode]
-
-
-def test_each_remedy_has_plain_words_on_the_page() -> None:
+def test_each_remedy_has_a_next_step() -> None:
     assert set(NEXT_STEPS) == set(get_args(Remedy))
-    assert [remedy for remedy, words in NEXT_STEPS.items() if f"| `{remedy}` | {words} |" not in PAGE] == []
     assert {describe_code(code)["remedy"] for code in REFUSALS} <= set(NEXT_STEPS)
 
 
@@ -60,7 +40,7 @@ def _metrics(text: str) -> set[str]:
     return set(re.findall(r"esrbridge_[a-z_]+", text))
 
 
-def test_alerts_and_panels_use_existing_metrics_and_link_to_the_page() -> None:
+def test_alerts_and_panels_use_existing_metrics() -> None:
     exposed = {
         f"{family.name}{'_total' if family.type == 'counter' else ''}"
         for family in Metrics().registry.collect()
@@ -71,7 +51,3 @@ def test_alerts_and_panels_use_existing_metrics_and_link_to_the_page() -> None:
     assert {name for rule in rules for name in _metrics(rule["expr"].partition("unless")[0])} == exposed
     panels = json.loads((MONITORING / "confirmations.dashboard.json").read_text("utf-8"))["panels"]
     assert {name for panel in panels for target in panel["targets"] for name in _metrics(target["expr"])} == exposed
-    assert _metrics(PAGE.partition("## Alerts")[2]) == exposed
-    headings = {heading.lower().replace(" ", "-") for heading in re.findall(r"^## (.+)$", PAGE, re.MULTILINE)}
-    links = [rule["annotations"]["runbook_url"].partition("#") for rule in rules]
-    assert [link for link in links if link[0] != "docs/confirmations.md" or link[2] not in headings] == []

@@ -19,7 +19,7 @@ from tests.unit.shared.lms.conformance.rig_totara import GRAPHQL, new_graphql, n
 from tests.unit.shared.lms.products.totara.graphql.conftest import APPLIED, ZOE
 from tests.unit.shared.lms.products.totara.test_plugin import CLOCK
 
-MANUAL = (Path(__file__).parents[4] / "docs" / "accounts.md").read_text("utf-8")
+MANUAL = (Path(__file__).parents[4] / "docs" / "lms-codes.md").read_text("utf-8")
 PEOPLE = [replace(ZOE, idnumber=f"999-{n}", username=f"user{n}", email=f"user{n}@trust.example") for n in range(40)]
 STATUS = {"query": "query { totara_webapi_status { status } }"}
 

@@ -1,0 +1,76 @@
+"""Every state in which something stops short of its destination, and what happens then."""
+
+STOP_STATES = {
+    "file: not fetched or delivered": "retried",  # with backoff; completions that are read from an LMS too
+    "file: not arrived on its day": "file-late",
+    "file: none for days": "feed-silent",
+    "file: in the archive only": "retried",  # ingested again
+    "file: missing from the archive": "file-lost",
+    "file: `received`, `checked`": "retried",  # it waits for its turn
+    "file: `ready`, `splitting`, `split` for an hour": "file-stuck",  # its records were sent again after half an hour
+    "file: `held`": "file-held",  # after an hour, if it only waits for another file
+    "file: `quarantined`": "file-quarantined",  # until it is replaced or discarded, or its retention ends
+    "file: `refused`": "file-quarantined",
+    "file: `discarded`, from ESR": "full-file-needed",
+    "file: `discarded`, a surplus full file or not from ESR": "policy",  # an operator's decision
+    "file: released across a gap": "policy",  # an operator's decision
+    "record: `pending`": "retried",  # sent again if its file does not add up
+    "record: `parked`": "retried",  # when the missing person or competence arrives
+    "record: `parked`, a completion, for a week": "completions-parked",
+    "record: `ignored`, `superseded`": "policy",  # the file's account gives the reason
+    "record: `dead_lettered`, `open`": "dead-letters",  # unless it is on hold until a later day
+    "record: `replayed`": "retried",  # sent again if its result does not arrive
+    "record: `discarded`": "policy",  # an operator's decision
+    "record: in a replay that is proposed or halted": "replays",
+    "person: outside the restriction, or left out of a full file": "policy",  # no account, or no change
+    "person: perhaps a duplicate": "duplicates",
+    "person: on a placement that is not linked to the employer": "placements",
+    "person: under a changed restriction": "restriction",
+    "account: waiting for a day": "accounts-missing",  # retried meanwhile
+    "account: LMS unavailable or misconfigured": "lms-waits",  # after an hour, if it is unavailable; retried meanwhile
+    "account: perhaps exists already": "matches",
+    "account: suspension held": "suspensions",
+    "account: to be suspended on a coming day that would be held": "upcoming-suspensions",
+    "account: refused": "accounts-refused",  # retried daily
+    "account: job assignment refused": "jobs-refused",  # retried daily
+    "account: organisation or position refused": "jobs-refused",  # retried daily
+    "account: a cleared value stays in the LMS": "values-not-cleared",
+    "training: `parked_person`, `parked_competence`": "retried",  # when what it needs arrives
+    "training: `evidence`, `unmapped`, with no mapping at all": "nothing-mapped",
+    "training: `evidence`, `unmapped`, `not_for_esr`, `not_staff`": "policy",  # the trust's mappings
+    # there is nothing to carry
+    "training: `requirement`, `mirror`, `older`, `held_by_esr`, `withdrawn`, `removed`": "policy",
+    "training: achieved on a future date": "retried",  # on that date
+    "training: mapped in a draft only": "mapping-draft",
+    "training: required in a draft only": "requirements-draft",
+    "training: refused by the LMS": "learning-refused",  # retried daily
+    "training: refused because its account is suspended or missing": "retried",  # with the account
+    "training: for an account whose own training is not known yet": "retried",  # after the next read, or a day
+    "training: withdrawal held": "lms-withdrawals",
+    "training: uploaded and not shown": "missing-in-lms",
+    "training: corrected or removed in ESR, but still in the LMS": "differences",
+    "training: in conflict between ESR and the LMS": "differences",
+    "repair: not made yet, as after a dry run": "lms-differs",
+    "repair: held": "repairs",
+    "repair: queued, or waiting for the next check": "retried",  # with the next run
+    "repair: refused, undone again, or needing a decision": "differences",  # a refused one is retried at each check
+    "repair: the LMS cannot be read": "lms-unchecked",  # after 10 attempts; retried the next night
+    "completion: `waiting`, `written`, `sent`": "retried",  # it leaves with the next file, or awaits ESR's answer
+    "completion: withdrawal held": "esr-withdrawals",
+    "completion: its file not written in time": "step-late",  # retried meanwhile
+    "completion: `withheld`, `held_by_esr`, `withdrawn`, `settled`": "policy",  # the trust's settings or an operator
+    "completion: `unsendable`": "completions",
+    "completion: `overdue`": "answers-overdue",  # sent again meanwhile
+    "completion: `overdue` after the last resend": "completions",
+    "completion: `rejected` with `B206`": "retried",  # on the day of the achievement
+    # ESR holds as much already, or the person has left
+    "completion: `rejected` with `B208`, `B209`, `B211`, `B213`": "policy",
+    # some are sent again when the person or the mapping changes
+    "completion: `rejected` with any other code": "completions",
+    "completion: its answer fits nothing": "answers-odd",
+    "completion: confirmed, and missing from ESR's next full file": "missing-in-esr",
+    "trust: errors in its settings": "settings",  # it keeps its former settings
+    "trust: removed from the settings": "trust-removed",
+    "trust: a notification is refused": "notifications-failing",
+}
+"""Each state is retried automatically, is a deliberate policy, or raises the named kind of issue."""
