@@ -22,6 +22,7 @@ COMMANDS: Final = {
     "simulate": "folders",
     "demo": "folders",
     "migrate": "running",
+    "export": "running",
     "forget": "running",
     "asyncapi": "documents",
     "openapi": "documents",

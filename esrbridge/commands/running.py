@@ -3,11 +3,12 @@
 import os
 from enum import StrEnum
 from importlib import import_module
+from pathlib import Path
 from typing import Annotated
 
 import typer
 
-from esrbridge.commands.options import exit_on_error, run_async
+from esrbridge.commands.options import Why, exit_on_error, run_async
 
 
 class ServiceName(StrEnum):
@@ -42,6 +43,42 @@ def migrate(
         roles = read_roles(os.environ)
     run_async(migrate_at(url, passwords, roles, take_over=take_over))
     typer.echo("the database is up to date")
+
+
+def export(
+    vpd: Annotated[str, typer.Argument(help="The trust's VPD.")],
+    file: Annotated[Path, typer.Argument(help="The ZIP file to create.", dir_okay=False)],
+    why: Why,
+    folder: Annotated[
+        Path | None, typer.Option(exists=True, file_okay=False, help="Export from this one-shot folder.")
+    ] = None,
+    archive: Annotated[
+        Path | None, typer.Option(exists=True, file_okay=False, help="The services' archive, to include raw files.")
+    ] = None,
+) -> None:
+    """Write everything that is stored about one trust to a ZIP file, with nothing of any other trust. This is audited.
+
+    The file is not encrypted. It has manifest.json with the counts, tables/SERVICE.TABLE.jsonl with one JSON object per
+    row (binary values in Base64), and raw/SHA256.dat for each archived file; ingest.files has their names. Without
+    --folder it reads ESRBRIDGE_ADMIN_DATABASE_URL, as `migrate` does, and the services may keep running.
+    """
+    from esrbridge import trust_export
+    from esrbridge.folder import clock_at
+    from esrbridge.settings.passwords import administrators_url
+
+    if folder and archive:
+        raise typer.BadParameter("a folder has its own archive, so use --folder or --archive, not both")
+    if not (vpd.isalnum() and why.strip()):
+        raise typer.BadParameter("give the trust's VPD, such as 999, and a reason")
+    with exit_on_error():
+        now, url = clock_at(None).now(), "" if folder else administrators_url(os.environ)
+    manifest = run_async(
+        trust_export.export_folder(folder, vpd, file, why, now)
+        if folder
+        else trust_export.export_trust(url, archive, vpd, file, why, now)
+    )
+    raw_files = "not included; add --archive" if manifest["raw_files"] is None else manifest["raw_files"]
+    typer.echo(f"Wrote {file} for trust {vpd}. Rows: {sum(manifest['rows'].values()):,}. Raw files: {raw_files}.")
 
 
 def forget(

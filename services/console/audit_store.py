@@ -23,17 +23,18 @@ class AuditStore:
     async def record(self, entry: AuditEntry) -> None:
         """Store an audit entry for a call to the console's API."""
         async with self._work.engine.begin() as connection:
-            await _insert_entry(connection, entry, service="")
+            await insert_entry(connection, entry, service="")
 
     async def handle_messages(self, messages: Sequence[Message]) -> None:
         """Store audit entries from other services, ignoring redelivered messages."""
         async with self._work.engine.begin() as connection:
             for message in messages:
                 entry = msgspec.json.decode(message.body, type=AuditEntry)
-                await _insert_entry(connection, entry, entry.service)
+                await insert_entry(connection, entry, entry.service)
 
 
-async def _insert_entry(connection: AsyncConnection, entry: AuditEntry, service: str) -> None:
+async def insert_entry(connection: AsyncConnection, entry: AuditEntry, service: str) -> None:
+    """Store an entry, unless it is stored already. ``service`` is empty for the console itself."""
     subject = entry.subject
     if entry.person_ids:
         key = await store.get_or_create_staff_key(connection, entry.vpd)
