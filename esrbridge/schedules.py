@@ -28,7 +28,10 @@ STEPS: Final[dict[str, tuple[MetaData, tuple[StepSchedule, ...]]]] = {
     "ingest": (ingest.METADATA, (ingest_nightly.files_due_step, ingest_nightly.purge_step)),
     "people": (people.METADATA, (at_midnight,)),
     "competency": (competency.METADATA, (at_midnight,)),
-    "outbound": (outbound.METADATA, (_completion_file, outbound_nightly.reconciliation_step)),
+    "outbound": (
+        outbound.METADATA,
+        (_completion_file, outbound_nightly.reconciliation_step, outbound_nightly.purge_step),
+    ),
     "confirmations": (confirmations.METADATA, (confirmations_nightly.overdue_check_step,)),
 }
 """The scheduled steps of each service that has any. The service's wiring supplies their work."""

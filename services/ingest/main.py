@@ -13,6 +13,7 @@ from services.ingest.arrival.archive_recovery import ArchiveRecovery
 from services.ingest.arrival.calendar_monitor import CalendarMonitor
 from services.ingest.arrival.collector import JOB, FileCollector
 from services.ingest.arrival.feed_days_api import make_feed_days_router
+from services.ingest.arrival.inbox_purge import InboxPurger
 from services.ingest.arrival.inbox_scanner import InboxScanner
 from services.ingest.arrival.upload import add_upload_route
 from services.ingest.checking.admission import AdmissionController, build_policy
@@ -95,9 +96,8 @@ def build(context: Context) -> Component:
     calendar_monitor = CalendarMonitor(
         work, trusts, lambda: scanner.ingested_count, None if context.embedded else should_wait
     )
-    scheduler = Scheduler(
-        work, trusts, scheduled_tasks.build_tasks(calendar_monitor, ArchivePurger(work, trusts, archive)), METADATA
-    )
+    purgers = ArchivePurger(work, trusts, archive), InboxPurger(work, trusts, context.files)
+    scheduler = Scheduler(work, trusts, scheduled_tasks.build_tasks(calendar_monitor, *purgers), METADATA)
 
     def build_router() -> APIRouter:
         router = make_router(context.reader, work, requests, archive.path)

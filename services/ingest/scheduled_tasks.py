@@ -2,6 +2,7 @@
 
 from services.ingest.arrival.archive import ArchivePurger
 from services.ingest.arrival.calendar_monitor import CalendarMonitor
+from services.ingest.arrival.inbox_purge import InboxPurger
 from shared.config import TrustConfig
 from shared.platform.scheduler.schedule import Step
 from shared.platform.scheduler.tasks import ScheduledTask, StepRun
@@ -17,13 +18,13 @@ def purge_step(_: TrustConfig) -> Step:
     return Step("purge", "03:00")
 
 
-def build_tasks(monitor: CalendarMonitor, purger: ArchivePurger) -> tuple[ScheduledTask, ...]:
+def build_tasks(monitor: CalendarMonitor, purger: ArchivePurger, inboxes: InboxPurger) -> tuple[ScheduledTask, ...]:
     """Return the scheduled tasks."""
 
     async def check_files(night: StepRun) -> dict[str, int]:
         return await monitor.check(night.vpd, night.day)
 
     async def purge_archive(night: StepRun) -> dict[str, int]:
-        return {"files": await purger.purge_trust(night.vpd)}
+        return {"files": await purger.purge_trust(night.vpd), "originals": await inboxes.purge_trust(night.vpd)}
 
     return ScheduledTask(files_due_step, check_files), ScheduledTask(purge_step, purge_archive)

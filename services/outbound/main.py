@@ -62,6 +62,7 @@ def build(context: Context, site: DriverFactory = create_drivers) -> Component:
     tasks = [
         scheduled_tasks.build_completion_task(completions, profiles),
         scheduled_tasks.build_reconciliation_task(context.work, trusts),
+        scheduled_tasks.build_purge_task(context.work, trusts, context.files),
     ]
     scheduler = Scheduler(context.work, trusts, tasks, METADATA)
 

@@ -1,9 +1,11 @@
-"""The nightly tasks of ``outbound``: write each trust's completion file at its cut-off, and reconcile its LMS."""
+"""The nightly tasks of ``outbound``: write each trust's completion file, reconcile its LMS and purge old files."""
 
 import asyncio
 from collections.abc import Mapping, Sequence
+from pathlib import Path
 from typing import Final
 
+from services.outbound.delivery.purge import purge_outgoing
 from services.outbound.reconciliation import runs
 from services.outbound.to_esr.completions import CompletionFileService
 from services.outbound.to_esr.file_builder import COMPLETION_FILE_KIND
@@ -64,3 +66,18 @@ def build_reconciliation_task(work: UnitOfWorkFactory, trusts: Sequence[TrustCon
         return {"requested": 1}
 
     return ScheduledTask(reconciliation_step, run)
+
+
+def build_purge_task(work: UnitOfWorkFactory, trusts: Sequence[TrustConfig], files: Path) -> ScheduledTask:
+    """Return the task that deletes outgoing files whose retention has ended."""
+    by_vpd = {trust.vpd: trust for trust in trusts}
+
+    async def run(night: StepRun) -> dict[str, int]:
+        return {"files": await purge_outgoing(work, files, by_vpd[night.vpd])}
+
+    return ScheduledTask(purge_step, run)
+
+
+def purge_step(_: TrustConfig) -> Step:
+    """Return the schedule of the purge of outgoing files."""
+    return Step("purge-sent", "03:00")

@@ -4,11 +4,12 @@ from collections.abc import Sequence
 from datetime import datetime
 from typing import Final
 
-from sqlalchemy import text
+from sqlalchemy import select, text
 from sqlalchemy.dialects.postgresql import insert
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.outbound.schema import DELIVERED
+from shared.db.conditions import one_of
 
 
 async def find_delivered(
@@ -18,6 +19,12 @@ async def find_delivered(
     names, checksums = [name for name, _ in files], [sha256 for _, sha256 in files]
     rows = await connection.execute(_FIND_DELIVERED, {"vpd": vpd, "folder": folder, "name": names, "sha256": checksums})
     return {(row.name, row.sha256) for row in rows}
+
+
+async def list_delivered(connection: AsyncConnection, vpd: str, names: Sequence[str]) -> set[tuple[str, str]]:
+    """Return the (name, SHA-256) of every delivery of these files, to any folder."""
+    query = select(DELIVERED.c.name, DELIVERED.c.sha256).where(DELIVERED.c.vpd == vpd, one_of(DELIVERED.c.name, names))
+    return {(row.name, row.sha256) for row in await connection.execute(query)}
 
 
 async def record_delivery(

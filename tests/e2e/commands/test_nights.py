@@ -52,6 +52,7 @@ def test_steps_of_a_day_are_listed_with_their_counts(folder: Path) -> None:
     assert overview["late"] == []
     assert {(entry["service"], entry["step"]): entry["state"] for entry in overview["steps"]} == {
         ("ingest", "purge"): "done",
+        ("outbound", "purge-sent"): "done",
         ("ingest", "files-due"): "done",
         ("people", "new-day"): "done",
         ("competency", "new-day"): "done",
@@ -73,13 +74,13 @@ def test_the_next_day_is_listed_as_due(folder: Path) -> None:
 def test_overdue_steps_show_as_late_and_change_the_exit_code(folder: Path) -> None:
     overview = nights_json("show", folder, "--json", "--now", "2026-03-04T18:31", code=1)
     assert {entry["step"] for entry in overview["late"]} == {
-        "purge", "files-due", "new-day", "answers-due", "completion-file", "reconciliation",
+        "purge", "purge-sent", "files-due", "new-day", "answers-due", "completion-file", "reconciliation",
     }  # fmt: skip
     text = run("nights", "show", folder, "--now", "2026-03-04T18:31").stdout
     assert "Late" in text
     assert "due, late" in text
     report = json.loads(run("status", folder, "--json", "--now", "2026-03-04T18:31").stdout)
-    assert len(report["trusts"][VPD]["late_steps"]) == 7
+    assert len(report["trusts"][VPD]["late_steps"]) == 8
     status_text = run("status", folder, "--now", "2026-03-04T18:31").stdout
     assert "outbound: step completion-file for 2026-03-04 is late (due)" in status_text
 

@@ -1,0 +1,52 @@
+"""Raw files leave the trust's folders when ``archive_days`` has passed, and only those that may."""
+
+import json
+from zipfile import ZipFile
+
+import yaml
+
+from tests.e2e import story
+from tests.support.cli import run_cli
+from tests.support.embedded import keep_database_running
+
+VPD = "999"
+
+
+def test_fetched_and_written_files_are_purged_and_those_of_others_by_a_setting(tmp_path):
+    folder, server = tmp_path / "bridge", tmp_path / "server"
+    trust = story.trust(VPD, {"driver": "files"}) | {"archive_days": 30, "esr": {"path": str(server)}}
+    for path in (folder / VPD / "from-trust", server / "Out", server / "In"):
+        path.mkdir(parents=True)
+    (server / "Out" / story.FULL.format(vpd=VPD)).write_bytes(story.sample(VPD, story.FULL))
+    volunteers = folder / VPD / "from-trust/volunteers.csv"
+    volunteers.write_text(
+        "reference,kind,first_name,last_name,birth_date,start\nV1,volunteer,Val,Mockford,1990-01-15,2026-01-01\n"
+    )
+
+    def run_night(now, **settings):
+        (folder / "bridge.yaml").write_text(yaml.safe_dump({"trusts": [trust | settings]}))
+        report = json.loads(run_cli("once", folder, "--now", now, "--json", code=None).stdout)
+        assert all(file["adds_up"] for file in report["trusts"][VPD]["files"])
+        return {path.parent.name for path in (folder / VPD).glob("*-*/*") if path.suffix != ".json"}
+
+    everywhere = {"from-esr", "from-trust", "to-esr", "to-lms"}
+    assert run_night("2026-03-02T06:00") == everywhere
+    with keep_database_running(folder):
+        assert run_night("2026-03-31T06:00") == everywhere
+        run_cli("export", VPD, tmp_path / "all.zip", "--folder", folder, "--why", "a test")
+        with ZipFile(tmp_path / "all.zip") as bundle:
+            assert volunteers.read_bytes() in map(bundle.read, bundle.namelist())
+
+        (server / "In").rename(server / "Away")
+        undelivered = folder / VPD / "to-esr/CS_999_CST_CTC_20260302_00000009.DAT"
+        undelivered.write_text("not delivered yet")
+        assert run_night("2026-06-01T06:00") - {"to-lms"} == {"from-trust", "to-esr"}
+        assert list(undelivered.parent.iterdir()) == [undelivered]
+        assert list((folder / VPD / "to-lms").glob("*_202603*")) == []
+
+        # Of the same size as the purged file, but with other bytes.
+        newer = volunteers.with_name("newer.csv")
+        newer.write_text(volunteers.read_text().replace("V1", "V2"))
+        run_night("2026-06-02T06:00", retention={"purge_delivered_files": True})
+        assert list(volunteers.parent.iterdir()) == [newer]
+        assert list((folder / VPD / "from-esr").iterdir()) == []
