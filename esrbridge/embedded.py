@@ -18,6 +18,7 @@ import httpx2
 from sqlalchemy.engine import make_url
 from sqlalchemy.ext.asyncio import AsyncEngine
 
+from esrbridge.compaction import compact_after_erasure
 from esrbridge.folder import STATE, archive_of
 from esrbridge.local.postgres import postgres
 from services.competency import main as competency
@@ -273,6 +274,7 @@ async def open_bridge(
             stack.push_async_callback(components["outbound"].leave)
             await bridge.recover()
             yield bridge
+            await compact_after_erasure(server.url, engines["console"])
 
 
 def _is_lms_unavailable(codes: Iterable[str]) -> bool:

@@ -7,6 +7,8 @@ from sqlalchemy import MetaData
 from services.competency import schema as competency
 from services.confirmations import scheduled_tasks as confirmations_nightly
 from services.confirmations import schema as confirmations
+from services.console import schema as console
+from services.console.erasure.retention import retention_step
 from services.ingest import scheduled_tasks as ingest_nightly
 from services.ingest import schema as ingest
 from services.outbound import scheduled_tasks as outbound_nightly
@@ -33,6 +35,7 @@ STEPS: Final[dict[str, tuple[MetaData, tuple[StepSchedule, ...]]]] = {
         (_completion_file, outbound_nightly.reconciliation_step, outbound_nightly.purge_step),
     ),
     "confirmations": (confirmations.METADATA, (confirmations_nightly.overdue_check_step,)),
+    "console": (console.METADATA, (retention_step,)),
 }
 """The scheduled steps of each service that has any. The service's wiring supplies their work."""
 

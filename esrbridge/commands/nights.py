@@ -38,7 +38,7 @@ def show(target: Target, trust: Trust = "", day: Day = None, json_: JsonOption =
 
     async def read(session: "Session") -> dict[str, Any]:
         chosen = destination.resolve_day(day)
-        services = ("service",) if destination.is_remote else contract.PIPELINE_SERVICES
+        services = ("service",) if destination.is_remote else (*contract.PIPELINE_SERVICES, "console")
         nights = [await session.fetch_json(contract.GET_NIGHT.on(service), day=chosen) for service in services]
         steps = {key: [step for night in nights for step in night[key]] for key in ("steps", "late")}
         return {"day": chosen.isoformat(), **steps}

@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING, Annotated, Any, Literal
 
 import typer
 
+from esrbridge.commands import erasure
 from esrbridge.commands.options import Now, Trust, Why, create_target, exit_on_error, run_and_print, run_async
 from shared.common.atomic_files import create_private_file
 from shared.errors import ConfigurationError
@@ -19,6 +20,8 @@ app = typer.Typer(
 )
 restriction = typer.Typer(no_args_is_help=True, help="Show and change which people in ESR are in scope for a trust.")
 app.add_typer(restriction, name="restriction")
+app.command()(erasure.erase)
+app.command()(erasure.retention)
 
 Target = Annotated[str, typer.Argument(help="A one-shot folder, or the URL of the people service.")]
 Reveal = Annotated[bool, typer.Option("--reveal", help="Show personal data unmasked.")]

@@ -36,13 +36,14 @@ UNUSED_PID = 2**31 - 1
 
 #: Applied at every start. Unix sockets are disabled because their paths are limited to 107 bytes. Error details and
 #: statements are not logged because they contain names and birth dates. Six connection pools need more than the default
-#: 100 connections.
+#: 100 connections. A recycled log file would keep the rows of erased people.
 SETTINGS = {
     "listen_addresses": "127.0.0.1",
     "unix_socket_directories": "",
     "max_connections": "200",
     "timezone": "UTC",
     "log_timezone": "UTC",
+    "wal_recycle": "off",
     "log_error_verbosity": "terse",
     "log_min_error_statement": "panic",
     "log_parameter_max_length": "0",

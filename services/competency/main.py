@@ -6,6 +6,7 @@ from services.competency import attention, handlers
 from services.competency.api import make_router
 from services.competency.compliance.api import add_compliance_routes
 from services.competency.compliance.month_ends import create_month_end_task
+from services.competency.erasure import erase_people
 from services.competency.handlers import CompetencyHandlers
 from services.competency.republish import build_publishers
 from services.competency.rules.api import add_requirement_routes
@@ -15,6 +16,10 @@ from services.competency.subject_access import PERSONAL_DATA
 from services.competency.training_record.api import add_training_record_route
 from shared.messaging.consumer import Consumer
 from shared.platform.bundles import unchanged_filter
+from shared.platform.erasure.api import add_erasure_route
+from shared.platform.erasure.eraser import JOB as ERASE_JOB
+from shared.platform.erasure.eraser import Eraser
+from shared.platform.erasure.screening import MessageScreen
 from shared.platform.republish.republisher import JOB as REPUBLISH_JOB
 from shared.platform.republish.republisher import StateRepublisher
 from shared.platform.scheduler import runner
@@ -37,8 +42,11 @@ def build(context: Context) -> Component:
         add_training_record_route(router, context.reader, context.config, context.clock)
         add_requirement_routes(router, context.reader, competency.requirement_commands)
         add_starter_routes(router, context.reader, context.config, context.clock)
+        add_erasure_route(router, context.reader, PERSONAL_DATA)
         return add_export_route(router, NAME, context.reader, PERSONAL_DATA)
 
+    eraser = Eraser(context.work, PERSONAL_DATA, erase_people)
+    screen = MessageScreen(context.work, eraser)
     give_up, lanes = context.work.dead_letter, context.lanes
     bundles = unchanged_filter.UnchangedRecordFilter(NAME, context.work)
     scheduler = Scheduler(
@@ -61,7 +69,9 @@ def build(context: Context) -> Component:
         name=NAME,
         work=context.work,
         consumers=(
-            Consumer(context.broker, handlers.RECORDS_QUEUE, competency.on_records, give_up, lanes=lanes),
+            Consumer(
+                context.broker, handlers.RECORDS_QUEUE, screen.for_records(competency.on_records), give_up, lanes=lanes
+            ),
             Consumer(
                 context.broker,
                 handlers.BUNDLES_QUEUE,
@@ -71,7 +81,11 @@ def build(context: Context) -> Component:
                 lanes=lanes,
             ),
             Consumer(
-                context.broker, handlers.EVENTS_QUEUE, competency.on_events, competency.dead_letter_event, lanes=lanes
+                context.broker,
+                handlers.EVENTS_QUEUE,
+                screen.for_events(competency.on_events),
+                competency.dead_letter_event,
+                lanes=lanes,
             ),
         ),
         jobs=(
@@ -80,6 +94,7 @@ def build(context: Context) -> Component:
             BackgroundTask("uploads", competency.uploads.run),
             BackgroundTask(runner.JOB, scheduler.run, lambda: scheduler.waiting, checks_deadlines=True),
             BackgroundTask(REPUBLISH_JOB, republisher.run),
+            BackgroundTask(ERASE_JOB, eraser.run),
         ),
         nights=scheduler,
         retelling=republisher,

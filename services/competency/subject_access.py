@@ -17,6 +17,7 @@ from services.competency.schema import (
     STAFF,
     UPLOADS,
 )
+from shared.db.conditions import one_of
 from shared.platform.subject_access import (
     KEPT_INDEFINITELY,
     KEPT_WHILE_CURRENT,
@@ -31,7 +32,7 @@ _FACTS_DESCRIPTION: Final = "training data from ESR and the LMS, with the file a
 
 
 def _matches_person(who: DataSubject) -> ColumnElement[bool]:
-    return (STAFF.c.person_id == who.person_id) | (STAFF.c.human == who.person_id)
+    return (one_of(STAFF.c.person_id, who.person_ids)) | (one_of(STAFF.c.human, who.person_ids))
 
 
 PERSONAL_DATA: Final = (

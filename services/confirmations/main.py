@@ -13,6 +13,10 @@ from shared.config import TrustConfig
 from shared.config.trust_profiles import load_profiles
 from shared.esr.profile import Profile
 from shared.messaging.consumer import Consumer
+from shared.platform.erasure.api import add_erasure_route
+from shared.platform.erasure.eraser import JOB as ERASE_JOB
+from shared.platform.erasure.eraser import Eraser
+from shared.platform.erasure.screening import MessageScreen
 from shared.platform.republish.republisher import JOB as REPUBLISH_JOB
 from shared.platform.republish.republisher import StateRepublisher
 from shared.platform.scheduler import runner
@@ -30,24 +34,40 @@ def build(context: Context) -> Component:
     confirmations = ConfirmationHandlers(context.work, confirmation_details(load_profiles(trusts)))
     monitor = build_monitor(context, trusts)
     scheduler = Scheduler(context.work, trusts, [scheduled_tasks.build_overdue_task(monitor)], METADATA)
+    eraser = Eraser(context.work, PERSONAL_DATA)
+    screen = MessageScreen(context.work, eraser)
     republisher = StateRepublisher(context.work, context.broker, context.config.trusts, PUBLISHERS, METADATA)
     return Component(
         name=NAME,
         work=context.work,
         consumers=(
-            Consumer(context.broker, handlers.RECORDS_QUEUE, confirmations.on_records, context.work.dead_letter),
-            Consumer(context.broker, handlers.EVENTS_QUEUE, confirmations.on_events, context.work.dead_letter),
+            Consumer(
+                context.broker,
+                handlers.RECORDS_QUEUE,
+                screen.for_records(confirmations.on_records),
+                context.work.dead_letter,
+            ),
+            Consumer(
+                context.broker,
+                handlers.EVENTS_QUEUE,
+                screen.for_events(confirmations.on_events),
+                context.work.dead_letter,
+            ),
         ),
         jobs=(
             BackgroundTask("watch", monitor.run, seldom=True, checks_deadlines=True),
             BackgroundTask(runner.JOB, scheduler.run, lambda: scheduler.waiting, checks_deadlines=True),
             BackgroundTask(REPUBLISH_JOB, republisher.run),
+            BackgroundTask(ERASE_JOB, eraser.run),
         ),
         nights=scheduler,
         retelling=republisher,
         attention=attention.find_issues,
         build_router=lambda: add_export_route(
-            make_router(context.reader, context.config), NAME, context.reader, PERSONAL_DATA
+            add_erasure_route(make_router(context.reader, context.config), context.reader, PERSONAL_DATA),
+            NAME,
+            context.reader,
+            PERSONAL_DATA,
         ),
     )
 

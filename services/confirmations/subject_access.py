@@ -6,6 +6,7 @@ from typing import Final
 from sqlalchemy import ColumnElement, Table, select
 
 from services.confirmations.schema import ANSWERS, COMPLETIONS, DIFFERENCES, FINDINGS, ITEMS
+from shared.db.conditions import one_of
 from shared.platform.subject_access import (
     KEPT_INDEFINITELY,
     KEPT_WHILE_CURRENT,
@@ -19,7 +20,7 @@ def _by_reference(table: Table) -> Callable[[DataSubject], ColumnElement[bool]]:
     """Match rows by the person's references, because findings do not name a person."""
 
     def matches(who: DataSubject) -> ColumnElement[bool]:
-        references = select(ITEMS.c.reference).where(ITEMS.c.vpd == who.vpd, ITEMS.c.person_id == who.person_id)
+        references = select(ITEMS.c.reference).where(ITEMS.c.vpd == who.vpd, one_of(ITEMS.c.person_id, who.person_ids))
         return table.c.reference.in_(references) & (table.c.reference != "")
 
     return matches
@@ -28,7 +29,7 @@ def _by_reference(table: Table) -> Callable[[DataSubject], ColumnElement[bool]]:
 def _matches_confirmations(who: DataSubject) -> ColumnElement[bool]:
     """Match confirmations by person ID, or by reference if they do not name a person."""
     unnamed = (ANSWERS.c.person_id == "") & _by_reference(ANSWERS)(who)
-    return (ANSWERS.c.vpd == who.vpd) & ((ANSWERS.c.person_id == who.person_id) | unnamed)
+    return (ANSWERS.c.vpd == who.vpd) & ((one_of(ANSWERS.c.person_id, who.person_ids)) | unnamed)
 
 
 PERSONAL_DATA: Final = (

@@ -9,6 +9,7 @@ import structlog
 from services.console import store
 from services.console.dead_letters.intake import store_letters
 from services.console.dead_letters.validation import RecordValidator
+from services.console.erasure.dead_letters import screen_letters
 from shared.accounting import Fate, LineFate
 from shared.contracts import outcomes
 from shared.db.ledger import FileKey
@@ -38,7 +39,9 @@ class ConsoleHandlers:
         """Store dead letters. For those that the broker dead-lettered, publish the outcome on the owner's behalf."""
         letters = [message if message.message_id else _with_derived_id(message) for message in messages]
         async with self._work.unit() as uow:
-            await store_letters(uow.connection, letters, self._work.clock.now(), self._schemas)
+            await store_letters(
+                uow.connection, await screen_letters(uow.connection, letters), self._work.clock.now(), self._schemas
+            )
             for letter in letters:
                 if letter.code.startswith("BROKER_") and letter.file and letter.line:
                     uow.messages.append(_build_outcome_message(letter, uow.timestamp))

@@ -12,6 +12,10 @@ from services.console.audit_store import AuditStore
 from services.console.connection_checks import make_all_connections_router
 from services.console.dead_letters.age import AgeMonitor
 from services.console.dead_letters.validation import RecordValidator
+from services.console.erasure.action import erase_people
+from services.console.erasure.api import make_erasure_router
+from services.console.erasure.requests import ErasureRequests
+from services.console.erasure.retention import Retention, retention_step
 from services.console.handlers import ConsoleHandlers
 from services.console.issues import acknowledgements
 from services.console.issues.api import make_attention_router
@@ -25,6 +29,7 @@ from services.console.runs import lost_replays
 from services.console.runs.api import make_runs_router
 from services.console.runs.planning import BulkPlanner
 from services.console.runs.running import BulkRunner
+from services.console.schema import METADATA
 from services.console.starters_api import make_starters_router
 from services.console.subject_access_api import make_person_router
 from services.console.web.wiring import build_api_guard, build_pages
@@ -32,6 +37,11 @@ from shared.messaging.audit import AUDIT_QUEUE
 from shared.messaging.consumer import Consumer
 from shared.messaging.topology import QUEUES
 from shared.network.service_client import ServiceClient
+from shared.platform.erasure.eraser import JOB as ERASE_JOB
+from shared.platform.erasure.eraser import Eraser
+from shared.platform.scheduler.runner import JOB as NIGHTS_JOB
+from shared.platform.scheduler.runner import Scheduler
+from shared.platform.scheduler.tasks import ScheduledTask
 from shared.platform.service.component import BackgroundTask, Component, Context, IssueReader
 from shared.platform.service.runtime import serve
 
@@ -50,6 +60,11 @@ def build(context: Context) -> Component:
     runner = BulkRunner(context.work, planner)
     vpds = [trust.vpd for trust in context.config.trusts]
     watch = AgeMonitor(context.work, vpds, limits)
+    erasures = ErasureRequests(context.work, client, is_embedded=context.embedded)
+    retention = Retention(context.work, context.config, client, erasures)
+    scheduler = Scheduler(
+        context.work, context.config.trusts, [ScheduledTask(retention_step, retention.apply)], METADATA
+    )
     letters = [
         Consumer(context.broker, queue.dead, console.on_dead_letters, console.fail_unstorable) for queue in QUEUES
     ]
@@ -60,6 +75,12 @@ def build(context: Context) -> Component:
     closing = Consumer(
         context.broker, handlers.OUTCOMES_QUEUE, console.on_outcomes, console.fail_unstorable, wait=closing_wait
     )
+
+    def build_router() -> APIRouter:
+        router = _build_routes(context, schemas, planner, watch, client, notices, check_issues)
+        router.include_router(make_erasure_router(erasures, retention))
+        return router
+
     return Component(
         name=NAME,
         work=context.work,
@@ -75,14 +96,17 @@ def build(context: Context) -> Component:
             ),
             BackgroundTask("dead-letter-age", watch.run, seldom=True),
             BackgroundTask("describe", console.backfill, seldom=True),
+            BackgroundTask(ERASE_JOB, Eraser(context.work, (), erase_people).run),
+            BackgroundTask(NIGHTS_JOB, scheduler.run, lambda: scheduler.waiting, checks_deadlines=True),
             BackgroundTask("carry-over", _repeat_until_done(context.broker.carry_over)),
             # An embedded bridge has no services to call over HTTP; see ``esrbridge.notifications``.
             *([] if context.embedded else [BackgroundTask(notifier.JOB, notices.start_due)]),
         ),
+        nights=scheduler,
         attention=check_issues,
         figures=acknowledgements.read_metrics,
         leave=notices.close,
-        build_router=lambda: _build_routes(context, schemas, planner, watch, client, notices, check_issues),
+        build_router=build_router,
         record_audit=audit.record,
         guard=build_api_guard(context),
         pages=build_pages(context),

@@ -29,6 +29,8 @@ METADATA: Final = MetaData(schema=SCHEMA)
 
 OUTBOX: Final = tables.outbox(METADATA)
 LINE_FATES: Final = tables.line_fates(METADATA)
+SCHEDULED_STEPS: Final = tables.nights(METADATA, "scheduled_steps")
+NIGHT_RUNS: Final = tables.night_runs(METADATA)
 
 INCLUDED_COLUMNS: Final = ("assignee", "hold_until")
 """Columns included in indexes, so that assigned or held dead letters are skipped without being read."""

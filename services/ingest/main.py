@@ -5,7 +5,7 @@ from typing import Final
 
 from fastapi import APIRouter
 
-from services.ingest import attention, metrics, scheduled_tasks
+from services.ingest import attention, erasure, metrics, scheduled_tasks
 from services.ingest.api import make_router
 from services.ingest.arrival import archive_recovery, reingest, unread
 from services.ingest.arrival.archive import Archive, ArchivePurger
@@ -39,6 +39,9 @@ from shared.lms.files.profile import completions_profile
 from shared.lms.registry import list_feeds
 from shared.messaging.consumer import Consumer
 from shared.platform.connection_checks import make_connections_router
+from shared.platform.erasure.api import add_erasure_route
+from shared.platform.erasure.eraser import JOB as ERASE_JOB
+from shared.platform.erasure.eraser import Eraser
 from shared.platform.republish.republisher import JOB as REPUBLISH_JOB
 from shared.platform.republish.republisher import StateRepublisher
 from shared.platform.scheduler import runner
@@ -88,6 +91,7 @@ def build(context: Context) -> Component:
     admission = AdmissionController(work, sources, policies, archive.path, requests.on_window_gap, bundles=bundles)
     splitter = FileSplitter(work, context.broker, sources, archive.path, context.claim_seconds)
     accountant = FileAccountant(work)
+    eraser = Eraser(work, PERSONAL_DATA)
     grace_seconds = 0.0 if context.embedded else DOWNSTREAM_GRACE_SECONDS  # an embedded run ends as soon as it is idle
     confirmation_writer = ConfirmationWriter(work, profiles, context.files, archive.path, grace_seconds)
     should_wait = unread.UnreadFiles(work, (collector.has_unread, scanner.has_unread)).should_wait
@@ -104,6 +108,7 @@ def build(context: Context) -> Component:
         add_completion_routes(router, context, archive.path)
         add_non_staff_route(router, context, archive.path)
         add_upload_route(router, sources, work, archive.path)
+        add_erasure_route(router, context.reader, PERSONAL_DATA, partial(erasure.inspect, context.config))
         routes = APIRouter()
         routes.include_router(add_export_route(router, NAME, context.reader, PERSONAL_DATA))
         routes.include_router(make_feed_days_router(context))
@@ -137,6 +142,7 @@ def build(context: Context) -> Component:
             *([] if context.embedded else [BackgroundTask(unread.JOB, reingester.precede(reporter.run))]),
             BackgroundTask(runner.JOB, scheduler.run, lambda: scheduler.waiting, checks_deadlines=True),
             BackgroundTask(REPUBLISH_JOB, republisher.run),
+            BackgroundTask(ERASE_JOB, eraser.run),
         ),
         nights=scheduler,
         retelling=republisher,

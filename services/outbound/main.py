@@ -4,7 +4,7 @@ from functools import partial
 
 from fastapi import APIRouter
 
-from services.outbound import attention, barriers, handlers, reconcile, scheduled_tasks
+from services.outbound import attention, barriers, erasure, handlers, reconcile, scheduled_tasks
 from services.outbound.accounts.api import make_people_router
 from services.outbound.accounts.directory import make_directory
 from services.outbound.api import make_router
@@ -28,6 +28,10 @@ from shared.config import TrustConfig
 from shared.config.trust_profiles import load_profiles
 from shared.messaging.consumer import Consumer
 from shared.platform.connection_checks import make_connections_router
+from shared.platform.erasure.api import add_erasure_route
+from shared.platform.erasure.eraser import JOB as ERASE_JOB
+from shared.platform.erasure.eraser import Eraser
+from shared.platform.erasure.screening import MessageScreen
 from shared.platform.republish.republisher import JOB as REPUBLISH_JOB
 from shared.platform.republish.republisher import StateRepublisher
 from shared.platform.scheduler import runner
@@ -76,19 +80,26 @@ def build(context: Context, site: DriverFactory = create_drivers) -> Component:
         check = partial(check_connections, site, context.files, context.clock)
         router.include_router(make_connections_router(context.config, check))
         router.include_router(make_merger_router(context.work, context.reader, context.config))
+        add_erasure_route(router, context.reader, PERSONAL_DATA, erasure.inspect)
         return add_export_route(router, NAME, context.reader, PERSONAL_DATA)
 
     async def write_now() -> int:
         written = sum([await completions.write(trust.vpd) for trust in trusts])
         return written + await completions.deliver()
 
+    eraser = Eraser(context.work, PERSONAL_DATA, erasure.erase_people)
+    screen = MessageScreen(context.work, eraser)
     republisher = StateRepublisher(context.work, context.broker, context.config.trusts, PUBLISHERS, METADATA)
     return Component(
         name=NAME,
         work=context.work,
         consumers=(
             Consumer(
-                context.broker, handlers.QUEUE, outbound.on_events, outbound.dead_letter_event, lanes=context.lanes
+                context.broker,
+                handlers.QUEUE,
+                screen.for_events(outbound.on_events),
+                outbound.dead_letter_event,
+                lanes=context.lanes,
             ),
         ),
         jobs=(
@@ -98,6 +109,7 @@ def build(context: Context, site: DriverFactory = create_drivers) -> Component:
             BackgroundTask(JOB, deliverer.run, lambda: deliverer.waiting),
             BackgroundTask(runner.JOB, scheduler.run, lambda: scheduler.waiting, checks_deadlines=True),
             BackgroundTask(REPUBLISH_JOB, republisher.run),
+            BackgroundTask(ERASE_JOB, eraser.run),
         ),
         nights=scheduler,
         attention=attention.find_issues,

@@ -361,6 +361,14 @@ SUSPENSION_APPROVALS: Final = Table(
     Column("day", Date, nullable=False, comment="the day of the suspension, as forecast then"),
 )
 
+ERASED_SUSPENSIONS: Final = Table(
+    "erased_suspensions",
+    METADATA,
+    Column("vpd", Text, primary_key=True),
+    Column("person_id", Text, primary_key=True),
+)
+"""Erased people whose accounts the bridge suspended; see ``accounts.erased_suspensions``."""
+
 POLICIES: Final = Table(
     "policies",
     METADATA,

@@ -2,6 +2,8 @@
 
 from typing import Final
 
+from sqlalchemy import ColumnElement, Text, func, select, text
+
 from services.outbound.accounts.match_schema import MATCHES, UNMATCHED_ACCOUNTS
 from services.outbound.plan.schema import PLAN_ITEMS
 from services.outbound.schema import (
@@ -21,7 +23,27 @@ from services.outbound.schema import (
     SUSPENSION_APPROVALS,
     TRAINING_HISTORY,
 )
-from shared.platform.subject_access import KEPT_INDEFINITELY, KEPT_WHILE_CURRENT, PersonalDataTable, by_person
+from shared.db.conditions import one_of
+from shared.platform.subject_access import (
+    KEPT_INDEFINITELY,
+    KEPT_WHILE_CURRENT,
+    DataSubject,
+    PersonalDataTable,
+    by_person,
+)
+
+
+def _is_import_state(who: DataSubject) -> ColumnElement[bool]:
+    """A linked account's entries are under its own idnumber, which a ``user-key`` entry maps to the bridge's."""
+    memory = SITE_MEMORY.alias()
+    own_idnumbers = select(func.substr(memory.c.key, len("user-key/") + 1)).where(
+        memory.c.vpd == who.vpd,
+        memory.c.key.startswith("user-key/"),
+        memory.c.said.op("#>>", return_type=Text)(text("'{}'")).in_(who.idnumbers),
+    )
+    idnumber = func.substr(SITE_MEMORY.c.key, func.strpos(SITE_MEMORY.c.key, "/") + 1)
+    return SITE_MEMORY.c.key.startswith("user") & (idnumber.in_(who.idnumbers) | idnumber.in_(own_idnumbers))
+
 
 PERSONAL_DATA: Final = (
     PersonalDataTable(
@@ -91,13 +113,13 @@ PERSONAL_DATA: Final = (
         DECISIONS,
         "decisions about the account, made by rules and operators",
         KEPT_INDEFINITELY,
-        lambda who: DECISIONS.c.subject == who.person_id,
+        lambda who: one_of(DECISIONS.c.subject, who.person_ids),
         ("details",),
     ),
     PersonalDataTable(
         SITE_MEMORY,
         "when the person's row for Totara's HR Import last changed, and a digest of it",
         KEPT_WHILE_CURRENT,
-        lambda who: SITE_MEMORY.c.key == f"user/{who.idnumber}",
+        _is_import_state,
     ),
 )

@@ -1,7 +1,5 @@
 """HTTP API of the ``people`` service: derived people, suspected duplicates and the scope restriction."""
 
-from functools import partial
-
 from fastapi import APIRouter, HTTPException
 
 from services.people import store, views
@@ -11,7 +9,6 @@ from services.people.projection import PersonProjector
 from services.people.schema import SCHEMA
 from services.people.search import profiles
 from services.people.search.index_cache import SearchIndexCache
-from services.people.search.loading import load_people
 from shared.common.json_types import Json
 from shared.contracts import people as contract
 from shared.contracts.base import Counts, Reason, RevealQuery
@@ -20,11 +17,13 @@ from shared.db.facts import FactStore
 from shared.platform.service.routing import Vpd, handle
 
 
-def make_router(reader: TrustReader, commands: PeopleCommands, projector: PersonProjector) -> APIRouter:
+def make_router(
+    reader: TrustReader, commands: PeopleCommands, projector: PersonProjector, indexes: SearchIndexCache
+) -> APIRouter:
     """Return the routes."""
     router = APIRouter(tags=["people"])
     _add_people(router, reader)
-    _add_search(router, reader, projector)
+    _add_search(router, reader, projector, indexes)
     _add_duplicates(router, reader, commands)
     _add_links(router, reader)
     _add_restriction(router, commands)
@@ -62,9 +61,7 @@ def _add_people(router: APIRouter, reader: TrustReader) -> None:
         return person
 
 
-def _add_search(router: APIRouter, reader: TrustReader, projector: PersonProjector) -> None:
-    indexes = SearchIndexCache(partial(load_people, projector))
-
+def _add_search(router: APIRouter, reader: TrustReader, projector: PersonProjector, indexes: SearchIndexCache) -> None:
     @handle(router, contract.FIND_PEOPLE)
     async def find_people(vpd: Vpd, body: contract.PersonFinder) -> Json:
         """Find people by name, e-mail address or number, best match first. The text is not stored."""

@@ -148,6 +148,7 @@ class PersonDeriver:
         await store.save_people(uow.connection, [row for row in rows if row.as_stored != stored[row.key]])
         detection.publish_suspicions(uow, changed_pairs, {key: result.cause for key, result in derived.items()})
         people = {row.key: (stored[row.key].person, row.person) for row in rows}
+        await store.record_endings(uow.connection, people, day)
         await audit.record_changes(uow, people, self._work.clock.now())
 
     async def lock_people(

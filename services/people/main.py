@@ -1,15 +1,26 @@
 """Entry point of the ``people`` service. Run it with ``python -m services.people.main``."""
 
+from functools import partial
+
+from fastapi import APIRouter
+
 from services.people import attention, handlers
 from services.people.api import make_router
+from services.people.erasure.action import erase_people
+from services.people.erasure.api import add_erasure_routes
 from services.people.handlers import PeopleHandlers
 from services.people.projection import PersonProjector
 from services.people.republish import PUBLISHERS
 from services.people.schema import METADATA
+from services.people.search.index_cache import SearchIndexCache
+from services.people.search.loading import load_people
 from services.people.starters_api import add_starter_routes
 from services.people.subject_access import PERSONAL_DATA
 from shared.messaging.consumer import Consumer
 from shared.platform.bundles import unchanged_filter
+from shared.platform.erasure.eraser import JOB as ERASE_JOB
+from shared.platform.erasure.eraser import Eraser
+from shared.platform.erasure.screening import MessageScreen
 from shared.platform.republish.republisher import JOB as REPUBLISH_JOB
 from shared.platform.republish.republisher import StateRepublisher
 from shared.platform.scheduler import runner
@@ -31,11 +42,27 @@ def build(context: Context) -> Component:
     )
     republisher = StateRepublisher(context.work, context.broker, context.config.trusts, PUBLISHERS, METADATA)
     projector = PersonProjector(people.deriver, context.clock)
+    indexes = SearchIndexCache(partial(load_people, projector))
+    eraser = Eraser(context.work, PERSONAL_DATA, partial(erase_people, people.deriver, context.clock))
+    screen = MessageScreen(context.work, eraser)
+
+    def build_router() -> APIRouter:
+        router = make_router(context.reader, people.commands, projector, indexes)
+        router = add_starter_routes(router, context.reader, projector, context.clock)
+        add_erasure_routes(router, context.reader, context.clock)
+        return add_export_route(router, NAME, context.reader, PERSONAL_DATA)
+
     return Component(
         name=NAME,
         work=context.work,
         consumers=(
-            Consumer(context.broker, handlers.QUEUE, people.on_records, context.work.dead_letter, lanes=context.lanes),
+            Consumer(
+                context.broker,
+                handlers.QUEUE,
+                screen.for_records(people.on_records),
+                context.work.dead_letter,
+                lanes=context.lanes,
+            ),
             Consumer(
                 context.broker,
                 handlers.BUNDLES_QUEUE,
@@ -48,18 +75,13 @@ def build(context: Context) -> Component:
             BackgroundTask("tick", people.tick),
             BackgroundTask(runner.JOB, scheduler.run, lambda: scheduler.waiting),
             BackgroundTask(REPUBLISH_JOB, republisher.run),
+            BackgroundTask(ERASE_JOB, eraser.run),
+            BackgroundTask("search-index", partial(indexes.drop_erased, context.work), seldom=True),
         ),
         nights=scheduler,
         retelling=republisher,
         attention=attention.find_issues,
-        build_router=lambda: add_export_route(
-            add_starter_routes(
-                make_router(context.reader, people.commands, projector), context.reader, projector, context.clock
-            ),
-            NAME,
-            context.reader,
-            PERSONAL_DATA,
-        ),
+        build_router=build_router,
     )
 
 

@@ -31,6 +31,8 @@ PEOPLE: Final = Table(
     Column("due", Date, comment="next business day on which the derivation may change by itself"),
     Column("employee_number", Text, nullable=False, server_default=""),
     Column("identity", Text, nullable=False, server_default="", comment="digest of what was compared with others"),
+    Column("ended_on", Date, comment="when it became inactive"),
+    Column("ended_as", Text, comment="its state before that"),
     Index("people_by_due", "due"),
     Index("people_by_state", "vpd", "state"),
     Index("people_by_employee_number", "vpd", "employee_number", postgresql_where=text("employee_number <> ''")),

@@ -78,6 +78,19 @@ async def save_people(connection: AsyncConnection, rows: Sequence[PersonRow]) ->
     )
 
 
+async def record_endings(
+    connection: AsyncConnection, changes: Mapping[PersonKey, tuple[Person, Person]], day: date
+) -> None:
+    """Store the day on which people became inactive, given each before and after. Retention periods count from it."""
+    ended = {
+        key: before.state
+        for key, (before, after) in sorted(changes.items())
+        if before.state != after.state and after.state in ("unknown", "out_of_scope", "leaver")
+    }
+    if ended:
+        await connection.execute(_RECORD_ENDINGS, key_columns(ended) | {"before": list(ended.values()), "day": day})
+
+
 async def list_due(connection: AsyncConnection, day: date, limit: int, vpd: str = "") -> list[PersonKey]:
     """Return people, of one trust or of all, whose derivation may have changed by ``day``."""
     query = select(PEOPLE.c.vpd, PEOPLE.c.person_id).where(PEOPLE.c.due <= day).order_by(PEOPLE.c.due).limit(limit)
@@ -180,6 +193,13 @@ _SAVE: Final = build_bulk_insert(
 )
 """The rows already exist. ON CONFLICT finds each by key, whereas UPDATE with a join may scan the whole table."""
 
+_RECORD_ENDINGS: Final = text(
+    "INSERT INTO people.people AS held (vpd, person_id, state, revision, person, file_no, ended_on, ended_as) "
+    "SELECT t.vpd, t.person_id, '', 0, '{}', 0, CAST(:day AS date), t.before FROM unnest(CAST(:vpd AS text[]), "
+    "CAST(:person_id AS text[]), CAST(:before AS text[])) AS t(vpd, person_id, before) "
+    "ON CONFLICT (vpd, person_id) DO UPDATE SET ended_on = excluded.ended_on, ended_as = excluded.ended_as"
+)
+"""As in ``_SAVE``, the rows already exist."""
 _QUEUED: Final = text(
     "SELECT vpd, person_id FROM people.again WHERE CAST(:vpd AS text) IN ('', vpd) ORDER BY vpd, person_id LIMIT :limit"
 )

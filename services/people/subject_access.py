@@ -2,7 +2,7 @@
 
 from typing import Final
 
-from sqlalchemy import ColumnElement, any_, func
+from sqlalchemy import ARRAY, ColumnElement, Text, cast, func
 
 from services.people.schema import (
     ACTIONS,
@@ -14,6 +14,7 @@ from services.people.schema import (
     REDERIVE_QUEUE,
     UNLINKED_PLACEMENTS,
 )
+from shared.db.conditions import one_of
 from shared.platform.subject_access import (
     KEPT_INDEFINITELY,
     KEPT_WHILE_CURRENT,
@@ -30,11 +31,11 @@ _FACTS_DESCRIPTION: Final = (
 
 
 def _in_pair(who: DataSubject) -> ColumnElement[bool]:
-    return (DUPLICATES.c.person_id == who.person_id) | (DUPLICATES.c.other_person_id == who.person_id)
+    return (one_of(DUPLICATES.c.person_id, who.person_ids)) | (one_of(DUPLICATES.c.other_person_id, who.person_ids))
 
 
 def _is_action_subject(who: DataSubject) -> ColumnElement[bool]:
-    return any_(func.string_to_array(ACTIONS.c.subject, " ")) == who.person_id
+    return func.string_to_array(ACTIONS.c.subject, " ").bool_op("&&")(cast(list(who.person_ids), ARRAY(Text)))
 
 
 PERSONAL_DATA: Final = (

@@ -89,10 +89,10 @@ def deletions(metadata: MetaData) -> Table:
     )
 
 
-def nights(metadata: MetaData) -> Table:
+def nights(metadata: MetaData, name: str = "nights") -> Table:
     """A service's scheduled steps, one row per step and day: see ``shared.platform.scheduler``."""
     return Table(
-        "nights",
+        name,
         metadata,
         Column("vpd", Text, primary_key=True),
         Column("step", Text, primary_key=True),
@@ -107,7 +107,7 @@ def nights(metadata: MetaData) -> Table:
         Column("result", JSONB, nullable=False, server_default="{}", comment="what was counted"),
         Column("code", Text, nullable=False, server_default="", comment="of the last failure"),
         Column("covered_by", Date, comment="a later day that was run for this one too"),
-        Index("nights_pending", "due_at", postgresql_where=text("state IN ('due', 'running', 'failed')")),
+        Index(f"{name}_pending", "due_at", postgresql_where=text("state IN ('due', 'running', 'failed')")),
     )
 
 

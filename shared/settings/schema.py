@@ -1,8 +1,8 @@
-"""The configuration tables, shared by all services. The first to see a change writes it."""
+"""The tables that all services share: the configuration, and the register of erased people."""
 
 from typing import Final
 
-from sqlalchemy import BigInteger, Column, DateTime, Identity, Index, MetaData, Table, Text
+from sqlalchemy import BigInteger, Column, Date, DateTime, Identity, Index, MetaData, Table, Text, text
 from sqlalchemy.dialects.postgresql import JSONB
 
 SCHEMA: Final = "settings"
@@ -45,3 +45,24 @@ REMOVALS: Final = Table(
     Column("removed_at", DateTime(timezone=True), nullable=False),
 )
 """Trusts removed from the configuration. A row is kept until the trust is restored or its data is purged."""
+
+ERASED_PEOPLE: Final = Table(
+    "erased_people",
+    METADATA,
+    Column("vpd", Text, primary_key=True),
+    Column("person_id", Text, primary_key=True),
+    Column("erased_on", Date, nullable=False),
+    Column("file_no", BigInteger, nullable=False, comment="the newest file that had data about the person"),
+    Index("erased_people_folded", "vpd", text("lower(person_id)")),
+)
+"""People whose records are ignored until they come back; see ``shared.platform.erasure``."""
+
+ERASURE_TASKS: Final = Table(
+    "erasure_tasks",
+    METADATA,
+    Column("vpd", Text, primary_key=True),
+    Column("person_id", Text, primary_key=True),
+    Column("service", Text, primary_key=True),
+    Column("repeat_at", DateTime(timezone=True), comment="null until the first pass is done"),
+)
+"""The erasures that each service has not finished."""

@@ -1,5 +1,6 @@
 """The whole loop as separate processes on RabbitMQ and PostgreSQL."""
 
+import asyncio
 import json
 
 import pytest
@@ -9,6 +10,7 @@ from tests.e2e import story
 from tests.e2e.stack import TOKEN, running_stack
 from tests.e2e.story_runner import StoryRunner, assert_no_personal_data_in_logs, observe
 from tests.support.cli import run_cli_process
+from tests.support.personal_data import search_tables
 
 VPD = "901"
 
@@ -19,10 +21,19 @@ def stack(tmp_path, rabbitmq_url):
         yield running
 
 
-async def test_sample_story_ends_in_the_expected_state(stack):
+async def test_sample_story_ends_in_the_expected_state_and_its_leaver_can_be_erased(stack):
     await StoryRunner(stack, VPD).run()
 
     assert await observe(stack, VPD) == story.expected(VPD)
+
+    values = ["Placeholder", "QQ123456B", "1981-06-22", "29900007"]
+    assert await search_tables(stack.database, values)
+    command = ("people", "erase", f"http://127.0.0.1:{stack.ports['console']}", "9000007", "--trust", VPD)
+    result = await asyncio.to_thread(
+        run_cli_process, *command, "--yes", "--why", "a test", env={"ESRBRIDGE_API_TOKEN": TOKEN}
+    )
+    assert "Erased on" in result.stdout
+    assert await search_tables(stack.database, values) == {}
     assert_no_personal_data_in_logs(stack)
 
     console, token = f"http://127.0.0.1:{stack.ports['console']}", {"ESRBRIDGE_API_TOKEN": TOKEN}

@@ -30,6 +30,7 @@ STEPS = {
     "competency": "new-day",
     "outbound": "completion-file",
     "confirmations": "answers-due",
+    "console": "retention",
 }
 """One scheduled step of each service."""
 NOT_FOR_THE_SHARED_TOKEN = {"/v1/trusts/{vpd}/dead-letter-runs/{number}/approve"}
@@ -275,7 +276,7 @@ async def test_text_with_a_nul_gives_422(serve: Serve, service: str) -> None:
     async with serve(service) as running:
         for method, path in routes(running.app, word="a%00b"):
             response = await send_request(running, method, f"{path}?code=a%00b")
-            if "%00" in path or service == "console":
+            if "%00" in path or (service == "console" and not path.endswith("/nights")):  # which has no text to store
                 assert (path, response.status_code) == (path, 422)
         if service == "console":
             body = {"who": "an\0operator", "why": "a test"}
@@ -294,9 +295,14 @@ async def test_api_returns_503_during_a_database_outage(serve: Serve, service: s
                 ("/retelling", "/starters", "/starters/names")
             ):
                 continue  # fetched from other services
+            if method == "POST" and path.endswith(("/erasure", "/erasure/preview")):  # asks the other services first
+                continue
             if path.endswith(("/notices/test", "/connections")):  # uses only the settings
                 continue
-            response = await send_request(running, method, f"{path}?q=1&name=a.csv&first=2026-03-01&last=2026-03-31")
+            if "/nights/retention/" in path:  # these trusts have no such step
+                continue
+            query = "q=1&name=a.csv&first=2026-03-01&last=2026-03-31&person_id=1&person_ids=1"
+            response = await send_request(running, method, f"{path}?{query}")
             assert (path, response.status_code) == (path, 503)
             assert response.json()["detail"] == "the database or broker is unavailable. Try again later"
             assert response.json()["code"] == "DATABASE_UNAVAILABLE"
@@ -337,6 +343,8 @@ BODIES = {
     "/release": {"who": "an operator", "why": "a test", "expected": 1},
     "/refuse": {"who": "an operator", "why": "a test", "expected": 1},
     "/people/file": {"who": "an operator", "why": "a test", "person_id": "1"},
+    "/erasure": {"who": "an operator", "why": "a test", "person_id": "1"},
+    "/erasure/preview": {"who": "an operator", "person_id": "1"},
     "acknowledge": {"who": "an operator", "why": "a test", "what": "file-late"},
     "/draft": {"who": "an operator", "why": "a test", "content": {}},
     "/a/ax": {"who": "an operator", "why": "a test", "decision": "same"},

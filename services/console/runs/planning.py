@@ -190,7 +190,7 @@ class BulkPlanner:
             items = (await uow.connection.execute(query.order_by(ITEMS.c.place).limit(CHUNK_SIZE))).all()
             letters = [item.letter for item in items]
             rows = await store.lock_letters(uow.connection, vpd, letters)
-            opened = [letter_id for letter_id in letters if rows[letter_id].state == "discarded"]
+            opened = [letter_id for letter_id, letter in rows.items() if letter.state == "discarded"]
             await store.update_letters(uow.connection, vpd, opened, {"state": "open", "closed_at": None})
             entry = DeadLetterAction(who, "undo", why, number, (), {"state": "discarded"}, {"state": "open"})
             await audit.record_actions(

@@ -156,7 +156,10 @@ class BulkRunner:
         letters = await store.lock_letters(uow.connection, row.vpd, [item.letter for item in items], REPLAY_COLUMNS)
         sent_positions, entries, skipped = [], [], defaultdict(list)
         for item in items:
-            letter = letters[item.letter]
+            letter = letters.get(item.letter)
+            if letter is None:  # erased
+                skipped["CHANGED"].append(item.place)
+                continue
             if skip_code := self._get_skip_code(row, item, letter):
                 skipped[skip_code].append(item.place)
                 continue
@@ -181,7 +184,7 @@ class BulkRunner:
         items = await self._load_next_items(uow, row, CHUNK_SIZE)
         letters = await store.lock_letters(uow.connection, row.vpd, [item.letter for item in items])
         now = self._work.clock.now()
-        closed = [item for item in items if _is_unchanged(item, letters[item.letter])]
+        closed = [item for item in items if item.letter in letters and _is_unchanged(item, letters[item.letter])]
         ids = [item.letter for item in closed]
         await store.update_letters(uow.connection, row.vpd, ids, {"state": "discarded", "closed_at": now})
         await self._mark_items(uow, row, [item.place for item in closed], "discarded", now)

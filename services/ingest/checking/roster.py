@@ -85,7 +85,8 @@ _ABSENCE: Final = text(
 
 _MERGE: Final = text(
     "INSERT INTO ingest.roster AS r (vpd, person_id, file, file_no) "
-    "SELECT vpd, person_id, :file, :number FROM ingest.mentions WHERE vpd = :vpd AND sha256 = :sha256 AND NOT gone "
+    "SELECT vpd, person_id, :file, :number FROM ingest.mentions m WHERE vpd = :vpd AND sha256 = :sha256 AND NOT gone "
+    "AND NOT EXISTS (SELECT FROM settings.erased_people e WHERE (e.vpd, e.person_id) = (m.vpd, m.person_id)) "
     "ORDER BY person_id ON CONFLICT (vpd, person_id) DO UPDATE "
     "SET file = excluded.file, file_no = excluded.file_no, absent_from = ''"
 )

@@ -2,6 +2,7 @@
 
 import hashlib
 from collections.abc import Mapping, Sequence
+from dataclasses import replace
 from typing import Any, Final
 
 import structlog
@@ -9,6 +10,7 @@ from sqlalchemy import select
 from sqlalchemy.dialects.postgresql import insert
 
 from services.ingest.arrival.accept import ArchivePathResolver, accept_file
+from services.ingest.erasure import find_erased_users
 from services.ingest.lms import file_names, report_store
 from services.ingest.lms.batch import to_csv_bytes
 from services.ingest.lms.certification_list import publish_if_changed
@@ -51,6 +53,7 @@ class DatabaseReaderStore:
 
     async def save_changes(self, changes: Changes) -> None:
         """Store the changes and the cursor in one transaction."""
+        changes, _ = await self._drop_erased(changes, ())
         files = self._format_files(changes)
         async with self._work.unit() as uow:
             for kind, content in files:
@@ -80,6 +83,7 @@ class DatabaseReaderStore:
 
     async def save_report_rows(self, known: Sequence[KnownCompletion], changes: Changes) -> None:
         """Record what is known and archive the changes in one transaction."""
+        changes, known = await self._drop_erased(changes, known)
         files = {kind: (self._describe(kind, content), content) for kind, content in self._format_files(changes)}
         corrected = {(status.user, status.certification) for status in changes.statuses}
         by_kind: dict[str, list[KnownCompletion]] = {}
@@ -99,6 +103,21 @@ class DatabaseReaderStore:
         for reason, count in sorted(counts.items()):
             self._work.metrics.report_rows_skipped.labels(self._feed.name, self._vpd, reason).inc(count)
             log.info("report rows skipped", job=self._feed.name, vpd=self._vpd, reason=reason, count=count)
+
+    async def _drop_erased(
+        self, changes: Changes, known: Sequence[KnownCompletion]
+    ) -> tuple[Changes, Sequence[KnownCompletion]]:
+        """Leave out erased people, whom the LMS goes on reporting, so that they reach no new raw file."""
+        users = {status.user for status in changes.statuses} | {completion.user for completion in changes.completions}
+        erased = await find_erased_users(self._work, self._vpd, users | {item.row.user for item in known})
+        if not erased:
+            return changes, known
+        changes = replace(
+            changes,
+            statuses=[status for status in changes.statuses if status.user not in erased],
+            completions=[completion for completion in changes.completions if completion.user not in erased],
+        )
+        return changes, [item for item in known if item.row.user not in erased]
 
     def _format_files(self, changes: Changes) -> list[tuple[str, bytes]]:
         """Return the kind and content of each file that the changes need."""

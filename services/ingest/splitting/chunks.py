@@ -1,6 +1,7 @@
 """Reads a file in chunks and converts its records to messages."""
 
 import itertools
+from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Final
@@ -61,9 +62,20 @@ class ChunkReader:
 
     def read(self, limit: int) -> RecordChunk:
         """Read up to ``limit`` records, or fewer if they are large. The chunk is empty at the end of the file."""
-        chunk = RecordChunk(self._offset)
+        return self.convert(self.read_lines(limit))
+
+    def read_lines(self, limit: int) -> Iterator[SourceLine]:
+        """Yield the lines of the next chunk, which must then be passed to ``convert``."""
         end = self._offset.offset + MAX_CHUNK_BYTES
         for line in itertools.islice(self._lines, limit):
+            yield line
+            if line.after.offset >= end:
+                break
+
+    def convert(self, lines: Iterable[SourceLine]) -> RecordChunk:
+        """Convert the next lines to a chunk."""
+        chunk = RecordChunk(self._offset)
+        for line in lines:
             chunk.after = line.after
             chunk.records += 1
             if line.key and (line.ignored or line.faults):
@@ -79,8 +91,6 @@ class ChunkReader:
                     chunk.rows.append((line.key, self._message(line)))
                 elif not (self._bundler and self._bundler.add(line)):
                     chunk.messages.append(self._message(line))
-            if line.after.offset >= end:
-                break
         if self._bundler:
             chunk.messages += self._bundler.flush()
         self._offset = chunk.after

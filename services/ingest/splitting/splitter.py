@@ -6,7 +6,7 @@ point means that some are sent again with the same message IDs.
 
 import asyncio
 import time
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Awaitable, Callable, Iterator, Mapping
 from contextlib import suppress
 from pathlib import Path
 from typing import Final
@@ -14,6 +14,7 @@ from typing import Final
 import structlog
 
 from services.ingest import store
+from services.ingest.erasure import screen_lines
 from services.ingest.handlers import record_outcomes
 from services.ingest.source import FileSource, ReportSource, SnapshotReport
 from services.ingest.splitting import leases, report_diff
@@ -28,6 +29,7 @@ from shared.db.unit_of_work import UnitOfWork, UnitOfWorkFactory
 from shared.errors import FileRefusedError
 from shared.messaging.broker import Broker
 from shared.messaging.topology import Topology
+from shared.platform.erasure import register
 
 CHUNK_RECORDS: Final = 1_000
 """The number of records read and published per chunk."""
@@ -107,7 +109,7 @@ class FileSplitter:
 
     async def _send(self, lease: SplitLease, pipeline: PublishPipeline) -> int:
         """Send turn after turn, checkpointing confirmed records while the broker receives the rest."""
-        feeder = self._create_feeder(lease)
+        feeder = await self._create_feeder(lease)
         sent, accounted = 0, lease.accounted
         contention: Contention | None = Contention(others_waiting=False, others_active=lease.others_active)
         while contention:
@@ -147,12 +149,23 @@ class FileSplitter:
         await pipeline.finish()
         return None
 
-    def _create_feeder(self, lease: SplitLease) -> "_RecordFeeder":
+    async def _create_feeder(self, lease: SplitLease) -> "_RecordFeeder":
         source, path = self._sources[lease.vpd, lease.origin], self._archive_path(lease.vpd, lease.sha256)
         reader = ChunkReader(lease, source, path, int(self._work.clock.now().timestamp()))
         report = self._report_for(lease)
         row_filter = UnchangedRowFilter(self._work.engine, lease, report) if report else None
-        return _RecordFeeder(reader, row_filter, lease.resume_at.position, self._claim_seconds * TURN_SHARE_OF_LEASE)
+        async with self._work.reading() as connection:
+            has_erasures = await register.has_erasures(connection, [lease.vpd])
+
+        async def read(limit: int) -> RecordChunk:
+            if not has_erasures:
+                return await asyncio.to_thread(reader.read, limit)
+            lines = await asyncio.to_thread(lambda: list(reader.read_lines(limit)))
+            return await asyncio.to_thread(
+                reader.convert, await screen_lines(self._work, lease.vpd, lease.number, lines)
+            )
+
+        return _RecordFeeder(read, row_filter, lease.resume_at.position, self._claim_seconds * TURN_SHARE_OF_LEASE)
 
     async def _checkpoint(
         self, lease: SplitLease, sent: RecordChunk, seconds: float | None = None, *, ended: bool = False
@@ -202,9 +215,13 @@ class _RecordFeeder:
     """Feeds a file's records to a publish pipeline, one turn at a time."""
 
     def __init__(
-        self, reader: ChunkReader, row_filter: UnchangedRowFilter | None, position: int, seconds: float
+        self,
+        read: Callable[[int], Awaitable[RecordChunk]],
+        row_filter: UnchangedRowFilter | None,
+        position: int,
+        seconds: float,
     ) -> None:
-        self._reader = reader
+        self._read = read
         self._row_filter = row_filter
         self._seconds = seconds
         self.position = position
@@ -217,7 +234,7 @@ class _RecordFeeder:
         deadline = time.monotonic() + self._seconds
         remaining, faulty = records, 0
         while remaining > 0 and faulty < MAX_INVALID_PER_TURN and time.monotonic() < deadline:
-            chunk = await asyncio.to_thread(self._reader.read, min(CHUNK_RECORDS, remaining))
+            chunk = await self._read(min(CHUNK_RECORDS, remaining))
             if not chunk.records:
                 self.ended = True
                 break

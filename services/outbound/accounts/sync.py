@@ -7,7 +7,16 @@ from datetime import date, timedelta
 from itertools import groupby
 from typing import Final
 
-from services.outbound.accounts import approval_store, guard, pending, shared_addresses, swaps, taken_values, uncleared
+from services.outbound.accounts import (
+    approval_store,
+    erased_suspensions,
+    guard,
+    pending,
+    shared_addresses,
+    swaps,
+    taken_values,
+    uncleared,
+)
 from services.outbound.accounts.directory import Directory
 from services.outbound.accounts.driver_calls import call_driver
 from services.outbound.accounts.linking import CONFLICT_REASONS, NO_CAUSE, NOT_FOUND_CODES, AccountLinker
@@ -158,6 +167,7 @@ class AccountSync:
                 for row in rows
             ]
             await pending.save_results(uow.connection, self._trust.vpd, results)
+            await erased_suspensions.restore(uow.connection, self._trust, rows, self._work.clock.today())
 
     def _build_result(self, row: AccountRow, account: Account | None, *, done: bool) -> AccountResult:
         lms_suspends = "suspended" in list_lms_owned(self._trust, replace(row, seen=account or row.seen))
@@ -251,6 +261,7 @@ class AccountSync:
                     look_on = self._next_check_day(row, names.get(row.person_id, ""), day)
                     updates.append(self._handle_refused(uow, row, step, result, look_on))
             await pending.save_results(uow.connection, self._trust.vpd, updates)
+            await erased_suspensions.restore(uow.connection, self._trust, [row for row, _ in members], day)
             if uncleared.keeps_old_values(self._accounts, "accounts"):
                 changes = [
                     (

@@ -105,9 +105,11 @@ WITH t AS MATERIALIZED (
         AS t(person_id, lms_id, awaited)
     JOIN outbound.accounts a ON (a.vpd, a.person_id) = (:vpd, t.person_id) ORDER BY a.person_id FOR UPDATE OF a)
 UPDATE outbound.accounts a SET training_read_for = t.lms_id, awaited = CAST(NULLIF(t.awaited, '[]') AS jsonb),
-    awaited_until = CASE WHEN t.awaited <> '[]' THEN CAST(:until AS timestamptz) END
+    awaited_until = CASE WHEN a.training_read_for = '' AND a.awaited = CAST(t.awaited AS jsonb) THEN a.awaited_until
+        WHEN t.awaited <> '[]' THEN CAST(:until AS timestamptz) END
 FROM t WHERE (a.vpd, a.person_id) = (:vpd, t.person_id)
 """)
+"""An account is read again once its LMS ID is known. That does not restart its wait."""
 
 _AWAITING: Final = text(
     f"SELECT o.vpd, o.person_id FROM outbound.accounts o WHERE {IS_AWAITING_HISTORY.format(row='o')}"

@@ -54,7 +54,9 @@ def _build_merge(table: str, column: str, aggregate: str) -> TextClause:
 WITH listed AS MATERIALIZED (
     SELECT substr(item->>'idnumber', length(CAST(:prefix AS text)) + 1) AS person_id, {aggregate} AS value
     FROM outbound.observed_pages p, jsonb_array_elements(p.items) AS item
-    WHERE p.vpd = :vpd AND starts_with(item->>'idnumber', :prefix) GROUP BY 1
+    WHERE p.vpd = :vpd AND starts_with(item->>'idnumber', :prefix) AND NOT EXISTS (
+        SELECT FROM settings.erased_people e WHERE e.vpd = :vpd
+        AND e.person_id = substr(item->>'idnumber', length(CAST(:prefix AS text)) + 1)) GROUP BY 1
 ), changed AS MATERIALIZED (
     SELECT person_id, listed.value FROM listed FULL JOIN (
         SELECT person_id, {column} AS value FROM outbound.{table}

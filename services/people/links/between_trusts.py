@@ -1,12 +1,20 @@
 """Turns the pairs between trusts into the links that records publish. No I/O."""
 
 from collections import defaultdict
-from collections.abc import Iterable, Iterator
+from collections.abc import Container, Iterable, Iterator
 from itertools import product
 
 from msgspec.structs import replace
 
-from services.people.links.model import CrossKey, CrossPairs, Groups, RecordKey, get_group
+from services.people.links.model import (
+    NO_PAIR,
+    CrossKey,
+    CrossPairs,
+    Groups,
+    RecordKey,
+    get_group,
+    make_shared_site_key,
+)
 from services.people.links.partners import Partners
 from services.people.links.placements import merge_periods
 from shared.events import RecordLink
@@ -40,6 +48,28 @@ def list_ended_links(published: Iterable[RecordLink], partners: Partners) -> lis
         replace(link, state="ended")
         for link in published
         if is_crossing(link) and not partners.allows(link.vpd, link.purpose, is_host=link.is_host)
+    ]
+
+
+def list_erased_links(
+    own: RecordKey,
+    published: Iterable[RecordLink],
+    current: Iterable[RecordLink],
+    pairs: CrossPairs,
+    erased: Container[RecordKey],
+) -> list[RecordLink]:
+    """Return a record's published links to erased records, as ended. Leaving them out would withdraw their training.
+
+    An ended link stays if the erased person comes back, until the two are linked again or found to be different.
+    """
+    linked = {(link.key, link.purpose) for link in current if is_crossing(link)}
+    return [
+        replace(link, state="ended")
+        for link in published
+        if is_crossing(link)
+        and (link.key, link.purpose) not in linked
+        and (link.state == "ended" or (link.vpd, link.person_id) in erased)
+        and pairs.get(make_shared_site_key(own, (link.vpd, link.person_id)), NO_PAIR).state != "different"
     ]
 
 

@@ -13,6 +13,7 @@ from services.people.duplicates.pairs import Pair
 from services.people.links import between_trusts, placements, shared_site, store, within_trust
 from services.people.links.locking import LockedRecords
 from services.people.links.model import CrossPairs, Groups, LinkableRecord, RecordKey
+from shared.platform.erasure import register
 
 
 async def add_links(
@@ -34,8 +35,13 @@ async def add_links(
     cross_pairs = await _update_cross_pairs(connection, locked, records, groups, day)
     for key, link in between_trusts.build_links(cross_pairs, groups):
         links[key].append(link)
+    crossing = [
+        link for before in locked.stored.values() for link in before.person.links if between_trusts.is_crossing(link)
+    ]
+    erased = await register.find(connection, [(link.vpd, link.person_id) for link in crossing])
     for key, before in locked.stored.items():
         own_links = links[key] + between_trusts.list_ended_links(before.person.links, locked.partners[key[0]])
+        own_links += between_trusts.list_erased_links(key, before.person.links, own_links, cross_pairs, erased)
         if own_links:
             derived[key] = replace(derived[key], person=replace(derived[key].person, links=tuple(sorted(own_links))))
     return changed_pairs

@@ -14,6 +14,7 @@ from sqlalchemy import text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.people.search.matching import SearchEntry, SearchIndex, build_entry
+from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.events import Person
 
 MAX_CACHED_PEOPLE: Final = 60_000
@@ -28,6 +29,7 @@ _FINGERPRINT: Final = text(
     "SELECT count(*), COALESCE(sum(hashtextextended(person_id || ' ' || CAST(xmin AS text), 0)), 0) "
     "FROM people.people WHERE vpd = :vpd"
 )
+_ERASED: Final = text("SELECT person_id FROM settings.erased_people WHERE vpd = :vpd")
 _VERSIONS: Final = text("SELECT person_id, CAST(xmin AS text) FROM people.people WHERE vpd = :vpd")
 
 
@@ -59,6 +61,15 @@ class SearchIndexCache:
                 del self._trusts[next(iter(self._trusts))]
             self._trusts[vpd] = cached
             return cached.index
+
+    async def drop_erased(self, work: UnitOfWorkFactory) -> int:
+        """Drop the indexes that hold someone who has been erased since, without waiting for the next search."""
+        for vpd, cached in list(self._trusts.items()):
+            async with work.reading() as connection:
+                erased = await connection.scalars(_ERASED, {"vpd": vpd})
+            if any(person_id in cached.entries for person_id in erased):
+                self._trusts.pop(vpd, None)
+        return 0
 
 
 async def _refresh(

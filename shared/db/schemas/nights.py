@@ -7,10 +7,10 @@ from alembic import op
 from sqlalchemy.dialects import postgresql
 
 
-def create(schema: str) -> None:
+def create(schema: str, name: str = "nights") -> None:
     """Create a service's scheduler tables."""
     op.create_table(
-        "nights",
+        name,
         _text_column("vpd"),
         _text_column("step"),
         sa.Column("day", sa.Date(), nullable=False),
@@ -30,11 +30,11 @@ def create(schema: str) -> None:
         _result_column(),
         _text_column("code", comment="of the last failure", default=""),
         sa.Column("covered_by", sa.Date(), comment="a later day that was run for this one too"),
-        sa.PrimaryKeyConstraint("vpd", "step", "day", name="nights_pkey"),
+        sa.PrimaryKeyConstraint("vpd", "step", "day", name=f"{name}_pkey"),
         schema=schema,
     )
     pending = sa.text("state IN ('due', 'running', 'failed')")
-    op.create_index("nights_pending", "nights", ["due_at"], schema=schema, postgresql_where=pending)
+    op.create_index(f"{name}_pending", name, ["due_at"], schema=schema, postgresql_where=pending)
     op.create_table(
         "night_runs",
         _text_column("vpd"),
@@ -53,10 +53,10 @@ def create(schema: str) -> None:
     op.create_index("night_runs_by_night", "night_runs", ["vpd", "step", "day"], schema=schema)
 
 
-def drop(schema: str) -> None:
+def drop(schema: str, name: str = "nights") -> None:
     """Drop the scheduler tables."""
     op.drop_table("night_runs", schema=schema)
-    op.drop_table("nights", schema=schema)
+    op.drop_table(name, schema=schema)
 
 
 def _text_column(name: str, comment: str | None = None, default: str | None = None) -> sa.Column[str]:

@@ -19,7 +19,9 @@ class RunHistory:
     def __init__(self, service: str, metadata: MetaData, steps: Mapping[StepKey, Step], clock: Clock) -> None:
         """Look up the scheduler tables in the service's ``metadata``."""
         schema = metadata.schema
-        self.store = SchedulerStore(metadata.tables[f"{schema}.nights"], metadata.tables[f"{schema}.night_runs"])
+        # The console's table has another name, because its ``nights`` is older and holds something else.
+        name = "scheduled_steps" if f"{schema}.scheduled_steps" in metadata.tables else "nights"
+        self.store = SchedulerStore(metadata.tables[f"{schema}.{name}"], metadata.tables[f"{schema}.night_runs"])
         self._service = service
         self._steps = steps
         self._clock = clock

@@ -29,6 +29,8 @@ CASES = [
     ("resync FOLDER --why test", 0, "people"),
     ("dead list FOLDER --json", 0, "[]"),
     ("files list FOLDER", 0, "complete  19 records"),
+    ("people erase FOLDER 9000001", 1, "Cannot be erased: this person works for the trust"),
+    ("people retention FOLDER --leavers-days 30", 0, "Audit entries: no period set"),
     ("people links FOLDER", 0, "[]"),
     ("people find FOLDER sampelton", 0, '"person_id": "900000'),
     ("people show FOLDER 9000001", 0, '"state": "employee"'),

@@ -1,4 +1,4 @@
-"""A subject access export covers every table with personal data and includes no one else's."""
+"""A subject access export, and so an erasure, covers every table with personal data and includes no one else's."""
 
 from collections.abc import Mapping, Sequence
 from typing import Any, Final
@@ -13,6 +13,7 @@ from services.competency import subject_access as competency
 from services.competency.schema import METADATA as COMPETENCY
 from services.confirmations import subject_access as confirmations
 from services.confirmations.schema import METADATA as CONFIRMATIONS
+from services.console.schema import METADATA as CONSOLE
 from services.console.subject_access import flatten, list_staff_numbers
 from services.ingest import subject_access as ingest
 from services.ingest.schema import METADATA as INGEST
@@ -41,7 +42,7 @@ IMPERSONAL_TABLES: Final = {
     },
     "outbound": {
         "gates", "waiting", "heard", "outfiles", "counters", "delivered", "hierarchy", "guards", "policies", "sites",
-        "reconciliations", "observed_pages", "stages", "plans", "plan_totals",
+        "reconciliations", "observed_pages", "stages", "plans", "plan_totals", "erased_suspensions",
     },
     "confirmations": {"sent_files", "file_answers", "cmc_files", "files_read"},
     "ingest": {
@@ -51,7 +52,7 @@ IMPERSONAL_TABLES: Final = {
 }  # fmt: skip
 """Tables of org units, files, rules and counters. ``outfiles`` keeps whole files for a time, like the archive.
 
-``observed_pages`` has rows only while an LMS is being read.
+``observed_pages`` has rows only while an LMS is being read. ``erased_suspensions`` has only the IDs of erased people.
 """
 
 COMMON_TABLES: Final = {"outbox", "line_fates", "nights", "night_runs", "retellings", "facts", "deletions"}
@@ -67,6 +68,15 @@ def test_every_table_is_classified_as_personal_or_not(service: str) -> None:
     impersonal = IMPERSONAL_TABLES[service] | (COMMON_TABLES - {"facts", "deletions"})
     assert exported & impersonal == set()
     assert {table.name for table in metadata.tables.values()} - exported - impersonal == set()
+
+
+def test_every_table_of_the_console_is_erased_or_has_no_data_about_staff() -> None:
+    erased = {"dead_letters", "edits", "letter_staff", "actions", "deeds"}  # by services.console.erasure
+    impersonal = COMMON_TABLES | {
+        "operations", "operation_letters", "staff_keys", "matters", "night_issues", "acknowledgements", "told",
+        "notices", "failing_recipients", "sessions", "sign_ins", "attempts", "scheduled_steps",
+    }  # fmt: skip
+    assert {table.name for table in CONSOLE.tables.values()} - impersonal == erased
 
 
 def row_about(table: Table, person: str) -> dict[str, Any]:

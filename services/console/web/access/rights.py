@@ -40,6 +40,8 @@ class Right(Enum):
     """
     DISCARD = auto()
     """Discard a dead letter without replaying it, and undo that."""
+    ERASE = auto()
+    """Erase a person from every service."""
     MATCH = auto()
     """Match people to LMS accounts, undo a match, and make a go-live plan."""
     RELEASE = auto()
@@ -72,7 +74,7 @@ ROLES: Final[Mapping[RoleName, frozenset[Right]]] = MappingProxyType(
         ),
         "operator": frozenset(
             {Right.SEE, Right.SETTINGS, Right.REVEAL, Right.PERSON, Right.RESOLVE, Right.DISCARD, Right.MATCH}
-            | {Right.RELEASE, Right.TRAINING, Right.NAMED_LISTS, Right.REPORTS}
+            | {Right.RELEASE, Right.ERASE, Right.TRAINING, Right.NAMED_LISTS, Right.REPORTS}
         ),
         "approver": frozenset({Right.SEE, Right.SETTINGS, Right.APPROVE, Right.APPLY, Right.REPORTS}),
         "auditor": frozenset({Right.SEE, Right.SETTINGS, Right.AUDIT, Right.REPORTS}),
@@ -110,6 +112,12 @@ API: Final[Mapping[tuple[str, str], Right]] = MappingProxyType(
         ("POST", f"{_LETTER}/undo"): Right.DISCARD,
         ("GET", "/v1/trusts/{vpd}/audit"): Right.AUDIT,
         ("POST", "/v1/trusts/{vpd}/people/file"): Right.PERSON,
+        ("POST", "/v1/trusts/{vpd}/erasure/preview"): Right.PERSON,
+        ("POST", "/v1/trusts/{vpd}/erasure"): Right.ERASE,
+        ("GET", "/v1/trusts/{vpd}/erasure"): Right.PERSON,
+        ("GET", "/v1/trusts/{vpd}/retention"): Right.PERSON,
+        ("GET", "/v1/trusts/{vpd}/nights"): Right.SEE,
+        ("POST", "/v1/trusts/{vpd}/nights/{step}/{day}"): Right.ERASE,  # the console's only step is retention
         ("POST", "/v1/trusts/{vpd}/notices/test"): Right.RESOLVE,
         ("POST", "/v1/notices/test"): Right.RESOLVE,  # not trust-specific, so it requires the shared token
         ("GET", "/v1/needs"): Right.SEE,  # not trust-specific, so it requires the shared token

@@ -77,6 +77,8 @@ async def _fetch_profile(context: PageRequest) -> PersonProfile:
     try:
         person = await fetch(context, operation, within=search.format_scope(context))
     except PageError as error:
+        if error.status == not_found.status:  # they may have been erased
+            context.site.person_ids.get(context.vpd, {}).pop(str(context.request.path_params["person"]), None)
         raise not_found if error.status == not_found.status else error from None
     await record_action(context, operation, {}, "done")
     return person

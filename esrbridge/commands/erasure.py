@@ -1,0 +1,163 @@
+"""``esrbridge people erase`` and ``esrbridge people retention``."""
+
+from typing import TYPE_CHECKING, Annotated, Final
+
+import typer
+
+from esrbridge.commands.options import JsonOption, Now, Trust, create_target, exit_on_error, print_json, run_async
+from esrbridge.exit_codes import ATTENTION, SUCCESS
+from shared.errors import ConfigurationError
+
+if TYPE_CHECKING:
+    from esrbridge.targets.session import Session
+    from shared.contracts.erasure import ErasureReport, RetentionReport
+
+Target = Annotated[str, typer.Argument(help="A one-shot folder, or the URL of the console.")]
+
+_POLL_SECONDS: Final = 0.5
+_RETENTION_LINES: Final = (
+    ("Leavers", "leavers_days", "leavers"),
+    ("Withdrawn applicants", "withdrawn_applicants_days", "withdrawn_applicants"),
+    ("Closed dead letters", "dead_letters_days", "dead_letters"),
+    ("Audit entries", "audit_days", "audit_entries"),
+)
+
+
+def erase(
+    target: Target,
+    person: Annotated[str, typer.Argument(help="Person ID.")],
+    trust: Trust = "",
+    yes: Annotated[bool, typer.Option("--yes", help="Erase the person. It cannot be undone.")] = False,
+    why: Annotated[str, typer.Option("--why", help="Reason for the audit trail. Do not name the person.")] = "",
+    force: Annotated[
+        bool, typer.Option("--force", help="Do not wait for their account's suspension or their completions.")
+    ] = False,
+    wait: Annotated[int, typer.Option("--wait", min=0, help="Seconds to wait for running services to finish.")] = 60,
+    json_: JsonOption = False,
+    now: Now = None,
+) -> None:
+    """Erase a former employee, applicant or non-staff person from every service. Without --yes, only preview it.
+
+    Nothing is withdrawn from ESR or the LMS. The exit code is 1 if the person cannot be erased yet, or a service has
+    not finished.
+    """
+    from shared.contracts import erasure as contract
+
+    with exit_on_error():
+        if yes and not why.strip():
+            raise ConfigurationError("--yes needs a reason. Add --why, without the person's name")
+    destination = create_target(target, trust, now)
+
+    async def preview(session: "Session") -> "ErasureReport":
+        return await session.call(contract.PREVIEW_ERASURE, who=destination.who, person_id=person)
+
+    async def confirm(session: "Session") -> "ErasureReport":
+        report = await session.call(contract.ERASE_PERSON, who=destination.who, why=why, person_id=person, force=force)
+        await session.wait_until_idle()
+        return await _wait_for_services(session, report, wait if destination.is_remote else 0)
+
+    report = run_async(destination.run_actions(confirm) if yes else destination.run_reads(preview))
+    if json_:
+        print_json(report.to_json())
+    else:
+        typer.echo("\n".join(_describe_erasure(report, is_confirmed=yes)))
+    is_blocked = not report.erased_on and (yes or report.refusals or report.waits)
+    raise typer.Exit(ATTENTION if is_blocked or report.unfinished else SUCCESS)
+
+
+async def _wait_for_services(session: "Session", report: "ErasureReport", seconds: float) -> "ErasureReport":
+    import asyncio
+    import time
+
+    from shared.contracts import erasure as contract
+
+    deadline = time.monotonic() + seconds
+    while True:
+        progress = [await session.call(contract.GET_PROGRESS, person_id=key) for key in report.person_ids]
+        unfinished = sorted({service for item in progress for service in item.unfinished})
+        if not unfinished or time.monotonic() >= deadline:
+            return report.model_copy(update={"unfinished": unfinished, "erased_on": progress[0].erased_on})
+        await asyncio.sleep(_POLL_SECONDS)
+
+
+def _describe_erasure(report: "ErasureReport", *, is_confirmed: bool) -> list[str]:
+    status = "" if report.status == "other" else f": {report.status}"
+    lines = [
+        f"Person {' and '.join(report.person_ids)}{status}{f', ended {report.ended_on}' if report.ended_on else ''}"
+    ]
+    if report.rows:
+        lines += ["", "Rows to erase:" if report.unfinished or not is_confirmed else "Rows erased:"]
+    for service, tables in report.rows.items():
+        lines.append(f"  {service}: {', '.join(f'{name} {count}' for name, count in tables.items())}")
+    lines += ["", "What remains:", *(f"  - {note}" for note in report.remains), ""]
+    if report.unfinished:
+        return [*lines, f"Not finished in: {', '.join(report.unfinished)}. Each finishes by itself when it runs."]
+    if report.erased_on:
+        return [*lines, f"Erased on {report.erased_on}."]
+    if is_confirmed:
+        return [lines[0], "Not erased: a new file shows that the person has come back."]
+    if report.refusals:
+        return [*lines, f"Cannot be erased: {'; '.join(report.refusals)}."]
+    if report.waits:
+        return [*lines, f"Not yet: {'; '.join(report.waits)}. Wait, or add --force to leave that undone."]
+    return [*lines, "Nothing was changed. To erase the person, add --yes and --why."]
+
+
+def _days_option(name: str) -> typer.models.OptionInfo:
+    option: typer.models.OptionInfo = typer.Option(
+        name, min=1, max=36_500, help="Try this period instead of the setting."
+    )
+    return option
+
+
+def retention(
+    target: Target,
+    trust: Trust = "",
+    leavers_days: Annotated[int | None, _days_option("--leavers-days")] = None,
+    withdrawn_applicants_days: Annotated[int | None, _days_option("--withdrawn-applicants-days")] = None,
+    dead_letters_days: Annotated[int | None, _days_option("--dead-letters-days")] = None,
+    audit_days: Annotated[int | None, _days_option("--audit-days")] = None,
+    limit: Annotated[int, typer.Option("--limit", min=0, max=1000, help="Maximum number of person IDs.")] = 20,
+    json_: JsonOption = False,
+    now: Now = None,
+) -> None:
+    """Show what the trust's retention periods, or the given ones, would remove now. Nothing is changed.
+
+    The exit code is 1 if an earlier erasure has not finished.
+    """
+    from shared.contracts import erasure as contract
+
+    async def read(session: "Session") -> "RetentionReport":
+        return await session.call(
+            contract.PREVIEW_RETENTION,
+            leavers_days=leavers_days,
+            withdrawn_applicants_days=withdrawn_applicants_days,
+            dead_letters_days=dead_letters_days,
+            audit_days=audit_days,
+            limit=limit,
+        )
+
+    report = run_async(create_target(target, trust, now).run_reads(read))
+    if json_:
+        print_json(report.to_json())
+    else:
+        typer.echo("\n".join(_describe_retention(report)))
+    raise typer.Exit(ATTENTION if report.unfinished else SUCCESS)
+
+
+def _describe_retention(report: "RetentionReport") -> list[str]:
+    lines = [
+        f"{label}: {report.counts[count]} past {days} days"
+        if (days := report.days[period])
+        else f"{label}: no period set"
+        for label, period, count in _RETENTION_LINES
+    ]
+    if report.person_ids:
+        lines.append(f"Person IDs to erase include: {', '.join(report.person_ids)}")
+    if report.counts["postponed"]:
+        lines.append(f"Postponed: {report.counts['postponed']}")
+        lines += [f"  {person_id}: {reason}" for person_id, reason in report.postponed.items()]
+    if report.unfinished:
+        services = sorted({service for services in report.unfinished.values() for service in services})
+        lines.append(f"Unfinished erasures: {len(report.unfinished)}, in {', '.join(services)}")
+    return [*lines, "Nothing was changed."]

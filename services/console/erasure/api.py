@@ -1,0 +1,51 @@
+"""The routes for erasing a person and for previewing retention periods."""
+
+from collections.abc import Iterator
+from contextlib import contextmanager
+
+from fastapi import APIRouter, Depends, HTTPException
+
+from services.console.api import reject_nul_characters
+from services.console.erasure.requests import ErasureRequests
+from services.console.erasure.retention import Retention
+from shared.contracts import erasure as contract
+from shared.network.service_client import ServiceError
+from shared.platform.service.routing import Vpd, handle
+
+
+def make_erasure_router(requests: ErasureRequests, retention: Retention) -> APIRouter:
+    """Return the routes."""
+    router = APIRouter(tags=["erasure"], dependencies=[Depends(reject_nul_characters)])
+
+    @handle(router, contract.PREVIEW_ERASURE)
+    async def preview_erasure(vpd: Vpd, body: contract.PreviewRequest) -> contract.ErasureReport:
+        """Count the rows that erasing a person would delete in each service, and list what would remain."""
+        with _require_all_services():
+            return (await requests.preview(vpd, body.person_id))[1]
+
+    @handle(router, contract.ERASE_PERSON)
+    async def erase_person(vpd: Vpd, body: contract.EraseRequest) -> contract.ErasureReport:
+        """Erase a person and their merged records. The services in `unfinished` follow by themselves."""
+        with _require_all_services():
+            return await requests.erase(vpd, body)
+
+    @handle(router, contract.GET_PROGRESS)
+    async def get_erasure(vpd: Vpd, query: contract.PersonQuery) -> contract.ErasureProgress:
+        """Show when a person was erased, and which services have not finished."""
+        return await requests.get_progress(vpd, query.person_id)
+
+    @handle(router, contract.PREVIEW_RETENTION)
+    async def preview_retention(vpd: Vpd, query: contract.RetentionQuery) -> contract.RetentionReport:
+        """Count what the trust's retention periods, or the given ones, would remove now. Nothing is changed."""
+        with _require_all_services():
+            return await retention.preview(vpd, query)
+
+    return router
+
+
+@contextmanager
+def _require_all_services() -> Iterator[None]:
+    try:
+        yield
+    except ServiceError as error:
+        raise HTTPException(503, f"{error.service} did not respond, so nothing was erased. Try again later") from None

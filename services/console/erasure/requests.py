@@ -1,0 +1,128 @@
+"""Previews and registers erasures. Each service then does its own part; see ``shared.platform.erasure``."""
+
+import asyncio
+from collections.abc import Sequence
+from datetime import UTC, datetime
+from typing import Final
+
+from sqlalchemy import insert
+
+from services.console import store
+from services.console.erasure import dead_letters
+from services.console.peers import SERVICES
+from services.console.schema import AUDIT_EVENTS
+from services.console.search_hashes import hash_staff_number
+from shared.contracts import erasure as contract
+from shared.contracts.erasure import ErasureProgress, ErasureReport, PersonRecords, ServiceCheck
+from shared.db.unit_of_work import UnitOfWorkFactory
+from shared.errors import DecisionError
+from shared.network.service_client import ServiceClient
+from shared.platform.erasure import register
+from shared.platform.subject_access import DataSubject
+
+STILL_ACTIVE: Final = (
+    "this person works for the trust, has an offer or is due to start, on this or a merged record, so the next file "
+    "would bring them back. End their record in ESR or in the non-staff list first"
+)
+ALWAYS_REMAINS: Final = (
+    "The person ID and the day of the erasure, so that their records are ignored until they come back.",
+    "Audit entries, under a keyed hash and without the reasons that operators typed, until retention.audit_days.",
+    "Their records in ESR and their account and training in the LMS. Nothing is withdrawn; erase them there too.",
+    "Messages that are already on the broker, until a service receives and drops them.",
+    "Backups, until the host deletes them. After restoring one from before today, erase the person again.",
+)
+SERVER_REMAINS: Final = "Deleted rows in PostgreSQL's free space, statistics and log, until it overwrites them."
+
+
+class ErasureRequests:
+    """Handles requests to erase people. ``is_embedded``: the database is a folder's, whose files are rewritten too."""
+
+    def __init__(self, work: UnitOfWorkFactory, client: ServiceClient, *, is_embedded: bool) -> None:
+        self._work = work
+        self._client = client
+        self._is_embedded = is_embedded
+
+    async def preview(self, vpd: str, person_id: str) -> tuple[PersonRecords, ErasureReport]:
+        """Return a person's records and what erasing them would do. Raises DecisionError if nothing is stored."""
+        person = await self._client.call(contract.GET_RECORDS.at(vpd), person_id=person_id)
+        person_ids = sorted(person.file_numbers)
+        checks = await self.check_services(vpd, person_ids)
+        rows = {service: check.rows for service, check in checks.items() if check.rows}
+        if letters := await self.find_letters(vpd, person):
+            counts = {"dead_letters": len(letters), "edits": sum(row.edits for row in letters)}
+            rows["console"] = {name: count for name, count in counts.items() if count}
+        progress = await self.get_progress(vpd, person_id)
+        if not (rows or progress.erased_on):
+            raise DecisionError("no data is stored for that person ID. Look it up with 'esrbridge people find'")
+        refusals = sorted({reason for check in checks.values() for reason in check.refusals.values()})
+        waits = sorted({reason for check in checks.values() for reason in check.waits.values()})
+        remains = [note for check in checks.values() for note in check.remains]
+        is_active = person.status == "active"
+        return person, ErasureReport(
+            erased_on=progress.erased_on,
+            unfinished=progress.unfinished,
+            person_ids=person_ids,
+            status=person.status,
+            ended_on=person.ended_on,
+            rows=rows,
+            refusals=[STILL_ACTIVE] if is_active else refusals,
+            waits=[] if is_active else waits,
+            remains=[*remains, *ALWAYS_REMAINS, *(() if self._is_embedded else (SERVER_REMAINS,))],
+        )
+
+    async def erase(self, vpd: str, request: contract.EraseRequest) -> ErasureReport:
+        """Register a person's erasure, and return what it covers. Raises DecisionError if they cannot be erased."""
+        if not request.why.strip():
+            raise DecisionError("a reason is required")
+        person, report = await self.preview(vpd, request.person_id)
+        if report.refusals:
+            raise DecisionError(f"not erased: {'; '.join(report.refusals)}")
+        if report.waits and not request.force:
+            raise DecisionError(
+                f"not erased: {'; '.join(report.waits)}. Try again later, or use --force to leave that undone"
+            )
+        if any(number in request.why for number in person.numbers if len(number) > 4):
+            raise DecisionError("the reason stays in the audit trail, so leave the person's numbers out of it")
+        action = contract.FORCED_ERASE_ACTION if report.waits else contract.ERASE_ACTION
+        await self.register(vpd, [person], request.who, action, request.why)
+        return report.model_copy(update=dict(await self.get_progress(vpd, request.person_id)))
+
+    async def check_services(self, vpd: str, person_ids: Sequence[str]) -> dict[str, ServiceCheck]:
+        """Ask every other service about these records. Raises ServiceError, because a partial answer is no use."""
+        operation = contract.CHECK_ERASURE.at(vpd)
+        calls = (self._client.call(operation.on(service), person_ids=list(person_ids)) for service in SERVICES)
+        return dict(zip(SERVICES, await asyncio.gather(*calls), strict=True))
+
+    async def find_letters(self, vpd: str, person: PersonRecords) -> Sequence[store.AnyRow]:
+        """Return a person's dead letters."""
+        async with self._work.reading() as connection:
+            return await dead_letters.find_letters(connection, _to_subject(vpd, [person]), person.numbers)
+
+    async def register(self, vpd: str, people: Sequence[PersonRecords], who: str, action: str, why: str) -> None:
+        """Register and audit erasures in one transaction.
+
+        Dead letters are deleted here already, because the staff numbers that find some of them are not stored.
+        """
+        subject, numbers = _to_subject(vpd, people), {number for person in people for number in person.numbers}
+        file_numbers = {key: number for person in people for key, number in person.file_numbers.items()}
+        async with self._work.engine.begin() as connection:
+            await register.add(connection, vpd, file_numbers, self._work.clock.today(), storage=self._is_embedded)
+            letters = await dead_letters.find_letters(connection, subject, numbers)
+            await dead_letters.delete_letters(connection, vpd, [row.id for row in letters])
+            key = await store.get_or_create_staff_key(connection, vpd)
+            entry = {"vpd": vpd, "at": datetime.now(UTC), "who": who, "deed": action, "column": "", "why": why}
+            for person_id in subject.person_ids:
+                await connection.execute(
+                    insert(AUDIT_EVENTS).values(entry | {"subject": hash_staff_number(key, vpd, person_id)})
+                )
+
+    async def get_progress(self, vpd: str, person_id: str) -> ErasureProgress:
+        """Return whether a person is erased, and which services have not finished."""
+        async with self._work.reading() as connection:
+            tombstone = (await register.find(connection, [(vpd, person_id)])).get((vpd, person_id))
+            unfinished = (await register.list_unfinished(connection, vpd)).get(person_id, [])
+        return ErasureProgress(erased_on=tombstone.erased_on if tombstone else None, unfinished=unfinished)
+
+
+def _to_subject(vpd: str, people: Sequence[PersonRecords]) -> DataSubject:
+    return DataSubject(vpd, tuple(person_id for person in people for person_id in person.file_numbers))

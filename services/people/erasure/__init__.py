@@ -1,0 +1,1 @@
+"""Who may be erased and when, and this service's part of an erasure."""

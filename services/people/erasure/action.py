@@ -1,0 +1,68 @@
+"""Erases people from ``people``, and updates the records that referred to them."""
+
+from collections.abc import Iterable
+
+from sqlalchemy import ColumnElement, Text, and_, delete, literal, update
+
+from services.people.deriver import NO_CAUSE, PersonDeriver
+from services.people.erasure import records
+from services.people.erasure.status import StoredRecord
+from services.people.schema import FACTS, LINKS
+from services.people.store import PersonKey
+from shared.common.clock import Clock
+from shared.db.conditions import one_of
+from shared.db.unit_of_work import UnitOfWork
+from shared.messaging.audit import build_person_entry
+from shared.platform.erasure import register
+from shared.platform.erasure.eraser import DeleteRows
+from shared.platform.erasure.rules import MANAGER_ID, MANAGER_NUMBER
+from shared.platform.subject_access import DataSubject
+
+
+def is_managed_by(subject: DataSubject) -> ColumnElement[bool]:
+    """Match the assignments that name one of these people as the manager."""
+    is_assignment = (FACTS.c.vpd == subject.vpd) & (FACTS.c.entity == "assignment")
+    return and_(is_assignment, FACTS.c.data[MANAGER_ID].astext.in_(subject.person_ids))
+
+
+async def erase_people(
+    deriver: PersonDeriver, clock: Clock, uow: UnitOfWork, subject: DataSubject, delete_rows: DeleteRows
+) -> None:
+    """Delete people without publishing a change of their state, so that nothing is suspended or withdrawn."""
+    vpd, connection = subject.vpd, uow.connection
+    rules = await deriver.lock_rules(uow, [vpd])
+    subject = await _cancel_for_active(uow, subject, clock)
+    linked = _list_linked(subject, (await records.load_records(connection, vpd, subject.person_ids)).values())
+    await delete_rows(subject)
+    await connection.execute(
+        delete(LINKS).where(LINKS.c.other_vpd == vpd, one_of(LINKS.c.other_person_id, subject.person_ids))
+    )
+    with_number = update(FACTS).where(is_managed_by(subject), FACTS.c.data.has_key(MANAGER_NUMBER))
+    await connection.execute(with_number.values(data=FACTS.c.data.op("-")(literal(MANAGER_NUMBER, Text))))
+    # A trust without rules has no agreement any more, so its links have ended already.
+    await deriver.update_people(uow, rules, {key: NO_CAUSE for key in linked if key[0] in rules})
+
+
+async def _cancel_for_active(uow: UnitOfWork, subject: DataSubject, clock: Clock) -> DataSubject:
+    """Cancel the erasure of anyone who was rehired since it was requested. Return the others."""
+    people = await records.load_people(uow.connection, subject.vpd, subject.person_ids, clock.today())
+    active = [person_id for person_id, person in people.items() if person.status == "active"]
+    if active:
+        await register.remove(uow.connection, subject.vpd, active)
+    for person_id in active:
+        entry = build_person_entry(
+            service="people",
+            vpd=subject.vpd,
+            person_id=person_id,
+            who="ESR Bridge",
+            action="people: erasure cancelled",
+            why="the person has come back",
+            at=clock.now(),
+        )
+        uow.messages.append(entry.to_message())
+    return DataSubject(subject.vpd, tuple(key for key in subject.person_ids if key not in active))
+
+
+def _list_linked(subject: DataSubject, erased: Iterable[StoredRecord]) -> set[PersonKey]:
+    linked = {(link.vpd, link.person_id) for record in erased for link in record.person.links}
+    return linked - {(subject.vpd, person_id) for person_id in subject.person_ids}

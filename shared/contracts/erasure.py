@@ -1,0 +1,146 @@
+"""HTTP contract of erasure and retention. The console takes the requests, and asks the other services first."""
+
+from datetime import date
+from typing import Annotated, Final, Literal
+
+from pydantic import Field
+
+from shared.contracts.base import TRUST, Counts, Identifier, Reason, RequestModel, ResponseModel, SampleLimit
+from shared.contracts.operation import Audit, Operation
+
+MAX_PEOPLE: Final = 200
+"""People in one request to a service."""
+ERASE_ACTION: Final = "people: erase"
+FORCED_ERASE_ACTION: Final = "people: erase by force"
+
+PersonId = Annotated[str, Field(min_length=1, max_length=60, pattern=r"^[^\x00]+$")]
+Days = Annotated[int, Field(ge=1, le=36_500)]
+
+
+class PeopleQuery(RequestModel):
+    """The records to erase."""
+
+    person_ids: list[PersonId] = Field(min_length=1, max_length=MAX_PEOPLE)
+
+
+class ServiceCheck(ResponseModel):
+    """The rows that a service would delete, by table.
+
+    ``refusals`` and ``waits`` give reasons by person ID. A wait ends by itself, and an operator may override it.
+    """
+
+    rows: Counts
+    refusals: dict[str, str]
+    waits: dict[str, str]
+    remains: list[str]
+
+
+class PersonQuery(RequestModel):
+    """One of a person's records."""
+
+    person_id: PersonId
+
+
+class PersonRecords(ResponseModel):
+    """All of one person's records in a trust.
+
+    ``file_numbers`` has the newest file of each, by person ID. ``numbers`` are their employee, applicant and assignment
+    numbers, by which their dead letters are found. ``ended_on`` is the day from which a retention period counts.
+    """
+
+    file_numbers: dict[str, int]
+    numbers: list[str]
+    status: Literal["active", "leaver", "withdrawn applicant", "other"]
+    ended_on: date | None
+
+
+class ExpiredQuery(RequestModel):
+    """Selects people whose records all ended before these days. A missing day selects nobody of that kind."""
+
+    leavers_before: date | None = None
+    applicants_before: date | None = None
+    after: Identifier = ""
+
+
+class ExpiredPeople(ResponseModel):
+    """A page of people past their retention period. ``next`` is the cursor, and is empty on the last page."""
+
+    people: list[PersonRecords]
+    next: str
+
+
+class PreviewRequest(PersonQuery):
+    """A request to preview an erasure."""
+
+    who: str = Field(min_length=1, max_length=100)
+
+
+class EraseRequest(Reason, PersonQuery):
+    """A request to erase a person. ``force`` overrides the waits, but never a refusal."""
+
+    force: bool = False
+
+
+class ErasureProgress(ResponseModel):
+    """The day on which a person was erased, if they were, and the services that have not finished."""
+
+    erased_on: date | None
+    unfinished: list[str]
+
+
+class ErasureReport(ErasureProgress):
+    """What an erasure deletes, by service and table, and what it leaves."""
+
+    person_ids: list[str]
+    status: str
+    ended_on: date | None
+    rows: dict[str, Counts]
+    refusals: list[str]
+    waits: list[str]
+    remains: list[str]
+
+
+class RetentionQuery(RequestModel):
+    """Periods to try out. Each defaults to the trust's setting."""
+
+    leavers_days: Days | None = None
+    withdrawn_applicants_days: Days | None = None
+    dead_letters_days: Days | None = None
+    audit_days: Days | None = None
+    limit: SampleLimit = 20
+
+
+class RetentionReport(ResponseModel):
+    """What the retention step would remove now.
+
+    ``person_ids`` and ``postponed`` are samples. ``unfinished`` lists the services that each earlier erasure waits for.
+    """
+
+    days: dict[str, int | None]
+    counts: Counts
+    person_ids: list[str]
+    postponed: dict[str, str]
+    unfinished: dict[str, list[str]]
+
+
+CHECK_ERASURE: Final = Operation("", "GET", f"{TRUST}/erasure/check", PeopleQuery, ServiceCheck, slow=True)
+GET_RECORDS: Final = Operation("people", "GET", f"{TRUST}/erasure/records", PersonQuery, PersonRecords)
+LIST_EXPIRED: Final = Operation("people", "GET", f"{TRUST}/erasure/expired", ExpiredQuery, ExpiredPeople, slow=True)
+PREVIEW_ERASURE: Final = Operation(
+    "console",
+    "POST",
+    f"{TRUST}/erasure/preview",
+    PreviewRequest,
+    ErasureReport,
+    Audit("people: preview erasure", people=("person_id",)),
+)
+ERASE_PERSON: Final = Operation(
+    "console",
+    "POST",
+    f"{TRUST}/erasure",
+    EraseRequest,
+    ErasureReport,
+    Audit(ERASE_ACTION, people=("person_id",), stored_by_handler=True),
+)
+GET_PROGRESS: Final = Operation("console", "GET", f"{TRUST}/erasure", PersonQuery, ErasureProgress)
+PREVIEW_RETENTION: Final = Operation("console", "GET", f"{TRUST}/retention", RetentionQuery, RetentionReport, slow=True)

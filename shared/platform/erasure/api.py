@@ -1,0 +1,45 @@
+"""The route with which a service reports what an erasure would delete, and what stands in its way."""
+
+from collections.abc import Awaitable, Callable, Sequence
+from dataclasses import asdict, dataclass, field
+
+from fastapi import APIRouter
+from sqlalchemy import func, select
+from sqlalchemy.ext.asyncio import AsyncConnection
+
+from shared.common.json_types import Json
+from shared.contracts import erasure as contract
+from shared.db.engine import TrustReader
+from shared.platform.service.routing import Vpd, handle
+from shared.platform.subject_access import DataSubject, PersonalDataTable
+
+
+@dataclass(slots=True)
+class Findings:
+    """A service's objections to an erasure, by person ID, and notes on what it would leave. See ``ServiceCheck``."""
+
+    refusals: dict[str, str] = field(default_factory=dict)
+    waits: dict[str, str] = field(default_factory=dict)
+    remains: list[str] = field(default_factory=list)
+
+
+Inspect = Callable[[AsyncConnection, DataSubject], Awaitable[Findings]]
+
+
+def add_erasure_route(
+    router: APIRouter, reader: TrustReader, tables: Sequence[PersonalDataTable], inspect: Inspect | None = None
+) -> APIRouter:
+    """Add the route to a service's router, and return the router."""
+
+    @handle(router, contract.CHECK_ERASURE, tags=["erasure"])
+    async def check_erasure(vpd: Vpd, query: contract.PeopleQuery) -> Json:
+        """Count the rows that erasing these people would delete here, and give any reason not to erase them yet."""
+        subject = DataSubject(vpd, tuple(query.person_ids))
+        counts = [select(func.count()).where(source.matches(subject)).scalar_subquery() for source in tables]
+        async with reader.trust(vpd) as connection:
+            row = (await connection.execute(select(*counts))).one()
+            findings = await inspect(connection, subject) if inspect else Findings()
+        rows = {source.table.name: count for source, count in zip(tables, row, strict=True) if count}
+        return {"rows": rows} | asdict(findings)
+
+    return router

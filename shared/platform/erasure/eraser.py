@@ -1,0 +1,91 @@
+"""Carries out one service's part of each erasure, from the list of tables that the subject access export uses."""
+
+from collections.abc import Awaitable, Callable, Sequence
+from typing import Final
+
+import msgspec
+import structlog
+from sqlalchemy import delete, literal, select, text
+
+from shared.db.unit_of_work import UnitOfWork, UnitOfWorkFactory
+from shared.errors import TransientError
+from shared.messaging.message import Message
+from shared.platform.erasure import register, rules
+from shared.platform.subject_access import DataSubject, PersonalDataTable
+
+JOB: Final = "erase"
+PEOPLE_PER_TRANSACTION: Final = 200
+
+DeleteRows = Callable[[DataSubject], Awaitable[None]]
+EraseAction = Callable[[UnitOfWork, DataSubject, DeleteRows], Awaitable[None]]
+"""Erases people: it calls ``DeleteRows``, and handles what deleting their rows does not cover."""
+
+_MESSAGES: Final = msgspec.msgpack.Decoder(list[Message])
+
+log = structlog.get_logger(__name__)
+
+
+class ErasurePostponedError(TransientError):
+    """The service is busy with these people's data, so their erasure is tried again shortly."""
+
+
+async def _only_delete(_: UnitOfWork, subject: DataSubject, delete_rows: DeleteRows) -> None:
+    await delete_rows(subject)
+
+
+class Eraser:
+    """Works through a service's erasure tasks. Each is done in the transaction that deletes the rows."""
+
+    def __init__(
+        self, work: UnitOfWorkFactory, tables: Sequence[PersonalDataTable], action: EraseAction = _only_delete
+    ) -> None:
+        self._work = work
+        self._tables = tables
+        self._action = action
+
+    async def run(self) -> int:
+        """Erase a batch of the people who are due, and return their number."""
+        async with self._work.reading() as connection:
+            due = await register.list_due(connection, self._work.service, PEOPLE_PER_TRANSACTION)
+        count = 0
+        for vpd, person_ids in due.items():
+            try:
+                count += await self._erase(vpd, person_ids)
+            except ErasurePostponedError:
+                continue
+        return count
+
+    async def erase_returned(self, vpd: str) -> None:
+        """Finish the erasure of people who have come back, before their new data is stored."""
+        async with self._work.reading() as connection:
+            person_ids = await register.list_returned(connection, self._work.service, vpd)
+        if person_ids:
+            await self._erase(vpd, person_ids)
+
+    async def _erase(self, vpd: str, person_ids: Sequence[str]) -> int:
+        async with self._work.unit() as uow:
+            claimed = await register.claim(uow.connection, self._work.service, vpd, person_ids)
+            if not claimed:
+                return 0
+            subject = DataSubject(vpd, tuple(claimed))
+            await self._require_published(uow, subject)
+            await self._action(uow, subject, lambda people: self._delete_rows(uow, people))
+            await register.finish(uow.connection, self._work.service, vpd, claimed)
+        log.info("people erased", vpd=vpd, count=len(claimed))
+        return len(claimed)
+
+    async def _delete_rows(self, uow: UnitOfWork, subject: DataSubject) -> None:
+        """Delete in one statement, so that a condition that reads another of the tables still finds its rows."""
+        deletions = [
+            delete(source.table).where(source.matches(subject)).cte(f"erase_{source.table.name}")
+            for source in self._tables
+        ]
+        await uow.connection.execute(select(literal(1)).add_cte(*deletions))
+
+    async def _require_published(self, uow: UnitOfWork, subject: DataSubject) -> None:
+        """Wait for the outbox to empty. Deleting a message instead would leave its file incomplete for ever."""
+        query = text(f"SELECT messages FROM {self._work.service}.outbox WHERE vpd = :vpd AND published_at IS NULL")  # noqa: S608
+        for packed in await uow.connection.scalars(query, {"vpd": subject.vpd}):
+            for message in _MESSAGES.decode(packed):
+                if rules.get_owner(subject.vpd, message.type, rules.read_fields(message)) in subject.person_ids:
+                    raise ErasurePostponedError("messages about an erased person are waiting for the broker")

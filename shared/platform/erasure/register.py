@@ -1,0 +1,145 @@
+"""Queries for the register of erased people and the services' tasks, which all services share (ADR 0050).
+
+One transaction therefore hides a person from every service, and one lets them back in.
+"""
+
+from collections.abc import Collection, Iterable, Mapping
+from dataclasses import dataclass
+from datetime import date, timedelta
+from typing import Final
+
+from sqlalchemy import delete, exists, func, select, text, update
+from sqlalchemy.dialects.postgresql import insert
+from sqlalchemy.ext.asyncio import AsyncConnection
+
+from shared.db.conditions import one_of
+from shared.db.releases import SERVICES
+from shared.settings.schema import ERASED_PEOPLE
+from shared.settings.schema import ERASURE_TASKS as TASKS
+
+FIRST_SERVICE: Final = "people"
+"""The others wait for it, because it cancels the erasure of someone who has been rehired since the request."""
+STORAGE: Final = "storage"
+"""The task of rewriting a folder's database files. It does not count as an unfinished erasure."""
+REPEAT_AFTER: Final = timedelta(minutes=10)
+"""Each service erases twice. The second pass removes what work that was already in flight has written since."""
+
+PersonKey = tuple[str, str]
+"""(trust, person ID)."""
+
+
+@dataclass(frozen=True, slots=True)
+class Tombstone:
+    """All that is stored about an erased person."""
+
+    person_id: str
+    erased_on: date
+    file_no: int
+
+
+async def add(
+    connection: AsyncConnection, vpd: str, file_numbers: Mapping[str, int], day: date, *, storage: bool
+) -> None:
+    """Register people as erased, each with their newest file, and give every service its task."""
+    people = sorted(file_numbers)
+    rows = [{"vpd": vpd, "person_id": key, "erased_on": day, "file_no": file_numbers[key]} for key in people]
+    await connection.execute(insert(ERASED_PEOPLE).on_conflict_do_nothing(), rows)
+    services = (*SERVICES, STORAGE) if storage else SERVICES
+    await connection.execute(
+        insert(TASKS).on_conflict_do_update(constraint=TASKS.primary_key, set_={"repeat_at": None}),
+        [{"vpd": vpd, "person_id": key, "service": service} for key in people for service in services],
+    )
+
+
+async def remove(connection: AsyncConnection, vpd: str, person_ids: Collection[str]) -> None:
+    """Let people back in. An erasure that has not begun is cancelled; one that has is still finished."""
+    await connection.execute(
+        delete(ERASED_PEOPLE).where(ERASED_PEOPLE.c.vpd == vpd, one_of(ERASED_PEOPLE.c.person_id, person_ids))
+    )
+    is_cancelled = TASKS.c.repeat_at.is_not(None) | _NOT_BEGUN
+    await connection.execute(
+        delete(TASKS).where(TASKS.c.vpd == vpd, one_of(TASKS.c.person_id, person_ids), is_cancelled)
+    )
+
+
+async def has_erasures(connection: AsyncConnection, vpds: Collection[str]) -> bool:
+    """Whether any of these trusts has an erased person or an unfinished erasure."""
+    return bool(await connection.scalar(_HAS_ERASURES, {"vpds": list(vpds)}))
+
+
+async def find(connection: AsyncConnection, keys: Iterable[PersonKey]) -> dict[PersonKey, Tombstone]:
+    """Return the tombstones of those of these people who are erased. Case is ignored, as in non-staff references."""
+    distinct = list(set(keys))
+    if not distinct:
+        return {}
+    params = {"vpd": [vpd for vpd, _ in distinct], "person_id": [person_id for _, person_id in distinct]}
+    rows = await connection.execute(_FIND, params)
+    return {(row.vpd, row.given): Tombstone(row.person_id, row.erased_on, row.file_no) for row in rows}
+
+
+async def list_due(connection: AsyncConnection, service: str, limit: int) -> dict[str, list[str]]:
+    """Return, by trust, up to ``limit`` people whom a service should erase now."""
+    is_due = TASKS.c.repeat_at.is_(None) | (TASKS.c.repeat_at <= func.now())
+    query = select(TASKS.c.vpd, TASKS.c.person_id).where(TASKS.c.service == service, is_due)
+    if service != FIRST_SERVICE:
+        query = query.where(~_NOT_BEGUN)
+    due: dict[str, list[str]] = {}
+    # In random order, so that a trust whose erasures have to wait cannot hold up the others.
+    for vpd, person_id in await connection.execute(query.order_by(func.random()).limit(limit)):
+        due.setdefault(vpd, []).append(person_id)
+    return due
+
+
+async def list_returned(connection: AsyncConnection, service: str, vpd: str) -> list[str]:
+    """Return the people who have come back before this service has erased their earlier data."""
+    query = select(TASKS.c.person_id).where(TASKS.c.vpd == vpd, TASKS.c.service == service, ~_IS_ERASED)
+    return list(await connection.scalars(query))
+
+
+async def claim(connection: AsyncConnection, service: str, vpd: str, person_ids: Collection[str]) -> list[str]:
+    """Lock a service's tasks, and return the people whose tasks are still there. Their return waits for the commit."""
+    tombstones = select(ERASED_PEOPLE.c.person_id).where(
+        ERASED_PEOPLE.c.vpd == vpd, one_of(ERASED_PEOPLE.c.person_id, person_ids)
+    )
+    await connection.execute(tombstones.with_for_update(read=True))
+    query = select(TASKS.c.person_id).where(TASKS.c.vpd == vpd, TASKS.c.service == service)
+    query = query.where(one_of(TASKS.c.person_id, person_ids)).order_by(TASKS.c.person_id)
+    return list(await connection.scalars(query.with_for_update()))
+
+
+async def finish(connection: AsyncConnection, service: str, vpd: str, person_ids: Collection[str]) -> None:
+    """Record a pass: schedule the second after the first, and delete the task after the second."""
+    own = (TASKS.c.vpd == vpd, TASKS.c.service == service, one_of(TASKS.c.person_id, person_ids))
+    await connection.execute(delete(TASKS).where(*own, (TASKS.c.repeat_at <= func.now()) | ~_IS_ERASED))
+    is_first = TASKS.c.repeat_at.is_(None)
+    await connection.execute(update(TASKS).where(*own, is_first).values(repeat_at=func.now() + REPEAT_AFTER))
+
+
+async def list_unfinished(connection: AsyncConnection, vpd: str) -> dict[str, list[str]]:
+    """Return, by person ID, the services that have not done their first pass."""
+    query = select(TASKS.c.person_id, TASKS.c.service).where(
+        TASKS.c.vpd == vpd, TASKS.c.repeat_at.is_(None), TASKS.c.service != STORAGE
+    )
+    unfinished: dict[str, list[str]] = {}
+    for person_id, service in await connection.execute(query.order_by(TASKS.c.person_id, TASKS.c.service)):
+        unfinished.setdefault(person_id, []).append(service)
+    return unfinished
+
+
+_FIRST_TASK: Final = TASKS.alias("first_task")
+_NOT_BEGUN: Final = exists().where(
+    _FIRST_TASK.c.vpd == TASKS.c.vpd,
+    _FIRST_TASK.c.person_id == TASKS.c.person_id,
+    _FIRST_TASK.c.service == FIRST_SERVICE,
+    _FIRST_TASK.c.repeat_at.is_(None),
+)
+_IS_ERASED: Final = exists().where(ERASED_PEOPLE.c.vpd == TASKS.c.vpd, ERASED_PEOPLE.c.person_id == TASKS.c.person_id)
+_HAS_ERASURES: Final = text("""
+SELECT EXISTS (SELECT FROM settings.erased_people WHERE vpd = ANY(CAST(:vpds AS text[])))
+    OR EXISTS (SELECT FROM settings.erasure_tasks WHERE vpd = ANY(CAST(:vpds AS text[])))
+""")
+_FIND: Final = text("""
+SELECT t.vpd, t.given, e.person_id, e.erased_on, e.file_no
+FROM unnest(CAST(:vpd AS text[]), CAST(:person_id AS text[])) AS t(vpd, given) CROSS JOIN LATERAL (
+    SELECT * FROM settings.erased_people e WHERE e.vpd = t.vpd AND lower(e.person_id) = lower(t.given) LIMIT 1) e
+""")

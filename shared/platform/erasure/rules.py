@@ -1,0 +1,86 @@
+"""Decides what happens to a record that names an erased person. No I/O.
+
+The rules read a record's columns as text, because they also apply to records that are invalid.
+"""
+
+import re
+from collections.abc import Container, Mapping
+from datetime import date
+from typing import Final
+
+import msgspec
+
+from shared.events import NON_STAFF_PREFIX
+from shared.messaging.message import Message
+
+Fields = Mapping[str, str]
+
+MANAGER_ID: Final = "supervisor_person_id"
+MANAGER_NUMBER: Final = "supervisor_assignment_number"
+"""It begins with the manager's employee number. The bridge does not use it."""
+
+_EMPLOYED_TYPES: Final = frozenset({"EMP", "EMP_APL", "CWK"})
+_ENDED_TYPES: Final = frozenset({"EX_EMP", "EX_APL"})
+_ISO_DATE: Final = re.compile(r"\d{4}-\d\d-\d\d")
+
+
+def read_fields(message: Message) -> dict[str, str]:
+    """Return the text fields of a record or an event. A person event gives those of its person."""
+    try:
+        body = msgspec.json.decode(message.body)
+    except msgspec.DecodeError:
+        return {}
+    if not isinstance(body, dict):
+        return {}
+    fields = body["person"] if isinstance(body.get("person"), dict) else body
+    return {name: value for name, value in fields.items() if isinstance(value, str)}
+
+
+def get_owner(vpd: str, kind: str, fields: Fields) -> str:
+    """Return the ID of the person whom a record or event of this type is about; empty if there is none."""
+    if kind.startswith("non_staff."):
+        return f"{NON_STAFF_PREFIX}{fields.get('reference', '')}"
+    trust, _, person_id = fields.get("user_idnumber", "").partition("-")
+    return person_id if trust == vpd else fields.get("person_id", "")
+
+
+def list_mentioned(vpd: str, kind: str, fields: Fields) -> list[str]:
+    """Return the IDs of the record's person and of their manager."""
+    person_ids = (get_owner(vpd, kind, fields), fields.get(MANAGER_ID, ""))
+    return [person_id for person_id in person_ids if person_id and "\0" not in person_id]
+
+
+def screen(vpd: str, kind: str, fields: Fields, erased: Container[str]) -> Fields | None:
+    """Return the record without data about erased people, or None if it is to be dropped."""
+    if get_owner(vpd, kind, fields) in erased:
+        # A confirmation file is matched only if all of its lines are stored.
+        return _without(fields, "person_id", "esr_record_id") if kind.startswith("confirmation.") else None
+    if MANAGER_NUMBER in fields and fields.get(MANAGER_ID) in erased:
+        return _without(fields, MANAGER_NUMBER)
+    return fields
+
+
+def is_returning(kind: str, fields: Fields, erased_on: date, today: date) -> bool:
+    """Whether a record shows that an erased person works for the trust again, or has applied again.
+
+    An assignment counts only if it is new, because ESR can leave a leaver's assignment open.
+    """
+    day = today.isoformat()
+    if kind == "non_staff.upsert":
+        end = fields.get("end", "")
+        return not end or (bool(_ISO_DATE.fullmatch(end)) and end >= day)
+    if (fields.get("effective_end") or day) < day:
+        return False
+    is_new = fields.get("effective_start", "") >= erased_on.isoformat()
+    if kind == "assignment.upsert":
+        return is_new and not fields.get("system_assignment_status", "").startswith("TERM")
+    person_type = fields.get("system_person_type", "")
+    if kind != "person.upsert" or person_type in _ENDED_TYPES:
+        return False
+    last_day = fields.get("actual_termination_date") or day
+    has_left = fields.get("hire_date", "") <= last_day < day
+    return is_new or (person_type in _EMPLOYED_TYPES and not has_left)
+
+
+def _without(fields: Fields, *names: str) -> Fields:
+    return {name: value for name, value in fields.items() if name not in names}

@@ -1,0 +1,101 @@
+"""An erased person is gone from the bridge and stays gone, while ESR, the LMS and other trusts keep what they have."""
+
+import asyncio
+from datetime import timedelta
+
+from tests.acceptance.trust import FIRE, RESUSCITATION, SAFEGUARDING, account
+from tests.support.personal_data import connect_to_folder, search_files, search_tables
+
+ERASE = ("--yes", "--why", "request 17", "--json")
+REGISTERS = {"settings.erased_people", "settings.erasure_tasks", "outbound.erased_suspensions"}
+IDENTITY = {"first_name": "Zebedee", "last_name": "Quillfeather", "office_email": "zq.1971@trust.example"}
+
+
+def search(trust, values):
+    with connect_to_folder(trust.folder) as url:
+        return asyncio.run(search_tables(url, values, trust.vpd))
+
+
+def list_issues(trust):
+    return [issue["what"] for issue in trust.report["trusts"][trust.vpd]["needs_somebody"]]
+
+
+def test_leaver_is_erased_stays_erased_and_gets_their_account_back_when_rehired(trust):
+    trust.settings["accounts"] = {"jobs": True}
+    person, _ = trust.employ(), trust.employ()
+    trust.esr.edit_person(person, **IDENTITY)
+    trust.esr.add(person, FIRE, trust.ago(200))
+    trust.run_nights()
+    trust.lms.complete(account(person), "RESUS", completed := trust.clock.today())
+    details = trust.esr.details(person)
+    born = details["date_of_birth"]
+    values = [*IDENTITY.values(), details["ni_number"], details["employee_number"], born]
+    values.append(f"{born[:4]}-{born[4:6]}-{born[6:]}")
+    assert "works for the trust" in trust.run("people erase", person, "--json", code=1)["refusals"][0]
+    trust.esr.terminate(person, trust.clock.today())
+    trust.run_nights()
+    assert trust.run("people erase", person, "--json", code=1)["waits"] == [
+        "a completion of theirs is still on its way to ESR"
+    ]
+    trust.run_nights()
+    before = search(trust, values)
+    assert {"people.facts", "competency.staff", "outbound.observed_accounts", "outbound.outfiles"} <= before.keys()
+    assert search_files(trust.folder / "state" / "postgres", values)
+    user, sent = trust.lms.account(account(person)), trust.received_by_esr()
+
+    report = trust.run("people erase", person, *ERASE)
+
+    assert (report["erased_on"], report["unfinished"]) == (trust.clock.today().isoformat(), [])
+    assert report["rows"].keys() == {"ingest", "people", "competency", "outbound", "confirmations"}
+    assert search(trust, values) == {}
+    assert search_files(trust.folder / "state" / "postgres", values) == {}
+
+    trust.run("resync", "--why", "a test")
+    trust.run("files request", "--why", "a test")
+    trust.run_nights(2)
+
+    assert search(trust, values) == {}
+    assert search(trust, [person]).keys() == REGISTERS
+    assert (trust.report["exit"], list_issues(trust), trust.people_needing_attention()) == (0, [], set())
+    assert (trust.lms.account(account(person)), trust.received_by_esr()) == (user, sent)
+    assert [trust.lms.certified_on(user.id, name) for name in ("FIRE", "RESUS")] == [trust.ago(200), completed]
+
+    trust.esr.rehire(person)
+    trust.esr.add(person, SAFEGUARDING, rehired := trust.clock.today())
+    trust.run_nights()
+    trust.clock.set(trust.clock.now() + timedelta(hours=25))  # training waits a day for the account's own history
+    trust.run("once", "--json", code=None)
+
+    back = trust.lms.account(account(person))
+    assert (back.id, back.suspended, list_issues(trust)) == (user.id, False, [])
+    assert trust.lms.certified_on(user.id, "SGA") == rehired
+    assert (trust.received_by_esr(), trust.esr.days(person, RESUSCITATION)) == (sent, [completed])
+
+
+def test_other_trust_keeps_the_account_and_the_training_that_crossed(trust):
+    other = trust.add_trust("902")
+    trust.agree(other, "shared-site")
+    trust.esr.accept_earlier_training()
+    first = trust.employ()
+    other.employ()
+    trust.run_nights()
+    second = other.esr.add_employee(trust.clock.today(), same_person_as=first)
+    other.esr.add(second, SAFEGUARDING, trust.ago(100))
+    trust.run_nights(2)
+    number = other.esr.details(second)["employee_number"]
+    other.esr.terminate(second, trust.clock.today())
+    trust.run_nights()
+    user, sent = trust.lms.account(account(first)), trust.received_by_esr()
+
+    report = other.run("people erase", second, *ERASE)
+    trust.run_nights(2)
+
+    assert any(note.startswith("Trust 901's own record") for note in report["remains"])
+    assert search(other, [number]) == {}
+    assert (trust.lms.account(user.id), trust.received_by_esr()) == (user, sent)
+    assert (trust.lms.certified_on(user.id, "SGA"), trust.esr.days(first, SAFEGUARDING)) == (
+        trust.ago(100),
+        [trust.ago(100)],
+    )
+    assert [link["state"] for link in trust.run("people links")] == ["ended"]
+    assert (list_issues(trust), list_issues(other)) == ([], [])

@@ -1,0 +1,223 @@
+"""Erasure and retention on an embedded bridge: dead letters, late messages, interruptions, returns and the periods."""
+
+import json
+from datetime import UTC, date, datetime, timedelta
+
+import asyncpg
+import pytest
+import yaml
+
+from esrbridge.embedded import open_bridge
+from esrbridge.lms import IN_PROCESS, embedded_site
+from esrbridge.local_client import create_local_client
+from shared.common.clock import FixedClock
+from shared.config import load_config
+from shared.contracts import console, dead_letters, erasure, people
+from shared.messaging.topology import EVENTS, RECORDS
+from shared.network.service_client import RefusedError
+from tests.e2e import feed, story
+from tests.support.personal_data import connect_to_folder, search_tables
+
+VPD = "991"
+REASON = {"who": "a test", "why": "a test"}
+LEFT = {"system_person_type": "EX_EMP", "actual_termination_date": "2025-12-31"}
+MANAGER, MERGED, STAYS, OLD_RECORD, RECENT, FAILED, APPLICANT = range(7_700_001, 7_700_008)
+IDENTITY = {
+    "first_name": "Zebedee",
+    "last_name": "Quillfeather",
+    "office_email": "zq@trust.example",
+    "date_of_birth": "1971-05-17",
+    "ni_number": "QQ987123C",
+}
+VALUES = [*IDENTITY.values(), "19710517", "27700001", "27700002"]
+OFFER = {"assignment_type": "A", "user_assignment_status": "Offer Accepted", "system_assignment_status": "ACCEPTED"}
+VOLUNTEER = "reference,kind,first_name,last_name,start,end\r\n{},volunteer,Vera,Vantongeren,2020-01-01,{}\r\n"
+
+
+def achievement(person, name=story.FIRE, competence="301", day="2025-06-01"):
+    fields = {"person_id": str(person), "competency_element_id": f"{competence}{day[:4]}{person % 100}"}
+    fields |= {"competency_type": "PERSONAL", "competency_status": "ACHIEVED", "competency_name": name}
+    return "CMA", fields | {"competence_id": competence, "date_from": day}
+
+
+RECORDS_OF_ALL = [
+    ("CDA", {"competence_id": "301", "competence_name": story.FIRE, "date_from": "2000-01-01"}),
+    feed.person(MANAGER, **IDENTITY | LEFT),
+    feed.person(MANAGER, **IDENTITY | LEFT, effective_start="2001-02-03"),  # made invalid below
+    feed.person(MERGED, **IDENTITY | LEFT),
+    feed.person(STAYS),
+    feed.person(OLD_RECORD, **LEFT, ni_number=feed.person(STAYS)[1]["ni_number"]),
+    feed.person(RECENT, **LEFT | {"actual_termination_date": "2026-02-27"}),
+    feed.person(FAILED, **LEFT),
+    feed.person(APPLICANT, system_person_type="APL", hire_date="", employee_number="", applicant_number="A5551234"),
+    feed.assignment(MANAGER),
+    feed.assignment(STAYS, supervisor_person_id=str(MANAGER), supervisor_assignment_number="27700001"),
+    feed.assignment(
+        STAYS, effective_start="2001-02-03", supervisor_person_id=str(MANAGER), supervisor_assignment_number="27700001"
+    ),
+    feed.assignment(APPLICANT, **OFFER, projected_hire_date="2026-09-01"),
+    achievement(MANAGER),
+    achievement(MANAGER, "NHS|CSTF|Fire Safety - 1 Year|", "399"),  # parked
+    achievement(FAILED, day="2001-02-03"),
+]
+
+
+class Trust:
+    def __init__(self, bridge, url, clock):
+        self.bridge, self.url, self.clock, self.client = bridge, url, clock, create_local_client(bridge)
+        self.day, self.sequence = date(2026, 3, 1), 0
+
+    async def deliver(self, records, *, full=False):
+        self.day, self.sequence = self.day + timedelta(days=1), self.sequence + 1
+        self.clock.set(datetime.combine(self.day, datetime.min.time(), UTC) + timedelta(hours=6))
+        content = feed.feed(VPD, self.day, self.sequence, records, full=full).replace(b"20010203", b"20250231")
+        story.put(self.bridge.folder, VPD, feed.name(VPD, self.day, self.sequence, full=full), content)
+        await self.bridge.until_idle()
+
+    async def register(self, name, reference, end):
+        path = self.bridge.folder / VPD / "from-trust" / name
+        path.parent.mkdir(exist_ok=True)
+        path.write_text(VOLUNTEER.format(reference, end))
+        await self.bridge.until_idle()
+
+    async def erase(self, person):
+        return await self.client.call(erasure.ERASE_PERSON.at(VPD), person_id=str(person), **REASON)
+
+    async def query(self, statement):
+        connection = await asyncpg.connect(self.url)
+        try:
+            return [row[0] for row in await connection.fetch(statement)]
+        finally:
+            await connection.close()
+
+    async def list_people(self):
+        return set(await self.query("SELECT person_id FROM people.people"))
+
+
+@pytest.fixture
+async def trust(tmp_path, request):
+    settings = story.trust(VPD, {"driver": "sandbox", "url": f"{IN_PROCESS}lms.sqlite"})
+    story.prepare_lms(tmp_path / "lms.sqlite", VPD)
+    (tmp_path / "bridge.yaml").write_text(yaml.safe_dump({"trusts": [settings | getattr(request, "param", {})]}))
+    clock = FixedClock(datetime(2026, 3, 2, 6, tzinfo=UTC))
+    with connect_to_folder(tmp_path) as url:
+        async with open_bridge(load_config(tmp_path / "bridge.yaml"), tmp_path, clock, site=embedded_site) as bridge:
+            trust = Trust(bridge, url, clock)
+            trust.messages = []
+            publish = bridge.broker.publish
+
+            async def record_and_publish(messages):
+                trust.messages += messages
+                await publish(messages)
+
+            bridge.broker.publish = record_and_publish
+            await trust.deliver(RECORDS_OF_ALL, full=True)
+            for pair in ((MANAGER, MERGED), (STAYS, OLD_RECORD)):
+                await trust.client.call(people.DECIDE_DUPLICATE.at(VPD, *pair), decision="same", **REASON)
+            await trust.register("first.csv", "V-1", "2025-12-31")
+            yield trust
+
+
+async def test_erasure_reaches_everything_and_nothing_brings_the_person_back(trust):
+    client, bridge = trust.client, trust.bridge
+    [letter] = await trust.query("SELECT id FROM console.dead_letters WHERE type = 'person.upsert'")
+    [other] = await trust.query("SELECT id FROM console.dead_letters WHERE type = 'assignment.upsert'")
+    for letter_id in (letter, other):
+        await client.call(
+            dead_letters.EDIT_LETTER.at(VPD, letter_id), columns={"effective_start": "2002-02-02"}, **REASON
+        )
+    await client.call(dead_letters.ADD_NOTE.at(VPD), ids=[letter], who="a test", why="rang Zebedee")
+    assert (await client.call(people.FIND_PEOPLE.at(VPD), text="Quillfeather")).people
+    assert {"console.dead_letters", "console.edits", "console.actions"} <= (
+        await search_tables(trust.url, VALUES)
+    ).keys()
+    earlier = [message for message in trust.messages if message.exchange in (EVENTS, RECORDS)]
+    for person, reason in ((STAYS, "works for the trust"), (OLD_RECORD, "merged record"), (1, "No data is stored")):
+        with pytest.raises(RefusedError, match=reason):
+            await trust.erase(person)
+
+    report = await trust.erase(MERGED)
+
+    assert (report.person_ids, report.rows["console"]) == ([str(MANAGER), str(MERGED)], {"dead_letters": 1, "edits": 1})
+    assert any("as the manager" in note for note in report.remains)
+    assert any("deleted on 2027-04-07" in note for note in report.remains)
+    # As if every service but one had stopped here.
+    await next(job for job in bridge.components["people"].jobs if job.name == "erase").run()
+    progress = await client.call(erasure.GET_PROGRESS.at(VPD), person_id=str(MANAGER))
+    assert progress.unfinished == ["competency", "confirmations", "console", "ingest", "outbound"]
+    await bridge.until_idle()
+    assert await search_tables(trust.url, VALUES) == {}
+    assert not (await client.call(people.FIND_PEOPLE.at(VPD), text="Quillfeather")).people
+
+    await bridge.broker.publish(earlier)
+    await client.call(console.START_FULL_RESYNC.at(VPD), **REASON)
+    await bridge.until_idle()
+    await trust.deliver(RECORDS_OF_ALL, full=True)
+
+    assert await search_tables(trust.url, VALUES) == {}
+    assert not {str(MANAGER), str(MERGED)} & await trust.list_people()
+    assert await trust.query("SELECT DISTINCT status FROM ingest.files") == ["complete"]
+    for records, counts in zip(
+        await trust.query("SELECT records FROM ingest.files ORDER BY name"),
+        map(json.loads, await trust.query("SELECT fates FROM ingest.files ORDER BY name")),
+        strict=True,
+    ):
+        assert sum(counts.values()) == records
+        assert not [fate for fate, count in counts.items() if count and int(fate) >> 4 == 4]  # none is parked
+    assert await trust.query("SELECT count(*) FROM outbound.waiting") == [0]
+    assert await trust.query("SELECT why FROM console.deeds WHERE deed = 'people: erase'") == ["a test"] * 2
+
+    # A rehire overtakes an erasure that has begun, and cancels one that has not.
+    await trust.erase(RECENT)
+    await next(job for job in bridge.components["people"].jobs if job.name == "erase").run()
+    await trust.erase("N-V-1")
+    rehired = {"effective_start": "2026-03-04", "hire_date": "2026-03-04"}
+    await trust.deliver([feed.person(RECENT, **rehired), feed.assignment(RECENT, effective_start="2026-03-04")])
+    await trust.register("second.csv", "v-1", "2026-01-31")
+    assert await search_tables(trust.url, ["Vantongeren"]) == {}
+    await trust.register("third.csv", "v-1", "")
+
+    active = "SELECT person_id FROM outbound.accounts WHERE seen->>'suspended' = 'false'"
+    assert {str(RECENT), "N-v-1"} <= set(await trust.query(active))
+
+
+PERIODS = {"leavers_days": 62, "withdrawn_applicants_days": 7, "dead_letters_days": 7, "audit_days": 365}
+
+
+@pytest.mark.parametrize("trust", [{"retention": PERIODS}], indirect=True)
+async def test_retention_removes_what_its_preview_counts(trust):
+    client, everyone = trust.client, await trust.list_people()
+    [letter] = await trust.query("SELECT id FROM console.dead_letters WHERE type = 'person.upsert'")
+    await client.call(dead_letters.DISCARD_LETTER.at(VPD, letter), **REASON)
+    [other] = await trust.query("SELECT id FROM console.dead_letters WHERE type = 'assignment.upsert'")
+    await client.call(dead_letters.DISCARD_LETTER.at(VPD, other), **REASON)
+    await trust.deliver([("ASD", {"assignment_id": str(APPLICANT + 40_000_000)})])
+    await trust.query(
+        'INSERT INTO console.deeds (vpd, at, who, deed, subject, "column", why) '
+        f"SELECT vpd, '2001-01-01', 'old', '', '', '', '' FROM unnest(ARRAY['{VPD}', '992', '']) AS vpd"
+    )
+    assert await trust.list_people() == everyone  # the period's last day
+    trust.clock.set(datetime(2026, 3, 11, 6, tzinfo=UTC))
+
+    preview = await client.call(erasure.PREVIEW_RETENTION.at(VPD))
+    shorter = await client.call(erasure.PREVIEW_RETENTION.at(VPD), leavers_days=5)
+    assert await trust.list_people() == everyone
+    await trust.bridge.until_idle()
+
+    expected = {"leavers": 2, "withdrawn_applicants": 1, "postponed": 1, "dead_letters": 1, "audit_entries": 1}
+    assert preview.counts == expected | {"dead_letters": 2}  # one goes with its person
+    assert (preview.postponed, shorter.counts["leavers"]) == ({str(FAILED): "they have an open dead letter"}, 3)
+    [result] = await trust.query("SELECT result FROM console.scheduled_steps WHERE day = '2026-03-11'")
+    assert json.loads(result) == expected
+    assert await trust.list_people() == set(map(str, (STAYS, OLD_RECORD, RECENT, FAILED)))
+    assert await search_tables(trust.url, [*VALUES, "Vantongeren", "A5551234"]) == {}
+    assert await trust.query("SELECT vpd FROM console.deeds WHERE who = 'old'") == ["992"]
+
+    await client.call(console.START_FULL_RESYNC.at(VPD), **REASON)
+    await trust.bridge.until_idle()
+    assert await trust.query("SELECT type FROM console.dead_letters") == ["competency_element.upsert"]
+
+    allow = "SELECT set_config('esrbridge.erasing', 'on', true)"
+    for change in ("DELETE FROM console.deeds", "UPDATE console.deeds SET who = 'x', why = '[erased]'"):
+        with pytest.raises(asyncpg.PostgresError, match="added to only"):
+            await trust.query(f"{change} WHERE deed = 'people: erase' AND ({allow}) = 'on'")
