@@ -37,6 +37,7 @@ def list_(
 
     The cursor for --after is the last file's received_at, name and sha256, joined by ~.
     """
+    from esrbridge.reports.next_steps import format_file_steps
     from shared.contracts import ingest as contract
 
     files = run_async(create_target(target, trust).read(contract.LIST_FILES, status=status, after=after, limit=limit))
@@ -50,6 +51,8 @@ def list_(
         )
         detail = f"{file['code']}: {file['reason']}" if file["code"] else counts
         screen.print(f"{file['name']}  {file['status']}  {format_count(file['records'], 'record')}  {detail}")
+        for step in format_file_steps(file, files, target, file["vpd"]):
+            screen.print(step, markup=False, highlight=False)
     if len(files) == limit:
         cursor = "~".join(files[-1][key] for key in ("received_at", "name", "sha256"))
         screen.print(f"To list any older files, use --after '{cursor}'")

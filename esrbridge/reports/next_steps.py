@@ -1,8 +1,8 @@
 """Maps each kind of issue to the command that shows its details, so that reports can suggest it."""
 
 import shlex
-from collections.abc import Mapping
-from typing import Final
+from collections.abc import Iterator, Mapping, Sequence
+from typing import Any, Final
 
 from esrbridge.targets.address import is_url
 from shared.contracts.issues import IssueKind
@@ -43,6 +43,17 @@ COMMAND_BY_ISSUE_KIND: Final[Mapping[IssueKind, tuple[str, str]]] = {
 
 _OPTIONS: Final = {IssueKind.FULL_FILE_NEEDED: " --why REASON", IssueKind.PLACEMENTS: " --state unlinked"}
 
+FILE_STATUSES_BY_ISSUE_KIND: Final[Mapping[str, tuple[str, ...]]] = {
+    IssueKind.FILE_HELD: ("held",),
+    IssueKind.FILE_QUARANTINED: ("quarantined", "refused"),
+}
+_DISCARD: Final = ("discard", "to go on without this file")
+_FILE_ACTIONS: Final = {
+    "quarantined": (("recheck", "after you have corrected the profile"), _DISCARD),
+    "refused": (("recheck", "after you have removed the cause"),),
+    "held": (("release", "only if it is safe to apply despite the hold"), _DISCARD),
+}
+
 
 def next_step(what: str, target: str, vpd: str) -> str:
     """Return the command to run next, or an empty string. An unknown service URL is a placeholder in capitals."""
@@ -51,3 +62,14 @@ def next_step(what: str, target: str, vpd: str) -> str:
     command, service = COMMAND_BY_ISSUE_KIND[IssueKind(what)]
     location = service.upper() if is_url(target) and service != "console" else shlex.quote(target)
     return f"esrbridge {command} {location} --trust {vpd}{_OPTIONS.get(IssueKind(what), '')}"
+
+
+def format_file_steps(
+    file: Mapping[str, Any], files: Sequence[Mapping[str, Any]], target: str, vpd: str
+) -> Iterator[str]:
+    """Yield a line for each command that deals with one of ``files``. A file is never checked again by itself."""
+    for index, (action, when) in enumerate(_FILE_ACTIONS.get(file["status"], ())):
+        words = ["esrbridge", "files", action, target, file["name"], "--trust", vpd]
+        if sum(other["name"] == file["name"] for other in files) > 1:
+            words += ["--sha256", file["sha256"][:12]]
+        yield f"    {'or' if index else 'next'}: {shlex.join(words)} --why REASON  # {when}"

@@ -1,13 +1,14 @@
 """Prints reports in the terminal, with suggested next commands. They contain no personal data."""
 
 import shlex
+from collections.abc import Sequence
 from typing import Any, Final
 
 from rich.box import SIMPLE_HEAD
 from rich.console import Console
 from rich.table import Table
 
-from esrbridge.reports.next_steps import next_step
+from esrbridge.reports.next_steps import FILE_STATUSES_BY_ISSUE_KIND, format_file_steps, next_step
 from esrbridge.reports.report import needs_attention
 from shared.accounting import WORDS
 from shared.codes import AccountCode
@@ -19,6 +20,7 @@ NAME_WIDTH: Final = 40
 """Wide enough for ESR file names, because a wrapped name cannot be copied into a command."""
 
 MAX_DEAD_LETTERS_SHOWN: Final = 10
+MAX_FILES_WITH_STEPS: Final = 3
 
 
 def print_report(report: dict[str, Any], screen: Console, target: str) -> None:
@@ -93,11 +95,24 @@ def _print_issues(vpd: str, trust: dict[str, Any], screen: Console, target: str)
         )
         for finding in trust.get("findings", ()) if open_issue["what"] == IssueKind.LMS_WAITS else ():
             screen.print(f"    {finding['code']}: {finding['sentence']}", style="red", markup=False)
-        if command := next_step(open_issue["what"], target, vpd):
-            _print_next_step(command, screen)
+        _print_steps_for_issue(open_issue, trust.get("files", ()), screen, target, vpd)
     for issue in trust.get("acknowledged", ()):  # older consoles omit this key
         note = f"  Acknowledged by {issue['who']}: {_describe_issue(issue)} Reason: {issue['why']} [{issue['what']}]"
         screen.print(note, markup=False, highlight=False)
+
+
+def _print_steps_for_issue(
+    issue: dict[str, Any], files: Sequence[dict[str, Any]], screen: Console, target: str, vpd: str
+) -> None:
+    """Print the commands for the issue's files if there are only a few, or else the command that shows its details."""
+    statuses = FILE_STATUSES_BY_ISSUE_KIND.get(issue["what"], ())
+    affected = [file for file in files if file["status"] in statuses and file["code"] == issue["code"]]
+    if 0 < len(affected) <= MAX_FILES_WITH_STEPS:
+        for file in affected:
+            for line in format_file_steps(file, files, target, vpd):
+                screen.print(line, markup=False, highlight=False, soft_wrap=True)
+    elif command := next_step(issue["what"], target, vpd):
+        _print_next_step(command, screen)
 
 
 def _describe_issue(issue: dict[str, Any]) -> str:
