@@ -5,7 +5,7 @@ from typing import Literal
 
 DifferenceKind = Literal[
     "file_name", "delimiter", "header", "trailer_count", "unknown_record_type", "unidentified_lines", "column_count",
-    "too_long", "date_form", "number_form", "code_form", "missing_value", "forbidden_character",
+    "too_long", "date_form", "number_form", "code_form", "missing_value", "forbidden_character", "value_shape",
 ]  # fmt: skip
 
 
@@ -23,7 +23,10 @@ class ProfileChange:
 
 @dataclass(frozen=True, slots=True)
 class Difference:
-    """One way in which ``count`` lines differ. ``total`` is the number of lines of the record type, if there is one."""
+    """One way in which ``count`` lines differ. ``total`` is the number of lines of the record type, if there is one.
+
+    For ``value_shape``, both count the column's sampled, non-empty values.
+    """
 
     kind: DifferenceKind
     count: int

@@ -1,6 +1,6 @@
 """Reads a file once, in bounded memory, and lists its differences from a profile."""
 
-from collections import Counter
+from collections import Counter, defaultdict
 from collections.abc import Collection, Iterator
 from dataclasses import replace
 from pathlib import Path
@@ -9,6 +9,7 @@ from typing import Final
 from shared.errors import FileRefusedError
 from shared.esr.differences.model import Difference, ProfileChange
 from shared.esr.differences.record_types import UnknownTypes
+from shared.esr.differences.shapes import SAMPLE_ROWS, list_wrong_shapes, sample_columns
 from shared.esr.differences.values import VALUE_CODES, InvalidValues
 from shared.esr.differences.widths import ColumnCounts
 from shared.esr.faults import FaultList, FileCode, RecordCode
@@ -28,8 +29,10 @@ _START_BYTES: Final = 16
 
 def find_differences(path: Path, profile: Profile, structure: Structure, codes: Collection[str]) -> list[Difference]:
     """Return the differences of a file whose validation found errors with these codes. Raises OSError."""
-    if _LAYOUT_CODES.isdisjoint(codes) or FileCode.F020 in codes:
+    if FileCode.F020 in codes:
         return []
+    if _LAYOUT_CODES.isdisjoint(codes):  # even valid values can be in the wrong columns
+        return _check_shapes_only(path, profile, structure.kind) if structure.kind else []
     built_in = [load_profile(name) for name in list_profiles()]
     differences = []
     if structure.name is None:
@@ -47,6 +50,15 @@ def find_differences(path: Path, profile: Profile, structure: Structure, codes: 
     return [*differences, *scan.compare_control_lines(structure), *scan.compare_records()]
 
 
+def _check_shapes_only(path: Path, profile: Profile, kind: Kind) -> list[Difference]:
+    samples = _Samples(profile)
+    with open_content(path) as file:
+        for form, code, body, _, _, _ in read_rows(file, Frame(profile, kind)):
+            if form is Form.RECORD:
+                samples.add(code, body)
+    return [difference for name in profile.records for difference in samples.list_differences(name)]
+
+
 def _accepts_name(profile: Profile, name: str) -> bool:
     try:
         profile.parse_file_name(name)
@@ -62,12 +74,31 @@ def _find_other_delimiter(path: Path, profile: Profile, kind: Kind) -> str:
     return next((sign for sign in _DELIMITERS if sign != profile.delimiter and start.startswith(header + sign)), "")
 
 
+class _Samples:
+    """The first rows of each record type that have the right number of columns."""
+
+    def __init__(self, profile: Profile) -> None:
+        self._profile = profile
+        self._rows: dict[bytes, list[bytes]] = defaultdict(list)
+
+    def add(self, code: bytes, body: bytes) -> None:
+        if len(rows := self._rows[code]) < SAMPLE_ROWS:
+            rows.append(body)
+
+    def list_differences(self, name: str) -> Iterator[Difference]:
+        profile = self._profile
+        if bodies := self._rows.get(name.encode("ascii")):
+            rows = [body.decode(profile.encoding, "replace").split(profile.delimiter) for body in bodies]
+            yield from list_wrong_shapes(profile.records[name], name, sample_columns(rows, profile.syntax))
+
+
 class _Scan:
     def __init__(self, profile: Profile, kind: Kind, public_codes: Collection[str]) -> None:
         self._profile = profile
         self._kind = kind
         self._unknown = UnknownTypes(profile, kind, public_codes)
         self._values = InvalidValues(profile)
+        self._samples = _Samples(profile)
         self._widths = {name: ColumnCounts(profile, name) for name in (*kind.records, kind.header)}
         self._totals: Counter[str] = Counter()
         self._checked_rows = 0
@@ -90,6 +121,7 @@ class _Scan:
                         self._widths[name].add(row)
                         continue
                     self._checked_rows += 1
+                    self._samples.add(code, body)
                     fields, faults = profile.rows[name].read(row, line)
                     if faults:
                         self._values.add(name, fields, faults)
@@ -132,5 +164,9 @@ class _Scan:
         for name in self._profile.records:
             if total := self._totals[name]:
                 yield from self._widths[name].list_differences(total)
-                yield from self._values.list_differences(name, total, self._checked_rows)
+                invalid = list(self._values.list_differences(name, total, self._checked_rows))
+                yield from invalid
+                # A length alone does not show that a column holds its neighbour's values.
+                explained = {item.column for item in invalid if item.kind in ("date_form", "code_form", "number_form")}
+                yield from (item for item in self._samples.list_differences(name) if item.column not in explained)
         yield from self._unknown.list_differences()

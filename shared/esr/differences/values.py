@@ -34,9 +34,9 @@ _DAYS: Final = (
     "MM/DD/YYYY",
 )
 _TIMES: Final = ("", " HHMMSS", "HHMMSS", " HH:MM:SS", "THH:MM:SS")
-_TIME_FORMATS: Final = tuple(TimeFormat(day + time) for day in _DAYS for time in _TIMES)
-_NAMED_MONTH: Final = re.compile(r"[0-9]{1,2}[- ][A-Za-z]{3}[- ](?:[0-9]{2}|[0-9]{4})")
-_NUMBER: Final = re.compile(r"-?([0-9]*)(?:\.([0-9]+))?")
+TIME_FORMATS: Final = tuple(TimeFormat(day + time) for day in _DAYS for time in _TIMES)
+NAMED_MONTH: Final = re.compile(r"[0-9]{1,2}[- ][A-Za-z]{3}[- ](?:[0-9]{2}|[0-9]{4})")
+NUMBER: Final = re.compile(r"-?([0-9]*)(?:\.([0-9]+))?")
 _NOT_A_DATE: Final = "no valid date"
 
 
@@ -75,7 +75,7 @@ class InvalidValues:
                 tally.longest = max(tally.longest, len(value))
                 if kind == "date_form":
                     date_forms.add(form)
-                elif kind == "number_form" and (number := _NUMBER.fullmatch(value)):
+                elif kind == "number_form" and (number := NUMBER.fullmatch(value)):
                     tally.digits = max(tally.digits, len(number[1]))
                     tally.decimals = max(tally.decimals, len(number[2] or ""))
         self._rows_by_date_form.update(date_forms)
@@ -98,7 +98,7 @@ class InvalidValues:
         """A format applies to the whole file, so it is suggested only if most rows use it."""
         syntax = self._profile.syntax
         other_forms = tally.forms.keys() - {syntax.dates.pattern, syntax.timestamps.pattern}
-        for candidate in _TIME_FORMATS:
+        for candidate in TIME_FORMATS:
             if candidate.pattern in other_forms and self._rows_by_date_form[candidate.pattern] * 2 > checked_rows:
                 yield ProfileChange(("physical", "timestamp" if candidate.has_time else "date"), candidate.pattern)
                 # Otherwise ESR's "no end date" would become a real date in the year 4712.
@@ -129,11 +129,11 @@ class InvalidValues:
 
 def _classify(kind: DifferenceKind, column: Column, value: str) -> str:
     if kind == "date_form":
-        pattern = next((candidate.pattern for candidate in _TIME_FORMATS if candidate.to_iso(value)), "")
-        return pattern or ("DD-MON-YYYY or similar" if _NAMED_MONTH.fullmatch(value) else _NOT_A_DATE)
+        pattern = next((candidate.pattern for candidate in TIME_FORMATS if candidate.to_iso(value)), "")
+        return pattern or ("DD-MON-YYYY or similar" if NAMED_MONTH.fullmatch(value) else _NOT_A_DATE)
     if column.list and any(value.strip().casefold() == listed.casefold() for listed in column.list.values):
         return "listed values with other case or spacing"
-    if _NUMBER.fullmatch(value):
+    if NUMBER.fullmatch(value):
         return "numbers"
     return "letters" if value.isalpha() else "other text"
 

@@ -1,16 +1,16 @@
 """Counts the records that have another number of columns, and works out where the columns differ."""
 
 from collections import Counter, defaultdict
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator
 from dataclasses import replace
 from typing import Final
 
 from shared.esr.differences.model import Difference, ProfileChange
+from shared.esr.differences.positions import Placement, place_block
+from shared.esr.differences.shapes import SAMPLE_ROWS, sample_columns
 from shared.esr.profile import Profile
-from shared.esr.specification.layout import Column
 
 _MAX_SAMPLED_WIDTHS: Final = 8
-_SAMPLE_ROWS: Final = 100
 _MAX_SUGGESTED_COLUMNS: Final = 50
 _RERUN: Final = "These records' values are checked once the number of columns matches."
 
@@ -20,7 +20,7 @@ class ColumnCounts:
 
     def __init__(self, profile: Profile, name: str) -> None:
         self._name = name
-        self._format = profile.rows[name]
+        self._syntax = profile.syntax
         self._columns = profile.records[name].columns
         self._delimiter = profile.delimiter
         self._widths: Counter[int] = Counter()
@@ -28,11 +28,12 @@ class ColumnCounts:
 
     def add(self, row: str) -> None:
         """Take a row with the wrong number of columns."""
-        parts = row.split(self._delimiter)
-        width = len(parts)
+        width = row.count(self._delimiter) + 1
         self._widths[width] += 1
-        if self._widths[width] <= _SAMPLE_ROWS and (width in self._samples or len(self._samples) < _MAX_SAMPLED_WIDTHS):
-            self._samples[width].append(parts)
+        if width > len(self._columns) + _MAX_SUGGESTED_COLUMNS:
+            return
+        if self._widths[width] <= SAMPLE_ROWS and (width in self._samples or len(self._samples) < _MAX_SAMPLED_WIDTHS):
+            self._samples[width].append(row.split(self._delimiter))
 
     def list_differences(self, total: int) -> Iterator[Difference]:
         """Yield a difference for each width. ``total`` is the number of rows of this type."""
@@ -41,38 +42,44 @@ class ColumnCounts:
                 "column_count", count, f"{len(self._columns)} columns", str(width), self._name, total=total
             )
             if count * 2 > total:
-                yield replace(difference, advice=_RERUN, changes=tuple(self._suggest(width)))
+                yield self._suggest(replace(difference, advice=_RERUN), width)
             else:
                 yield replace(difference, advice="A value may contain the delimiter or a line break.")
 
-    def _suggest(self, width: int) -> Iterator[ProfileChange]:
+    def _suggest(self, difference: Difference, width: int) -> Difference:
         """Suggest one block of added or removed columns, at the position where the sampled rows fit best."""
-        surplus = width - len(self._columns)
-        removed = max(0, -surplus)
-        positions = [
-            position
-            for position in range(1, len(self._columns) - removed + 1)
-            if not any(column.required for column in self._columns[position : position + removed])
-        ]
-        if not positions or width not in self._samples or surplus > _MAX_SUGGESTED_COLUMNS:
-            return
-        errors = {position: self._count_errors(width, position) for position in positions}
-        best = [position for position in positions if errors[position] == min(errors.values())]
-        first, last = best[0], best[-1]
-        comment = _describe_doubt(self._columns[first : last + removed]) if first < last else ""
-        for column in self._columns[last : last + removed]:
-            yield ProfileChange(("records", self._name, "remove"), column.name, comment)
-        for name in self._name_new_columns(last, surplus):
-            line = f"{name} X(240) U after {self._columns[last - 1].name}"
-            yield ProfileChange(("records", self._name, "add"), line, comment)
+        if width not in self._samples:
+            return difference
+        columns, surplus = self._columns, width - len(self._columns)
+        placement = place_block(columns, sample_columns(self._samples[width], self._syntax))
+        likeliest, first, last = placement.candidates[0], min(placement.candidates), max(placement.candidates)
+        if surplus > 0:
+            others = f"it fits after any column from {columns[first - 1].name} to {columns[last - 1].name}"
+            comment = self._describe_doubt(placement, others)
+            previous = columns[likeliest - 1].name
+            changes = tuple(
+                ProfileChange(("records", self._name, "add"), f"{name} X(240) U after {previous}", comment)
+                for name in self._name_new_columns(likeliest, surplus)
+            )
+            return replace(difference, changes=changes)
+        removed = -surplus
+        others = f"any column from {columns[first].name} to {columns[last + removed - 1].name} may be missing instead"
+        comment = self._describe_doubt(placement, others)
+        blocks = [columns[position : position + removed] for position in placement.candidates]
+        for block in blocks:
+            if not any(column.required for column in block):
+                path = ("records", self._name, "remove")
+                return replace(difference, changes=tuple(ProfileChange(path, column.name, comment) for column in block))
+        mandatory = next(column.name for column in blocks[0] if column.required)
+        advice = f"The mandatory column {mandatory} seems to be missing. Compare the profile with your specification."
+        return replace(difference, advice=advice)
 
-    def _count_errors(self, width: int, position: int) -> int:
-        surplus = width - len(self._columns)
-        rows = (
-            [*parts[:position], *[""] * -surplus, *parts[position + max(0, surplus) :]]
-            for parts in self._samples[width]
-        )
-        return sum(len(self._format.read(self._delimiter.join(row), 0)[1]) for row in rows)
+    def _describe_doubt(self, placement: Placement, others: str) -> str:
+        """Even a single best position is a guess: the sample cannot show what its values mean."""
+        doubt = others if len(placement.candidates) > 1 else "no other position fits as well"
+        if placement.misfits:
+            doubt += ", but at no position do all values fit, so columns may differ in several places"
+        return f"CHECK: a guess; {doubt}. Compare with the order of {self._name}'s columns in your specification"
 
     def _name_new_columns(self, position: int, count: int) -> Iterator[str]:
         taken = {column.name for column in self._columns}
@@ -81,10 +88,3 @@ class ColumnCounts:
             while name in taken:
                 name += "_new"
             yield name
-
-
-def _describe_doubt(columns: Sequence[Column]) -> str:
-    """Warn if the positions that fit equally well would store different values."""
-    if not any(column.kept for column in columns):
-        return ""
-    return f"CHECK: the position is a guess; anywhere from {columns[0].name} to {columns[-1].name} fits"
