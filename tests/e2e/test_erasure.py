@@ -170,7 +170,7 @@ async def test_erasure_reaches_everything_and_nothing_brings_the_person_back(tru
     # A rehire overtakes an erasure that has begun, and cancels one that has not.
     await trust.erase(RECENT)
     await next(job for job in bridge.components["people"].jobs if job.name == "erase").run()
-    await trust.erase("N-V-1")
+    await trust.erase("n-v-1")
     rehired = {"effective_start": "2026-03-04", "hire_date": "2026-03-04"}
     await trust.deliver([feed.person(RECENT, **rehired), feed.assignment(RECENT, effective_start="2026-03-04")])
     await trust.register("second.csv", "v-1", "2026-01-31")

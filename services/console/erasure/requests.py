@@ -51,7 +51,7 @@ class ErasureRequests:
         if letters := await self.find_letters(vpd, person):
             counts = {"dead_letters": len(letters), "edits": sum(row.edits for row in letters)}
             rows["console"] = {name: count for name, count in counts.items() if count}
-        progress = await self.get_progress(vpd, person_id)
+        progress = await self.get_progress(vpd, person_ids[0])
         if not (rows or progress.erased_on):
             raise DecisionError("no data is stored for that person ID. Look it up with 'esrbridge people find'")
         refusals = sorted({reason for check in checks.values() for reason in check.refusals.values()})
@@ -85,7 +85,7 @@ class ErasureRequests:
             raise DecisionError("the reason stays in the audit trail, so leave the person's numbers out of it")
         action = contract.FORCED_ERASE_ACTION if report.waits else contract.ERASE_ACTION
         await self.register(vpd, [person], request.who, action, request.why)
-        return report.model_copy(update=dict(await self.get_progress(vpd, request.person_id)))
+        return report.model_copy(update=dict(await self.get_progress(vpd, report.person_ids[0])))
 
     async def check_services(self, vpd: str, person_ids: Sequence[str]) -> dict[str, ServiceCheck]:
         """Ask every other service about these records. Raises ServiceError, because a partial answer is no use."""

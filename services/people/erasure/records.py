@@ -25,6 +25,14 @@ _DELETES_FACT: Final = and_(*(DELETIONS.c[name] == FACTS.c[name] for name in ("v
 _FACTS: Final = FactStore(SCHEMA)
 
 
+async def resolve_spelling(connection: AsyncConnection, vpd: str, person_id: str) -> str:
+    """Return a person ID as it is stored. The register ignores case, so another spelling would hide the same person."""
+    same = select(PEOPLE.c.person_id).where(
+        PEOPLE.c.vpd == vpd, func.lower(PEOPLE.c.person_id) == func.lower(person_id)
+    )
+    return await connection.scalar(same.order_by(PEOPLE.c.person_id != person_id).limit(1)) or person_id
+
+
 async def load_people(
     connection: AsyncConnection, vpd: str, person_ids: Collection[str], today: date
 ) -> dict[str, PersonRecords]:

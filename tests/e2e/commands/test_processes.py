@@ -64,7 +64,7 @@ def folder(tmp_path_factory):
 def test_a_command_runs_in_a_new_process(folder, command, code, expected):
     arguments = [folder if word == "FOLDER" else word for word in command.split()]
     result = run_cli_process(*arguments, code=code, env=ENVIRONMENT)
-    assert expected in (result.stderr if code else result.stdout)
+    assert expected in (result.stderr if code == 2 else result.stdout)
 
 
 def test_every_command_module_has_a_case():
