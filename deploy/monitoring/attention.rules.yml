@@ -242,7 +242,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "Trust {{ $labels.vpd }}: discarded files not replaced by a full file: {{ $value }}"
+          summary: "Trust {{ $labels.vpd }}: discarded files, or people who moved into scope, that need a full file: {{ $value }}"
           description: "Request a full file from ESR."
           runbook_url: docs/runbook.md#fullfileneeded
       - alert: JobsRefused

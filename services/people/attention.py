@@ -15,7 +15,7 @@ from shared.contracts.issues import Issue, IssueKind
 
 
 async def find_issues(connection: AsyncConnection, trusts: Sequence[TrustConfig], _: datetime) -> list[Issue]:
-    """Return issues for suspected duplicates, unlinked placements and unapplied restriction changes."""
+    """Return issues for suspected duplicates, unlinked placements, missing details and unapplied restrictions."""
     configured = {trust.vpd: trust.people for trust in trusts}
     issues = [
         Issue(row.vpd, IssueKind.DUPLICATES, row.number)
@@ -24,6 +24,10 @@ async def find_issues(connection: AsyncConnection, trusts: Sequence[TrustConfig]
     issues += [
         Issue(row.vpd, IssueKind.PLACEMENTS, row.number, row.reason)
         for row in await connection.execute(_UNLINKED_PLACEMENTS, {"vpd": list(configured)})
+    ]
+    issues += [
+        Issue(row.vpd, IssueKind.FULL_FILE_NEEDED, row.number, "moved-into-scope")
+        for row in await connection.execute(_NEED_DETAILS, {"vpd": list(configured)})
     ]
     applied = await connection.execute(select(RESTRICTIONS.c.vpd, RESTRICTIONS.c.content))
     return issues + [
@@ -39,6 +43,11 @@ FROM (SELECT vpd, state FROM people.duplicates WHERE NOT {IS_IMPLIED}
     UNION ALL SELECT vpd, state FROM people.links) pairs
 WHERE vpd = ANY(CAST(:vpd AS text[])) AND state = 'open' GROUP BY vpd
 """)  # noqa: S608 - a constant
+
+_NEED_DETAILS: Final = text("""
+SELECT vpd, count(*) AS number FROM people.people
+WHERE vpd = ANY(CAST(:vpd AS text[])) AND state = 'out_of_scope' AND needs_details GROUP BY vpd
+""")
 
 _UNLINKED_PLACEMENTS: Final = text("""
 SELECT vpd, reason, count(*) AS number FROM people.unlinked_placements

@@ -213,7 +213,7 @@ def _publish_person(
     person = with_revision(derived.person, before.revision + 1 if changed else before.revision)
     if event is not None:
         uow.emit(event(vpd=key[0], cause=derived.cause, person=person), key[1], person.revision)
-    return PersonRow(key, person, derived.cause.file_no, derived.due, identity.digest)
+    return PersonRow(key, person, derived.cause.file_no, derived.due, identity.digest, derived.needs_details)
 
 
 def _latest_cause(org_unit: OrgUnit, cause: Cause) -> Cause:

@@ -64,13 +64,23 @@ def derive_person(
     assignments = parse_facts(facts, "assignment", AssignmentSlice)
     current = _current_slice(people, day)
     person = events.Person(person_id=person_id, state="unknown")
+    needs_details = False
     if current is not None:
-        person = _build_person(
-            _PersonInputs(current, current_assignments(assignments, day), assignments, places, day), rules
-        )
+        live = current_assignments(assignments, day)
+        person = _build_person(_PersonInputs(current, live, assignments, places, day), rules)
+        if current.is_minimised or _lacks_details(people, assignments, day):
+            needs_details = person.state in ("applicant", "employee")
+            person = events.Person(person_id=person_id, state="out_of_scope")
     if person.state == "employee" and any(record.effective_start > day for record in people):
         person = _add_leaving(person, _forecast_leaving(people, assignments, day))
-    return DerivedPerson(person, latest_cause(FEED_STREAM, facts, places), _next_change_day(people, assignments, day))
+    cause, due = latest_cause(FEED_STREAM, facts, places), _next_change_day(people, assignments, day)
+    return DerivedPerson(person, cause, due, needs_details)
+
+
+def _lacks_details(people: Sequence[PersonSlice], assignments: Sequence[AssignmentSlice], day: date) -> bool:
+    """Whether an account would be built from minimised records, today or later: without a name or with half a job."""
+    slices: list[PersonSlice | AssignmentSlice] = [*people, *(item for item in assignments if item.employs)]
+    return any(item.is_minimised and item.effective_end >= day for item in slices)
 
 
 def _forecast_leaving(

@@ -4,7 +4,7 @@ from functools import partial
 
 from fastapi import APIRouter
 
-from services.people import attention, handlers
+from services.people import attention, handlers, minimiser
 from services.people.api import make_router
 from services.people.erasure.action import erase_people
 from services.people.erasure.api import add_erasure_routes
@@ -62,6 +62,12 @@ def build(context: Context) -> Component:
                 screen.for_records(people.on_records),
                 context.work.dead_letter,
                 lanes=context.lanes,
+            ),
+            Consumer(
+                context.broker,
+                minimiser.QUEUE,
+                minimiser.Minimiser(context.work, people.deriver).on_events,
+                context.work.dead_letter,
             ),
             Consumer(
                 context.broker,

@@ -33,6 +33,7 @@ PEOPLE: Final = Table(
     Column("identity", Text, nullable=False, server_default="", comment="digest of what was compared with others"),
     Column("ended_on", Date, comment="when it became inactive"),
     Column("ended_as", Text, comment="its state before that"),
+    Column("needs_details", Boolean, nullable=False, server_default=text("false"), comment="minimised, but in scope"),
     Index("people_by_due", "due"),
     Index("people_by_state", "vpd", "state"),
     Index("people_by_employee_number", "vpd", "employee_number", postgresql_where=text("employee_number <> ''")),

@@ -30,6 +30,7 @@ class StoredPerson(msgspec.Struct, frozen=True, gc=False):
     identity: str
     file_no: int
     due: date | None
+    needs_details: bool = False
 
 
 class PersonRow(msgspec.Struct, frozen=True, gc=False):
@@ -40,11 +41,12 @@ class PersonRow(msgspec.Struct, frozen=True, gc=False):
     file_no: int
     due: date | None
     identity: str
+    needs_details: bool = False
 
     @property
     def as_stored(self) -> StoredPerson:
         """The row as it will be loaded once stored."""
-        return StoredPerson(self.person, self.identity, self.file_no, self.due)
+        return StoredPerson(self.person, self.identity, self.file_no, self.due, self.needs_details)
 
 
 async def lock_people(connection: AsyncConnection, keys: Iterable[PersonKey]) -> dict[PersonKey, StoredPerson]:
@@ -53,8 +55,8 @@ async def lock_people(connection: AsyncConnection, keys: Iterable[PersonKey]) ->
     await connection.execute(_CREATE, columns)
     rows = await connection.execute(_LOCK, columns)
     return {
-        (vpd, person_id): StoredPerson(_PERSON.decode(encoded), identity, file_no, due)
-        for vpd, person_id, encoded, identity, file_no, due in rows.all()
+        (vpd, person_id): StoredPerson(_PERSON.decode(encoded), identity, file_no, due, needs_details)
+        for vpd, person_id, encoded, identity, file_no, due, needs_details in rows.all()
     }
 
 
@@ -74,6 +76,7 @@ async def save_people(connection: AsyncConnection, rows: Sequence[PersonRow]) ->
             "due": [row.due for row in rows],
             "employee_number": [row.person.employee_number for row in rows],
             "identity": [row.identity for row in rows],
+            "needs_details": [row.needs_details for row in rows],
         },
     )
 
@@ -181,14 +184,25 @@ _CREATE: Final = text(
 )
 
 _LOCK: Final = text(
-    "SELECT p.vpd, p.person_id, CAST(p.person AS text), p.identity, p.file_no, p.due "
+    "SELECT p.vpd, p.person_id, CAST(p.person AS text), p.identity, p.file_no, p.due, p.needs_details "
     f"FROM (SELECT * FROM {_KEYS} ORDER BY 1, 2) t CROSS JOIN LATERAL ("
     "SELECT * FROM people.people p WHERE (p.vpd, p.person_id) = (t.vpd, t.person_id) FOR UPDATE) p"
 )
 
 _SAVE: Final = build_bulk_insert(
     PEOPLE,
-    ("vpd", "person_id", "state", "revision", "person", "file_no", "due", "employee_number", "identity"),
+    (
+        "vpd",
+        "person_id",
+        "state",
+        "revision",
+        "person",
+        "file_no",
+        "due",
+        "employee_number",
+        "identity",
+        "needs_details",
+    ),
     on_conflict="update",
 )
 """The rows already exist. ON CONFLICT finds each by key, whereas UPDATE with a join may scan the whole table."""

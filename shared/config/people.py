@@ -41,3 +41,6 @@ class PeopleSettings(_Section):
     """The assignments to include; by default, all. One match in any list is enough."""
     exclude: AssignmentFilter = AssignmentFilter()
     """The assignments to leave out. One match in any list is enough."""
+    minimise: bool = False
+    """Whether to store only what decides scope about people who have never been in it: no names, birth dates or NI
+    numbers. Someone who later moves into scope then needs a full file. See docs/data-protection.md."""

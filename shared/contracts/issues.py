@@ -175,7 +175,7 @@ class IssueKind(StrEnum):
     )
     FULL_FILE_NEEDED = (
         "full-file-needed",
-        "an ESR file was discarded and has not been replaced by a full file",
+        "a full file is needed, to replace a discarded file or for people who have moved into scope",
         "Request a full file from ESR.",
         "runbook.md#fullfileneeded",
     )

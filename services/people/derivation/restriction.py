@@ -27,17 +27,19 @@ class Restriction:
         self._include = _SelectionMatcher(settings.include)
         self._exclude = _SelectionMatcher(settings.exclude)
         self._everyone = self._include.empty and self._exclude.empty
+        self.minimises = settings.minimise
 
     def admits(self, posts: Iterable[Post]) -> bool:
         """Whether any of these assignments is included and not excluded.
 
-        A person without assignments is in scope unless the trust has an include list.
+        A person without assignments is in scope unless the trust has an include list. Nor if it minimises, or
+        everyone's details would be published before their assignments arrive.
         """
         if self._everyone:
             return True
         posts = list(posts)
         if not posts:
-            return self._include.empty
+            return self._include.empty and not self.minimises
         return any(
             (self._include.empty or self._include.matches(post)) and not self._exclude.matches(post) for post in posts
         )

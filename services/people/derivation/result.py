@@ -37,6 +37,8 @@ class DerivedPerson(msgspec.Struct, frozen=True, gc=False):
     person: events.Person
     cause: events.Cause
     due: date | None = None
+    needs_details: bool = False
+    """Whether they have moved into scope, but their details were removed and ESR has not sent them again."""
 
 
 def latest_cause(stream: str, facts: Sequence[Fact], places: OrgUnits) -> events.Cause:

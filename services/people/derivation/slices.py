@@ -60,6 +60,7 @@ class PersonSlice(msgspec.Struct, frozen=True, kw_only=True, gc=False):
     actual_termination_date: date | None = None
     contact_email: str = ""
     office_email: str = ""
+    is_minimised: bool = False
 
     @property
     def employed(self) -> bool:
@@ -113,6 +114,7 @@ class AssignmentSlice(msgspec.Struct, frozen=True, kw_only=True, gc=False):
     supervisor_person_id: str = ""
     supervisor_assignment_id: str = ""
     projected_hire_date: date | None = None
+    is_minimised: bool = False
 
     @property
     def of_employment(self) -> bool:

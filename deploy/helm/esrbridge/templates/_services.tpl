@@ -4,7 +4,7 @@ public port. These are not configurable. The queues are defined in shared/messag
 */}}
 {{- define "esrbridge.services" -}}
 ingest: {queues: [ingest.outcomes], volumes: [files, archive], outside: true, public: true}
-people: {queues: [people.records, people.bundles], volumes: [], outside: false}
+people: {queues: [people.records, people.bundles, people.events], volumes: [], outside: false}
 competency: {queues: [competency.records, competency.bundles, competency.events], volumes: [], outside: false}
 outbound: {queues: [outbound.events], volumes: [files], outside: true}
 confirmations: {queues: [confirmations.records, confirmations.events], volumes: [], outside: false}

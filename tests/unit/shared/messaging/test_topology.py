@@ -38,7 +38,7 @@ def test_confirmations_receives_completion_sent() -> None:
 
 
 def test_file_completed_reaches_every_service_that_acts_on_whole_files() -> None:
-    subscribers = {"competency.events", "confirmations.events", "outbound.events"}
+    subscribers = {"competency.events", "confirmations.events", "outbound.events", "people.events"}
     assert set(TOPOLOGY.routes(EVENTS, "ingest.FileCompleted")) == subscribers
 
 
