@@ -17,8 +17,11 @@ from esrbridge.reports import plan as report
 from esrbridge.targets.session import Session
 from esrbridge.targets.target import Target
 from shared.common.atomic_files import create_private_file
+from shared.common.counts import format_count
 from shared.contracts import plan as contract
 from shared.contracts.choices import PlanStage
+from shared.contracts.console import GET_ATTENTION
+from shared.contracts.issues import IssueKind
 from shared.contracts.outbound import WRITE_COMPLETION_FILE
 from shared.contracts.plan import Plan, PlanItem, PlanStatus
 from shared.errors import LmsBusyError
@@ -26,6 +29,7 @@ from shared.platform.plan_workbook import FetchPage, build_workbook, iterate_ite
 
 POLL_INTERVAL_SECONDS: Final = 2.0
 
+_UNAPPLIED_FILES: Final = (IssueKind.FILE_HELD, IssueKind.FILE_QUARANTINED)
 _PASSING_ERRORS: Final = ("", LmsBusyError.code)
 
 
@@ -66,9 +70,20 @@ class GoLive:
                 await self._print_plan(session, plan, reveal=reveal)
                 typer.echo(f"All items: {workbook or 'add --xlsx FILE or --json'}")
                 self._print_status(session, status)
-            return SUCCESS
+            return ATTENTION if await self._report_unapplied_files(session) else SUCCESS
 
         return await self.target.run_actions(work)
+
+    async def _report_unapplied_files(self, session: Session) -> bool:
+        """Warn of a folder's files that the plan leaves out. A service's operators have alerts for them."""
+        issues = [] if self.target.is_remote else (await session.fetch_json(GET_ATTENTION))["needs_somebody"]
+        count = sum(issue["number"] for issue in issues if issue["what"] in _UNAPPLIED_FILES)
+        if count:
+            command = f"esrbridge status {shlex.quote(self.address)}"
+            typer.echo(
+                f"The plan leaves out {format_count(count, 'file')}, rejected or on hold. See: {command}", err=True
+            )
+        return bool(count)
 
     async def apply(self, stage: PlanStage, number: int | None, why: str) -> int:
         """Approve a stage unless it has changed, and follow its progress."""

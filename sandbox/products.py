@@ -10,9 +10,10 @@ import uvicorn
 
 from sandbox.catalogue import NATIONAL
 from sandbox.moodle import http as moodle_http
-from sandbox.moodle.site import SandboxMoodle
+from sandbox.moodle.site import TOKEN, SandboxMoodle
 from sandbox.totara import http as totara_http
 from sandbox.totara.site import SandboxTotara
+from sandbox.totara.state import TotaraSettings
 
 KNOWN_USER_IDNUMBER: Final = "known-account"
 """Idnumber of an account that always exists, for ``lms.moodle.known_user``."""
@@ -22,10 +23,15 @@ ACCOUNT_TYPES: Final = ("TEMP", "PERM")
 
 def add_commands(commands: "argparse._SubParsersAction[argparse.ArgumentParser]") -> None:
     """Add the Moodle and Totara commands."""
-    moodle = commands.add_parser("moodle", help="serve a Moodle site over HTTP")
+    moodle = commands.add_parser("moodle", help="serve a Moodle site over HTTP", description=f"Its token is {TOKEN}.")
     moodle.set_defaults(run=_serve_moodle)
     moodle.add_argument("--plugin", action="store_true", help="set up the ESR Bridge plugin and the CSTF courses")
-    totara = commands.add_parser("totara", help="serve a Totara site's GraphQL API over HTTP")
+    client = TotaraSettings()
+    totara = commands.add_parser(
+        "totara",
+        help="serve a Totara site's GraphQL API over HTTP",
+        description=f"Its API client is {client.client_id}, with the secret {client.client_secret}.",
+    )
     totara.set_defaults(run=_serve_totara)
     importing = commands.add_parser("hr-import", help="import the files in csv/ready into a Totara site")
     importing.set_defaults(run=_run_hr_import)

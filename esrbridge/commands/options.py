@@ -78,6 +78,8 @@ def exit_on_error() -> Iterator[None]:
         yield
     except BridgeError as error:
         _fail(str(error))
+    except typer.Abort:  # Ctrl-C or Ctrl-D at a prompt
+        _fail("\nCancelled. Nothing was changed")
     except TimeoutError:  # clients of other systems raise a BridgeError instead
         _fail(f"{DatabaseUnavailableError.code}: the database did not respond in time. Run the command again")
     except OSError as error:

@@ -91,8 +91,10 @@ def doctor(
 ) -> None:
     """Test every configured connection without changing anything, and give a remedy for each failure.
 
-    It tests ESR's server, the LMS and its plugin, the directory, the mail server and the identity provider. With a URL,
-    each test runs in the service that uses the connection. Nothing is uploaded and no message is sent, so write access
+    It tests ESR's server, the LMS and its plugin, the directory, the mail server and the identity provider, and a
+    folder's settings as `check` does. With a URL, each test runs in the service that uses the connection.
+
+    Nothing is uploaded and no message is sent, so write access
     is not tested; `esrbridge notify test` tests the notification channels. The exit code is 1 if a test fails.
 
     The JSON has `exit`, and `trusts` with a list of results for each VPD.

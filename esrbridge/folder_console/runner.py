@@ -16,6 +16,7 @@ from esrbridge.folder_console.gate import PageGate
 from esrbridge.folder_lock import is_command_waiting, try_lock_for_console
 from esrbridge.lms import embedded_site
 from esrbridge.notifications import create_notifier
+from services.console.attention import SettingsErrors
 from shared.common.clock import Clock
 from shared.config import BridgeConfig, load_config
 from shared.config.loading import read_settings
@@ -40,7 +41,11 @@ class FolderRunner:
     """Does a folder's work as it becomes due, as the services would."""
 
     def __init__(
-        self, folder: Path, clock: Clock, create_pages: Callable[[Bridge], ASGIApp], report: Callable[[str], None]
+        self,
+        folder: Path,
+        clock: Clock,
+        create_pages: Callable[[Bridge, SettingsErrors], ASGIApp],
+        report: Callable[[str], None],
     ) -> None:
         """Raises ConfigurationError if the settings are invalid. ``report`` prints a line in the terminal."""
         self.gate = PageGate()
@@ -48,6 +53,7 @@ class FolderRunner:
         self._clock = clock
         self._create_pages = create_pages
         self._report = report
+        self._faults: dict[str, list[str]] = {}
         self._config, self._signatures = self._load_settings()
 
     async def run(self) -> None:
@@ -68,7 +74,7 @@ class FolderRunner:
             )
             notifier = create_notifier(bridge)
             stack.push_async_callback(notifier.close)
-            await stack.enter_async_context(self.gate.serve(self._create_pages(bridge)))
+            await stack.enter_async_context(self.gate.serve(self._create_pages(bridge, lambda: self._faults)))
             next_run = follow_up_until = 0.0
             while not is_command_waiting(self._folder) and not self._reload_settings():
                 if self.gate.action_received.is_set():
@@ -110,5 +116,7 @@ class FolderRunner:
             self._config, self._signatures = self._load_settings()
         except ConfigurationError as error:
             self._report(f"The previous settings are still active. {error}")
+            self._faults = {trust.vpd: [error.sentence] for trust in self._config.trusts}
             return False
+        self._faults = {}
         return True

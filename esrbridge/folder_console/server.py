@@ -21,6 +21,7 @@ from esrbridge.folder import clock_at
 from esrbridge.folder_console.runner import FolderRunner
 from esrbridge.folder_lock import register_console
 from esrbridge.local_client import create_local_client
+from services.console.attention import SettingsErrors
 from services.console.web.access.demo import DemoAccounts
 from services.console.web.access.local_link import SignInLinks
 from services.console.web.wiring import build_folder_pages
@@ -39,11 +40,18 @@ def is_demo(folder: Path) -> bool:
     return (folder / LMS_STATE).exists()
 
 
-def create_console_app(bridge: Bridge, clock: Clock, sign_in: SignIn) -> ASGIApp:
+def create_console_app(bridge: Bridge, clock: Clock, sign_in: SignIn, faults: SettingsErrors = dict) -> ASGIApp:
     """Create the console web application for an embedded bridge."""
     work, client = bridge.components["console"].work, create_local_client(bridge)
     return build_folder_pages(
-        bridge.config, work, bridge.readers["console"], clock, client, sign_in, is_fictional=is_demo(bridge.folder)
+        bridge.config,
+        work,
+        bridge.readers["console"],
+        clock,
+        client,
+        sign_in,
+        is_fictional=is_demo(bridge.folder),
+        faults=faults,
     )
 
 
@@ -68,7 +76,7 @@ def serve(
 ) -> None:
     """Serve until stopped, running the bridge meanwhile. Raises ConfigurationError."""
     runner = FolderRunner(
-        folder, clock, lambda bridge: create_console_app(bridge, clock, get_sign_in(bridge)), typer.echo
+        folder, clock, lambda bridge, faults: create_console_app(bridge, clock, get_sign_in(bridge), faults), typer.echo
     )
     with register_console(folder), _bind(port) as listener:
         # uvicorn re-raises the signal after shutting down. The default handler would leave PostgreSQL running.

@@ -37,7 +37,7 @@ def print_report(report: dict[str, Any], screen: Console, target: str) -> None:
             for reason, number in file["reasons"].items():
                 screen.print(f"  {file['name']}: {number} {reason}", style="cyan")
         if trust.get("mode") == "plan":
-            screen.print("  Plan mode: nothing is written to the LMS or sent to ESR until you apply its stage.")
+            screen.print("  Plan mode: no account, training or completion is written until you apply its stage.")
             _print_next_step(f"esrbridge plan {shlex.quote(target)} --trust {vpd}", screen)
         _print_issues(vpd, trust, screen, target)
         _print_warnings(trust, screen)
@@ -52,7 +52,8 @@ def print_report(report: dict[str, Any], screen: Console, target: str) -> None:
     if len(report["trusts"]) > 1:
         _print_trust_summary(report["trusts"], screen, target)
     if report["waiting_for"]:
-        screen.print(f"Waiting for an unavailable system: {report['waiting_for']}", style="yellow")
+        advice = f"`esrbridge doctor {target}` shows the cause."
+        screen.print(f"Waiting for an unavailable system or file: {report['waiting_for']}. {advice}", style="yellow")
 
 
 def _print_trust_summary(trusts: dict[str, dict[str, Any]], screen: Console, target: str) -> None:

@@ -7,10 +7,9 @@ from pathlib import Path
 from typing import Any, Final
 
 import typer
-from pydantic import TypeAdapter, ValidationError
+from pydantic import ValidationError
 
 from shared.common.config_types.connections import check_host_keys
-from shared.config.agreements import Vpd
 from shared.config.retention import RetentionSettings
 from shared.errors import ConfigurationError
 from shared.lms.settings import SiteSettings
@@ -91,6 +90,7 @@ class Interviewer:
 
     def _complete_esr(self, answers: Answers) -> None:
         answers.esr_host = self._ask("esr_host", answers.esr_host, "The server's host name", _require_text)
+        answers.esr_port = self._ask("esr_port", answers.esr_port, "Its port (empty: the usual one)", _parse_port, "")
         answers.esr_user = self._ask("esr_user", answers.esr_user, "The user name", _require_text)
         if answers.esr == "sftp":
             question = "The server's public key (ssh-ed25519 AAAA...)"
@@ -137,10 +137,15 @@ def _find_unused_options(answers: Answers) -> list[str]:
 
 
 def _parse_vpd(text: str) -> str:
-    try:
-        return TypeAdapter[str](Vpd).validate_python(text)
-    except ValidationError:
-        raise ValueError("enter the three digits that are in the names of ESR's files, such as 999") from None
+    if not re.fullmatch(r"[0-9]{3}", text):
+        raise ValueError("enter the three digits that are in the names of ESR's files, such as 999")
+    return text
+
+
+def _parse_port(text: str) -> int | None:
+    if text and not (text.isdecimal() and 0 < int(text) <= 65535):
+        raise ValueError("enter a number from 1 to 65535")
+    return int(text) if text else None
 
 
 def _choose(*choices: str) -> Parser:
@@ -161,6 +166,8 @@ def _require_text(text: str) -> str:
 def _parse_url(text: str) -> str:
     if not re.match(r"https?://[^\s/@]+(/\S*)?$", text) or not SiteSettings(url=text).has_private_url:
         raise ValueError("enter an address that starts with https://, such as https://learn.trust.example")
+    if re.search(r"\.php|[?#]", text):
+        raise ValueError("enter the site's own address, not that of one of its pages")
     return text.rstrip("/")
 
 

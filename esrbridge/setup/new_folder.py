@@ -15,7 +15,6 @@ from esrbridge.folder import CONFIG
 from esrbridge.setup.answers import Answers
 from shared.config import load_config
 from shared.errors import ConfigurationError
-from shared.network.transport.local import translate_storage_errors
 
 SCHEMA: Final = "bridge.schema.json"
 SECRETS: Final = "secrets"
@@ -32,7 +31,7 @@ def require_new(folder: Path) -> None:
 
 
 def write_folder(folder: Path, answers: Answers, mappings: Sequence[Mapping[str, str]] = ()) -> None:
-    """Create the folder. Raises ConfigurationError before writing anything, or StorageUnavailableError."""
+    """Create the folder. Raises ConfigurationError before writing anything, or OSError."""
     settings = _render_settings(answers, mappings)
     with tempfile.TemporaryDirectory() as scratch:
         (Path(scratch) / CONFIG).write_text(settings, "utf-8")
@@ -40,30 +39,30 @@ def write_folder(folder: Path, answers: Answers, mappings: Sequence[Mapping[str,
             load_config(Path(scratch) / CONFIG)
         except ConfigurationError as error:
             raise ConfigurationError(error.sentence.replace(scratch, str(folder))) from None
-    with translate_storage_errors():
-        folder.mkdir(parents=True, exist_ok=True)
-        # Other accounts may pass through the folder itself, because PostgreSQL runs as one of them under root.
-        (folder / answers.vpd).mkdir(0o770, exist_ok=True)
-        for name in TRUST_FOLDERS:
-            (folder / answers.vpd / name).mkdir(exist_ok=True)
-        (folder / SECRETS).mkdir(0o700, exist_ok=True)
-        for name, secret in ((_LMS_SECRET, answers.lms_secret), (_ESR_PASSWORD, answers.esr_password)):
-            if secret:
-                (folder / name).touch(0o600)
-                (folder / name).write_text(f"{secret}\n", "utf-8")
-        (folder / SCHEMA).write_text(render_schema(), "utf-8")
-        (folder / CONFIG).write_text(settings, "utf-8")  # last, so that a failed attempt can be repeated
+    folder.mkdir(parents=True, exist_ok=True)
+    # Other accounts may pass through the folder itself, because PostgreSQL runs as one of them under root.
+    (folder / answers.vpd).mkdir(0o770, exist_ok=True)
+    for name in TRUST_FOLDERS:
+        (folder / answers.vpd / name).mkdir(exist_ok=True)
+    (folder / SECRETS).mkdir(0o700, exist_ok=True)
+    for name, secret in ((_LMS_SECRET, answers.lms_secret), (_ESR_PASSWORD, answers.esr_password)):
+        if secret:
+            (folder / name).touch(0o600)
+            (folder / name).write_text(f"{secret}\n", "utf-8")
+    (folder / SCHEMA).write_text(render_schema(), "utf-8")
+    (folder / CONFIG).write_text(settings, "utf-8")  # last, so that a failed attempt can be repeated
 
 
 def list_next_steps(folder: Path, answers: Answers) -> list[str]:
     """Return what the user does next."""
     steps, address = [], shlex.quote(str(folder))
     if answers.lms != "files":
-        steps.append(f"Install the plugin in {answers.lms.title()}, if it is not there: see docs/lms-{answers.lms}.md")
+        steps.append(f"Install the plugin in {answers.lms.title()}: see docs/lms-{answers.lms}.md in the manual")
         if not (answers.lms_secret or answers.lms_secret_file):
             steps.append(f"Save the {'client secret' if answers.client_id else 'token'} in {folder / _LMS_SECRET}")
     if answers.esr == "folder":
-        steps.append(f"Put a full file from ESR into {folder / answers.vpd / 'from-esr'}")
+        inbox = folder / answers.vpd / "from-esr"
+        steps += [f"Put a full file from ESR into {inbox}", f"esrbridge validate {shlex.quote(str(inbox))} --summary"]
     elif not (answers.esr_password or answers.esr_password_file):
         steps.append(f"Save the server's password in {folder / _ESR_PASSWORD}")
     return [*steps, f"esrbridge doctor {address}", f"esrbridge plan {address}"]

@@ -9,6 +9,7 @@ from shared.common.config_types.connections import Connection
 from shared.common.counts import format_count
 from shared.config import TrustConfig
 from shared.contracts.connections import ConnectionCheck
+from shared.errors import StorageUnavailableError
 from shared.formats.parsing.names import is_ignored_name
 from shared.network.transport.remote import make_remote
 from shared.platform.connection_checks import Probe, report_failure, run_probes
@@ -36,13 +37,25 @@ def _check_local_folders(folder: Path) -> str | list[ConnectionCheck]:
     # The bridge creates what is missing, so the nearest folder that exists decides.
     nearest = next(path for path in (folder, *folder.absolute().parents) if path.exists())
     subfolders = sorted(path for pattern in ("from-*", "to-*") for path in folder.glob(pattern))
-    unusable = [
-        path
+    problems = [
+        (f"{path} cannot be used", "Make it a folder that the bridge's account can read and write.")
         for path in (nearest, *subfolders)
         if not path.is_dir() or not os.access(path, os.R_OK | os.X_OK | (0 if path.match("from-*") else os.W_OK))
     ]
-    if unusable:
-        remedy = "Make it a folder that the bridge's account can read and write."
-        return [report_failure("folder", "STORAGE_UNAVAILABLE", f"{path} cannot be used", remedy) for path in unusable]
+    if unreadable := sorted(path for path in folder.glob("from-*/*") if _is_unreadable(path)):
+        detail = f"{format_count(len(unreadable), 'file')} cannot be read, such as {unreadable[0]}"
+        problems.append((detail, "Correct the file's owner or mode, and the program that delivers it."))
+    if problems:
+        return [report_failure("folder", StorageUnavailableError.code, *problem) for problem in problems]
     waiting = [path for path in (folder / "from-esr").glob("*") if not is_ignored_name(path.name)]
     return f"{folder / 'from-esr'} has {format_count(len(waiting), 'file')}"
+
+
+def _is_unreadable(path: Path) -> bool:
+    try:
+        if path.is_file() and not is_ignored_name(path.name):
+            with path.open("rb") as file:
+                file.read(1)
+    except OSError:
+        return True
+    return False

@@ -7,7 +7,7 @@ from fastapi import APIRouter
 
 from services.ingest import attention, erasure, metrics, scheduled_tasks
 from services.ingest.api import make_router
-from services.ingest.arrival import archive_recovery, reingest, unread
+from services.ingest.arrival import archive_recovery, inbox_scanner, reingest, unread
 from services.ingest.arrival.archive import Archive, ArchivePurger
 from services.ingest.arrival.archive_recovery import ArchiveRecovery
 from services.ingest.arrival.calendar_monitor import CalendarMonitor
@@ -130,7 +130,7 @@ def build(context: Context) -> Component:
         jobs=(
             BackgroundTask(JOB, collector.run, lambda: collector.waiting),
             *(BackgroundTask(poller.name, poller.run, poller.get_waiting) for poller in pollers),
-            BackgroundTask("door", reingester.precede(scanner.run)),
+            BackgroundTask(inbox_scanner.JOB, reingester.precede(scanner.run), lambda: scanner.waiting),
             BackgroundTask(reingest.JOB, reingester.run, lambda: reingester.waiting, seldom=True),
             BackgroundTask(archive_recovery.JOB, recovery.run, lambda: recovery.waiting, seldom=True),
             BackgroundTask("judge", reingester.precede(admission.run), prompt=True),

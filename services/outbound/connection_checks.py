@@ -13,11 +13,17 @@ from shared.config import TrustConfig
 from shared.contracts.connections import ConnectionCheck
 from shared.lms.driver_state import DriverStateStorage, StateEntries
 from shared.lms.writer_port import Account, Channel, PluginDescriber
-from shared.platform.connection_checks import Probe, report_failure, report_success, report_warning, run_probes
+from shared.platform.connection_checks import (
+    LMS_REMEDY,
+    Probe,
+    report_failure,
+    report_success,
+    report_warning,
+    run_probes,
+)
 
 _NOBODY: Final = "00000000"
 """An employee number that ESR does not issue."""
-_FINDING_REMEDY: Final = "Correct this in the LMS or in bridge.yaml. The LMS's manual page lists the code."
 
 
 class _EmptyRecords:
@@ -62,7 +68,7 @@ async def _check_lms(
         try:
             findings = dict.fromkeys([finding for channel in drivers.channels for finding in await channel.check()])
             if findings:
-                return [report_failure("lms", item.code, item.sentence, _FINDING_REMEDY) for item in findings]
+                return [report_failure("lms", item.code, item.sentence, LMS_REMEDY) for item in findings]
             summary = f"{', '.join(sorted(trust.lms.drivers))} {trust.lms.url}".strip()
             return [report_success("lms", summary), *await _describe_plugins(drivers.channels)]
         finally:

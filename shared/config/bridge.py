@@ -128,7 +128,8 @@ class TrustConfig(_Section):
     name: str = ""
     """The trust's name in reports."""
     mode: Literal["live", "plan"] = "live"
-    """With ``plan``, nothing is written to the LMS or sent to ESR until its stage is approved."""
+    """With ``plan``, no account, training or completion is written until its stage is approved. ESR's files are
+    still confirmed."""
     profile: str = "esr-cstf"
     """The layout of the trust's ESR files: a built-in profile, or a ``.yaml`` file relative to ``bridge.yaml``."""
     esr: Connection = Connection()

@@ -16,13 +16,19 @@ from shared.platform.service.routing import Vpd, handle
 TIMEOUT_SECONDS: Final = 90.0
 """The limit for one connection. Each of its steps has a shorter timeout of its own."""
 
-_REACH: Final = "Check the address and port, and that the firewall or proxy lets this machine reach it."
+LMS_REMEDY: Final = (
+    "Correct this in the settings or secret under 'lms', or in the LMS. docs/lms-codes.md lists the code."
+)
+_REACH: Final = (
+    "Check that the address is the right server's, with the right port and use of TLS, and that the firewall or proxy "
+    "lets this machine reach it."
+)
 _REMEDIES: Final[Sequence[tuple[type[errors.BridgeError], str]]] = (
     (errors.ConfigurationError, "Correct this setting, or save the secret in its file. `esrbridge check` has details."),
     (errors.TransportUntrustedError, "Confirm the server's key or certificate with its owner, and update the setting."),
     (errors.TransportRefusedError, "Check the user and the key or password. More attempts may lock the account."),
     (errors.TransportFolderError, "Check 'collect_from' and 'deliver_to', and that this user may use those folders."),
-    (errors.LmsMisconfiguredError, "Ask the LMS's administrator to correct this. Its manual page lists the code."),
+    (errors.LmsMisconfiguredError, LMS_REMEDY),
     (errors.LmsBusyError, "The LMS is limiting requests. Try again in a few minutes."),
     (errors.DirectoryUnavailableError, f"Check 'bind', its password and 'base'. {_REACH}"),
 )  # fmt: skip

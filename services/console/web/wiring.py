@@ -2,6 +2,7 @@
 
 from starlette.types import ASGIApp
 
+from services.console.attention import SettingsErrors
 from services.console.peers import create_peer_client
 from services.console.web.access.demo import DemoAccounts
 from services.console.web.access.guard import api_guard, load_api_clients
@@ -53,6 +54,7 @@ def build_folder_pages(
     sign_in: DemoAccounts | SignInLinks,
     *,
     is_fictional: bool,
+    faults: SettingsErrors,
 ) -> ASGIApp:
     """Return the pages application for a folder on the user's own machine."""
     context = ConsoleContext(
@@ -65,5 +67,6 @@ def build_folder_pages(
         demo=sign_in if isinstance(sign_in, DemoAccounts) else None,
         links=sign_in if isinstance(sign_in, SignInLinks) else None,
         is_fictional=is_fictional,
+        faults=faults,
     )
     return create_pages_app(context)

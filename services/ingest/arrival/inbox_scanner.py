@@ -17,10 +17,13 @@ from services.ingest.source import FileSource
 from services.ingest.store import Arrival
 from shared import events
 from shared.db.unit_of_work import UnitOfWorkFactory
+from shared.errors import StorageUnavailableError
 from shared.esr.faults import FileCode
 from shared.formats.parsing.names import is_ignored_name
 from shared.network.transport.local import translate_storage_errors
 from shared.network.transport.port import Entry
+
+JOB: Final = "door"
 
 INBOX_FOLDERS: Final = {"esr": "from-esr", "lms": "from-lms", "trust": "from-trust"}
 
@@ -50,14 +53,34 @@ class InboxScanner:
         """Size and modification time of each ingested file, by path."""
         self.ingested_count = 0
         """Files ingested since the process started."""
+        self._unreadable: set[tuple[str, str]] = set()
+        """The folders, by trust and origin, with a file that could not be read in the last scan."""
+
+    @property
+    def waiting(self) -> Mapping[str, str]:
+        """An error code for each folder that has an unreadable file."""
+        return {f"{vpd}/{origin}": StorageUnavailableError.code for vpd, origin in sorted(self._unreadable)}
 
     async def run(self) -> int:
         """Ingest new files and return their number. Raises StorageUnavailableError if archiving fails."""
         ingested = 0
         candidates, failure = await asyncio.to_thread(self._scan)
+        unreadable: set[tuple[str, str]] = set()
         for (vpd, origin), files in candidates.items():
             for path in await self._filter_new(vpd, origin, files):
-                ingested += await self._ingest(vpd, origin, path)
+                try:
+                    archived = await asyncio.to_thread(self._archive.store_file, vpd, path)
+                except FileNotFoundError:
+                    continue
+                except OSError as error:  # continue with the others
+                    log.warning("failed to read file", vpd=vpd, origin=origin, error=type(error).__name__)
+                    unreadable.add((vpd, origin))
+                    continue
+                if archived is not None:  # else it is still being written
+                    ingested += await self._ingest(vpd, origin, path, *archived)
+        for folder in unreadable ^ self._unreadable:
+            self._work.metrics.connection_waiting.labels(JOB, *folder).set(folder in unreadable)
+        self._unreadable = unreadable
         self.ingested_count += ingested
         if failure:
             raise failure
@@ -129,15 +152,7 @@ class InboxScanner:
                 self._seen[str(path)] = (size, mtime)
         return [path for (path, _, _), signature in zip(candidates, signatures, strict=True) if signature not in known]
 
-    async def _ingest(self, vpd: str, origin: str, path: Path) -> int:
-        try:
-            archived = await asyncio.to_thread(self._archive.store_file, vpd, path)
-        except OSError as error:  # unreadable or removed; continue with the others
-            log.warning("failed to read file", vpd=vpd, error=type(error).__name__)
-            return 0
-        if archived is None:
-            return 0  # still being written; retry on the next scan
-        sha256, stat = archived
+    async def _ingest(self, vpd: str, origin: str, path: Path, sha256: str, stat: os.stat_result) -> int:
         name = self._sources[vpd, origin].canonical_name(display_name(path))
         candidate = Arrival(vpd, name, sha256, origin, stat.st_size, stat.st_mtime_ns)
         async with self._work.unit() as uow:

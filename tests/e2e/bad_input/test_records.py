@@ -153,6 +153,10 @@ async def test_a_file_that_cannot_be_read_does_not_stop_the_others(trust: Trust)
     await _assert_valid_file_is_still_applied(trust)
 
     assert '"event": "failed to read file"' in (trust.folder / STATE / "bridge.log").read_text("utf-8")
+    assert trust.bridge.waiting_for == "STORAGE_UNAVAILABLE"
+    (trust.folder / trust.vpd / "from-esr" / "A.DAT").unlink()
+    await trust.run_night()
+    assert trust.bridge.waiting_for == ""
 
 
 async def test_file_with_a_future_modification_time_is_accepted(trust: Trust) -> None:

@@ -129,3 +129,18 @@ def test_mail_and_identity_provider(folder):
         results = run_doctor(folder, 1, build_console("theirs"))
     assert "cannot be reached" in results["console.mail"]["detail"]
     assert "issuer does not match" in results["console.sign_in"]["detail"]
+
+
+def test_an_unreadable_file_and_settings_that_check_rejects(folder):
+    (folder / "999/from-esr").mkdir(parents=True)
+    (folder / "999/from-esr/A.DAT").symlink_to("/proc/self/mem")  # not even root can read its first byte
+    results = run_doctor(folder, 1, notify=[{"mail": ["team@trust.example"]}])
+    assert results["folder"]["detail"].endswith("A.DAT")
+    assert "console.mail" in results["settings"]["detail"]
+    assert "All trusts\n  FAILED" in run_cli("doctor", folder / "bridge.yaml", code=1).stdout
+
+
+def test_plan_says_that_it_leaves_out_a_rejected_file(folder):
+    run_cli("init", folder, "--vpd", "999", "--lms", "files")
+    (folder / "999/from-esr/CS_999_CST_CSF_20260302_00000001.DAT").write_text("not a file of ESR's")
+    assert "leaves out 1 file" in run_cli("plan", folder, "--now", "2026-03-02T06:00", code=1).stderr

@@ -42,6 +42,7 @@ def test_settings_are_safe_and_pass_check_and_the_schema(tmp_path, options):
     schema, settings = json.loads(run_cli("schema").stdout), yaml.safe_load((tmp_path / "bridge.yaml").read_text())
     assert json.loads((tmp_path / "bridge.schema.json").read_text()) == schema
     jsonschema.validate(settings, schema)
+    jsonschema.validate({"trusts": [{"vpd": 999, "people": {"include": {"organisations": [500001]}}}]}, schema)
     settings["trusts"][0]["mod"] = "plan"
     with pytest.raises(jsonschema.ValidationError, match="'mod' was unexpected"):
         jsonschema.validate(settings, schema)
@@ -72,6 +73,7 @@ def test_questions_are_repeated_until_answered_and_the_secret_is_private(tmp_pat
     ("options", "expected"),
     [
         ((), "--vpd is missing; --lms is missing"),
+        (("--vpd", "1234", *MOODLE[:-1], "https://learn.example/login/index.php"), "999; --lms-url: enter the site's"),
         (("--vpd", "999", "--lms", "totara"), "--lms-url is missing; --client-id is missing"),
         (("--vpd", "999", "--lms", "moodle", "--lms-url", "http://learn.example"), "starts with https://"),
         (("--vpd", "999", "--lms", "moodle", "--lms-url", "https://"), "starts with https://"),
@@ -83,6 +85,12 @@ def test_questions_are_repeated_until_answered_and_the_secret_is_private(tmp_pat
 )
 def test_wrong_options_are_named_and_nothing_is_written(tmp_path, options, expected):
     assert expected in run_cli("init", tmp_path / "new", *options, code=2).stderr
+    assert not (tmp_path / "new").exists()
+
+
+def test_leaving_a_prompt_writes_nothing(tmp_path, monkeypatch):
+    monkeypatch.setattr(setup, "_is_terminal", lambda: True)
+    assert "Cancelled" in run_cli("init", tmp_path / "new", code=2).stderr
     assert not (tmp_path / "new").exists()
 
 

@@ -163,7 +163,9 @@ class TotaraClient:
         try:
             body = response.json()  # regardless of the content type
         except ValueError:
-            raise LmsUnavailableError("the response from Totara's token endpoint cannot be read") from None
+            raise LmsUnavailableError(
+                "the response from Totara's token endpoint cannot be read. Is 'lms.url' right?"
+            ) from None
         token = body.get("access_token") if isinstance(body, dict) else None
         if isinstance(token, str) and token:
             return token

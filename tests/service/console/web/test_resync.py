@@ -38,7 +38,7 @@ async def test_resync_needs_a_reason(site: ConsoleRig) -> None:
 async def test_page_shows_pending_parts_and_unavailable_services(site: ConsoleRig) -> None:
     site.responses |= {"people/retelling": PENDING, "outbound/retelling": 503}
     body = (await site.browser.get(PAGE)).text
-    assert "people</dd>" in body
+    assert "1 kind of data</dd>" in body
     assert "Unknown. The service did not respond." in body
 
 
