@@ -30,12 +30,12 @@ from shared.network.transport.local import translate_storage_errors
 Manifest = dict[str, Any]
 
 
-async def export_folder(folder: Path, vpd: str, file: Path, why: str, now: datetime) -> Manifest:
-    """Export a trust from a one-shot folder, with its raw files. Raises ConfigurationError."""
+async def export_folder(folder: Path, vpd: str, file: Path, why: str, now: datetime, *, raw: bool) -> Manifest:
+    """Export a trust from a one-shot folder, with or without its raw files. Raises ConfigurationError."""
     if not (folder / STATE / "postgres").is_dir():
         raise ConfigurationError(f"{folder} has no data. Give the folder that contains {CONFIG} and '{STATE}'")
     with lock_folder(folder), postgres(folder / STATE / "postgres", prefer_wheel=True) as server:
-        return await export_trust(server.url, archive_of(folder), vpd, file, why, now)
+        return await export_trust(server.url, archive_of(folder) if raw else None, vpd, file, why, now)
 
 
 async def export_trust(url: str, archive: Path | None, vpd: str, file: Path, why: str, now: datetime) -> Manifest:

@@ -97,7 +97,7 @@ def _describe_erasure(report: "ErasureReport", *, is_confirmed: bool) -> list[st
     if is_confirmed:
         return [lines[0], "Not erased: a new file shows that the person has come back."]
     if report.refusals:
-        return [*lines, f"Cannot be erased: {'; '.join(report.refusals)}."]
+        return [lines[0], f"Cannot be erased: {'; '.join(report.refusals)}."]
     if report.waits:
         return [*lines, f"Not yet: {'; '.join(report.waits)}. Wait, or add --force to leave that undone."]
     return [*lines, "Nothing was changed. To erase the person, add --yes and --why."]

@@ -55,6 +55,7 @@ def export(
     archive: Annotated[
         Path | None, typer.Option(exists=True, file_okay=False, help="The services' archive, to include raw files.")
     ] = None,
+    raw: Annotated[bool, typer.Option(help="Include a folder's raw files, which have every column of ESR's.")] = True,
 ) -> None:
     """Write everything that is stored about one trust to a ZIP file, with nothing of any other trust. This is audited.
 
@@ -73,11 +74,11 @@ def export(
     with exit_on_error():
         now, url = clock_at(None).now(), "" if folder else administrators_url(os.environ)
     manifest = run_async(
-        trust_export.export_folder(folder, vpd, file, why, now)
+        trust_export.export_folder(folder, vpd, file, why, now, raw=raw)
         if folder
-        else trust_export.export_trust(url, archive, vpd, file, why, now)
+        else trust_export.export_trust(url, archive if raw else None, vpd, file, why, now)
     )
-    raw_files = "not included; add --archive" if manifest["raw_files"] is None else manifest["raw_files"]
+    raw_files = "not included" if manifest["raw_files"] is None else manifest["raw_files"]
     typer.echo(f"Wrote {file} for trust {vpd}. Rows: {sum(manifest['rows'].values()):,}. Raw files: {raw_files}.")
 
 

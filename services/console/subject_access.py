@@ -14,7 +14,7 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.console import store
 from services.console.dead_letters import views
-from services.console.schema import AUDIT_EVENTS, LETTERS, STAFF
+from services.console.schema import ACTIONS, AUDIT_EVENTS, LETTERS, STAFF
 from services.console.search_hashes import STAFF_NUMBER_FIELDS as NUMBERS
 from services.console.search_hashes import hash_staff_number
 from shared.common.clock import Clock
@@ -101,9 +101,15 @@ async def export_dead_letters(connection: AsyncConnection, vpd: str, numbers: se
                 "record": _decode_body(edit.body),
             }
             edits.append(entry | {"columns": edit.columns})
+    history = select(ACTIONS).where(ACTIONS.c.vpd == vpd, ACTIONS.c.letter.in_(about)).order_by(ACTIONS.c.id)
+    actions = [
+        {"letter": row.letter, "at": row.at.isoformat(), "action": row.action, "why": row.why}
+        for row in await connection.execute(history)
+    ]
     sections = (
         ("dead_letters", "failed records about the person, as received", letters),
         ("edits", "operators' edits to those records", edits),
+        ("actions", "what operators did with those records, with their notes and reasons", actions),
     )
     return [
         {"name": name, "about": about, "kept": KEPT_INDEFINITELY, "rows": rows}

@@ -139,10 +139,9 @@ class PeopleCommands:
                 facts_by_person = {key: facts.get(key, []) for key in states}
                 derived = await self._deriver.derive_people(uow, rules, facts_by_person, day)
             for key, result in derived.items():
-                if result.person.state != states[key]:
-                    change = effect.setdefault(
-                        f"{states[key]} to {result.person.state}", {"people": 0, "person_ids": []}
-                    )
+                state = "in scope after a full file" if result.needs_details else result.person.state
+                if state != states[key]:
+                    change = effect.setdefault(f"{states[key]} to {state}", {"people": 0, "person_ids": []})
                     change["people"] += 1
                     change["person_ids"] += [key[1]] if len(change["person_ids"]) < limit else []
             if len(states) < PEOPLE_PER_PAGE:

@@ -68,9 +68,9 @@ def derive_person(
     if current is not None:
         live = current_assignments(assignments, day)
         person = _build_person(_PersonInputs(current, live, assignments, places, day), rules)
-        if current.is_minimised or _lacks_details(people, assignments, day):
+        if rules.requires_details and (current.is_minimised or _lacks_details(people, assignments, day)):
             needs_details = person.state in ("applicant", "employee")
-            person = events.Person(person_id=person_id, state="out_of_scope")
+            person = events.Person(person_id, "out_of_scope", termination_date=person.termination_date)
     if person.state == "employee" and any(record.effective_start > day for record in people):
         person = _add_leaving(person, _forecast_leaving(people, assignments, day))
     cause, due = latest_cause(FEED_STREAM, facts, places), _next_change_day(people, assignments, day)

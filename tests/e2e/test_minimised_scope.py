@@ -83,3 +83,29 @@ def test_only_scope_is_stored_until_a_full_file_follows_a_move(tmp_path, monkeyp
         assert list_accounts() == {"Surname1x", "Surname2x", "Surname4x", "Surname6x"}
         assert search(OUTSIDE, NO_POST) == {}
         assert search(MOVER)["people.facts"] == set(list_values(MOVER))
+
+
+def test_minimised_people_keep_their_state_for_erasure_and_for_a_wider_restriction(tmp_path):
+    def write_settings(*organisations):
+        people = {"include": {"organisations": list(organisations)}, "minimise": True}
+        trust = story.trust(VPD, {"driver": "files"}) | {"people": people, "retention": {"leavers_days": 30}}
+        (tmp_path / "bridge.yaml").write_text(yaml.safe_dump({"trusts": [trust]}))
+
+    def run(*arguments, now="2026-03-02T06:00"):
+        return run_cli(*arguments, code=None, env={"ESRBRIDGE_NOW": now}).stdout
+
+    day, leaver = (
+        date(2026, 3, 2),
+        feed.person(MOVER, system_person_type="EX_EMP", actual_termination_date="2026-02-27"),
+    )
+    records = [build_person(OUTSIDE), leaver, build_post(OUTSIDE, "20"), build_post(MOVER, "20")]
+    story.put(tmp_path, VPD, feed.name(VPD, day, 1, full=True), feed.feed(VPD, day, 1, records, full=True))
+    write_settings("10")
+    run("once", tmp_path)
+    with keep_database_running(tmp_path):
+        assert "Cannot be erased" in run("people", "erase", tmp_path, OUTSIDE)
+        assert "Leavers: 1 past" in run("people", "retention", tmp_path, now="2026-04-02T06:00")
+        write_settings("10", "20")
+        assert json.loads(run("people", "restriction", "show", tmp_path))["effect"] == {
+            "out_of_scope to in scope after a full file": {"people": 1, "person_ids": [str(OUTSIDE)]}
+        }

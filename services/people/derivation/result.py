@@ -26,6 +26,8 @@ class DerivationRules:
     restriction: Restriction = EVERYONE
     publish_ni_number: bool = False
     partners: Partners = NO_PARTNERS
+    requires_details: bool = True
+    """Whether someone whose details were removed stays out of scope. False gives their state in ESR."""
 
 
 DEFAULT_RULES: Final = DerivationRules()

@@ -3,9 +3,10 @@
 from collections.abc import Sequence
 from dataclasses import dataclass
 from datetime import date
-from typing import Literal
+from typing import Final, Literal
 
 from services.people.derivation.jobs import current_assignments
+from services.people.derivation.result import DerivationRules
 from services.people.derivation.slices import AssignmentSlice, PersonSlice, parse_facts
 from services.people.domain import derive_person
 from shared.events import Person
@@ -13,6 +14,8 @@ from shared.facts import Fact
 
 Status = Literal["active", "leaver", "withdrawn applicant", "other"]
 """``other`` may be erased on request, but no retention period covers it."""
+
+_STATE_IN_ESR: Final = DerivationRules(requires_details=False)
 
 
 @dataclass(frozen=True, slots=True)
@@ -31,12 +34,12 @@ def classify(record: StoredRecord, today: date) -> tuple[Status, date | None]:
 
     The trust's restriction is ignored: someone outside it is still employed, and may move into it.
     """
-    derived = derive_person(record.person.person_id, record.facts, today)
+    derived = derive_person(record.person.person_id, record.facts, today, rules=_STATE_IN_ESR)
     person = derived.person
     while derived.person.state not in ("applicant", "employee", "non_staff"):
         if derived.due is None:
             return _classify_ended(record, person, today)
-        derived = derive_person(person.person_id, record.facts, derived.due)
+        derived = derive_person(person.person_id, record.facts, derived.due, rules=_STATE_IN_ESR)
     return "active", None
 
 

@@ -122,7 +122,7 @@ async def test_export_includes_dead_letters_and_edits_by_any_identifier(site: Co
     response = await site.form(PAGE, f"{PAGE}/file", person="E-ONLY", why="request 12", **{"as": "json"})
     console = response.json()["services"][-1]
     assert console["service"] == "console"
-    assert [section["name"] for section in console["sections"]] == ["dead_letters", "edits"]
+    assert [section["name"] for section in console["sections"]] == ["dead_letters", "edits", "actions"]
     assert console["sections"][0]["rows"][0]["record"] == FIELDS
     assert console["sections"][1]["rows"][0]["record"]["last_name"] == "Mended"
 
