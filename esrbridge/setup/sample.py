@@ -50,6 +50,6 @@ def write_sample(folder: Path, answers: Answers, today: date) -> None:
 
 def list_sample_steps(folder: Path, port: int) -> list[str]:
     """Return the commands that lead to a plan."""
-    totara = [sys.executable, "-m", "sandbox", "totara", "--state", str(folder / TOTARA_STATE), "--port", str(port)]
-    address = shlex.quote(str(folder))
-    return [f"{shlex.join(totara)} &", f"esrbridge doctor {address}", f"esrbridge plan {address}"]
+    python, state, address = (shlex.quote(str(path)) for path in (sys.executable, folder / TOTARA_STATE, folder))
+    totara = f"{python} -m sandbox totara --state {state} --port {port} &"
+    return [totara, f"esrbridge doctor {address}", f"esrbridge plan {address}"]

@@ -299,6 +299,7 @@ class RestrictionSettings(ResponseModel):
 
     include: Selection | None = None
     exclude: Selection | None = None
+    minimise: bool = False
 
 
 class ActiveRestriction(ResponseModel):

@@ -92,7 +92,9 @@ def test_minimised_people_keep_their_state_for_erasure_and_for_a_wider_restricti
         (tmp_path / "bridge.yaml").write_text(yaml.safe_dump({"trusts": [trust]}))
 
     def run(*arguments, now="2026-03-02T06:00"):
-        return run_cli(*arguments, code=None, env={"ESRBRIDGE_NOW": now}).stdout
+        result = run_cli(*arguments, "--now", now, code=None)
+        assert result.exit_code < 2, result.stderr
+        return result.stdout
 
     day, leaver = (
         date(2026, 3, 2),
