@@ -40,6 +40,16 @@ class DataSocket(ssl.SSLSocket):
             super().unwrap()
         return self
 
+    def close(self) -> None:
+        """Close the connection, and discard any error that it left in OpenSSL's queue for this thread.
+
+        With recent OpenSSL versions, Python leaves the error of a failed write there, and raises it again when the
+        control connection next waits for a reply.
+        """
+        super().close()
+        # Python has no function that empties the queue, but does so whenever it creates a TLS object.
+        ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER).wrap_bio(ssl.MemoryBIO(), ssl.MemoryBIO(), server_side=True)
+
 
 class FtpClient(ftplib.FTP_TLS):
     """A client for one server. Each reply has a timeout of ``timeout`` seconds.

@@ -1,13 +1,14 @@
 """An FTPS server as a separate process: ``python ftps_server.py '<json>'`` serves until it is killed.
 
 The JSON keys are ``root``, ``certificate``, ``user``, ``password`` and ``port``; ``passive``, pairs of a listening data
-port and the port announced for it; and the flags ``demand_resumption``, ``without_facts``, ``without_tls`` and
-``tls_1_2``.
+port and the port announced for it; ``reply_delay`` in seconds; and the flags ``demand_resumption``, ``without_facts``,
+``without_tls`` and ``tls_1_2``.
 """
 
 import json
 import re
 import sys
+import time
 from typing import Any
 
 from OpenSSL import SSL
@@ -39,6 +40,7 @@ def main(options: dict[str, Any]) -> None:
         auth_failed_timeout = 0.1
 
         def respond(self, answer: str, **more: Any) -> None:
+            time.sleep(options.get("reply_delay", 0))
             super().respond(_with_announced_port(answer, passive), **more)
 
     if options.get("demand_resumption"):

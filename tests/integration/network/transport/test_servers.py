@@ -363,6 +363,25 @@ async def test_cut_ftp_data_connection_gives_an_error_or_a_short_file(tmp_path: 
             assert arrived is None or arrived.size < len(BIG)
 
 
+async def test_ftp_session_survives_a_reset_data_connection(tmp_path: Path) -> None:
+    """The partial file can be removed, even if the client has to wait for the server's replies."""
+    port, *free = free_ports(17)
+    passive = list(zip(free[:8], free[8:], strict=True))
+    (tmp_path / "B.DAT").write_bytes(BIG * 10)  # more than socket buffers hold, so the reset interrupts a write
+    with ftps(tmp_path / "server", passive=passive, reply_delay=0.05) as server:
+        commands, *data = proxy_routes(server, passive, port)
+        async with (
+            CuttableProxy(commands),
+            CuttableProxy(*data, cut_after=1_000_000),
+            make_remote(server.connection(port=port, timeout_seconds=5)).open() as session,
+        ):
+            with pytest.raises(TransportUnavailableError):
+                await session.put("In", "B.DAT", tmp_path / "B.DAT")
+            assert names(server.root / "In") == ["B.DAT"]
+            await session.remove("In", "B.DAT")
+        assert names(server.root / "In") == []
+
+
 @pytest.mark.parametrize("kind", ["sftp", "ftps"])
 def test_errors_never_contain_the_password(kind: str, servers: dict[str, Server]) -> None:
     connection = servers[kind].connection("secret", collect_from=f"{PASSWORD[::-1]}")
