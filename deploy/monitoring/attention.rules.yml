@@ -201,6 +201,17 @@ groups:
           summary: "Trust {{ $labels.vpd }}: placements that are not linked to the employer's record: {{ $value }}"
           description: "List the unlinked placements and follow the advice for each one."
           runbook_url: docs/runbook.md#placementsnotlinked
+      - alert: ErasureUnfinished
+        expr: >-
+          max by (vpd) (esrbridge_attention{what="erasure-unfinished"}
+          unless on (vpd, what, code) esrbridge_attention_acknowledged) > 0
+        for: 1h
+        labels:
+          severity: warning
+        annotations:
+          summary: "Trust {{ $labels.vpd }}: people whose erasure has not finished: {{ $value }}"
+          description: "Find which services have not finished, and check that they are running and can reach the broker."
+          runbook_url: docs/runbook.md#erasureunfinished
       - alert: RestrictionNotApplied
         expr: >-
           max by (vpd) (esrbridge_attention{what="restriction"}

@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Final
 from services.competency import attention as competency
 from services.confirmations.ledger import attention as confirmations
 from services.console import attention as console
+from services.console.erasure import attention as erasures
 from services.console.issues import acknowledgements, history
 from services.console.issues.acknowledgements import Acknowledgement
 from services.ingest import attention as ingest
@@ -58,4 +59,6 @@ async def _list_issues(readers: Mapping[str, TrustReader], trust: TrustConfig, n
     for service, check in _CHECKS.items():
         async with readers[service].trust(trust.vpd) as connection:
             issues += await check(connection, [trust], now)
+    async with readers["console"].shared_schema() as connection:
+        issues += await erasures.find_issues(connection, [trust], now)
     return [issue for issue in issues if issue.number and issue.vpd == trust.vpd]

@@ -7,6 +7,7 @@ from typing import Final
 from sqlalchemy import text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
+from services.console.erasure import attention as erasures
 from services.console.notifications.health import failing_channels
 from shared.config import TrustConfig
 from shared.contracts.issues import Issue, IssueKind
@@ -21,7 +22,7 @@ SettingsErrors = Callable[[], Mapping[str, Sequence[str]]]
 
 
 def create_issue_check(get_errors: SettingsErrors, unserved: Callable[[], Sequence[Issue]] = tuple) -> IssueReader:
-    """Return the console's issue check, which also covers the settings that all services share.
+    """Return the console's issue check, which also covers the settings and erasures that all services share.
 
     Its result always includes ``unserved``, whichever trusts are requested.
     """
@@ -31,7 +32,8 @@ def create_issue_check(get_errors: SettingsErrors, unserved: Callable[[], Sequen
         invalid = [
             Issue(trust.vpd, IssueKind.SETTINGS, len(errors[trust.vpd])) for trust in trusts if trust.vpd in errors
         ]
-        return [*await list_issues(connection, trusts, now), *invalid, *unserved()]
+        overdue = await erasures.find_issues(connection, trusts, now)
+        return [*await list_issues(connection, trusts, now), *overdue, *invalid, *unserved()]
 
     return check
 

@@ -269,6 +269,12 @@ class IssueKind(StrEnum):
         "Check the leavers with HR, then approve that day's suspensions in advance.",
         "runbook.md#upcomingsuspensionsoverlimit",
     )
+    ERASURE_UNFINISHED = (
+        "erasure-unfinished",
+        "an erasure from an earlier day has not finished, so some of the person's data is still stored",
+        "Find which services have not finished, and check that they are running and can reach the broker.",
+        "runbook.md#erasureunfinished",
+    )
 
 
 URGENT_KINDS: Final = (

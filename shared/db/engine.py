@@ -139,3 +139,10 @@ class TrustReader:
                 _RESTRICT_TO_TRUST, {"vpd": vpd, "default_reader": DEFAULT_ROLES.reader(self._service)}
             )
             yield connection
+
+    @asynccontextmanager
+    async def shared_schema(self) -> AsyncIterator[AsyncConnection]:
+        """Yield a read-only connection for the schema that all services share. Its queries must filter by trust."""
+        async with self._engine.begin() as connection:
+            await connection.execute(text("SET TRANSACTION READ ONLY"))
+            yield connection

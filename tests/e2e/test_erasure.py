@@ -15,6 +15,7 @@ from shared.config import load_config
 from shared.contracts import console, dead_letters, erasure, people
 from shared.messaging.topology import EVENTS, RECORDS
 from shared.network.service_client import RefusedError
+from shared.platform.service.attention import collect_service_issues
 from tests.e2e import feed, story
 from tests.support.personal_data import connect_to_folder, search_tables
 
@@ -90,6 +91,12 @@ class Trust:
         finally:
             await connection.close()
 
+    async def count_unfinished_erasures(self):
+        issues = await collect_service_issues(
+            self.bridge.components["console"], self.bridge.config.trusts, self.clock.now()
+        )
+        return [issue.number for issue in issues if issue.what == "erasure-unfinished"]
+
     async def list_people(self):
         return set(await self.query("SELECT person_id FROM people.people"))
 
@@ -145,7 +152,11 @@ async def test_erasure_reaches_everything_and_nothing_brings_the_person_back(tru
     await next(job for job in bridge.components["people"].jobs if job.name == "erase").run()
     progress = await client.call(erasure.GET_PROGRESS.at(VPD), person_id=str(MANAGER))
     assert progress.unfinished == ["competency", "confirmations", "console", "ingest", "outbound"]
+    assert await trust.count_unfinished_erasures() == []
+    trust.clock.set(trust.clock.now() + timedelta(days=1))
+    assert await trust.count_unfinished_erasures() == [2]
     await bridge.until_idle()
+    assert await trust.count_unfinished_erasures() == []
     assert await search_tables(trust.url, VALUES) == {}
     assert not (await client.call(people.FIND_PEOPLE.at(VPD), text="Quillfeather")).people
 

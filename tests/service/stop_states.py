@@ -26,6 +26,8 @@ STOP_STATES = {
     "person: perhaps a duplicate": "duplicates",
     "person: on a placement that is not linked to the employer": "placements",
     "person: under a changed restriction": "restriction",
+    "person: erasure requested today, or only its second pass is left": "retried",
+    "person: erasure unfinished since an earlier day": "erasure-unfinished",
     "account: waiting for a day": "accounts-missing",  # retried meanwhile
     "account: LMS unavailable or misconfigured": "lms-waits",  # after an hour, if it is unavailable; retried meanwhile
     "account: perhaps exists already": "matches",

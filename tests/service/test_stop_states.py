@@ -22,6 +22,7 @@ from shared.contracts.issues import IssueKind
 from shared.db.engine import TrustReader, make_engine
 from shared.db.releases import SERVICES
 from shared.esr.faults import RecordCode
+from shared.settings.schema import ERASED_PEOPLE, ERASURE_TASKS
 from tests.integration.db.test_migrations import TABLES, sample_row
 from tests.service.stop_states import STOP_STATES
 
@@ -60,6 +61,13 @@ def decision(verdict, **columns):
     return "competency.decisions", {"verdict": verdict, "source": "esr"} | columns
 
 
+def erasure(requested, **task):
+    return [
+        ("settings.erased_people", {"person_id": "1", "erased_on": requested.date()}),
+        ("settings.erasure_tasks", {"person_id": "1", "service": "outbound"} | task),
+    ]
+
+
 FULL_FILE = file("complete", mode="full", name="third", number=2026031400000003)
 PARKED_COMPLETION = {"origin": "lms", "stream": "lms", "fates": {"16": 9, "64": 1}}
 OTHER_REFUSALS = [code for code in RecordCode if code not in ("B206", "B208", "B209", "B211", "B213")]
@@ -94,6 +102,12 @@ EXAMPLES = {
         [("people.unlinked_placements", {"reason": "unknown-number"})]
     ],
     "person: under a changed restriction": [[("people.restrictions", {"content": {"exclude": {"payrolls": ["B"]}}})]],
+    "person: erasure requested today, or only its second pass is left": [
+        erasure(NOW),
+        erasure(LAST_WEEK, repeat_at=NOW),
+        erasure(LAST_WEEK, service="storage"),
+    ],
+    "person: erasure unfinished since an earlier day": [erasure(NOW - timedelta(days=1))],
     "account: waiting for a day": [[("outbound.accounts", {"file_no": 0, "dirty": True})]],
     "account: LMS unavailable or misconfigured": [[("outbound.sites", {"code": "LMS_MISCONFIGURED"})]],
     "account: perhaps exists already": [[("outbound.matches", {"state": "asked"})]],
@@ -196,6 +210,7 @@ class Store:
     async def fill(self, rows) -> None:
         """Replace what the last call stored."""
         tables = {table.fullname: table for _, table in TABLES}
+        tables |= {table.fullname: table for table in (ERASED_PEOPLE, ERASURE_TASKS)}
         async with self.admin.begin() as connection:
             for table in (*self.filled, tables["console.acknowledgements"]):
                 await connection.execute(table.delete())

@@ -117,15 +117,22 @@ async def finish(connection: AsyncConnection, service: str, vpd: str, person_ids
 
 async def list_unfinished(connection: AsyncConnection, vpd: str) -> dict[str, list[str]]:
     """Return, by person ID, the services that have not done their first pass."""
-    query = select(TASKS.c.person_id, TASKS.c.service).where(
-        TASKS.c.vpd == vpd, TASKS.c.repeat_at.is_(None), TASKS.c.service != STORAGE
-    )
+    query = select(TASKS.c.person_id, TASKS.c.service).where(TASKS.c.vpd == vpd, _IS_UNFINISHED)
     unfinished: dict[str, list[str]] = {}
     for person_id, service in await connection.execute(query.order_by(TASKS.c.person_id, TASKS.c.service)):
         unfinished.setdefault(person_id, []).append(service)
     return unfinished
 
 
+async def count_overdue(connection: AsyncConnection, vpds: Collection[str], before: date) -> dict[str, int]:
+    """Return, by trust, the number of people whose erasure was requested before a day and is unfinished."""
+    query = select(TASKS.c.vpd, func.count(TASKS.c.person_id.distinct())).where(
+        one_of(TASKS.c.vpd, vpds), _IS_UNFINISHED, _IS_ERASED.where(ERASED_PEOPLE.c.erased_on < before)
+    )
+    return {row[0]: row[1] for row in await connection.execute(query.group_by(TASKS.c.vpd))}
+
+
+_IS_UNFINISHED: Final = TASKS.c.repeat_at.is_(None) & (TASKS.c.service != STORAGE)
 _FIRST_TASK: Final = TASKS.alias("first_task")
 _NOT_BEGUN: Final = exists().where(
     _FIRST_TASK.c.vpd == TASKS.c.vpd,
