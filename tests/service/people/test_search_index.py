@@ -26,3 +26,10 @@ async def test_a_search_sees_new_and_renamed_people(module_database: str, passwo
         assert (await find("mockford"), await find("sampleton")) == ([], ["1"])
         await rig.process(person("2", last_name="Mockford"), assignment("2"))
         assert (await find("mockford"), await find(f"{VPD}-1"), await find("mockford", "992")) == (["2"], ["1"], [])
+
+        # This hire's name is only in their facts until they start.
+        ahead = {"effective_start": "2026-04-01"}
+        await rig.process(person("3", last_name="Testwood", **ahead), assignment("3", **ahead))
+        assert await find("testwood") == ["3"]
+        await rig.process(person("3", last_name="Dummerby", **ahead))
+        assert (await find("testwood"), await find("dummerby")) == ([], ["3"])
