@@ -85,6 +85,12 @@ def check_ca_file() -> None:
         _read_ca_file(Path(name), f" ({CA_FILE_VARIABLE})")
 
 
+def clear_openssl_errors() -> None:
+    """Empty OpenSSL's error queue for this thread."""
+    # Python has no function for this, but does it whenever it creates a TLS object. This one is never connected.
+    ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER).wrap_bio(ssl.MemoryBIO(), ssl.MemoryBIO(), server_side=True)
+
+
 def find_verification_error(error: BaseException) -> ssl.SSLCertVerificationError | None:
     """Find the certificate verification error behind an exception, however deeply it is wrapped."""
     return next((cause for cause in _walk_causes(error) if isinstance(cause, ssl.SSLCertVerificationError)), None)

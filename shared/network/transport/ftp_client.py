@@ -14,6 +14,7 @@ from typing import Final
 
 from shared.common.config_types.connections import Connection
 from shared.errors import TransportFolderError, TransportUntrustedError
+from shared.network.tls import clear_openssl_errors
 from shared.network.transport.names import decode_name
 from shared.network.transport.port import MAX_LISTING_ENTRIES, Entry, NameFilter
 
@@ -47,8 +48,7 @@ class DataSocket(ssl.SSLSocket):
         control connection next waits for a reply.
         """
         super().close()
-        # Python has no function that empties the queue, but does so whenever it creates a TLS object.
-        ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER).wrap_bio(ssl.MemoryBIO(), ssl.MemoryBIO(), server_side=True)
+        clear_openssl_errors()
 
 
 class FtpClient(ftplib.FTP_TLS):
