@@ -95,7 +95,10 @@ class Trust:
         issues = await collect_service_issues(
             self.bridge.components["console"], self.bridge.config.trusts, self.clock.now()
         )
-        return [issue.number for issue in issues if issue.what == "erasure-unfinished"]
+        counts = [issue.number for issue in issues if issue.what == "erasure-unfinished"]
+        listed = (await self.client.call(console.GET_ATTENTION.at(VPD))).needs_somebody
+        assert [issue.number for issue in listed if issue.what == "erasure-unfinished"] == counts
+        return counts
 
     async def list_people(self):
         return set(await self.query("SELECT person_id FROM people.people"))

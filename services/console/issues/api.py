@@ -20,8 +20,12 @@ def make_attention_router(context: Context, client: ServiceClient, read_own_issu
     async def collect(vpd: str) -> AttentionReport:
         """Collect a trust's issues, allowing for removed trusts, which are not served but still have an issue."""
         trust, now = context.config.trust(vpd), context.work.clock.now()
+        trusts = [trust] if trust else []
+        # The check reads the shared schema, which a connection restricted to one trust cannot.
+        async with context.work.reading() as connection:
+            own_issues = await read_own_issues(connection, trusts, now)
         async with context.reader.trust(vpd) as connection:
-            report = await collect_issues(client, read_own_issues, connection, [trust] if trust else [], now)
+            report = await collect_issues(client, own_issues, connection, trusts)
         if trust is None and not (report.of(vpd) or report.acknowledged_in(vpd)):
             raise HTTPException(404, "trust not found on this bridge")
         return report
@@ -39,9 +43,8 @@ def make_attention_router(context: Context, client: ServiceClient, read_own_issu
     async def list_for_all_trusts() -> dict[str, dict[str, Any]]:
         """List issues by VPD, including unserved trusts. Issues with no trust are listed under an empty key."""
         async with context.work.reading() as connection:
-            report = await collect_issues(
-                client, read_own_issues, connection, context.config.trusts, context.work.clock.now()
-            )
+            own_issues = await read_own_issues(connection, context.config.trusts, context.work.clock.now())
+            report = await collect_issues(client, own_issues, connection, context.config.trusts)
         vpds = {trust.vpd for trust in context.config.trusts} | {issue.vpd for issue in report.issues}
         return {vpd: describe(report, vpd) for vpd in sorted(vpds)}
 

@@ -3,7 +3,6 @@
 import asyncio
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
-from datetime import datetime
 from typing import Final
 
 from sqlalchemy import func, select
@@ -16,7 +15,6 @@ from shared.config import TrustConfig
 from shared.contracts import common
 from shared.contracts.issues import URGENT_KINDS, Issue, IssueKind
 from shared.network.service_client import ServiceClient, ServiceError
-from shared.platform.service.component import IssueReader
 
 PAGES: Final[Mapping[IssueKind, str]] = {
     IssueKind.FILE_LATE: "files",
@@ -91,22 +89,18 @@ def rank_issue(issue: Issue) -> tuple[int, int]:
 
 
 async def collect_issues(
-    client: ServiceClient,
-    own: IssueReader,
-    connection: AsyncConnection,
-    trusts: Sequence[TrustConfig],
-    now: datetime,
+    client: ServiceClient, own_issues: Sequence[Issue], connection: AsyncConnection, trusts: Sequence[TrustConfig]
 ) -> AttentionReport:
-    """Collect these trusts' issues from every service, and the console's own from ``own``."""
+    """Collect these trusts' issues from every service, and add the console's ``own_issues``."""
     vpd = trusts[0].vpd if len(trusts) == 1 else ""
     by_service = await fetch_service_issues(client, vpd) if trusts else {}
     served = {trust.vpd for trust in trusts}
     issues = [issue for reported in by_service.values() for issue in reported or () if issue.vpd in served]
-    own_issues = [issue for issue in await own(connection, trusts, now) if issue.number]
+    issues += [issue for issue in own_issues if issue.number]
     first_seen = {(row.vpd, row.what, row.code): row.since for row in await connection.execute(_SINCE)}
     current = [
         issue if issue.since else replace(issue, since=first_seen.get((issue.vpd, issue.what.value, issue.code)))
-        for issue in (*issues, *own_issues)
+        for issue in issues
     ]
     open_, acknowledged = split_acknowledged(current, await load_all(connection))
     return AttentionReport(

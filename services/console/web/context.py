@@ -78,9 +78,8 @@ class ConsoleContext:
     async def fetch_issues(self, trusts: Sequence[TrustConfig]) -> AttentionReport:
         """Query every service for the issues that currently need attention at these trusts."""
         async with self.work.reading() as connection:
-            return await collect_issues(
-                self.client, create_issue_check(self.faults), connection, trusts, self.clock.now()
-            )
+            own_issues = await create_issue_check(self.faults)(connection, trusts, self.clock.now())
+            return await collect_issues(self.client, own_issues, connection, trusts)
 
     @property
     def secure(self) -> bool:
