@@ -1,11 +1,13 @@
 """``esrbridge people erase`` and ``esrbridge people retention``."""
 
+import shlex
 from typing import TYPE_CHECKING, Annotated, Final
 
 import typer
 
 from esrbridge.commands.options import JsonOption, Now, Trust, create_target, exit_on_error, print_json, run_async
 from esrbridge.exit_codes import ATTENTION, SUCCESS
+from esrbridge.targets.address import is_url
 from shared.errors import ConfigurationError
 
 if TYPE_CHECKING:
@@ -38,8 +40,8 @@ def erase(
 ) -> None:
     """Erase a former employee, applicant or non-staff person from every service. Without --yes, only preview it.
 
-    Nothing is withdrawn from ESR or the LMS. The exit code is 1 if the person cannot be erased yet, or a service has
-    not finished.
+    Nothing is withdrawn from ESR or the LMS. The exit code is 1 if a preview finds that the person cannot be erased
+    yet, or a service has not finished. It is 2 if --yes is refused.
     """
     from shared.contracts import erasure as contract
 
@@ -141,7 +143,8 @@ def retention(
     if json_:
         print_json(report.to_json())
     else:
-        typer.echo("\n".join(_describe_retention(report)))
+        lines = [*_describe_retention(report), *_describe_unfinished(report.unfinished, target, limit)]
+        typer.echo("\n".join([*lines, "Nothing was changed."]))
     raise typer.Exit(ATTENTION if report.unfinished else SUCCESS)
 
 
@@ -157,7 +160,17 @@ def _describe_retention(report: "RetentionReport") -> list[str]:
     if report.counts["postponed"]:
         lines.append(f"Postponed: {report.counts['postponed']}")
         lines += [f"  {person_id}: {reason}" for person_id, reason in report.postponed.items()]
-    if report.unfinished:
-        services = sorted({service for services in report.unfinished.values() for service in services})
-        lines.append(f"Unfinished erasures: {len(report.unfinished)}, in {', '.join(services)}")
-    return [*lines, "Nothing was changed."]
+    return lines
+
+
+def _describe_unfinished(services_by_person: dict[str, list[str]], target: str, limit: int) -> list[str]:
+    if not services_by_person:
+        return []
+    all_services = sorted({service for services in services_by_person.values() for service in services})
+    return [
+        f"Unfinished erasures: {len(services_by_person)}, in {', '.join(all_services)}",
+        *(f"  {person_id}: {', '.join(services)}" for person_id, services in list(services_by_person.items())[:limit]),
+        "Check that these services are running and can reach the broker."
+        if is_url(target)
+        else f"To finish them, run: esrbridge once {shlex.quote(target)}",
+    ]

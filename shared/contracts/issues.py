@@ -272,7 +272,7 @@ class IssueKind(StrEnum):
     ERASURE_UNFINISHED = (
         "erasure-unfinished",
         "an erasure from an earlier day has not finished, so some of the person's data is still stored",
-        "Find which services have not finished, and check that they are running and can reach the broker.",
+        "Check that the services that have not finished are running. In a folder, the next run finishes it.",
         "runbook.md#erasureunfinished",
     )
 

@@ -195,6 +195,18 @@ async def test_erasure_reaches_everything_and_nothing_brings_the_person_back(tru
     assert {str(RECENT), "N-v-1"} <= set(await trust.query(active))
 
 
+async def test_an_interrupted_erasure_can_be_requested_again(trust):
+    assert await search_tables(trust.url, VALUES)
+    await trust.erase(MANAGER)
+    await next(job for job in trust.bridge.components["people"].jobs if job.name == "erase").run()
+
+    assert (await trust.erase(MANAGER)).unfinished
+    await trust.bridge.until_idle()
+
+    assert (await trust.client.call(erasure.GET_PROGRESS.at(VPD), person_id=str(MANAGER))).unfinished == []
+    assert await search_tables(trust.url, VALUES) == {}
+
+
 PERIODS = {"leavers_days": 62, "withdrawn_applicants_days": 7, "dead_letters_days": 7, "audit_days": 365}
 
 
