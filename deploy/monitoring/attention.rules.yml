@@ -210,7 +210,7 @@ groups:
           severity: warning
         annotations:
           summary: "Trust {{ $labels.vpd }}: people whose erasure has not finished: {{ $value }}"
-          description: "Find which services have not finished, and check that they are running and can reach the broker."
+          description: "Check that the services that have not finished are running. In a folder, the next run finishes it."
           runbook_url: docs/runbook.md#erasureunfinished
       - alert: RestrictionNotApplied
         expr: >-
