@@ -17,6 +17,12 @@ repos:
         entry: .venv/bin/lint-imports
         language: system
         pass_filenames: false
+      - id: php
+        name: php -l and phpcs
+        entry: deploy/local/lint-php
+        language: system
+        files: (\.php|^phpcs\.xml)$
+        pass_filenames: false
       - id: types
         name: mypy
         entry: .venv/bin/mypy

@@ -75,6 +75,7 @@ lint: .venv/.ready ## check style and the import contracts
 	@$(RUN)/ruff format --check .
 	@$(RUN)/ruff check .
 	@$(RUN)/lint-imports
+	@deploy/local/lint-php
 
 types: .venv/.ready ## run the type checker
 	@$(RUN)/mypy
