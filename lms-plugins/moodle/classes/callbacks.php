@@ -46,7 +46,8 @@ final class callbacks {
                 $iscurrent ? '' : get_string('takeagain', 'local_esrbridge'),
                 \html_writer::link(new \moodle_url('/local/esrbridge/index.php'), get_string('mytraining', 'local_esrbridge')),
             ];
-            $level = $iscurrent && !ledger::has_expired($record) ? \core\notification::SUCCESS : \core\notification::WARNING;
+            $isvalid = $iscurrent && !ledger::get_site_rules()->has_expired($record);
+            $level = $isvalid ? \core\notification::SUCCESS : \core\notification::WARNING;
             \core\notification::add(implode(' ', array_filter($sentences)), $level);
         }
     }

@@ -24,6 +24,9 @@ namespace local_esrbridge;
  * @license    https://www.gnu.org/copyleft/gpl.html GNU GPL v3 or later
  */
 final class clock {
+    /** @var \DateTimeZone|null The result of zone(). A property, so that tests can set it without a site. */
+    private static ?\DateTimeZone $zone = null;
+
     /**
      * Returns the first second of a day, or 0 if the text is not a valid date.
      *
@@ -100,8 +103,7 @@ final class clock {
      * @return \DateTimeZone
      */
     public static function zone(): \DateTimeZone {
-        static $zone = null;
-        return $zone ??= \core_date::get_server_timezone_object();
+        return self::$zone ??= \core_date::get_server_timezone_object();
     }
 
     /**

@@ -50,7 +50,7 @@ final class competencies {
         $last = current(self::load_ratings($ledger->userid, $competency->get('id')));
         $isours = $last && self::is_ours($last);
         $newest = $ledger->get_newest();
-        if ($newest && !ledger::has_expired($newest)) {
+        if ($newest && !$ledger->get_rules()->has_expired($newest)) {
             $note = training_page::describe($newest);
             $isnew = !$last || ($isours ? $last->note !== $note : $last->timecreated * 1000 < $newest->noticedms - 1000);
             if ($isnew && ($hascopies || ($isours && !self::is_valid_note($last)))) {

@@ -200,7 +200,7 @@ final class completions {
         $isnewest = $record->timecompleted > ($ledger->get_newest()->timecompleted ?? 0);
         return match (true) {
             $record->timecompleted > time() => 'date-in-future',
-            $isnewest && ledger::has_expired($record) => 'run-out',
+            $isnewest && $ledger->get_rules()->has_expired($record) => 'run-out',
             !$ledger->course->enablecompletion => 'completion-off',
             $enrols && !$this->enrolments->get_instance($ledger->course->id) => 'cannot-enrol',
             default => '',

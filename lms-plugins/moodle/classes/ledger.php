@@ -60,13 +60,16 @@ final class ledger {
      * @param int $userid
      * @param \stdClass $course as courses::load() returns it
      * @param array $rows
+     * @param ledger_rules|null $rules
      */
     public function __construct(
         /** @var int The user's id. */
         public readonly int $userid,
         /** @var \stdClass The course. */
         public readonly \stdClass $course,
-        array $rows = []
+        array $rows = [],
+        /** @var ledger_rules|null Rules to follow instead of the site's. */
+        private readonly ?ledger_rules $rules = null
     ) {
         foreach ($rows as $row) {
             $this->records[clock::day($row->timecompleted)] = clone $row;
@@ -85,35 +88,21 @@ final class ledger {
     }
 
     /**
-     * Returns whether a record's last valid day has passed.
+     * Returns the rules with the site's settings and the current time. Do not keep them: a task can run past midnight.
      *
-     * @param \stdClass $record
-     * @return bool
+     * @return ledger_rules
      */
-    public static function has_expired(\stdClass $record): bool {
-        return $record->timeexpires && clock::add($record->timeexpires, '1 day') <= time();
+    public static function get_site_rules(): ledger_rules {
+        return new ledger_rules(time(), courses::get_renewal_days(), (int) get_config('local_esrbridge', 'timeinstalled'));
     }
 
     /**
-     * Returns when the course is to be reset for a record, or 0 for never. That is never in the first half of its validity.
+     * Returns the rules that this ledger follows.
      *
-     * @param \stdClass $record
-     * @return int
+     * @return ledger_rules
      */
-    public static function get_reset_time(\stdClass $record): int {
-        $halfdays = max(0, intdiv($record->timeexpires - $record->timecompleted, 2 * DAYSECS));
-        $days = min(courses::get_renewal_days(), $halfdays);
-        return $record->timeexpires ? clock::add($record->timeexpires, (1 - $days) . ' day') : 0;
-    }
-
-    /**
-     * Returns whether it is time to take the course again after a record.
-     *
-     * @param \stdClass $record
-     * @return bool
-     */
-    public static function is_due(\stdClass $record): bool {
-        return $record->timeexpires && self::get_reset_time($record) <= time();
+    public function get_rules(): ledger_rules {
+        return $this->rules ?? self::get_site_rules();
     }
 
     /**
@@ -153,7 +142,7 @@ final class ledger {
     public function choose_current(): ?\stdClass {
         $newest = $this->get_newest();
         $chosen = $newest?->state === self::RESET ? $this->get_current() : $newest;
-        return $chosen && !self::is_due($chosen) ? $chosen : null;
+        return $chosen && !$this->get_rules()->is_due($chosen) ? $chosen : null;
     }
 
     /**
@@ -226,10 +215,11 @@ final class ledger {
      * @param \stdClass $record
      */
     public function update_expiry(\stdClass $record): void {
-        $wasdue = !empty($record->timeexpires) && self::is_due($record);
+        $rules = $this->get_rules();
+        $wasdue = !empty($record->timeexpires) && $rules->is_due($record);
         $periodend = $this->course->period ? clock::add($record->timecompleted, $this->course->period) : 0;
         $record->timeexpires = min(array_filter([(int) $record->timelimit, $periodend]) ?: [0]);
-        $isextended = $wasdue && !self::is_due($record) && ($record->timeexpires || $record->origin === 'bridge');
+        $isextended = $wasdue && !$rules->is_due($record) && ($record->timeexpires || $record->origin === 'bridge');
         if ($isextended && $record->state === self::RESET) {
             $record->state = self::HISTORY;
         }
@@ -254,7 +244,7 @@ final class ledger {
             $record = $this->records[$day] ?? null;
             if (!self::is_present($record)) {
                 // A person may be undoing a removal.
-                $origin = $record?->state === self::REMOVED ? $record->origin : self::guess_origin($this->timeshown);
+                $origin = $record?->state === self::REMOVED ? $record->origin : $this->get_rules()->guess_origin($this->timeshown);
                 $record = $this->add($this->create_record($this->timeshown, $origin, $record->timelimit ?? 0));
             }
             $record->state = self::CURRENT;
@@ -264,7 +254,7 @@ final class ledger {
         }
         foreach ($archived as $time) {
             if (!isset($this->records[clock::day($time)])) {
-                $this->add($this->create_record($time, self::guess_origin($time)))->state = self::RESET;
+                $this->add($this->create_record($time, $this->get_rules()->guess_origin($time)))->state = self::RESET;
             }
         }
         if ($newest = $this->get_newest()) {
@@ -300,9 +290,10 @@ final class ledger {
     private function explain_change(\stdClass $old, ?\stdClass $completion, array $archived): bool {
         $isarchived = in_array(clock::day($old->timecompleted), array_map(clock::day(...), $archived));
         $isretaken = $this->timeshown > $old->timecompleted && $completion->earned;
+        $isdue = $this->get_rules()->is_due($old);
         if ($this->timeshown && !$isarchived && !$isretaken && $completion->id == $old->completionid) {
             $this->move($old, $this->timeshown);
-        } else if ($this->timeshown || $isarchived || self::is_due($old) || ($old->earned && empty($completion->hascriteria))) {
+        } else if ($this->timeshown || $isarchived || $isdue || ($old->earned && empty($completion->hascriteria))) {
             // Every tool that resets a course deletes the criteria that were met, or Moodle would complete it again.
             $old->state = self::RESET;
         } else {
@@ -310,17 +301,5 @@ final class ledger {
             return true;
         }
         return false;
-    }
-
-    /**
-     * Returns the origin of a completion that is new to the ledger.
-     *
-     * The bridge writes midnight, so an earlier installation of this plugin may have written a completion at that time.
-     *
-     * @param int $time
-     * @return string
-     */
-    private static function guess_origin(int $time): string {
-        return $time < get_config('local_esrbridge', 'timeinstalled') && $time === clock::add($time, '0 day') ? '' : 'lms';
     }
 }

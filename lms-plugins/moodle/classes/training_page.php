@@ -71,7 +71,7 @@ final class training_page {
         if (!$record->timeexpires) {
             return $text;
         }
-        $name = ledger::has_expired($record) ? 'expiredon' : 'validuntil';
+        $name = ledger::get_site_rules()->has_expired($record) ? 'expiredon' : 'validuntil';
         return "$text " . get_string($name, 'local_esrbridge', clock::display($record->timeexpires));
     }
 
@@ -120,7 +120,7 @@ final class training_page {
     private static function name_status(ledger $ledger, \stdClass $record): string {
         return match (true) {
             $record !== $ledger->get_newest() && $record->state !== ledger::CURRENT => 'statusearlier',
-            ledger::has_expired($record) => 'statusexpired',
+            ledger::get_site_rules()->has_expired($record) => 'statusexpired',
             $record->state === ledger::CURRENT => 'statuscomplete',
             default => 'statusdue',
         };

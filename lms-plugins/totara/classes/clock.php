@@ -10,6 +10,9 @@ defined('MOODLE_INTERNAL') || die();
  */
 final class clock {
 
+    /** @var \DateTimeZone|null the result of zone(); a property, so that tests can set it without a site */
+    private static $zone = null;
+
     /**
      * Returns the first second of a day in the site's time zone, or 0 if the text is not a valid date.
      */
@@ -39,8 +42,7 @@ final class clock {
     }
 
     public static function zone(): \DateTimeZone {
-        static $zone = null;
-        return $zone = $zone ?? \core_date::get_server_timezone_object();
+        return self::$zone = self::$zone ?? \core_date::get_server_timezone_object();
     }
 
     private static function at(int $time): \DateTime {
