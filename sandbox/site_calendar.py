@@ -21,10 +21,17 @@ class SiteCalendar:
 
     def to_midnight(self, day: str) -> int:
         """Return the first second of an ISO day, or 0 if it is not a valid date."""
-        try:
-            return int(datetime.combine(date.fromisoformat(day), time(), ZoneInfo(self.zone)).timestamp())
-        except ValueError:
+        if not is_day(day):
             return 0
+        return int(datetime.combine(date.fromisoformat(day), time(), ZoneInfo(self.zone)).timestamp())
+
+
+def is_day(text: str) -> bool:
+    """Whether a text is a valid date as YYYY-MM-DD. The plugins accept none of ISO 8601's other forms."""
+    try:
+        return date.fromisoformat(text).isoformat() == text
+    except ValueError:
+        return False
 
 
 @lru_cache(maxsize=20_000)

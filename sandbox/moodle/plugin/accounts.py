@@ -8,6 +8,7 @@ from sandbox.moodle import mail, params
 from sandbox.moodle.accounts import MAX_LENGTHS, is_email, is_email_taken, save_user
 from sandbox.moodle.plugin.context import Context, build_outcome, refuse
 from sandbox.moodle.plugin.links import check_key, store_link
+from sandbox.site_calendar import is_day
 from shared.common.json_types import Json
 
 _COLUMNS: Final = ("username", "firstname", "middlename", "lastname", "email", "auth")
@@ -115,6 +116,8 @@ def _find_field_changes(context: Context, user_id: int, values: list[Json]) -> t
         ).fetchone()
         if not field:
             return {}, "field-unknown"
+        if field["datatype"] == "datetime" and value and not is_day(value):
+            return {}, "date-invalid"
         empty = "0" if field["datatype"] in ("datetime", "checkbox") else ""
         data = str(context.calendar.to_midnight(value)) if field["datatype"] == "datetime" else value or empty
         if data != (field["value"] or empty):

@@ -9,6 +9,7 @@ from sandbox.moodle.plugin import competencies
 from sandbox.moodle.plugin.comparison import apply_ledger, compare_users
 from sandbox.moodle.plugin.context import Context, build_outcome, refuse
 from sandbox.moodle.plugin.ledger import CURRENT, RESET, WITHDRAWN, Ledger, Record
+from sandbox.site_calendar import is_day
 from shared.common.json_types import Json
 
 _MAX_REFERENCE_LENGTH: Final = 255
@@ -72,11 +73,15 @@ def _run_rows(
         user_id, course = users[row["user"]], context.courses_by_idnumber.get(row["course"])
         if isinstance(user_id, str):
             outcomes.append(refuse(user_id))
-        elif not course or context.calendar.to_midnight(row["completed"]) <= 0:
+        elif not course or not _has_valid_dates(context, row):
             outcomes.append(refuse("date-invalid" if course else "unknown-certification"))
         else:
             outcomes.append(write(ledgers[user_id].setdefault(course.id, Ledger(context, user_id, course)), row))
     return outcomes
+
+
+def _has_valid_dates(context: Context, row: Json) -> bool:
+    return context.calendar.to_midnight(row["completed"]) > 0 and (not row.get("expires") or is_day(row["expires"]))
 
 
 def _record_day(ledger: Ledger, row: Json, *, enrolled: set[tuple[int, int]], is_preview: bool) -> Json:

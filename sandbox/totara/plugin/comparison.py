@@ -78,10 +78,14 @@ class Comparison:
             days[day]["noticed"] = time.time_ns()
         present = {day: old for day, old in stored.items() if old["state"] == PRESENT}
         missing = {day: old for day, old in present.items() if day not in observed}
-        edits = self._find_edits(key, present, {day: days[day] for day in added}) if missing else {}
+        # The bridge's own change is never half of a person's edit.
+        bridge_day = change.day if change else ""
+        removed = {day: old for day, old in missing.items() if day != bridge_day}
+        entered = {day: days[day] for day in added if day != bridge_day}
+        edits = self._find_edits(key, present, removed, entered) if removed else {}
         for day, old in missing.items():
             # The site's clock may be a test's fixed one, which could not order removals and cursors.
-            days[day] |= {"state": WITHDRAWN if change and change.day == day else REMOVED, "noticed": time.time_ns()}
+            days[day] |= {"state": REMOVED if day in removed else WITHDRAWN, "noticed": time.time_ns()}
             if day in edits:
                 days[edits[day]] |= {"origin": old["origin"], "replaces": day}
             elif days[day]["state"] == REMOVED and self._has_lapsed(old, records):
@@ -103,15 +107,16 @@ class Comparison:
                     day["historyid"] = row["id"]
         return days
 
-    def _find_edits(self, key: Json, present: Days, added: Days) -> dict[str, str]:
-        """Return the added days that are edits, by the stored day that each had before."""
-        by_history_id = {old["historyid"]: day for day, old in present.items() if old["historyid"]}
+    def _find_edits(self, key: Json, present: Days, removed: Days, added: Days) -> dict[str, str]:
+        """Return the added days that are edits, by the removed day that each had before."""
+        by_history_id = {old["historyid"]: day for day, old in removed.items() if old["historyid"]}
         edits = {
             by_history_id[new["historyid"]]: day for day, new in added.items() if new["historyid"] in by_history_id
         }
         earlier_days = self._read_log(key)
         for day in [day for day in added if day not in edits.values()]:
-            if old_day := next((earlier for earlier in earlier_days.get(day, ()) if earlier in present), ""):
+            old_day = next((earlier for earlier in earlier_days.get(day, ()) if earlier in present), "")
+            if old_day in removed:
                 edits.setdefault(old_day, day)
         return edits
 

@@ -49,6 +49,7 @@ async def writer(site):
         ({"fields": (ProfileField("accounttype", "BANK", "menu"),)}, "menu-value-unknown"),
         ({"fields": (ProfileField("volunteer", "yes", "checkbox"),)}, "checkbox-invalid"),
         ({"fields": (ProfileField("dob", "1899-12-31", "date"),)}, "field-not-kept"),
+        ({"fields": (ProfileField("dob", "1980-02-30", "date"),)}, "date-invalid"),
     ],
 )
 async def test_refused_account_has_a_code_and_does_not_stop_the_next(site, writer, changes, code):
@@ -88,6 +89,7 @@ async def test_shared_idnumber_is_refused_until_one_account_is_linked(site, writ
         ({"certification": "UNTRACKED"}, "completion-off"),
         ({"certification": "CLOSED"}, "cannot-enrol"),
         ({"completed_on": "2026-02-30"}, "date-invalid"),
+        ({"expires_on": "2027-02-30"}, "date-invalid"),
         ({"completed_on": "2026-11-23"}, "date-in-future"),
         ({"expires_on": "2026-11-21"}, "run-out"),
         ({"completed_on": "2025-11-21", "expires_on": ""}, "run-out"),
