@@ -37,6 +37,7 @@ drill: .venv/.ready ## create five practice incidents and a task sheet for an op
 # A program that cannot be installed does not stop the run: pytest lists the skipped tests, or fails them in CI.
 test: .venv/.ready ## run the main tests: unit, service, end to end on RabbitMQ and PostgreSQL, one browser journey
 	@deploy/local/need-browser || true
+	@deploy/local/need-server phpunit phpunit PHPUnit || true
 	@$(PYTEST) -m "not system" $(ARGS) $(ON_FAILURE)
 
 test-system: .venv/.ready ## run the system tests: process kills, the cluster, soak tests, SFTP, LDAP, PgBouncer, all browser tests
