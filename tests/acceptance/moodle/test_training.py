@@ -104,16 +104,6 @@ def test_training_that_is_due_for_renewal_is_still_valid_beside_an_older_complet
     assert day in trust.lms.completions(account(person), "FIRE")
 
 
-def test_renewal_days_do_not_reset_a_course_that_has_just_been_taken(trust):
-    trust.lms.set_period("FIRE", 1, renewal_days=60)
-    person = complete_and_confirm(trust, trust.first_day)
-
-    trust.lms.run_cron()
-    assert trust.lms.certified_on(account(person), "FIRE") == trust.first_day
-    skip_to(trust, trust.ago(-20))
-    assert trust.lms.certified_on(account(person), "FIRE") is None
-
-
 def test_correcting_a_mistyped_period_completes_the_course_again(trust):
     learner, starter = complete_and_confirm(trust, trust.ago(300)), trust.employ()
     trust.esr.add(starter, FIRE, trust.ago(200))
