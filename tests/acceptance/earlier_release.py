@@ -3,23 +3,19 @@
 Each was recorded by running that release: ``python -m tests.acceptance.earlier_release ITS_ESRBRIDGE STORY``.
 """
 
-import gzip
 import json
-import sqlite3
 import subprocess
 import sys
 import tempfile
-from contextlib import closing
 from datetime import datetime, timedelta
 from pathlib import Path
 
 import asyncpg
 
-from esrbridge.local.wheel import programs_for
 from tests.acceptance.trust import FIRE, LOCAL, SAFEGUARDING, Trust, account, open_trust
+from tests.released.recordings import dump_database, dump_simulator, load_simulator, read_recording, write_recording
 from tests.support.embedded import keep_database_running
 
-RECORDINGS = Path(__file__).parents[1] / "released" / "format-2"
 SIMULATORS = ("esr.sqlite", "totara.sqlite")
 
 ECHOED, ECHOED_UNREAD, DELETED, ORDINARY, CORRECTED = (f"900000{number}" for number in range(1, 6))
@@ -89,26 +85,15 @@ def load_simulators(trust: Trust, story: str) -> None:
     recording = _read_recording(story)
     trust.clock.set(datetime.fromisoformat(recording["now"]))
     for name in SIMULATORS:
-        with closing(sqlite3.connect(trust.folder.parent / name)) as database, database:
-            for table, rows in recording[name].items():
-                database.execute(f'delete from "{table}"')
-                for row in rows:
-                    columns, marks = ", ".join(f'"{column}"' for column in row), ", ".join("?" * len(row))
-                    database.execute(f'insert into "{table}" ({columns}) values ({marks})', list(row.values()))
+        load_simulator(trust.folder.parent / name, recording[name])
 
 
 def _read_recording(story: str):
-    return json.loads(gzip.decompress((RECORDINGS / f"{story}.json.gz").read_bytes()))
+    return json.loads(read_recording("format-2", f"{story}.json"))
 
 
 def _dump_simulator(path: Path):
-    with closing(sqlite3.connect(path)) as database:
-        database.row_factory = sqlite3.Row
-        names = [row[0] for row in database.execute("select name from sqlite_master where type = 'table'")]
-        skipped = ("outgoing", "sent")  # copies of ESR's files
-        tables = {
-            name: list(map(dict, database.execute(f'select * from "{name}"'))) for name in names if name not in skipped
-        }
+    tables = dump_simulator(path)
     for name in ("plugin_day", "plugin_status"):  # that release's plugin did not note what it wrote
         for row in tables.get(name, ()):
             row["origin"] = ""
@@ -116,8 +101,6 @@ def _dump_simulator(path: Path):
 
 
 def _record(program: str, story: str) -> None:
-    from tests.released.record import as_fixture  # noqa: PLC0415 - importing it starts recording all SQL
-
     with tempfile.TemporaryDirectory() as place:
         folder = Path(place)
         folder.chmod(0o755)
@@ -129,11 +112,9 @@ def _record(program: str, story: str) -> None:
 
             trust.run = run_earlier_release
             STORIES[story](trust)
-            pg_dump = programs_for(trust.folder / "state" / "postgres" / "pgdata") / "pg_dump"
-            dump = subprocess.check_output([pg_dump, server.url, "--inserts", "--rows-per-insert=500", "--no-owner"])
             recording = {name: _dump_simulator(folder / name) for name in SIMULATORS}
-            recording |= {"bridge": as_fixture(dump.decode()), "now": trust.clock.now().isoformat()}
-    (RECORDINGS / f"{story}.json.gz").write_bytes(gzip.compress(json.dumps(recording).encode(), mtime=0))
+            recording |= {"bridge": dump_database(trust.folder, server.url), "now": trust.clock.now().isoformat()}
+    write_recording("format-2", f"{story}.json", json.dumps(recording))
 
 
 if __name__ == "__main__":

@@ -1,54 +1,70 @@
-"""Keep a release for the tests of later ones: ``python -m tests.released.record VERSION``."""
+"""Record a release for the tests of later ones: ``python -m tests.released.record VERSION``."""
 
-import gzip
+import argparse
 import json
 import os
 import re
 import subprocess
 import sys
 import tempfile
+from collections.abc import Iterable
 from pathlib import Path
 
-from esrbridge.local import postgres
-from esrbridge.local.wheel import programs_for
-from shared.db.releases import SERVICES
+from tests.acceptance.trust import open_trust
+from tests.released.folder import dump_folder, open_released_folder
+from tests.released.interface import ROOT, add_offered_names, describe_interface
 from tests.released.recorder import FOLDER
+from tests.released.recordings import dump_database, write_recording
+from tests.released.story import list_read_commands, run_story
+from tests.support.databases import tune_for_tests
+from tests.support.embedded import keep_database_running
 
-HERE = Path(__file__).parent
 TESTS = ("tests/e2e/test_loop_embedded.py", "tests/e2e/test_file_lifecycle.py", "tests/service", "tests/integration/db")
-
-_ROLE = "DO $$ BEGIN CREATE ROLE {} NOSUPERUSER NOBYPASSRLS NOINHERIT; EXCEPTION WHEN duplicate_object THEN END $$;\n"
-
-
-def database(folder: Path) -> str:
-    """Return the tables and rows after the demo's three nights, as SQL that any PostgreSQL of today reads."""
-    subprocess.run([Path(sys.executable).parent / "esrbridge", "demo", folder, "--people", "15"], check=True)
-    data = folder / "state" / "postgres"
-    with postgres(data, prefer_wheel=True) as server:
-        program = programs_for(data / "pgdata") / "pg_dump"
-        options = ["--inserts", "--rows-per-insert=500", "--no-owner"]
-        dump = subprocess.run([program, server.url, *options], capture_output=True, text=True, check=True).stdout
-    return as_fixture(dump)
+PARTS = ("interface", "folder", "outputs", "statements")
 
 
-def as_fixture(dump: str) -> str:
-    """Make the roles that the rights speak of, and leave out what only psql or the newest PostgreSQL understands."""
-    roles = "".join(
-        _ROLE.format(f"esrbridge_{service}{kind}") for service in SERVICES for kind in (" LOGIN", "_reader NOLOGIN")
-    )
-    return roles + re.sub(r"^(\\|--|SET transaction_timeout).*\n|^\n", "", dump, flags=re.MULTILINE)
+def record_interface(release: str) -> None:
+    # One entry a line, so that two releases can be compared with zdiff.
+    lines = (f"{json.dumps(path)}: {json.dumps(entry)}" for path, entry in describe_interface().items())
+    write_recording(release, "interface.json", "{\n" + ",\n".join(lines) + "\n}\n")
+    add_offered_names()
 
 
-def statements(folder: Path) -> str:
-    """Return what the services say to their database in the tests, each statement on a line with its service."""
-    folder.mkdir()
-    command = [sys.executable, "-m", "pytest", "-p", "tests.released.recorder", "-n", "2", "--dist", "loadfile", *TESTS]
-    subprocess.run(command, check=True, env=os.environ | {FOLDER: str(folder)})
-    return told(line for file in folder.iterdir() for line in file.read_text().splitlines())
+def record_folder(release: str, place: Path) -> None:
+    """Run the story, and store the folder that it leaves."""
+    with open_trust(place, simulated=True) as trust, keep_database_running(trust.folder) as server:
+        tune_for_tests(server.url)
+        trusts = [trust, trust.add_trust("902"), trust.add_trust("903")]
+        names = run_story(*trusts)
+        database = dump_database(trust.folder, server.url)
+        folder = json.dumps(dump_folder(trusts) | {"names": names})
+    _write_portable(release, "database.sql", database, place)
+    _write_portable(release, "folder.json", folder, place)
 
 
-def told(lines) -> str:
-    """Sort them, and leave out settings, which are no statements about tables."""
+def record_outputs(release: str, place: Path) -> None:
+    """Store what commands print on the stored folder, opened just as the tests open it."""
+    with open_released_folder(release, place) as folder:
+        outputs = {"status": folder.read_status(), "night": folder.run_night()}
+        outputs["reads"] = {command: folder.run(command) for command in list_read_commands(folder.names)}
+    _write_portable(release, "outputs.json", json.dumps(outputs).replace(str(folder.path), "FOLDER"), place)
+
+
+def record_statements(release: str, folder: Path | None, place: Path) -> None:
+    """Store the statements that the plugin wrote to ``folder``. Without one, run the tests to collect them."""
+    if folder is None:
+        folder = place
+        options = ["-p", "tests.released.recorder", "-n", "2", "--dist", "loadfile"]
+        options += ["--ignore", "tests/integration/db/test_releases.py"]  # it needs the file that is being made
+        environment = os.environ | {FOLDER: str(folder)}
+        subprocess.run([sys.executable, "-m", "pytest", *options, *TESTS], check=True, env=environment)
+    statements = select_statements(line for file in folder.glob("*.jsonl") for line in file.read_text().splitlines())
+    assert statements, f"{folder} holds no statements"
+    write_recording(release, "statements.jsonl", statements)
+
+
+def select_statements(lines: Iterable[str]) -> str:
+    """Sort the plugin's lines, and leave out settings, which are no statements about tables."""
     return "".join(
         f"{line}\n"
         for line in sorted(set(lines))
@@ -56,12 +72,30 @@ def told(lines) -> str:
     )
 
 
-def keep(version: str, name: str, content: str) -> None:
-    (HERE / version).mkdir(exist_ok=True)
-    (HERE / version / name).write_bytes(gzip.compress(content.encode(), mtime=0))
+def _write_portable(release: str, name: str, content: str, place: Path) -> None:
+    for path in (place, ROOT):
+        assert str(path) not in content, f"{name} names the path {path}"
+    write_recording(release, name, content)
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(prog="python -m tests.released.record")
+    parser.add_argument("version")
+    parser.add_argument("--only", nargs="+", choices=PARTS, default=PARTS, help="record only these parts")
+    parser.add_argument("--statements-from", type=Path, help="the folder that the plugin has already written to")
+    arguments = parser.parse_args()
+    os.environ["LOGNAME"] = "operator"  # the audit trail names whoever runs a command
+    recorders = {
+        "interface": lambda release, _: record_interface(release),
+        "folder": record_folder,
+        "outputs": record_outputs,
+        "statements": lambda release, place: record_statements(release, arguments.statements_from, place),
+    }
+    for part in filter(arguments.only.__contains__, PARTS):
+        with tempfile.TemporaryDirectory() as place:
+            Path(place).chmod(0o755)  # under root, PostgreSQL runs as another user
+            recorders[part](arguments.version, Path(place))
 
 
 if __name__ == "__main__":
-    with tempfile.TemporaryDirectory() as place:
-        keep(sys.argv[1], "database.sql.gz", database(Path(place) / "demo"))
-        keep(sys.argv[1], "statements.jsonl.gz", statements(Path(place) / "statements"))
+    main()

@@ -14,7 +14,10 @@ FOLDER = "ESRBRIDGE_TEST_STATEMENTS"
 _seen: set[tuple[str, str]] = set()
 
 
-@event.listens_for(Engine, "before_cursor_execute")
+def pytest_configure() -> None:
+    event.listen(Engine, "before_cursor_execute", _write_down)
+
+
 def _write_down(connection: Connection, _: Any, statement: str, *__: Any) -> None:
     service = (connection.engine.url.username or "").removeprefix("esrbridge_")
     if service != connection.engine.url.username and (service, statement) not in _seen:
