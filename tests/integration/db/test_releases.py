@@ -1,12 +1,11 @@
 """Compatibility between releases, using the dumps and statements in ``tests/released``.
 
-The last release must work on the newest tables, and the newest code on every release's data.
+Every release must work on the newest tables, and the newest code on every release's data.
 """
 
-import gzip
 import json
 import re
-from collections import defaultdict
+from collections import Counter, defaultdict
 from collections.abc import Mapping
 from datetime import date, datetime
 from pathlib import Path
@@ -15,7 +14,6 @@ from typing import Any
 import asyncpg
 import pytest
 from rich.console import Console
-from sqlalchemy import text
 
 from esrbridge.demo.scenario import LMS_STATE
 from esrbridge.folder import STATE
@@ -25,15 +23,12 @@ from esrbridge.once import run_once
 from esrbridge.simulation import trust_section, write_config
 from shared.db.engine import make_engine
 from shared.db.migrate import migrate
-from shared.db.releases import SERVICES
+from shared.db.releases import MIGRATION_PACKAGES
 from tests.e2e import feed
 from tests.integration.db.test_migrations import every_catalogue
+from tests.released.recordings import list_releases, read_recording
 
-RELEASED = Path(__file__).parents[2] / "released"
-RELEASES = sorted(
-    (dump.parent.name for dump in RELEASED.glob("*/database.sql.gz")),
-    key=lambda version: [int(part) for part in version.split(".")],
-)
+RELEASES = list_releases("database.sql")
 LAST = RELEASES[-1]
 each_release = pytest.mark.parametrize("release", RELEASES)
 
@@ -42,17 +37,38 @@ async def load(url: str, release: str) -> None:
     """Fill an empty database with what a release stored."""
     connection = await asyncpg.connect(url)
     try:
-        await connection.execute(gzip.decompress((RELEASED / release / "database.sql.gz").read_bytes()).decode())
+        await connection.execute(read_recording(release, "database.sql"))
     finally:
         await connection.close()
 
 
-def test_first_release_snapshot_exists() -> None:
-    assert (RELEASED / "0.1.0" / "database.sql.gz").exists()
-    assert (RELEASED / "0.1.0" / "statements.jsonl.gz").exists()
+def test_no_recording_is_missing() -> None:
+    assert RELEASES[:2] == ["0.1.0", "0.2.0"]
+    assert list_releases("statements.jsonl") == RELEASES
+    for name in ("folder.json", "outputs.json", "interface.json"):
+        assert list_releases(name) == RELEASES[1:]
 
 
 # --- the newest code on what a release stored -------------------------------------------------------------------
+
+
+_TABLES = """
+SELECT format('%I.%I', table_schema, table_name) AS name, string_agg(quote_ident(column_name), ', ') AS columns
+FROM information_schema.columns JOIN information_schema.tables USING (table_schema, table_name)
+WHERE table_schema = ANY($1) AND table_name <> 'alembic_version' AND table_type = 'BASE TABLE' GROUP BY 1
+"""
+
+
+async def read_rows(url: str, tables: list[Any]) -> dict[str, Counter[str]]:
+    """Return each table's rows, with only the columns that ``tables`` names."""
+    connection = await asyncpg.connect(url)
+    try:
+        return {
+            name: Counter(row[0] for row in await connection.fetch(f"SELECT ROW({columns})::text FROM {name}"))
+            for name, columns in tables
+        }
+    finally:
+        await connection.close()
 
 
 @each_release
@@ -60,28 +76,28 @@ async def test_released_database_migrates_and_keeps_its_rows(
     release: str, empty_database: str, database: str, passwords: Mapping[str, str]
 ) -> None:
     await load(empty_database, release)
+    tables = await rows_of(empty_database, _TABLES)
+    before = await read_rows(empty_database, tables)
     old, new = make_engine(empty_database, name="test"), make_engine(database, name="test")
-    count = text("SELECT (SELECT count(*) FROM people.facts), (SELECT count(*) FROM outbound.items)")
-    async with old.connect() as connection:
-        before = (await connection.execute(count)).one()
     await migrate(old, passwords)
     assert await every_catalogue(old) == await every_catalogue(new)
-    async with old.connect() as connection:
-        assert (await connection.execute(count)).one() == before
-    assert min(before) > 0
     await old.dispose()
     await new.dispose()
+    after = await read_rows(empty_database, tables)
+    assert {name: lost for name, rows in before.items() if (lost := rows - after[name])} == {}
+    for name in ("people.facts", "outbound.items"):
+        assert after[name].total() == before[name].total() > 0
 
 
-@each_release
 @pytest.mark.usefixtures("without_template")
-async def test_next_night_continues_from_a_released_database(release: str, tmp_path: Path) -> None:
+async def test_next_night_continues_from_the_first_release(tmp_path: Path) -> None:
+    """Later releases have a whole folder, which ``tests/acceptance/test_released_folder.py`` opens."""
     write_config(
         tmp_path, [trust_section("999", "Example") | {"lms": {"driver": "sandbox", "url": IN_PROCESS + LMS_STATE}}]
     )
     (tmp_path / STATE).mkdir()
     with postgres(tmp_path / STATE / "postgres", prefer_wheel=True) as server:
-        await load(server.url, release)
+        await load(server.url, "0.1.0")
     inbox = tmp_path / "999" / "from-esr"
     inbox.mkdir(parents=True, exist_ok=True)
     day = date(2026, 3, 5)
@@ -93,7 +109,7 @@ async def test_next_night_continues_from_a_released_database(release: str, tmp_p
     assert all(file["adds_up"] for file in trust["files"])
 
 
-# --- the last release on the newest tables ------------------------------------------------------------------------
+# --- each release on the newest tables ----------------------------------------------------------------------------
 
 
 async def rejected_statements(url: str, release: str) -> list[str]:
@@ -101,7 +117,7 @@ async def rejected_statements(url: str, release: str) -> list[str]:
     errors = []
     connection = await asyncpg.connect(url)
     await connection.execute("SET plan_cache_mode = force_generic_plan")
-    for line in gzip.decompress((RELEASED / release / "statements.jsonl.gz").read_bytes()).decode().splitlines():
+    for line in read_recording(release, "statements.jsonl").splitlines():
         service, statement = json.loads(line)
         values = ", ".join(["NULL"] * max((int(number) for number in re.findall(r"\$(\d+)", statement)), default=0))
         transaction = connection.transaction()
@@ -118,8 +134,9 @@ async def rejected_statements(url: str, release: str) -> list[str]:
     return errors
 
 
-async def test_newest_tables_accept_every_statement_of_the_last_release(database: str) -> None:
-    assert await rejected_statements(database, LAST) == []
+@each_release
+async def test_newest_tables_accept_every_statement_of_a_release(release: str, database: str) -> None:
+    assert await rejected_statements(database, release) == []
 
 
 async def test_dropping_a_column_that_the_last_release_uses_is_detected(database: str) -> None:
@@ -136,23 +153,34 @@ FROM information_schema.columns WHERE table_schema = ANY($1) AND table_name <> '
 """
 _RULES = """
 SELECT CAST(conrelid AS regclass)::text AS on_table, pg_get_constraintdef(oid) AS rule FROM pg_constraint
-WHERE contype <> 'n' AND connamespace = ANY(CAST($1 AS regnamespace[]))
+WHERE contype <> 'n' AND connamespace = ANY(SELECT oid FROM pg_namespace WHERE nspname = ANY($1))
 UNION
 SELECT CAST(indrelid AS regclass)::text, regexp_replace(pg_get_indexdef(indexrelid), 'INDEX \\S+', '')
-FROM pg_index JOIN pg_class c ON c.oid = indrelid WHERE indisunique AND c.relnamespace = ANY(CAST($1 AS regnamespace[]))
+FROM pg_index JOIN pg_class c ON c.oid = indrelid
+WHERE indisunique AND c.relnamespace = ANY(SELECT oid FROM pg_namespace WHERE nspname = ANY($1))
 """
 
 
 async def rows_of(url: str, query: str) -> list[Any]:
     connection = await asyncpg.connect(url)
     try:
-        return list(await connection.fetch(query, list(SERVICES)))
+        return list(await connection.fetch(query, list(MIGRATION_PACKAGES)))
     finally:
         await connection.close()
 
 
-async def test_a_row_that_the_last_release_writes_breaks_no_newer_rule(empty_database: str, database: str) -> None:
-    await load(empty_database, LAST)
+HARMLESS_RULES = {
+    # That release leaves the new column entry_id NULL, and NULLs never conflict in a unique index.
+    "0.1.0": {("console.deeds", "CREATE UNIQUE  ON console.deeds USING btree (vpd, entry_id)")},
+}
+"""The newer constraints and unique indexes that a release's rows cannot break."""
+
+
+@each_release
+async def test_a_row_that_a_release_writes_breaks_no_newer_rule(
+    release: str, empty_database: str, database: str
+) -> None:
+    await load(empty_database, release)
     columns: dict[tuple[str, str], dict[str, Any]] = defaultdict(dict)
     for row in await rows_of(empty_database, _COLUMNS):
         columns[row["table_schema"], row["table_name"]][row["column_name"]] = row
@@ -168,6 +196,4 @@ async def test_a_row_that_the_last_release_writes_breaks_no_newer_rule(empty_dat
     old_rules = {tuple(row) for row in await rows_of(empty_database, _RULES)}
     old_tables = {f"{schema}.{table}" for schema, table in columns}
     new_rules = {tuple(row) for row in await rows_of(database, _RULES) if row["on_table"] in old_tables}
-    # The last release leaves the new column entry_id NULL, and NULLs never conflict in a unique index.
-    assert "entry_id" not in columns["console", "deeds"]
-    assert new_rules - old_rules == {("console.deeds", "CREATE UNIQUE  ON console.deeds USING btree (vpd, entry_id)")}
+    assert new_rules - old_rules == HARMLESS_RULES.get(release, set())

@@ -1,0 +1,95 @@
+"""A folder that a release left behind reads as it did, and its next night does nothing that nobody asked for."""
+
+import json
+from types import SimpleNamespace
+
+import pytest
+
+from tests.released.folder import open_released_folder
+from tests.released.recordings import list_releases, read_recording
+
+HELD = {
+    "dead-letters", "differences", "duplicates", "esr-withdrawals", "file-held", "lms-withdrawals", "matches",
+    "repairs", "restriction", "suspensions",
+}  # fmt: skip
+"""The kinds of issue that every recorded folder has waiting for a decision."""
+
+
+@pytest.fixture(scope="module", params=list_releases("folder.json"))
+def upgrade(request, tmp_path_factory):
+    """Open the folder once and run its next night. ``recorded`` is what the release itself printed."""
+    recorded = json.loads(read_recording(request.param, "outputs.json"))
+    with open_released_folder(request.param, tmp_path_factory.mktemp("released")) as folder:
+        before = SimpleNamespace(lms=folder.read_lms(), files=folder.read_files_for_esr())
+        status, night = folder.read_status(), folder.run_night()
+        after = SimpleNamespace(lms=folder.read_lms(), files=folder.read_files_for_esr())
+        yield SimpleNamespace(folder=folder, recorded=recorded, status=status, night=night, before=before, after=after)
+
+
+def list_keys(value, path=""):
+    """Return the path and type of every value. Nulls have no type, and a list's items share one path."""
+    kind = "number" if type(value) in (int, float) else type(value).__name__
+    keys = {path} | (set() if value is None else {f"{path}: {kind}"})
+    if isinstance(value, dict):
+        return keys.union(*(list_keys(item, f"{path}.{key}") for key, item in value.items()))
+    if isinstance(value, list):
+        return keys.union(*(list_keys(item, f"{path}[]") for item in value))
+    return keys
+
+
+def find_differences(recorded, current):
+    changed_exit = [f"exit code {current['exit']}"] if current["exit"] != recorded["exit"] else []
+    return changed_exit + sorted(list_keys(recorded["json"]) - list_keys(current["json"]))
+
+
+def count_issues(output):
+    return {
+        (vpd, state, issue["what"], issue["code"]): issue["number"]
+        for vpd, trust in output["json"]["trusts"].items()
+        for state in ("needs_somebody", "acknowledged")
+        for issue in trust[state]
+    }
+
+
+def test_reports_have_the_recorded_keys_and_exit_codes(upgrade):
+    assert find_differences(upgrade.recorded["status"], upgrade.status) == []
+    assert find_differences(upgrade.recorded["night"], upgrade.night) == []
+
+
+def test_read_commands_print_the_recorded_keys_and_exit_codes(upgrade):
+    reads = upgrade.recorded["reads"]
+    differences = {command: find_differences(output, upgrade.folder.run(command)) for command, output in reads.items()}
+    assert {command: lost for command, lost in differences.items() if lost} == {}
+
+
+def test_next_night_changes_nothing_in_the_lms(upgrade):
+    assert upgrade.night["json"]["waiting_for"] == ""
+    assert upgrade.after.lms == upgrade.before.lms
+
+
+def test_next_night_sends_esr_only_the_confirmations_of_its_files(upgrade):
+    new_files = dict(upgrade.after.files.items() - upgrade.before.files.items())
+    assert [name for name in new_files if "_CTC_" not in name] == []
+
+
+def test_what_was_held_stays_held(upgrade):
+    stored = count_issues(upgrade.recorded["status"])
+    assert {what for _, _, what, _ in stored} >= HELD
+    assert count_issues(upgrade.status).items() >= stored.items()
+    issues = count_issues(upgrade.night)
+    assert issues.items() >= count_issues(upgrade.recorded["night"]).items()
+    assert {what for _, _, what, _ in issues} >= HELD
+
+
+def test_next_night_continues_the_files_and_completions(upgrade):
+    def summarise(output):
+        return {
+            vpd: (
+                {file["name"]: file["status"] for file in trust["files"]},
+                {state: number for state, number in trust["completions"].items() if number},
+            )
+            for vpd, trust in output["json"]["trusts"].items()
+        }
+
+    assert summarise(upgrade.night) == summarise(upgrade.recorded["night"])
+    assert summarise(upgrade.night) != summarise(upgrade.status)

@@ -1,0 +1,54 @@
+"""The commands, routes, messages, settings, codes and metrics of every release still exist: docs/compatibility.md."""
+
+import json
+
+import pytest
+
+from tests.released.interface import BOTH, INPUT, OUTPUT, SEPARATOR, describe_interface, describe_schema, find_breaks
+from tests.released.recordings import list_releases, read_recording
+
+TEXT, NUMBER = {"type": "string"}, {"type": "integer"}
+NULLABLE_TEXT = {"anyOf": [TEXT, {"type": "null"}]}
+
+
+@pytest.fixture(scope="module")
+def interface():
+    return describe_interface()
+
+
+@pytest.mark.parametrize("release", list_releases("interface.json"))
+def test_interface_still_contains_that_of_a_release(release, interface):
+    assert find_breaks(json.loads(read_recording(release, "interface.json")), interface) == []
+
+
+def build_object(*required, **properties):
+    return {"type": "object", "properties": properties, "required": required}
+
+
+@pytest.mark.parametrize(
+    ("old", "new", "broken"),
+    [
+        pytest.param(build_object(a=TEXT), build_object(a=TEXT, b=TEXT), [], id="added"),
+        pytest.param(build_object(a=TEXT), build_object(b=TEXT), [INPUT, OUTPUT], id="renamed"),
+        pytest.param(build_object(a=TEXT), build_object(a=NUMBER), [INPUT, OUTPUT], id="retyped"),
+        pytest.param(build_object(a=TEXT), build_object("a", a=TEXT), [INPUT], id="now required"),
+        pytest.param(build_object(), build_object("a", a=TEXT), [INPUT], id="new and required"),
+        pytest.param(build_object(), build_object(a=build_object("b", b=TEXT)), [], id="required in a new section"),
+        pytest.param(build_object("a", a=TEXT), build_object(a=TEXT), [OUTPUT], id="now optional"),
+        pytest.param(TEXT, NULLABLE_TEXT, [OUTPUT], id="now nullable"),
+        pytest.param(NULLABLE_TEXT, TEXT, [INPUT], id="no longer nullable"),
+        pytest.param({"enum": ["a"]}, {"enum": ["a", "b"]}, [], id="value added"),
+        pytest.param({"enum": ["a", "b"]}, {"enum": ["a"]}, [INPUT, OUTPUT], id="value removed"),
+        pytest.param(TEXT, {"enum": ["a"]}, [INPUT], id="now a choice"),
+        pytest.param(NUMBER | {"default": 1}, NUMBER | {"default": 2}, [INPUT, OUTPUT], id="other default"),
+        pytest.param(NUMBER | {"maximum": 5}, NUMBER | {"maximum": 9}, [], id="wider limit"),
+        pytest.param(NUMBER | {"maximum": 5}, NUMBER | {"maximum": 4}, [INPUT], id="narrower limit"),
+        pytest.param({"type": "array", "items": TEXT}, {"type": "array", "items": NUMBER}, [INPUT, OUTPUT], id="items"),
+    ],
+)
+def test_change_is_a_break_only_for_those_who_would_notice(old, new, broken):
+    def describe(schema, direction):
+        return {SEPARATOR.join(path): entry for path, entry in describe_schema(("value",), schema, {}, direction)}
+
+    directions = [way for way in (INPUT, OUTPUT, BOTH) if find_breaks(describe(old, way), describe(new, way))]
+    assert directions == (broken and [*broken, BOTH])
