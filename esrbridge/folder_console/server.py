@@ -87,11 +87,14 @@ def serve(
 
 def _bind(port: int) -> socket.socket:
     try:
-        return socket.create_server((HOST, port))
+        listener = socket.create_server((HOST, port))
     except OSError as error:
         raise ConfigurationError(
             f"cannot listen on port {port} ({error.strerror}). Choose another with --port"
         ) from None
+    # asyncio does not do this for a socket from create_server, and each small response would wait 40 ms.
+    listener.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+    return listener
 
 
 async def _serve(runner: FolderRunner, listener: socket.socket) -> None:
