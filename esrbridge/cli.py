@@ -1,12 +1,17 @@
 """Entry point of the ``esrbridge`` CLI, which is documented in ``docs/cli.md``."""
 
+import atexit
+import gc
 import importlib
 from collections.abc import Iterator, Mapping
+from functools import cache
 from typing import Annotated, Any, Final
 
 import typer
 from typer.core import TyperGroup
 from typer.main import get_command, get_group
+
+ALLOCATIONS_BEFORE_FIRST_COLLECTION: Final = 500_000
 
 COMMANDS: Final = {
     "init": "setup",
@@ -61,14 +66,8 @@ GROUPS: Final = {
 class LazyCommands(Mapping[str, Any]):
     """The commands by name, imported on first use so that a service does not load every command's code."""
 
-    def __init__(self) -> None:
-        self._loaded: dict[str, Any] = {}
-
     def __getitem__(self, name: str) -> Any:  # noqa: ANN401 - a command from Typer's vendored Click
-        if name not in self._loaded:
-            self._loaded[name] = _load_group(name) if name in GROUPS else _load_command(name)
-            _unwrap_help(self._loaded[name])
-        return self._loaded[name]
+        return _load(name)
 
     def __iter__(self) -> Iterator[str]:
         return iter((*COMMANDS, *GROUPS))
@@ -83,6 +82,13 @@ class LazyCommandGroup(TyperGroup):
     def __init__(self, **kwargs: Any) -> None:  # noqa: ANN401 - passed through to Typer
         super().__init__(**kwargs)
         self.commands = LazyCommands()  # type: ignore[assignment]
+
+
+@cache
+def _load(name: str) -> object:
+    command = _load_group(name) if name in GROUPS else _load_command(name)
+    _unwrap_help(command)
+    return command
 
 
 def _load_command(name: str) -> object:
@@ -125,5 +131,21 @@ def main(
     """Synchronise people and training records between ESR and a learning management system."""
 
 
-if __name__ == "__main__":
+def run() -> None:
+    """Run the command line as this process's program."""
+    # Otherwise a quarter of a short command's time goes on looking for garbage among the modules that it imports.
+    usual_thresholds = gc.get_threshold()
+
+    def freeze_imports(*_: object) -> None:
+        gc.callbacks.remove(freeze_imports)
+        gc.freeze()
+        gc.set_threshold(*usual_thresholds)
+
+    gc.set_threshold(ALLOCATIONS_BEFORE_FIRST_COLLECTION)
+    gc.callbacks.append(freeze_imports)
+    atexit.register(gc.freeze)
     app()
+
+
+if __name__ == "__main__":
+    run()

@@ -8,6 +8,7 @@ from typing import Final
 from sqlalchemy import delete, exists, select, text
 from sqlalchemy.ext.asyncio import AsyncConnection, AsyncEngine
 
+from esrbridge.folder_database import get_url
 from shared.db.engine import make_engine
 from shared.db.releases import SERVICES
 from shared.platform.erasure.register import STORAGE
@@ -18,12 +19,12 @@ _IS_DUE: Final = select(exists().where(TASKS.c.service == STORAGE) & ~_IS_UNFINI
 _TABLES: Final = text("SELECT format('%I.%I', schemaname, tablename) FROM pg_tables WHERE schemaname = ANY(:schemas)")
 
 
-async def compact_after_erasure(admin_url: str, service_engine: AsyncEngine) -> None:
+async def compact_after_erasure(database: AsyncEngine) -> None:
     """Rewrite the files if every service has finished an erasure since the last time."""
-    async with service_engine.connect() as connection:
+    async with database.connect() as connection:
         if not await connection.scalar(_IS_DUE):
             return
-    engine = make_engine(admin_url, name="esrbridge-compact", pool=1, statement_seconds=None)
+    engine = make_engine(get_url(database), name="esrbridge-compact", pool=1, statement_seconds=None)
     try:
         async with engine.execution_options(isolation_level="AUTOCOMMIT").connect() as connection:
             await _rewrite(connection)

@@ -6,57 +6,60 @@ finishes a killed one.
 """
 
 import asyncio
-import secrets
 from collections import Counter, defaultdict
-from collections.abc import AsyncIterator, Callable, Iterable, Mapping
+from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Mapping
 from contextlib import AsyncExitStack, asynccontextmanager
 from dataclasses import dataclass, field
+from functools import partial
 from pathlib import Path
-from typing import Final
+from typing import TYPE_CHECKING, NamedTuple
 
-import httpx2
 from sqlalchemy.engine import make_url
 from sqlalchemy.ext.asyncio import AsyncEngine
 
 from esrbridge.compaction import compact_after_erasure
 from esrbridge.folder import STATE, archive_of
-from esrbridge.local.postgres import postgres
+from esrbridge.folder_database import get_url, open_database, reset_passwords
+from esrbridge.task_runner import LMS_ATTEMPTS, LMS_PAUSE, TaskRunner
 from services.competency import main as competency
 from services.confirmations import main as confirmations
 from services.console import main as console
 from services.ingest import main as ingest
 from services.ingest import store as ingest_store
-from services.ingest.arrival.unread import has_unapplied_files
+from services.ingest.arrival.unread import build_unapplied_condition
+from services.ingest.splitting import leases
 from services.outbound import main as outbound
-from services.outbound.learning.first_read import list_awaiting_history
+from services.outbound.learning.first_read import HAS_AWAITING, list_awaiting_history
 from services.outbound.lms import connection_state
 from services.outbound.lms.drivers import DriverFactory, create_drivers
 from services.outbound.reconcile import JOB as RECONCILE
 from services.people import main as people
-from shared.common.backoff import compute_backoff
 from shared.common.clock import Clock
 from shared.config import BridgeConfig
 from shared.db.engine import TrustReader, make_engine
-from shared.db.migrate import login, migrate_at
+from shared.db.outbox import Outbox
 from shared.db.releases import SERVICES
+from shared.db.rights.roles import DEFAULT_ROLES
 from shared.db.unit_of_work import UnitOfWorkFactory
-from shared.errors import LmsUnavailableError
 from shared.messaging.memory import Chaos, MemoryBroker
 from shared.messaging.message import Message
 from shared.messaging.topology import EVENTS
 from shared.platform.service.component import BackgroundTask, Component, Context
-from shared.platform.service.in_process import connect_in_process
 
-__all__ = ["STATE", "Bridge", "OnProgress", "archive_of", "as_role", "open_bridge"]
+if TYPE_CHECKING:
+    import httpx2
 
-LMS_ATTEMPTS: Final = 3
-LMS_PAUSE: Final = 0.3
-"""Retries of an unavailable LMS before a one-shot run leaves its work for the next run."""
-
-LMS_MAX_PAUSE_SECONDS: Final = 2.4
-
-SINGLE_STEP_JOBS: Final = ("split", "check-lms")
-"""Jobs that give way to the others after each step. A plan needs the LMS's feed to be read between its steps."""
+__all__ = [
+    "LMS_ATTEMPTS",
+    "LMS_PAUSE",
+    "RECONCILE",
+    "STATE",
+    "Bridge",
+    "OnProgress",
+    "archive_of",
+    "as_role",
+    "open_bridge",
+]
 
 OnProgress = Callable[[list[tuple[str, str, int, int]]], None]
 """Called periodically with (trust, file, records accounted for, records) for each file."""
@@ -73,6 +76,8 @@ class Bridge:
     readers: Mapping[str, TrustReader]
     events: dict[str, Counter[str]]
     """Event counts for this run, by trust and event type."""
+    database: AsyncEngine
+    """The administrator's engine, for reads that span the services."""
     waiting_for: str = ""
     """The code of what was unavailable when the run ended; empty if nothing was."""
     _last_outstanding: Mapping[str, int] = field(default_factory=dict)
@@ -85,6 +90,10 @@ class Bridge:
         """The business clock shared by all services."""
         return self.components["ingest"].work.clock
 
+    @property
+    def _has_unapplied_files(self) -> str:
+        return build_unapplied_condition([trust.vpd for trust in self.config.trusts])
+
     async def until_idle(self, on_progress: OnProgress | None = None, *, at_once: bool = True) -> None:
         """Process files, messages, reconciliation and completion files until no work remains.
 
@@ -93,19 +102,30 @@ class Bridge:
         consumers = [asyncio.create_task(c.run()) for part in self.components.values() for c in part.consumers]
         watchers = [asyncio.create_task(self._report_progress(on_progress))] if on_progress else []
         try:
+            parts = self.components.values()
+            outboxes = [_list_outbox_tasks(part.work.outbox) for part in parts]
+            stages = [[outbox.sweep, *part.jobs] for part, outbox in zip(parts, outboxes, strict=True)]
+            jobs = [job for stage in stages for job in stage]
+            clean_ups = [outbox.delete_published for outbox in outboxes]
+            runner = TaskRunner(
+                self.database,
+                self.clock,
+                [*jobs, *clean_ups],
+                [self._has_unapplied_files, leases.HAS_STARTED, connection_state.HAS_OPEN_RUN, HAS_AWAITING],
+            )
+            deadlines = [job for job in jobs if job.checks_deadlines]
             on_demand = self.components["outbound"].on_demand if at_once else ()
-            when_idle = self.components["outbound"].when_idle
             while (
-                await self._run_pass(consumers)
-                or await self._reread_feeds()
-                or await self._check_deadlines()  # whatever is still unread is stuck
-                or await self._run_jobs(on_demand)
-                or await self._resend_outstanding()
-                or await self._run_jobs(when_idle)
+                await self._run_pass(runner, stages, consumers)
+                or await self._reread_feeds(runner)
+                or await runner.run(deadlines)  # whatever is still unread is stuck
+                or await runner.run(on_demand)
+                or await self._resend_outstanding(runner)
+                or await runner.run(self.components["outbound"].when_idle)
+                or await runner.has_new_work()
             ):
                 pass
-            for part in self.components.values():
-                await part.work.outbox.delete_published()
+            await runner.run(clean_ups)
             waits = [code for part in self.components.values() for job in part.jobs for code in job.waiting().values()]
             self.waiting_for = next(iter(waits), "")
         finally:
@@ -113,27 +133,31 @@ class Bridge:
                 task.cancel()
             await asyncio.gather(*consumers, *watchers, return_exceptions=True)
 
-    async def _reread_feeds(self) -> bool:
+    async def _reread_feeds(self, runner: TaskRunner) -> bool:
         """Make the feeds due if training waits for the completions of newly linked accounts. Return whether so."""
-        work = self.components["outbound"].work
-        async with work.reading() as connection:
-            awaiting = await list_awaiting_history(connection, work.clock.now())
+        work, awaiting = self.components["outbound"].work, frozenset[tuple[str, str]]()
+        if await runner.holds(HAS_AWAITING):
+            async with work.reading() as connection:
+                awaiting = await list_awaiting_history(connection, work.clock.now())
         is_new, self._last_awaiting = not awaiting <= self._last_awaiting, awaiting
         if is_new:
             for reset in self.components["ingest"].feed_resets:
                 reset()
         return is_new
 
-    async def _resend_outstanding(self) -> bool:
+    async def _resend_outstanding(self, runner: TaskRunner) -> bool:
         """When idle, resend the records of incomplete files. Return whether anything was resent.
 
         No other process works on this folder, so there is nothing to wait for.
         """
+        if not await runner.holds(leases.HAS_STARTED):
+            return False
         outstanding = {trust.vpd: await self._count_outstanding(trust.vpd) for trust in self.config.trusts}
         if not any(outstanding.values()) or outstanding == self._last_outstanding:
             return False
         self._last_outstanding = outstanding
-        await self._run_jobs(self.components["ingest"].on_demand)
+        await runner.run(self.components["ingest"].on_demand)
+        runner.forget_answers()
         return True
 
     async def _count_outstanding(self, vpd: str) -> int:
@@ -148,19 +172,30 @@ class Bridge:
 
     async def recover(self) -> None:
         """Recover a killed run's messages and clear every LMS's backoff. No other process uses this folder."""
-        for part in self.components.values():
-            await part.work.outbox.reopen()
         async with self.components["outbound"].work.engine.begin() as connection:
             await connection_state.reset_all(connection)
-        await self._run_jobs(self.components["ingest"].on_demand)
+        tasks = [_list_outbox_tasks(part.work.outbox).reopen for part in self.components.values()]
+        await TaskRunner(self.database, self.clock).run([*tasks, *self.components["ingest"].on_demand])
 
-    async def _run_pass(self, consumers: list[asyncio.Task[None]]) -> int:
-        """Run all jobs until idle, drain the broker and return the number of items processed."""
-        handled = self._count_handled()
-        done = 0
-        for part in self.components.values():
-            done += await part.work.outbox.sweep(age=0)
-            done += await self._run_jobs(tuple(job for job in part.jobs if not job.checks_deadlines))
+    async def _run_pass(
+        self, runner: TaskRunner, stages: Iterable[list[BackgroundTask]], consumers: list[asyncio.Task[None]]
+    ) -> int:
+        """Run each stage's jobs until idle and drain the broker. Return the number of items processed."""
+        done, deadlines = 0, list[BackgroundTask]()
+        for jobs in stages:
+            handled = self._count_handled()
+            done += await runner.run([job for job in jobs if not job.checks_deadlines])
+            deadlines += [job for job in jobs if job.checks_deadlines]
+            await self._drain_broker(consumers)
+            if newly_handled := self._count_handled() - handled:
+                done += newly_handled
+                runner.forget_answers()
+        # Not only when idle, or a backlog of other files would delay the completion file.
+        if done and not await runner.holds(self._has_unapplied_files):
+            done += await runner.run(deadlines)
+        return done
+
+    async def _drain_broker(self, consumers: list[asyncio.Task[None]]) -> None:
         idle = asyncio.create_task(self.broker.idle())
         await asyncio.wait([idle, *consumers], return_when=asyncio.FIRST_COMPLETED)
         for consumer in consumers:
@@ -168,38 +203,9 @@ class Bridge:
                 idle.cancel()
                 await consumer  # re-raise the consumer's exception
         await idle
-        done += self._count_handled() - handled
-        vpds = [trust.vpd for trust in self.config.trusts]
-        # Not only when idle, or a backlog of other files would delay the completion file.
-        if done and not await has_unapplied_files(self.components["ingest"].work, vpds):
-            done += await self._check_deadlines()
-        return done
-
-    async def _check_deadlines(self) -> int:
-        jobs = (job for part in self.components.values() for job in part.jobs)
-        return await self._run_jobs(tuple(job for job in jobs if job.checks_deadlines))
 
     def _count_handled(self) -> int:
         return sum(consumer.handled for part in self.components.values() for consumer in part.consumers)
-
-    async def _run_jobs(self, jobs: tuple[BackgroundTask, ...]) -> int:
-        total = 0
-        for job in jobs:
-            attempts = 0
-            while True:
-                done = await job.run()
-                total += done
-                if (
-                    not done
-                    and job.name == RECONCILE
-                    and attempts < LMS_ATTEMPTS
-                    and _is_lms_unavailable(job.waiting().values())
-                ):
-                    attempts += 1
-                    await asyncio.sleep(compute_backoff(attempts, LMS_PAUSE, LMS_MAX_PAUSE_SECONDS))
-                elif not done or job.name in SINGLE_STEP_JOBS:
-                    break
-        return total
 
     async def _report_progress(self, on_progress: OnProgress) -> None:
         while True:
@@ -227,65 +233,76 @@ async def open_bridge(
     settle_seconds: float = 0.0,
 ) -> AsyncIterator[Bridge]:
     """Start PostgreSQL in ``folder/state``, migrate it and connect all services to an in-memory broker."""
-    state = folder / STATE
-    state.mkdir(parents=True, exist_ok=True)
-    with postgres(state / "postgres", prefer_wheel=True) as server:
-        async with AsyncExitStack() as stack:
-            engines = await _create_engines(server.url, stack)
-            counted: set[str] = set()
-            events: dict[str, Counter[str]] = defaultdict(Counter)
+    async with open_database(folder) as database, AsyncExitStack() as stack:
+        engines = await _create_engines(database, stack)
+        counted: set[str] = set()
+        events: dict[str, Counter[str]] = defaultdict(Counter)
 
-            def count(message: Message) -> None:
-                if message.exchange == EVENTS and message.message_id not in counted:
-                    counted.add(message.message_id)
-                    events[message.vpd][message.type] += 1
+        def count(message: Message) -> None:
+            if message.exchange == EVENTS and message.message_id not in counted:
+                counted.add(message.message_id)
+                events[message.vpd][message.type] += 1
 
-            broker = MemoryBroker(chaos=chaos, tap=count)
-            await broker.start()
+        broker = MemoryBroker(chaos=chaos, tap=count)
+        await broker.start()
 
-            def connect_peer(name: str) -> httpx2.AsyncClient:
-                return connect_in_process(components[name], readers[name], config.trusts)
+        def connect_peer(name: str) -> "httpx2.AsyncClient":
+            from shared.platform.service.in_process import connect_in_process  # noqa: PLC0415 - imports FastAPI
 
-            contexts = {
-                name: Context(
-                    config=config,
-                    work=UnitOfWorkFactory(name, engine, broker, clock),
-                    broker=broker,
-                    clock=clock,
-                    reader=TrustReader(engine, name),
-                    files=folder,
-                    archive=archive_of(folder),
-                    embedded=True,
-                    settle_seconds=settle_seconds,
-                    peers=connect_peer,
-                )
-                for name, engine in engines.items()
-            }
-            components: dict[str, Component] = {
-                "ingest": ingest.build(contexts["ingest"]),
-                "people": people.build(contexts["people"]),
-                "competency": competency.build(contexts["competency"]),
-                "outbound": outbound.build(contexts["outbound"], site),
-                "confirmations": confirmations.build(contexts["confirmations"]),
-                "console": console.build(contexts["console"]),
-            }
-            readers: dict[str, TrustReader] = {name: context.reader for name, context in contexts.items()}
-            bridge = Bridge(config, folder, broker, components, readers, events)
-            stack.push_async_callback(components["outbound"].leave)
-            await bridge.recover()
-            yield bridge
-            await compact_after_erasure(server.url, engines["console"])
+            return connect_in_process(components[name], readers[name], config.trusts)
 
-
-def _is_lms_unavailable(codes: Iterable[str]) -> bool:
-    """Whether any code is for a temporarily unavailable LMS."""
-    return any(code == LmsUnavailableError.code for code in codes)
+        contexts = {
+            name: Context(
+                config=config,
+                work=UnitOfWorkFactory(name, engine, broker, clock),
+                broker=broker,
+                clock=clock,
+                reader=TrustReader(engine, name),
+                files=folder,
+                archive=archive_of(folder),
+                embedded=True,
+                settle_seconds=settle_seconds,
+                peers=connect_peer,
+            )
+            for name, engine in engines.items()
+        }
+        components: dict[str, Component] = {
+            "ingest": ingest.build(contexts["ingest"]),
+            "people": people.build(contexts["people"]),
+            "competency": competency.build(contexts["competency"]),
+            "outbound": outbound.build(contexts["outbound"], site),
+            "confirmations": confirmations.build(contexts["confirmations"]),
+            "console": console.build(contexts["console"]),
+        }
+        readers: dict[str, TrustReader] = {name: context.reader for name, context in contexts.items()}
+        bridge = Bridge(config, folder, broker, components, readers, events, database)
+        stack.push_async_callback(components["outbound"].leave)
+        await bridge.recover()
+        yield bridge
+        await compact_after_erasure(database)
 
 
-async def _create_engines(url: str, stack: AsyncExitStack) -> dict[str, AsyncEngine]:
-    """Run migrations as the administrator, then create an engine for each service's database role."""
-    passwords = {service: secrets.token_urlsafe(24) for service in SERVICES}
-    await migrate_at(url, passwords)
+class _OutboxTasks(NamedTuple):
+    reopen: BackgroundTask
+    sweep: BackgroundTask
+    delete_published: BackgroundTask
+
+
+def _list_outbox_tasks(outbox: Outbox) -> _OutboxTasks:
+    async def run_once(step: Callable[[], Awaitable[None]]) -> int:
+        await step()
+        return 0
+
+    return _OutboxTasks(
+        BackgroundTask("reopen", partial(run_once, outbox.reopen), when=outbox.has_published),
+        BackgroundTask("sweep", partial(outbox.sweep, age=0), when=outbox.has_unpublished),
+        BackgroundTask("delete-published", partial(run_once, outbox.delete_published), when=outbox.has_published),
+    )
+
+
+async def _create_engines(database: AsyncEngine, stack: AsyncExitStack) -> dict[str, AsyncEngine]:
+    """Create an engine for each service's database role."""
+    url, passwords = get_url(database), await reset_passwords(database)
     engines: dict[str, AsyncEngine] = {}
     for service in SERVICES:
         engine = make_engine(as_role(url, service, passwords[service]), name=f"esrbridge-{service}", pool=6)
@@ -296,4 +313,8 @@ async def _create_engines(url: str, stack: AsyncExitStack) -> dict[str, AsyncEng
 
 def as_role(url: str, service: str, password: str) -> str:
     """Return the database URL with its credentials replaced by the service's."""
-    return make_url(url).set(username=login(service), password=password).render_as_string(hide_password=False)
+    return (
+        make_url(url)
+        .set(username=DEFAULT_ROLES.login(service), password=password)
+        .render_as_string(hide_password=False)
+    )

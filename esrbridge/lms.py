@@ -5,8 +5,6 @@ from typing import Final
 
 import httpx2
 
-from sandbox.lms.http import create_app
-from sandbox.lms.site import SandboxLms
 from services.outbound.lms.drivers import LmsDrivers, create_drivers
 from shared.common.clock import Clock
 from shared.config import TrustConfig
@@ -28,6 +26,9 @@ async def embedded_site(trust: TrustConfig, files: Path, clock: Clock, records: 
     """Create a trust's drivers like ``create_drivers``, with added support for ``in-process:`` URLs."""
     if trust.lms.drivers != {SandboxApiDriver.name} or not trust.lms.url.startswith(IN_PROCESS):
         return await create_drivers(trust, files, clock, records)
+    from sandbox.lms.http import create_app  # noqa: PLC0415 - imports FastAPI
+    from sandbox.lms.site import SandboxLms  # noqa: PLC0415
+
     state = files / trust.lms.url.removeprefix(IN_PROCESS)
     transport = TokenCheckingTransport(
         httpx2.ASGITransport(create_app(SandboxLms(state, trust.vpd), token=_TOKEN)),

@@ -3,6 +3,7 @@
 import asyncio
 from collections.abc import Awaitable, Callable
 from datetime import datetime
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -12,14 +13,14 @@ from esrbridge.embedded import Bridge, open_bridge
 from esrbridge.folder import CONFIG, NOW, STATE, clock_at, log_file
 from esrbridge.folder_lock import lock_folder
 from esrbridge.lms import embedded_site
-from esrbridge.notifications import create_notifier
 from esrbridge.progress import progress_bars
-from esrbridge.reports.issues import record_issues
 from esrbridge.reports.report import collect_report
 from esrbridge.wait_for_uploads import wait_for_writers
+from services.console.issues import acknowledgements, history
 from services.console.notifications.recipients import list_channels
 from shared.common.clock import Clock
 from shared.config import load_config
+from shared.contracts.issues import Issue
 from shared.settings.secrets import verify_secrets
 
 __all__ = ["CONFIG", "NOW", "STATE", "clock_at", "log_file", "run_once", "with_bridge"]
@@ -31,13 +32,24 @@ async def run_once(folder: Path, now: datetime | None, screen: Console, *, bars:
     async def work(bridge: Bridge) -> dict[str, Any]:
         with progress_bars(screen, shown=bars) as on_progress:
             await bridge.until_idle(on_progress)
-        await record_issues(bridge)
-        if list_channels(bridge.config):
-            await create_notifier(bridge).run_one_shot()
-        return await collect_report(bridge)
+        return await collect_report(bridge, on_issues=partial(_record_and_notify, bridge))
 
     await asyncio.to_thread(wait_for_writers, folder, load_config(folder / CONFIG))
     return await with_bridge(folder, clock_at(now), work)
+
+
+async def _record_and_notify(bridge: Bridge, issues: list[Issue]) -> bool:
+    """Do at the end of a run what a running console does every minute. Return whether notifications were tried."""
+    async with bridge.components["console"].work.engine.begin() as connection:
+        covered = await acknowledgements.reconcile_acknowledgements(connection, issues, complete=True)
+        unacknowledged = [issue for issue in issues if issue.cause not in covered]
+        await history.record_night_issues(connection, unacknowledged, bridge.clock.now())
+    if not list_channels(bridge.config):
+        return False
+    from esrbridge.notifications import create_notifier  # noqa: PLC0415 - imports FastAPI
+
+    await create_notifier(bridge).run_one_shot()
+    return True
 
 
 async def with_bridge(

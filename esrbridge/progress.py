@@ -11,12 +11,12 @@ from esrbridge.embedded import OnProgress
 
 @contextmanager
 def progress_bars(screen: Console, *, shown: bool) -> Iterator[OnProgress | None]:
-    """Yield a progress callback, or None if progress bars are disabled."""
-    if not shown:
+    """Yield a progress callback, or None if progress bars are disabled or nobody could see them."""
+    if not shown or not screen.is_terminal:
         yield None
         return
     columns = (TextColumn("{task.description}"), BarColumn(), MofNCompleteColumn(), TimeElapsedColumn())
-    with Progress(*columns, console=screen, transient=not screen.is_terminal) as bars:
+    with Progress(*columns, console=screen) as bars:
         tasks: dict[tuple[str, str], TaskID] = {}
 
         def update(rows: list[tuple[str, str, int, int]]) -> None:

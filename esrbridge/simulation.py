@@ -6,7 +6,7 @@ from typing import Any
 
 import yaml
 
-from esrbridge.once import CONFIG
+from esrbridge.folder import CONFIG
 from sandbox.simulate import default_mappings, simulate
 
 

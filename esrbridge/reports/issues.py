@@ -1,64 +1,43 @@
 """Collects a folder's issues from the tables of all services, as the console would."""
 
-from __future__ import annotations
-
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from datetime import datetime
-from typing import TYPE_CHECKING, Final
+from typing import Final
+
+from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.competency import attention as competency
 from services.confirmations.ledger import attention as confirmations
+from services.confirmations.ledger.stats import HAS_UNSETTLED
 from services.console import attention as console
 from services.console.erasure import attention as erasures
-from services.console.issues import acknowledgements, history
-from services.console.issues.acknowledgements import Acknowledgement
 from services.ingest import attention as ingest
 from services.outbound import attention as outbound
 from services.people import attention as people
 from shared.config import TrustConfig
 from shared.contracts.issues import Issue
-from shared.db.engine import TrustReader
-from shared.platform.service.component import IssueReader
+from shared.db.conditions import ALWAYS
+from shared.platform.erasure import register
 
-if TYPE_CHECKING:
-    from esrbridge.embedded import Bridge
-
-_CHECKS: Final[Mapping[str, IssueReader]] = {
-    "ingest": ingest.find_issues,
-    "people": people.find_issues,
-    "competency": competency.find_issues,
-    "outbound": outbound.find_issues,
-    "confirmations": confirmations.find_issues,
-    "console": console.list_issues,
+CHECKS: Final = {
+    ingest.find_issues: ALWAYS,
+    people.find_issues: ALWAYS,
+    competency.find_issues: ALWAYS,
+    outbound.find_issues: ALWAYS,
+    confirmations.find_issues: HAS_UNSETTLED,
+    console.list_issues: ALWAYS,
+    erasures.find_issues: register.has_tasks(),
 }
+"""Each check, with the SQL condition under which it can find anything."""
 
 
-async def read_issues(
-    readers: Mapping[str, TrustReader], trust: TrustConfig, now: datetime
-) -> tuple[list[Issue], list[Acknowledgement]]:
-    """Return a trust's unacknowledged issues and the acknowledgements that cover the rest."""
-    issues = await _list_issues(readers, trust, now)
-    async with readers["console"].trust(trust.vpd) as connection:
-        return acknowledgements.split_acknowledged(issues, await acknowledgements.load_all(connection))
-
-
-async def record_issues(bridge: Bridge) -> None:
-    """Reconcile acknowledgements and record the night's issues at the end of a run.
-
-    A running console does this every minute.
-    """
-    now = bridge.clock.now()
-    issues = [issue for trust in bridge.config.trusts for issue in await _list_issues(bridge.readers, trust, now)]
-    async with bridge.components["console"].work.engine.begin() as connection:
-        covered = await acknowledgements.reconcile_acknowledgements(connection, issues, complete=True)
-        await history.record_night_issues(connection, [issue for issue in issues if issue.cause not in covered], now)
-
-
-async def _list_issues(readers: Mapping[str, TrustReader], trust: TrustConfig, now: datetime) -> list[Issue]:
+async def list_issues(
+    connection: AsyncConnection, trusts: Sequence[TrustConfig], now: datetime, holds: Mapping[str, bool]
+) -> list[Issue]:
+    """Return the trusts' issues, acknowledged or not. ``holds`` answers the conditions in ``CHECKS``."""
     issues: list[Issue] = []
-    for service, check in _CHECKS.items():
-        async with readers[service].trust(trust.vpd) as connection:
-            issues += await check(connection, [trust], now)
-    async with readers["console"].shared_schema() as connection:
-        issues += await erasures.find_issues(connection, [trust], now)
-    return [issue for issue in issues if issue.number and issue.vpd == trust.vpd]
+    for check, condition in CHECKS.items():
+        if holds[condition]:
+            issues += await check(connection, trusts, now)
+    vpds = {trust.vpd for trust in trusts}
+    return [issue for issue in issues if issue.number and issue.vpd in vpds]

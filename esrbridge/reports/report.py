@@ -1,31 +1,34 @@
 """Builds the machine-readable report of a one-shot run. It contains no personal data."""
 
-from collections.abc import Mapping
-from typing import Any, Protocol
+from collections import Counter
+from collections.abc import Awaitable, Callable, Mapping
+from typing import Any, Final, Protocol
+
+from sqlalchemy.ext.asyncio import AsyncConnection, AsyncEngine
 
 from esrbridge.exit_codes import ATTENTION, SUCCESS
 from esrbridge.folder import select_trusts
-from esrbridge.reports.issues import read_issues
-from esrbridge.schedules import create_run_histories
+from esrbridge.reports.issues import CHECKS, list_issues
+from esrbridge.reports.late_steps import HAS_DUE_RUNS, list_late_steps
 from services.competency import store as competency
 from services.confirmations import store as confirmations
+from services.confirmations.ledger import stats
 from services.console import store as console
-from services.console.dead_letters import actions
+from services.console.issues import acknowledgements
 from services.ingest import store as ingest
 from services.ingest.arrival import calendar_monitor
 from services.ingest.checking import roster
-from services.ingest.lms.finding_store import list_findings
-from services.ingest.to_esr.full_file_requests import list_requests
+from services.ingest.lms import finding_store
+from services.ingest.to_esr import full_file_requests
 from services.outbound import store as outbound
-from services.outbound.accounts.commands import count_pending_decisions
+from services.outbound.accounts import questions
 from services.outbound.lms import connection_state
 from services.outbound.reconciliation import status as reconciliation
 from services.people import store as people
 from shared.common.clock import Clock
 from shared.config import BridgeConfig, TrustConfig
-from shared.contracts.issues import IssueKind, has_current_issues
-from shared.db.engine import TrustReader
-from shared.platform.scheduler.history import RunHistory
+from shared.contracts.issues import Issue, IssueKind, has_current_issues
+from shared.db.conditions import check_conditions
 
 
 class ReportSource(Protocol):
@@ -36,87 +39,119 @@ class ReportSource(Protocol):
     @property
     def clock(self) -> Clock: ...  # noqa: D102
     @property
-    def readers(self) -> Mapping[str, TrustReader]: ...  # noqa: D102
+    def database(self) -> AsyncEngine: ...  # noqa: D102
     @property
     def events(self) -> Mapping[str, Mapping[str, int]]: ...  # noqa: D102
     @property
     def waiting_for(self) -> str: ...  # noqa: D102
 
 
-async def collect_report(bridge: ReportSource, vpd: str = "") -> dict[str, Any]:
-    """Build the report for one trust or all trusts.
+_CONDITIONS: Final = (
+    *CHECKS.values(),
+    roster.HAS_ABSENT,
+    calendar_monitor.HAS_ALARMS,
+    full_file_requests.HAS_REQUESTS,
+    finding_store.HAS_FINDINGS,
+    competency.HAS_PARKED,
+    outbound.HAS_ACCOUNT_WARNINGS,
+    questions.HAS_QUESTIONS,
+    stats.HAS_REFUSED,
+    stats.HAS_UNSETTLED,
+    console.HAS_OPEN_LETTERS,
+    acknowledgements.HAS_ACKNOWLEDGEMENTS,
+    *HAS_DUE_RUNS.values(),
+)
+"""Most parts of a report are empty on most days. One statement checks these conditions, and saves their queries."""
 
-    The schema is documented in ``docs/cli.md``. Raises ConfigurationError.
+
+async def collect_report(
+    bridge: ReportSource, vpd: str = "", on_issues: Callable[[list[Issue]], Awaitable[bool]] | None = None
+) -> dict[str, Any]:
+    """Build the report for one trust or all trusts. The schema is documented in ``docs/cli.md``.
+
+    ``on_issues`` is given the issues first, and returns whether they may have changed since. Raises ConfigurationError.
     """
-    histories = create_run_histories(bridge.config, bridge.clock)
-    trusts = {trust.vpd: await _trust_report(bridge, histories, trust) for trust in select_trusts(bridge.config, vpd)}
+    selected, now = select_trusts(bridge.config, vpd), bridge.clock.now()
+    async with bridge.database.execution_options(isolation_level="AUTOCOMMIT").connect() as connection:
+        holds = await check_conditions(connection, _CONDITIONS, now)
+        issues = await list_issues(connection, selected, now, holds)
+        if on_issues and await on_issues(issues):
+            issues = await list_issues(connection, selected, now, holds)
+        stored = await acknowledgements.load_all(connection) if holds[acknowledgements.HAS_ACKNOWLEDGEMENTS] else {}
+        trusts = {}
+        for trust in selected:
+            own_issues = [issue for issue in issues if issue.vpd == trust.vpd]
+            unacknowledged, acknowledged = acknowledgements.split_acknowledged(own_issues, stored)
+            trusts[trust.vpd] = {
+                "name": trust.name,
+                "mode": trust.mode,
+                "late_steps": await list_late_steps(connection, trust, bridge.clock, holds),
+                "needs_somebody": [
+                    issue.as_json
+                    for issue in unacknowledged
+                    if issue.what is IssueKind.FILE_HELD or not issue.is_transient(now)
+                ],
+                "acknowledged": [item.as_json() for item in acknowledged],
+                "events": dict(bridge.events.get(trust.vpd, {})),
+                **await _read_incoming(connection, trust.vpd, holds),
+                **await _read_lms(connection, trust, own_issues, holds),
+                **await _read_failures(connection, trust.vpd, holds),
+            }
     attention = bool(bridge.waiting_for) or any(needs_attention(trust) for trust in trusts.values())
     return {"exit": ATTENTION if attention else SUCCESS, "waiting_for": bridge.waiting_for, "trusts": trusts}
 
 
-async def _trust_report(
-    bridge: ReportSource, histories: Mapping[str, RunHistory], trust: TrustConfig
-) -> dict[str, Any]:
-    readers, vpd = bridge.readers, trust.vpd
-    async with readers["ingest"].trust(vpd) as connection:
-        files = await ingest.list_all(connection, vpd)
-        absent = await roster.list_absent(connection, vpd)
-        alarms = await calendar_monitor.list_alarms(connection, vpd)
-        requests = await list_requests(connection, vpd)
-        feed_findings = [finding for _, finding in await list_findings(connection, [trust])]
-    async with readers["people"].trust(vpd) as connection:
-        states = await people.count_by_state(connection, vpd)
-    async with readers["competency"].trust(vpd) as connection:
-        verdicts = await competency.count_by_verdict(connection, vpd)
-        parked = await competency.list_parked(connection, vpd)
-    async with readers["outbound"].trust(vpd) as connection:
-        counts = await outbound.count_by_state(connection, vpd)
-        account_warnings = await outbound.count_account_warnings(connection, vpd)
-        questions = await count_pending_decisions(connection, vpd)
-        lms_state = (await connection_state.load(connection, [vpd]))[vpd]
-        lms_check = await reconciliation.get_status(connection, vpd, bridge.clock.now())
-    async with readers["confirmations"].trust(vpd) as connection:
-        refused = await confirmations.count_refused(connection, vpd)
-        confirmation_issues = await confirmations.attention_counts(connection, vpd)
-    async with readers["console"].trust(vpd) as connection:
-        letters = [actions.to_summary(row) for row in await console.list_letters(connection, vpd)]
-        by_code = await console.count_by_code(connection, vpd)
-    now = bridge.clock.now()
-    issues, acknowledged = await read_issues(readers, trust, now)
-    late_steps: list[dict[str, Any]] = []
-    for service, history in histories.items():
-        async with readers[service].trust(vpd) as connection:
-            late_steps += await history.list_late(connection, vpd)
+async def _read_incoming(connection: AsyncConnection, vpd: str, holds: Mapping[str, bool]) -> dict[str, Any]:
+    has_requests = holds[full_file_requests.HAS_REQUESTS]
     return {
-        "name": trust.name,
-        "mode": trust.mode,
-        "files": files,
-        "absent": absent,
-        "alarms": alarms,
-        "requests": requests,
-        "late_steps": late_steps,
-        "needs_somebody": [
-            issue.as_json for issue in issues if issue.what is IssueKind.FILE_HELD or not issue.is_transient(now)
-        ],
-        "acknowledged": [item.as_json() for item in acknowledged],
-        "people": states,
+        "files": await ingest.list_all(connection, vpd),
+        "absent": await roster.list_absent(connection, vpd) if holds[roster.HAS_ABSENT] else [],
+        "alarms": await calendar_monitor.list_alarms(connection, vpd) if holds[calendar_monitor.HAS_ALARMS] else [],
+        "requests": await full_file_requests.list_requests(connection, vpd) if has_requests else [],
+        "people": await people.count_by_state(connection, vpd),
+        "decisions": await competency.count_by_verdict(connection, vpd),
+        "parked": await competency.list_parked(connection, vpd) if holds[competency.HAS_PARKED] else [],
+    }
+
+
+async def _read_lms(
+    connection: AsyncConnection, trust: TrustConfig, issues: list[Issue], holds: Mapping[str, bool]
+) -> dict[str, Any]:
+    vpd = trust.vpd
+    counts = await outbound.count_by_state(connection, vpd)
+    findings = list((await connection_state.load(connection, [vpd]))[vpd].findings)
+    if holds[finding_store.HAS_FINDINGS]:
+        findings += [finding for _, finding in await finding_store.list_findings(connection, [trust])]
+    warnings = await outbound.count_account_warnings(connection, vpd) if holds[outbound.HAS_ACCOUNT_WARNINGS] else {}
+    pending = {"matches": 0, "suspensions": 0}
+    if holds[questions.HAS_QUESTIONS]:
+        pending = await questions.count_pending_decisions(connection, vpd)
+    differences = sum(issue.number for issue in issues if issue.what is IssueKind.DIFFERENCES)
+    return {
         "accounts": counts["accounts"],
-        "account_warnings": account_warnings,
-        "operator": questions,
-        "findings": [
-            {"code": finding.code, "sentence": finding.sentence}
-            for finding in dict.fromkeys((*lms_state.findings, *feed_findings))
-        ],
+        "account_warnings": warnings,
+        "operator": pending,
+        "findings": [{"code": finding.code, "sentence": finding.sentence} for finding in dict.fromkeys(findings)],
         "certifications": counts["certification"],
         "evidence": counts["evidence"],
-        "reconciliation": lms_check["latest"],
+        "reconciliation": await reconciliation.describe_latest(connection, vpd, differences),
         "completions": counts["completions"],
-        "refused_by_esr": refused,
-        "answers_of_esr": confirmation_issues,
-        "decisions": verdicts,
-        "events": dict(bridge.events.get(vpd, {})),
-        "parked": parked,
-        "dead_letters": by_code,
+    }
+
+
+async def _read_failures(connection: AsyncConnection, vpd: str, holds: Mapping[str, bool]) -> dict[str, Any]:
+    answers = {"open": 0, "overdue": 0, "unmatched": 0}
+    if holds[stats.HAS_UNSETTLED]:
+        answers = await confirmations.attention_counts(connection, vpd)
+    letters: list[dict[str, Any]] = []
+    if holds[console.HAS_OPEN_LETTERS]:
+        from services.console.dead_letters.actions import to_summary  # noqa: PLC0415 - slow, and rarely needed
+
+        letters = [to_summary(row) for row in await console.list_letters(connection, vpd)]
+    return {
+        "refused_by_esr": await stats.count_refused(connection, vpd) if holds[stats.HAS_REFUSED] else {},
+        "answers_of_esr": answers,
+        "dead_letters": dict(Counter(letter["code"] for letter in letters)),
         "dead_letter_list": letters,
     }
 

@@ -19,7 +19,7 @@ from shared.contracts.dead_letters import GET_LETTER, LIST_EDITS
 from shared.contracts.operation import Audit
 from shared.db.engine import TrustReader
 from shared.platform.service.component import Component
-from shared.platform.service.routing import Vpd, handle
+from shared.platform.service.routing import Vpd, handle, join_routers
 
 _AUDIT: Final = Audit("revealed", "{letter}")
 
@@ -44,8 +44,7 @@ def add_reveal_routes(console: Component, reader: TrustReader, config: BridgeCon
             row = await _get_row(connection, vpd, letter)
             return to_edit_history(row, await store.list_edits(connection, vpd, letter), reveal=True)
 
-    router.include_router(console.router)
-    return replace(console, build_router=lambda: router)
+    return replace(console, build_router=lambda: join_routers(router, console.router))
 
 
 async def _get_row(connection: AsyncConnection, vpd: str, letter: str) -> store.AnyRow:

@@ -27,6 +27,7 @@ from shared import events, records
 from shared.accounting import Fate
 from shared.config import BridgeConfig
 from shared.db.changed_facts import select_changed_facts
+from shared.db.conditions import ALWAYS, any_of, check_condition, has_rows
 from shared.db.facts import FactStore
 from shared.db.unit_of_work import UnitOfWork, UnitOfWorkFactory
 from shared.events import Cause
@@ -40,6 +41,13 @@ EVENTS_QUEUE: Final = "competency.events"
 
 REDERIVE_BATCH_SIZE: Final = 500
 """People re-derived in one transaction."""
+
+
+_HAS_DUE: Final = any_of(
+    has_rows("competency.shared_updates"),
+    has_rows("competency.mapping_state", "next_on <= :today"),
+    has_rows("competency.again"),
+)
 
 
 class CompetencyHandlers:
@@ -112,6 +120,12 @@ class CompetencyHandlers:
         """Dead-letter an event that failed permanently, so that it does not block comparisons."""
         await self.comparer.barrier.dead_letter(self._work, message, queue, error)
 
+    def get_tick_condition(self) -> str:
+        """Return the SQL condition under which ``tick`` has something to do."""
+        if self._to_configure or self._reviewed_on != self._work.clock.today():
+            return ALWAYS
+        return _HAS_DUE
+
     async def tick(self, vpd: str = "") -> int:
         """Activate changed or scheduled mappings, then re-derive a batch of queued people.
 
@@ -128,6 +142,9 @@ class CompetencyHandlers:
             for trust_vpd in with_new_requirements:
                 await self.requirement_commands.activate_scheduled(trust_vpd)
             self._reviewed_on = today
+        async with self._work.reading() as connection:
+            if not await check_condition(connection, _HAS_DUE, self._work.clock.now()):
+                return configured
         await self._queue_shared_updates()
         async with self._work.reading() as connection:
             trusts = [

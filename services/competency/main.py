@@ -1,22 +1,20 @@
 """Entry point of the ``competency`` service (``python -m services.competency.main``)."""
 
-from fastapi import APIRouter
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
 
 from services.competency import attention, handlers
-from services.competency.api import make_router
-from services.competency.compliance.api import add_compliance_routes
+from services.competency.comparison import store as comparisons
 from services.competency.compliance.month_ends import create_month_end_task
 from services.competency.erasure import erase_people
 from services.competency.handlers import CompetencyHandlers
 from services.competency.republish import build_publishers
-from services.competency.rules.api import add_requirement_routes
 from services.competency.schema import METADATA
-from services.competency.starters.api import add_starter_routes
 from services.competency.subject_access import PERSONAL_DATA
-from services.competency.training_record.api import add_training_record_route
+from shared.db.conditions import any_of
 from shared.messaging.consumer import Consumer
 from shared.platform.bundles import unchanged_filter
-from shared.platform.erasure.api import add_erasure_route
 from shared.platform.erasure.eraser import JOB as ERASE_JOB
 from shared.platform.erasure.eraser import Eraser
 from shared.platform.erasure.screening import MessageScreen
@@ -26,8 +24,9 @@ from shared.platform.scheduler import runner
 from shared.platform.scheduler.runner import Scheduler
 from shared.platform.scheduler.tasks import create_new_day_task
 from shared.platform.service.component import BackgroundTask, Component, Context
-from shared.platform.service.runtime import serve
-from shared.platform.subject_access import add_export_route
+
+if TYPE_CHECKING:
+    from fastapi import APIRouter
 
 NAME = "competency"
 
@@ -37,6 +36,14 @@ def build(context: Context) -> Component:
     competency = CompetencyHandlers(context.work, context.config)
 
     def build_router() -> APIRouter:
+        from services.competency.api import make_router
+        from services.competency.compliance.api import add_compliance_routes
+        from services.competency.rules.api import add_requirement_routes
+        from services.competency.starters.api import add_starter_routes
+        from services.competency.training_record.api import add_training_record_route
+        from shared.platform.erasure.api import add_erasure_route
+        from shared.platform.subject_access_api import add_export_route
+
         router = make_router(context.reader, competency.mapping_commands)
         add_compliance_routes(router, context.reader, context.config, context.clock)
         add_training_record_route(router, context.reader, context.config, context.clock)
@@ -89,12 +96,22 @@ def build(context: Context) -> Component:
             ),
         ),
         jobs=(
-            BackgroundTask("tick", competency.tick),
-            BackgroundTask("compare", competency.comparer.run),
+            BackgroundTask("tick", competency.tick, when=competency.get_tick_condition),
+            BackgroundTask(
+                "compare",
+                competency.comparer.run,
+                when=any_of(competency.comparer.barrier.has_closed, comparisons.HAS_PENDING),
+            ),
             BackgroundTask("uploads", competency.uploads.run),
-            BackgroundTask(runner.JOB, scheduler.run, lambda: scheduler.waiting, checks_deadlines=True),
-            BackgroundTask(REPUBLISH_JOB, republisher.run),
-            BackgroundTask(ERASE_JOB, eraser.run),
+            BackgroundTask(
+                runner.JOB,
+                scheduler.run,
+                lambda: scheduler.waiting,
+                checks_deadlines=True,
+                when=scheduler.get_condition,
+            ),
+            BackgroundTask(REPUBLISH_JOB, republisher.run, when=republisher.get_condition),
+            BackgroundTask(ERASE_JOB, eraser.run, when=eraser.has_tasks),
         ),
         nights=scheduler,
         retelling=republisher,
@@ -104,4 +121,6 @@ def build(context: Context) -> Component:
 
 
 if __name__ == "__main__":
+    from shared.platform.service.runtime import serve
+
     serve(NAME, build)

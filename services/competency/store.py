@@ -15,6 +15,7 @@ from services.competency.schema import DECISIONS, FACTS, METADATA, PEOPLE, SCHEM
 from services.competency.translation.shared_training import NO_LINKS, PersonLinks
 from shared.config.mappings import MappingSet
 from shared.db.bulk import build_bulk_insert
+from shared.db.conditions import has_rows
 from shared.events import Person, PersonEvent
 
 __all__ = ["DECISIONS", "FACTS", "METADATA", "PEOPLE", "SCHEMA", "PersonKey", "StoredDecision"]
@@ -163,6 +164,9 @@ async def count_by_verdict(connection: AsyncConnection, vpd: str) -> dict[str, i
     number = func.count().label("number")
     query = select(DECISIONS.c.verdict, number).where(DECISIONS.c.vpd == vpd).group_by(DECISIONS.c.verdict)
     return {row.verdict: row.number for row in await connection.execute(query)}
+
+
+HAS_PARKED: Final = has_rows(DECISIONS.fullname, "verdict LIKE 'parked%'")
 
 
 async def list_parked(connection: AsyncConnection, vpd: str, limit: int = 1000) -> list[dict[str, Any]]:

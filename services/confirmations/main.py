@@ -1,11 +1,14 @@
 """Entry point of the ``confirmations`` service (``python -m services.confirmations.main``)."""
 
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
 from services.confirmations import handlers, scheduled_tasks
-from services.confirmations.api import make_router
 from services.confirmations.domain import ConfirmationDetail
 from services.confirmations.handlers import ConfirmationHandlers
 from services.confirmations.ledger import attention
-from services.confirmations.monitor import ConfirmationMonitor
+from services.confirmations.monitor import HAS_WORK, ConfirmationMonitor
 from services.confirmations.republish import PUBLISHERS
 from services.confirmations.schema import METADATA
 from services.confirmations.subject_access import PERSONAL_DATA
@@ -13,7 +16,6 @@ from shared.config import TrustConfig
 from shared.config.trust_profiles import load_profiles
 from shared.esr.profile import Profile
 from shared.messaging.consumer import Consumer
-from shared.platform.erasure.api import add_erasure_route
 from shared.platform.erasure.eraser import JOB as ERASE_JOB
 from shared.platform.erasure.eraser import Eraser
 from shared.platform.erasure.screening import MessageScreen
@@ -22,8 +24,9 @@ from shared.platform.republish.republisher import StateRepublisher
 from shared.platform.scheduler import runner
 from shared.platform.scheduler.runner import Scheduler
 from shared.platform.service.component import BackgroundTask, Component, Context
-from shared.platform.service.runtime import serve
-from shared.platform.subject_access import add_export_route
+
+if TYPE_CHECKING:
+    from fastapi import APIRouter
 
 NAME = "confirmations"
 
@@ -37,6 +40,15 @@ def build(context: Context) -> Component:
     eraser = Eraser(context.work, PERSONAL_DATA)
     screen = MessageScreen(context.work, eraser)
     republisher = StateRepublisher(context.work, context.broker, context.config.trusts, PUBLISHERS, METADATA)
+
+    def build_router() -> APIRouter:
+        from services.confirmations.api import make_router
+        from shared.platform.erasure.api import add_erasure_route
+        from shared.platform.subject_access_api import add_export_route
+
+        router = add_erasure_route(make_router(context.reader, context.config), context.reader, PERSONAL_DATA)
+        return add_export_route(router, NAME, context.reader, PERSONAL_DATA)
+
     return Component(
         name=NAME,
         work=context.work,
@@ -55,20 +67,21 @@ def build(context: Context) -> Component:
             ),
         ),
         jobs=(
-            BackgroundTask("watch", monitor.run, seldom=True, checks_deadlines=True),
-            BackgroundTask(runner.JOB, scheduler.run, lambda: scheduler.waiting, checks_deadlines=True),
-            BackgroundTask(REPUBLISH_JOB, republisher.run),
-            BackgroundTask(ERASE_JOB, eraser.run),
+            BackgroundTask("watch", monitor.run, seldom=True, checks_deadlines=True, when=HAS_WORK),
+            BackgroundTask(
+                runner.JOB,
+                scheduler.run,
+                lambda: scheduler.waiting,
+                checks_deadlines=True,
+                when=scheduler.get_condition,
+            ),
+            BackgroundTask(REPUBLISH_JOB, republisher.run, when=republisher.get_condition),
+            BackgroundTask(ERASE_JOB, eraser.run, when=eraser.has_tasks),
         ),
         nights=scheduler,
         retelling=republisher,
         attention=attention.find_issues,
-        build_router=lambda: add_export_route(
-            add_erasure_route(make_router(context.reader, context.config), context.reader, PERSONAL_DATA),
-            NAME,
-            context.reader,
-            PERSONAL_DATA,
-        ),
+        build_router=build_router,
     )
 
 
@@ -83,4 +96,6 @@ def build_monitor(context: Context, trusts: tuple[TrustConfig, ...]) -> Confirma
 
 
 if __name__ == "__main__":
+    from shared.platform.service.runtime import serve
+
     serve(NAME, build)

@@ -18,6 +18,7 @@ from services.confirmations.schema import FILES_READ, ITEMS
 from shared import events
 from shared.common.metrics.registry import Metrics
 from shared.config import TrustConfig
+from shared.db.conditions import any_of, has_rows
 from shared.db.unit_of_work import UnitOfWork, UnitOfWorkFactory
 from shared.events.files_read import are_files_read
 
@@ -25,6 +26,15 @@ BATCH_SIZE: Final = 500
 """Events published in one transaction."""
 
 log = structlog.get_logger(__name__)
+
+
+HAS_WORK: Final = any_of(
+    has_rows("confirmations.items", "state = 'open' AND overdue_at IS NULL"),
+    has_rows("confirmations.file_answers", "NOT known AND NOT told"),
+    has_rows("confirmations.answers", "NOT fits AND NOT told"),
+    has_rows("confirmations.findings", "stands AND NOT told"),
+)
+"""SQL condition: something may be overdue, or an anomaly may have to be published."""
 
 
 class ConfirmationMonitor:

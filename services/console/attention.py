@@ -1,8 +1,10 @@
 """The console's own issues: dead letters, bulk operations that await a decision, and invalid settings."""
 
+from __future__ import annotations
+
 from collections.abc import Callable, Mapping, Sequence
 from datetime import datetime
-from typing import Final
+from typing import TYPE_CHECKING, Final
 
 from sqlalchemy import text
 from sqlalchemy.ext.asyncio import AsyncConnection
@@ -11,7 +13,10 @@ from services.console.erasure import attention as erasures
 from services.console.notifications.health import failing_channels
 from shared.config import TrustConfig
 from shared.contracts.issues import Issue, IssueKind
-from shared.platform.service.component import Context, IssueReader
+
+if TYPE_CHECKING:  # slow to import, and the status of a folder does not need them
+    from shared.platform.service.component import Context, IssueReader
+
 
 MAX_COUNTED: Final = 10_000
 """The count of a trust's dead letters stops here, because a higher number would not change what to do."""

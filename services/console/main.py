@@ -1,38 +1,28 @@
 """Entry point of the ``console`` service (``python -m services.console.main``)."""
 
+from __future__ import annotations
+
 from collections.abc import Awaitable, Callable
 from functools import partial
+from typing import TYPE_CHECKING
 
-from fastapi import APIRouter
-
-from services.console import attention, handlers
-from services.console.api import make_router
-from services.console.audit_api import make_audit_router
+from services.console import attention, handlers, store
 from services.console.audit_store import AuditStore
-from services.console.connection_checks import make_all_connections_router
 from services.console.dead_letters.age import AgeMonitor
 from services.console.dead_letters.validation import RecordValidator
 from services.console.erasure.action import erase_people
-from services.console.erasure.api import make_erasure_router
 from services.console.erasure.requests import ErasureRequests
 from services.console.erasure.retention import Retention, retention_step
 from services.console.handlers import ConsoleHandlers
 from services.console.issues import acknowledgements
-from services.console.issues.api import make_attention_router
 from services.console.limits import DeadLetterLimits
 from services.console.notifications import notifier
-from services.console.notifications.api import make_notifications_router
 from services.console.notifications.notifier import Notifier
 from services.console.peers import create_peer_client
-from services.console.resync_api import make_full_resync_router
 from services.console.runs import lost_replays
-from services.console.runs.api import make_runs_router
 from services.console.runs.planning import BulkPlanner
 from services.console.runs.running import BulkRunner
 from services.console.schema import METADATA
-from services.console.starters_api import make_starters_router
-from services.console.subject_access_api import make_person_router
-from services.console.web.wiring import build_api_guard, build_pages
 from shared.messaging.audit import AUDIT_QUEUE
 from shared.messaging.consumer import Consumer
 from shared.messaging.topology import QUEUES
@@ -43,7 +33,12 @@ from shared.platform.scheduler.runner import JOB as NIGHTS_JOB
 from shared.platform.scheduler.runner import Scheduler
 from shared.platform.scheduler.tasks import ScheduledTask
 from shared.platform.service.component import BackgroundTask, Component, Context, IssueReader
-from shared.platform.service.runtime import serve
+
+if TYPE_CHECKING:
+    from fastapi import APIRouter
+    from starlette.types import ASGIApp
+
+    from shared.platform.service.authentication import Guard
 
 NAME = "console"
 
@@ -60,6 +55,7 @@ def build(context: Context) -> Component:
     runner = BulkRunner(context.work, planner)
     vpds = [trust.vpd for trust in context.config.trusts]
     watch = AgeMonitor(context.work, vpds, limits)
+    eraser = Eraser(context.work, (), erase_people)
     erasures = ErasureRequests(context.work, client, is_embedded=context.embedded)
     retention = Retention(context.work, context.config, client, erasures)
     scheduler = Scheduler(
@@ -77,10 +73,13 @@ def build(context: Context) -> Component:
     )
 
     def build_router() -> APIRouter:
-        router = _build_routes(context, schemas, planner, watch, client, notices, check_issues)
-        router.include_router(make_erasure_router(erasures, retention))
-        return router
+        from services.console.erasure.api import make_erasure_router
+        from shared.platform.service.routing import join_routers
 
+        router = _build_routes(context, schemas, planner, watch, client, notices, check_issues)
+        return join_routers(router, make_erasure_router(erasures, retention))
+
+    guard, pages = _build_web_access(context)
     return Component(
         name=NAME,
         work=context.work,
@@ -90,14 +89,23 @@ def build(context: Context) -> Component:
             Consumer(context.broker, AUDIT_QUEUE, audit.handle_messages, context.work.dead_letter),
         ),
         jobs=(
-            BackgroundTask("replays", runner.run, prompt=True),
+            BackgroundTask("replays", runner.run, prompt=True, when=runner.get_condition),
             BackgroundTask(
-                lost_replays.JOB, lost_replays.LostReplayResender(context.work, context.broker, vpds).run, seldom=True
+                lost_replays.JOB,
+                lost_replays.LostReplayResender(context.work, context.broker, vpds).run,
+                seldom=True,
+                when=lost_replays.HAS_REPLAYED,
             ),
-            BackgroundTask("dead-letter-age", watch.run, seldom=True),
-            BackgroundTask("describe", console.backfill, seldom=True),
-            BackgroundTask(ERASE_JOB, Eraser(context.work, (), erase_people).run),
-            BackgroundTask(NIGHTS_JOB, scheduler.run, lambda: scheduler.waiting, checks_deadlines=True),
+            BackgroundTask("dead-letter-age", watch.run, seldom=True, when=store.HAS_OPEN_LETTERS),
+            BackgroundTask("describe", console.backfill, seldom=True, when=store.HAS_UNDESCRIBED),
+            BackgroundTask(ERASE_JOB, eraser.run, when=eraser.has_tasks),
+            BackgroundTask(
+                NIGHTS_JOB,
+                scheduler.run,
+                lambda: scheduler.waiting,
+                checks_deadlines=True,
+                when=scheduler.get_condition,
+            ),
             BackgroundTask("carry-over", _repeat_until_done(context.broker.carry_over)),
             # An embedded bridge has no services to call over HTTP; see ``esrbridge.notifications``.
             *([] if context.embedded else [BackgroundTask(notifier.JOB, notices.start_due)]),
@@ -108,9 +116,18 @@ def build(context: Context) -> Component:
         leave=notices.close,
         build_router=build_router,
         record_audit=audit.record,
-        guard=build_api_guard(context),
-        pages=build_pages(context),
+        guard=guard,
+        pages=pages,
     )
+
+
+def _build_web_access(context: Context) -> tuple[Guard | None, ASGIApp | None]:
+    """Return the API's guard and the pages. An embedded bridge has no port: a folder's console builds its own."""
+    if context.embedded:
+        return None, None
+    from services.console.web.wiring import build_api_guard, build_pages
+
+    return build_api_guard(context), build_pages(context)
 
 
 def _repeat_until_done(step: Callable[[], Awaitable[bool]]) -> Callable[[], Awaitable[int]]:
@@ -134,18 +151,31 @@ def _build_routes(
     notices: Notifier,
     check_issues: IssueReader,
 ) -> APIRouter:
-    router = APIRouter()
-    router.include_router(make_router(context.reader, context.work, schemas, watch))
-    router.include_router(make_runs_router(context.reader, planner))
-    router.include_router(make_person_router(context.reader, context.work, client))
-    router.include_router(make_starters_router(client, context.clock))
-    router.include_router(make_audit_router(context.reader))
-    router.include_router(make_full_resync_router(client))
-    router.include_router(make_all_connections_router(context.config, client))
-    router.include_router(make_notifications_router(notices))
-    router.include_router(make_attention_router(context, client, check_issues))
-    return router
+    from services.console.api import make_router
+    from services.console.audit_api import make_audit_router
+    from services.console.connection_checks import make_all_connections_router
+    from services.console.issues.api import make_attention_router
+    from services.console.notifications.api import make_notifications_router
+    from services.console.resync_api import make_full_resync_router
+    from services.console.runs.api import make_runs_router
+    from services.console.starters_api import make_starters_router
+    from services.console.subject_access_api import make_person_router
+    from shared.platform.service.routing import join_routers
+
+    return join_routers(
+        make_router(context.reader, context.work, schemas, watch),
+        make_runs_router(context.reader, planner),
+        make_person_router(context.reader, context.work, client),
+        make_starters_router(client, context.clock),
+        make_audit_router(context.reader),
+        make_full_resync_router(client),
+        make_all_connections_router(context.config, client),
+        make_notifications_router(notices),
+        make_attention_router(context, client, check_issues),
+    )
 
 
 if __name__ == "__main__":
+    from shared.platform.service.runtime import serve
+
     serve(NAME, build)

@@ -15,6 +15,7 @@ from services.console.schema import ACTIONS, EDITS, ITEMS, KEYS, LETTERS, METADA
 from services.console.search_hashes import SearchHashes, compute_search_hashes, generate_key
 from shared.accounting import LineFate
 from shared.db.bulk import build_bulk_insert
+from shared.db.conditions import has_rows
 from shared.db.ledger import FileKey
 from shared.messaging.message import Message
 
@@ -71,6 +72,10 @@ async def find_by_prefix(connection: AsyncConnection, vpd: str, letter: str) -> 
     return rows[:1] if rows and rows[0].id == letter else rows
 
 
+HAS_OPEN_LETTERS: Final = has_rows(LETTERS.fullname, "state = 'open'")
+HAS_UNDESCRIBED: Final = has_rows(LETTERS.fullname, "cause = ''")
+
+
 async def list_letters(
     connection: AsyncConnection, vpd: str, *, state: str = "open", code: str = ""
 ) -> Sequence[AnyRow]:
@@ -82,13 +87,6 @@ async def list_letters(
     if code:
         query = query.where(LETTERS.c.code == code)
     return (await connection.execute(query.order_by(LETTERS.c.file_no, LETTERS.c.line, LETTERS.c.id))).all()
-
-
-async def count_by_code(connection: AsyncConnection, vpd: str) -> dict[str, int]:
-    """Count a trust's open dead letters by code."""
-    number = func.count().label("number")
-    query = select(LETTERS.c.code, number).where(LETTERS.c.vpd == vpd, LETTERS.c.state == "open")
-    return {row.code: row.number for row in await connection.execute(query.group_by(LETTERS.c.code))}
 
 
 def match_ids(vpd: str, letters: Iterable[str]) -> TextClause:

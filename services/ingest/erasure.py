@@ -12,7 +12,7 @@ from services.ingest.source import SourceLine
 from shared.config.bridge import BridgeConfig
 from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.platform.erasure import register
-from shared.platform.erasure.api import Findings
+from shared.platform.erasure.findings import Findings
 from shared.platform.erasure.screening import ERASED_OUTCOME, Incoming, screen_all
 from shared.platform.subject_access import DataSubject
 

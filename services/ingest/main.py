@@ -1,45 +1,40 @@
 """Entry point of the ``ingest`` service (``python -m services.ingest.main``)."""
 
+from __future__ import annotations
+
+from collections.abc import Mapping
 from functools import partial
-from typing import Final
+from typing import TYPE_CHECKING, Final
 
-from fastapi import APIRouter
-
-from services.ingest import attention, erasure, metrics, scheduled_tasks
-from services.ingest.api import make_router
+from services.ingest import attention, erasure, metrics, scheduled_tasks, store
 from services.ingest.arrival import archive_recovery, inbox_scanner, reingest, unread
 from services.ingest.arrival.archive import Archive, ArchivePurger
 from services.ingest.arrival.archive_recovery import ArchiveRecovery
 from services.ingest.arrival.calendar_monitor import CalendarMonitor
 from services.ingest.arrival.collector import JOB, FileCollector
-from services.ingest.arrival.feed_days_api import make_feed_days_router
 from services.ingest.arrival.inbox_purge import InboxPurger
 from services.ingest.arrival.inbox_scanner import InboxScanner
-from services.ingest.arrival.upload import add_upload_route
 from services.ingest.checking.admission import AdmissionController, build_policy
-from services.ingest.connection_checks import check_connections
 from services.ingest.esr.files import EsrFileSource
 from services.ingest.handlers import QUEUE, FileAccountant
-from services.ingest.lms.api import add_completion_routes
 from services.ingest.lms.files import LmsFileSource
 from services.ingest.lms.readers import FeedPoller
-from services.ingest.non_staff.api import add_non_staff_route
 from services.ingest.non_staff.files import NonStaffFileSource
 from services.ingest.republish import PUBLISHERS
 from services.ingest.schema import METADATA
 from services.ingest.source import FileSource
-from services.ingest.splitting import dead_letter_rebuilder, stalled
+from services.ingest.splitting import dead_letter_rebuilder, leases, stalled
 from services.ingest.splitting.splitter import FileSplitter
 from services.ingest.subject_access import PERSONAL_DATA
+from services.ingest.to_esr import full_file_requests
 from services.ingest.to_esr.confirmation_writer import ConfirmationWriter
 from services.ingest.to_esr.full_file_requests import FullFileRequester
+from services.ingest.to_esr.store import HAS_UNCONFIRMED
 from shared.config.shared_sites import list_neighbours
 from shared.config.trust_profiles import load_profiles
 from shared.lms.files.profile import completions_profile
 from shared.lms.registry import list_feeds
 from shared.messaging.consumer import Consumer
-from shared.platform.connection_checks import make_connections_router
-from shared.platform.erasure.api import add_erasure_route
 from shared.platform.erasure.eraser import JOB as ERASE_JOB
 from shared.platform.erasure.eraser import Eraser
 from shared.platform.republish.republisher import JOB as REPUBLISH_JOB
@@ -47,8 +42,9 @@ from shared.platform.republish.republisher import StateRepublisher
 from shared.platform.scheduler import runner
 from shared.platform.scheduler.runner import Scheduler
 from shared.platform.service.component import BackgroundTask, Component, Context
-from shared.platform.service.runtime import serve
-from shared.platform.subject_access import add_export_route
+
+if TYPE_CHECKING:
+    from fastapi import APIRouter
 
 NAME = "ingest"
 
@@ -103,18 +99,6 @@ def build(context: Context) -> Component:
     purgers = ArchivePurger(work, trusts, archive), InboxPurger(work, trusts, context.files)
     scheduler = Scheduler(work, trusts, scheduled_tasks.build_tasks(calendar_monitor, *purgers), METADATA)
 
-    def build_router() -> APIRouter:
-        router = make_router(context.reader, work, requests, archive.path)
-        add_completion_routes(router, context, archive.path)
-        add_non_staff_route(router, context, archive.path)
-        add_upload_route(router, sources, work, archive.path)
-        add_erasure_route(router, context.reader, PERSONAL_DATA, partial(erasure.inspect, context.config))
-        routes = APIRouter()
-        routes.include_router(add_export_route(router, NAME, context.reader, PERSONAL_DATA))
-        routes.include_router(make_feed_days_router(context))
-        routes.include_router(make_connections_router(context.config, partial(check_connections, context.files)))
-        return routes
-
     async def start_over() -> int:
         await splitter.start_over()
         return 0
@@ -132,28 +116,68 @@ def build(context: Context) -> Component:
             *(BackgroundTask(poller.name, poller.run, poller.get_waiting) for poller in pollers),
             BackgroundTask(inbox_scanner.JOB, reingester.precede(scanner.run), lambda: scanner.waiting),
             BackgroundTask(reingest.JOB, reingester.run, lambda: reingester.waiting, seldom=True),
-            BackgroundTask(archive_recovery.JOB, recovery.run, lambda: recovery.waiting, seldom=True),
-            BackgroundTask("judge", reingester.precede(admission.run), prompt=True),
-            BackgroundTask("split", splitter.run, prompt=True),
-            BackgroundTask(stalled.JOB, stalled.StalledFileMonitor(work, context.broker).run),
-            BackgroundTask("answers", confirmation_writer.run, prompt=True),
-            BackgroundTask("requests", requests.deliver),
+            BackgroundTask(
+                archive_recovery.JOB,
+                recovery.run,
+                lambda: recovery.waiting,
+                seldom=True,
+                when=archive_recovery.HAS_NEEDED,
+            ),
+            BackgroundTask("judge", reingester.precede(admission.run), prompt=True, when=store.HAS_UNDECIDED),
+            BackgroundTask("split", splitter.run, prompt=True, when=leases.HAS_CLAIMABLE),
+            BackgroundTask(stalled.JOB, stalled.StalledFileMonitor(work, context.broker).run, when=leases.HAS_STARTED),
+            BackgroundTask("answers", confirmation_writer.run, prompt=True, when=HAS_UNCONFIRMED),
+            BackgroundTask("requests", requests.deliver, when=full_file_requests.HAS_UNDELIVERED),
             BackgroundTask("calendar", reingester.precede(calendar_monitor.run), checks_deadlines=True),
             *([] if context.embedded else [BackgroundTask(unread.JOB, reingester.precede(reporter.run))]),
-            BackgroundTask(runner.JOB, scheduler.run, lambda: scheduler.waiting, checks_deadlines=True),
-            BackgroundTask(REPUBLISH_JOB, republisher.run),
-            BackgroundTask(ERASE_JOB, eraser.run),
+            BackgroundTask(
+                runner.JOB,
+                scheduler.run,
+                lambda: scheduler.waiting,
+                checks_deadlines=True,
+                when=scheduler.get_condition,
+            ),
+            BackgroundTask(REPUBLISH_JOB, republisher.run, when=republisher.get_condition),
+            BackgroundTask(ERASE_JOB, eraser.run, when=eraser.has_tasks),
         ),
         nights=scheduler,
         retelling=republisher,
-        on_demand=(BackgroundTask("start-over", start_over),),
+        on_demand=(BackgroundTask("start-over", start_over, when=leases.HAS_STARTED),),
         feed_resets=tuple(poller.make_due for poller in pollers),
         attention=attention.find_issues,
         figures=metrics.read_metrics,
-        build_router=build_router,
+        build_router=partial(_build_router, context, sources, requests, archive),
         sender_routes=SENDER_ROUTES,
     )
 
 
+def _build_router(
+    context: Context, sources: Mapping[tuple[str, str], FileSource], requests: FullFileRequester, archive: Archive
+) -> APIRouter:
+    from services.ingest.api import make_router
+    from services.ingest.arrival.feed_days_api import make_feed_days_router
+    from services.ingest.arrival.upload import add_upload_route
+    from services.ingest.connection_checks import check_connections
+    from services.ingest.lms.api import add_completion_routes
+    from services.ingest.non_staff.api import add_non_staff_route
+    from shared.platform.connection_checks import make_connections_router
+    from shared.platform.erasure.api import add_erasure_route
+    from shared.platform.service.routing import join_routers
+    from shared.platform.subject_access_api import add_export_route
+
+    router = make_router(context.reader, context.work, requests, archive.path)
+    add_completion_routes(router, context, archive.path)
+    add_non_staff_route(router, context, archive.path)
+    add_upload_route(router, sources, context.work, archive.path)
+    add_erasure_route(router, context.reader, PERSONAL_DATA, partial(erasure.inspect, context.config))
+    return join_routers(
+        add_export_route(router, NAME, context.reader, PERSONAL_DATA),
+        make_feed_days_router(context),
+        make_connections_router(context.config, partial(check_connections, context.files)),
+    )
+
+
 if __name__ == "__main__":
+    from shared.platform.service.runtime import serve
+
     serve(NAME, build)

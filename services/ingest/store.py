@@ -16,7 +16,7 @@ from services.ingest.schema import FILES, METADATA
 from services.ingest.source import FileCheckResult
 from shared.accounting import Fate, summary
 from shared.db import locks
-from shared.db.conditions import one_of
+from shared.db.conditions import has_rows, one_of
 from shared.esr.faults import FileCode
 from shared.events import Told
 
@@ -90,6 +90,10 @@ async def find_known(
         "mtime": [mtime for _, _, mtime in signatures],
     }
     return {(row.name, row.size, row.mtime_ns) for row in await connection.execute(_KNOWN, columns)}
+
+
+HAS_UNDECIDED: Final = has_rows("ingest.files", "status IN ('received', 'checked', 'held')")
+"""SQL condition: ``list_unchecked`` or ``streams_with_waiting`` may find a file."""
 
 
 async def list_unchecked(connection: AsyncConnection, vpds: Sequence[str]) -> Sequence[AnyRow]:

@@ -7,18 +7,18 @@ from typing import Final
 from sqlalchemy import text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
-from services.outbound.accounts.commands import count_pending_decisions
-from services.outbound.accounts.uncleared import find_uncleared_values
+from services.outbound.accounts.questions import count_pending_decisions, list_trusts_with_questions
 from services.outbound.accounts.upcoming_store import find_days_to_be_held
 from services.outbound.barriers import ACCOUNT_BARRIER
+from services.outbound.learning import guard as lms_guard
 from services.outbound.lms import connection_state
 from services.outbound.plan.stages import build_stage_condition
 from services.outbound.reconciliation import status as reconciliation
 from services.outbound.schema import COMPLETION_CASES, REFUSED_LEARNING
-from services.outbound.withdrawals_api import find_held_withdrawals
+from services.outbound.to_esr import withdrawal_guard as esr_guard
 from shared.common.clock import LONDON
 from shared.config import TrustConfig
-from shared.contracts.issues import Issue, IssueKind
+from shared.contracts.issues import GRACE_PERIOD, Issue, IssueKind
 from shared.errors import LmsBusyError
 from shared.esr.specification.layout import SEQUENCE_SPAN
 
@@ -37,30 +37,26 @@ async def find_issues(connection: AsyncConnection, trusts: Sequence[TrustConfig]
         vpd: site.circuit.code for vpd, site in sites.items() if site.circuit.code not in ("", LmsBusyError.code)
     }
     issues = [Issue(vpd, IssueKind.LMS_WAITS, 1, code) for vpd, code in unavailable.items()]
-    for vpd in await connection.scalars(_TRUSTS_WITH_QUESTIONS, {"vpd": [trust.vpd for trust in trusts]}):
+    for vpd in await list_trusts_with_questions(connection, [trust.vpd for trust in trusts]):
         questions = await count_pending_decisions(connection, vpd)
         issues.append(Issue(vpd, IssueKind.SUSPENSIONS, questions["suspensions"]))
         issues.append(Issue(vpd, IssueKind.MATCHES, questions["matches"]))
     issues += await find_days_to_be_held(connection, trusts, now.astimezone(LONDON).date())
-    issues += await find_held_withdrawals(connection, [trust.vpd for trust in trusts])
-    issues += await find_uncleared_values(connection, [trust.vpd for trust in trusts])
-    issues += await reconciliation.find_issues(connection, [trust.vpd for trust in trusts], now)
     before = int((now - FILE_ARRIVAL_WINDOW).strftime("%Y%m%d")) * SEQUENCE_SPAN
-    params = {"vpd": [trust.vpd for trust in trusts], "day": now.date(), "before": before}
+    params = {
+        "vpds": [trust.vpd for trust in trusts],
+        "day": now.date(),
+        "before": before,
+        "long_ago": now - GRACE_PERIOD,
+    }
     params["planning"] = [trust.vpd for trust in trusts if trust.is_planning]
-    rows = await connection.execute(_DELIVERY_ISSUES, params)
+    rows = await connection.execute(_ISSUES, params)
     return issues + [Issue(row.vpd, IssueKind(row.what), row.number, row.code) for row in rows]
 
 
-_TRUSTS_WITH_QUESTIONS: Final = text("""
-SELECT vpd FROM outbound.matches WHERE vpd = ANY(CAST(:vpd AS text[])) AND state = 'asked' UNION
-SELECT vpd FROM outbound.guards WHERE vpd = ANY(CAST(:vpd AS text[])) AND released_at IS NULL
-""")
-"""Trusts that may have a decision waiting for an operator."""
-
-_DELIVERY_ISSUES: Final = text(f"""
+_ISSUES: Final = text(f"""
 SELECT t.vpd, '{IssueKind.ACCOUNTS_MISSING}' AS what, '' AS code, count(*) AS number
-FROM unnest(CAST(:vpd AS text[])) AS t(vpd) CROSS JOIN LATERAL (
+FROM unnest(CAST(:vpds AS text[])) AS t(vpd) CROSS JOIN LATERAL (
     SELECT FROM outbound.accounts a
     WHERE a.vpd = t.vpd AND a.dirty AND a.file_no < :before AND a.seen IS NULL AND a.refused = ''
         AND a.matched <> 'asked' AND (a.closes_on IS NULL OR a.closes_on > :day) AND {ACCOUNT_BARRIER}
@@ -68,22 +64,28 @@ FROM unnest(CAST(:vpd AS text[])) AS t(vpd) CROSS JOIN LATERAL (
 ) missing GROUP BY t.vpd
 UNION ALL
 SELECT t.vpd, '{IssueKind.ACCOUNTS_REFUSED}', refused.code, count(*)
-FROM unnest(CAST(:vpd AS text[])) AS t(vpd) CROSS JOIN LATERAL (
+FROM unnest(CAST(:vpds AS text[])) AS t(vpd) CROSS JOIN LATERAL (
     SELECT a.refused AS code FROM outbound.accounts a WHERE a.vpd = t.vpd AND a.refused <> '' LIMIT {MAX_COUNTED}
 ) refused GROUP BY t.vpd, refused.code
 UNION ALL
 SELECT t.vpd, '{IssueKind.LEARNING_REFUSED}', refused.code, count(*)
-FROM unnest(CAST(:vpd AS text[])) AS t(vpd) CROSS JOIN LATERAL (
+FROM unnest(CAST(:vpds AS text[])) AS t(vpd) CROSS JOIN LATERAL (
     SELECT d.code FROM outbound.deliveries d WHERE d.vpd = t.vpd AND {REFUSED_LEARNING} LIMIT {MAX_COUNTED}
 ) refused GROUP BY t.vpd, refused.code
 UNION ALL
 SELECT t.vpd, '{IssueKind.JOBS_REFUSED}', refused.code, count(*)
-FROM unnest(CAST(:vpd AS text[])) AS t(vpd) CROSS JOIN LATERAL (
+FROM unnest(CAST(:vpds AS text[])) AS t(vpd) CROSS JOIN LATERAL (
     SELECT a.jobs_refused AS code FROM outbound.accounts a WHERE a.vpd = t.vpd AND a.jobs_refused <> ''
     UNION ALL SELECT h.refused FROM outbound.hierarchy h WHERE h.vpd = t.vpd AND h.refused <> '' LIMIT {MAX_COUNTED}
 ) refused GROUP BY t.vpd, refused.code
 UNION ALL
 SELECT c.vpd, '{IssueKind.COMPLETIONS}', c.code, count(*)
-FROM outbound.completions c WHERE c.vpd = ANY(CAST(:vpd AS text[])) AND {COMPLETION_CASES}
+FROM outbound.completions c WHERE c.vpd = ANY(CAST(:vpds AS text[])) AND {COMPLETION_CASES}
 GROUP BY c.vpd, c.code
+UNION ALL
+SELECT vpd, '{IssueKind.VALUES_NOT_CLEARED}', '', count(*) FROM outbound.accounts, jsonb_object_keys(uncleared)
+WHERE vpd = ANY(CAST(:vpds AS text[])) AND uncleared <> '{{}}' GROUP BY vpd
+UNION ALL {esr_guard.LIMIT.issues_query}
+UNION ALL {lms_guard.LIMIT.issues_query}
+UNION ALL {reconciliation.ISSUES_QUERY}
 """)  # noqa: S608 - made of constants

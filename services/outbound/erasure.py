@@ -9,8 +9,8 @@ from services.outbound.accounts import erased_suspensions
 from services.outbound.locks import SYNC_LOCK
 from shared.db import locks
 from shared.db.unit_of_work import UnitOfWork
-from shared.platform.erasure.api import Findings
 from shared.platform.erasure.eraser import DeleteRows, ErasurePostponedError
+from shared.platform.erasure.findings import Findings
 from shared.platform.subject_access import DataSubject
 
 

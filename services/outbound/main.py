@@ -1,24 +1,19 @@
 """Entry point of the ``outbound`` service (``python -m services.outbound.main``)."""
 
-from functools import partial
+from __future__ import annotations
 
-from fastapi import APIRouter
+from functools import partial
+from typing import TYPE_CHECKING
 
 from services.outbound import attention, barriers, erasure, handlers, reconcile, scheduled_tasks
-from services.outbound.accounts.api import make_people_router
 from services.outbound.accounts.directory import make_directory
-from services.outbound.api import make_router
-from services.outbound.connection_checks import check_connections
 from services.outbound.delivery.deliverer import JOB, FileDeliverer
 from services.outbound.handlers import OutboundHandlers
-from services.outbound.learner_api import make_learner_router
+from services.outbound.lms.connection_state import HAS_OPEN_RUN
 from services.outbound.lms.driver_store import DriverStore
 from services.outbound.lms.drivers import DriverFactory, create_drivers
-from services.outbound.mergers.api import make_merger_router
 from services.outbound.mergers.partners import find_partners
-from services.outbound.plan.api import make_plan_router
 from services.outbound.reconcile import Reconciler
-from services.outbound.reconciliation.api import make_reconciliation_router
 from services.outbound.schema import METADATA
 from services.outbound.subject_access import PERSONAL_DATA
 from services.outbound.to_esr.completions import CompletionFileService
@@ -27,8 +22,6 @@ from services.outbound.trust_reconciler import TrustReconciler
 from shared.config import TrustConfig
 from shared.config.trust_profiles import load_profiles
 from shared.messaging.consumer import Consumer
-from shared.platform.connection_checks import make_connections_router
-from shared.platform.erasure.api import add_erasure_route
 from shared.platform.erasure.eraser import JOB as ERASE_JOB
 from shared.platform.erasure.eraser import Eraser
 from shared.platform.erasure.screening import MessageScreen
@@ -37,8 +30,9 @@ from shared.platform.republish.republisher import StateRepublisher
 from shared.platform.scheduler import runner
 from shared.platform.scheduler.runner import Scheduler
 from shared.platform.service.component import BackgroundTask, Component, Context
-from shared.platform.service.runtime import serve
-from shared.platform.subject_access import add_export_route
+
+if TYPE_CHECKING:
+    from fastapi import APIRouter
 
 NAME = "outbound"
 
@@ -71,15 +65,28 @@ def build(context: Context, site: DriverFactory = create_drivers) -> Component:
     scheduler = Scheduler(context.work, trusts, tasks, METADATA)
 
     def build_router() -> APIRouter:
-        router = APIRouter()
-        router.include_router(make_router(context.reader, context.config, completions, context.work))
-        router.include_router(make_people_router(context.work, context.reader, reconciler))
-        router.include_router(make_reconciliation_router(context.work, context.reader, reconciler))
-        router.include_router(make_learner_router(context.reader, context.config))
-        router.include_router(make_plan_router(context.work, context.reader, trusts))
+        from services.outbound.accounts.api import make_people_router
+        from services.outbound.api import make_router
+        from services.outbound.connection_checks import check_connections
+        from services.outbound.learner_api import make_learner_router
+        from services.outbound.mergers.api import make_merger_router
+        from services.outbound.plan.api import make_plan_router
+        from services.outbound.reconciliation.api import make_reconciliation_router
+        from shared.platform.connection_checks import make_connections_router
+        from shared.platform.erasure.api import add_erasure_route
+        from shared.platform.service.routing import join_routers
+        from shared.platform.subject_access_api import add_export_route
+
         check = partial(check_connections, site, context.files, context.clock)
-        router.include_router(make_connections_router(context.config, check))
-        router.include_router(make_merger_router(context.work, context.reader, context.config))
+        router = join_routers(
+            make_router(context.reader, context.config, completions, context.work),
+            make_people_router(context.work, context.reader, reconciler),
+            make_reconciliation_router(context.work, context.reader, reconciler),
+            make_learner_router(context.reader, context.config),
+            make_plan_router(context.work, context.reader, trusts),
+            make_connections_router(context.config, check),
+            make_merger_router(context.work, context.reader, context.config),
+        )
         add_erasure_route(router, context.reader, PERSONAL_DATA, erasure.inspect)
         return add_export_route(router, NAME, context.reader, PERSONAL_DATA)
 
@@ -103,23 +110,40 @@ def build(context: Context, site: DriverFactory = create_drivers) -> Component:
             ),
         ),
         jobs=(
-            BackgroundTask(barriers.JOB, outbound.barrier_opener.open, prompt=True),
-            BackgroundTask(reconcile.JOB, reconciler.run, lambda: reconciler.waiting, prompt=True),
-            BackgroundTask("completion-files", completions.deliver, lambda: completions.waiting),
+            BackgroundTask(
+                barriers.JOB, outbound.barrier_opener.open, prompt=True, when=outbound.barrier_opener.barrier.has_closed
+            ),
+            BackgroundTask(
+                reconcile.JOB, reconciler.run, lambda: reconciler.waiting, prompt=True, when=reconciler.get_condition
+            ),
+            BackgroundTask(
+                "completion-files",
+                completions.deliver,
+                lambda: completions.waiting,
+                when=completions.get_delivery_condition,
+            ),
             BackgroundTask(JOB, deliverer.run, lambda: deliverer.waiting),
-            BackgroundTask(runner.JOB, scheduler.run, lambda: scheduler.waiting, checks_deadlines=True),
-            BackgroundTask(REPUBLISH_JOB, republisher.run),
-            BackgroundTask(ERASE_JOB, eraser.run),
+            BackgroundTask(
+                runner.JOB,
+                scheduler.run,
+                lambda: scheduler.waiting,
+                checks_deadlines=True,
+                when=scheduler.get_condition,
+            ),
+            BackgroundTask(REPUBLISH_JOB, republisher.run, when=republisher.get_condition),
+            BackgroundTask(ERASE_JOB, eraser.run, when=eraser.has_tasks),
         ),
         nights=scheduler,
         attention=attention.find_issues,
         retelling=republisher,
-        on_demand=(BackgroundTask("write-completion-files", write_now),),
-        when_idle=(BackgroundTask("check-lms", reconciler.run_checks),),
+        on_demand=(BackgroundTask("write-completion-files", write_now, when=completions.get_write_condition),),
+        when_idle=(BackgroundTask("check-lms", partial(reconciler.run_checks, is_idle=True), when=HAS_OPEN_RUN),),
         leave=reconciler.stop,
         build_router=build_router,
     )
 
 
 if __name__ == "__main__":
+    from shared.platform.service.runtime import serve
+
     serve(NAME, build)

@@ -15,6 +15,7 @@ from services.outbound.lms import connection_state
 from services.outbound.lms.connection_state import LmsConnectionState
 from services.outbound.locks import SYNC_LOCK, TrustLocks
 from services.outbound.trust_reconciler import TrustReconciler
+from shared.db.conditions import ALWAYS, NEVER, any_of
 from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.platform.service.loops import SHUTDOWN_GRACE_SECONDS
 
@@ -70,6 +71,17 @@ class Reconciler:
             vpd: circuit.code for vpd, circuit in circuits.items() if circuit.failures or not circuit.allows_calls(now)
         }
 
+    def get_condition(self) -> str:
+        """Return the SQL condition under which ``run`` may have something to do, with checks on demand."""
+        day = self._work.clock.today()
+        is_poll_due = any(
+            vpd not in self._states or trust.is_poll_due(self._states[vpd], day) for vpd, trust in self.trusts.items()
+        )
+        if is_poll_due or self._tasks:
+            return ALWAYS
+        syncs_jobs = any(reconciler.trust.syncs_jobs for reconciler in self.trusts.values())
+        return any_of(pending.HAS_PENDING, pending.HAS_PENDING_JOBS if syncs_jobs else NEVER)
+
     async def run(self) -> int:
         """Run a sync pass for every trust with work to do, and return the number of operations.
 
@@ -79,9 +91,9 @@ class Reconciler:
         started = monotonic()
         idle: dict[str, float] = {}
         while monotonic() - started < MAX_RUN_SECONDS:
-            await self._start_tasks(
-                exclude=[vpd for vpd, since in idle.items() if monotonic() - since < IDLE_RECHECK_SECONDS]
-            )
+            resting = [vpd for vpd, since in idle.items() if monotonic() - since < IDLE_RECHECK_SECONDS]
+            if len(resting) < len(self.trusts):
+                await self._start_tasks(exclude=resting)
             if not self._tasks:
                 return 0
             await asyncio.wait(self._tasks.values(), timeout=POLL_INTERVAL_SECONDS, return_when=asyncio.FIRST_COMPLETED)
@@ -93,15 +105,20 @@ class Reconciler:
                 return done
         return len(self._tasks)
 
-    async def run_checks(self, vpd: str = "") -> int:
-        """Take the next step of the requested reconciliations, of one trust or all. Return the amount done."""
+    async def run_checks(self, vpd: str = "", *, is_idle: bool = False) -> int:
+        """Take the next step of the requested reconciliations, of one trust or all. Return the amount done.
+
+        ``is_idle`` says that ``run`` has just found no work.
+        """
         async with self._work.reading() as connection:
             states = await connection_state.load(connection, [vpd] if vpd else list(self.trusts))
         done = 0
         for requested in [key for key, state in states.items() if state.has_open_run]:
             while (task := self._tasks.get(requested)) and not task.done():
                 await asyncio.wait([task])
-            task = self._tasks[requested] = asyncio.create_task(self._sync_trust(requested, due=True, may_check=True))
+            task = self._tasks[requested] = asyncio.create_task(
+                self._sync_trust(requested, due=not is_idle, may_check=True)
+            )
             try:
                 done += await task
             finally:

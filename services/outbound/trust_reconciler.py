@@ -133,6 +133,7 @@ class TrustReconciler:
                 raise  # do not back off from the LMS when our own database has failed
             state.circuit = circuit
             if self._session is not None:
+                self._session.idle_until = 0.0
                 self._session.checked = self._session.checked and isinstance(error, LmsBusyError)
             if not await verify_credentials(credentials, state.credentials_hash):
                 state.credentials_hash = await hash_credentials(credentials)
@@ -184,10 +185,12 @@ class TrustReconciler:
             async with self._work.engine.begin() as connection:
                 await refusals.retry_sample(connection, self.trust.vpd, session.site)
             state.checked_on, session.idle_until = today, 0.0
-        if due or done or check or monotonic() >= session.idle_until:
+        if due or done or monotonic() >= session.idle_until:
             session.idle_until = 0.0
             done += await self._run_parts(session, check=check and not done)
             session.idle_until = 0.0 if done else monotonic() + IDLE_INTERVAL_SECONDS
+        elif check:  # what it queues will be due
+            done = await session.planner.run_next() or await session.checker.run_next(is_dry_run=False)
         state.circuit = state.circuit.after_success()
         return done
 

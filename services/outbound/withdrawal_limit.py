@@ -50,10 +50,11 @@ class WithdrawalLimit:
         """Count a trust's withdrawals on hold."""
         return await self._count(connection, vpd, self.is_held)
 
-    async def count_held_by_trust(self, connection: AsyncConnection, vpds: list[str]) -> dict[str, int]:
-        """Count the withdrawals on hold of each trust that has any."""
-        query = f"SELECT vpd, count(*) AS number FROM {self.table} WHERE vpd = ANY(:vpds) AND {self.is_held} GROUP BY 1"
-        return {row.vpd: row.number for row in await connection.execute(text(query), {"vpds": vpds})}
+    @property
+    def issues_query(self) -> str:
+        """The query for the number of withdrawals on hold in each of :vpds, as vpd, what, code and number."""
+        rows = f"{self.table} WHERE vpd = ANY(CAST(:vpds AS text[])) AND {self.is_held}"
+        return f"SELECT vpd, '{self.issue_kind}', '', count(*) FROM {rows} GROUP BY 1"
 
     async def describe(
         self, connection: AsyncConnection, vpd: str, policy: ReconciliationPolicy, limit: int

@@ -1,10 +1,9 @@
 """HTTP API for withdrawals that wait for approval. Each decision is audited."""
 
-from collections.abc import Awaitable, Callable, Sequence
+from collections.abc import Awaitable, Callable
 from typing import Final
 
 from fastapi import APIRouter, HTTPException
-from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.outbound.accounts.match_store import AuditedDecision, record_decision
 from services.outbound.learning import guard as lms_guard
@@ -12,7 +11,6 @@ from services.outbound.to_esr import withdrawal_guard as esr_guard
 from shared.common.json_types import Json
 from shared.config import BridgeConfig, TrustConfig
 from shared.contracts import withdrawals as contract
-from shared.contracts.issues import Issue
 from shared.db.engine import TrustReader
 from shared.db.unit_of_work import UnitOfWork, UnitOfWorkFactory
 from shared.errors import DecisionError
@@ -26,15 +24,6 @@ _ACTIONS: Final[dict[tuple[str, str], Callable[[UnitOfWork, TrustConfig], Awaita
     ("lms", "approve"): lms_guard.approve,
     ("lms", "reject"): lms_guard.reject,
 }
-
-
-async def find_held_withdrawals(connection: AsyncConnection, vpds: Sequence[str]) -> list[Issue]:
-    """Return an issue for each trust and system with withdrawals on hold."""
-    return [
-        Issue(vpd, limit.issue_kind, number)
-        for limit in _LIMITS
-        for vpd, number in (await limit.count_held_by_trust(connection, list(vpds))).items()
-    ]
 
 
 async def decide_withdrawals(

@@ -17,18 +17,8 @@ from shared.contracts.issues import Issue, IssueKind
 async def find_issues(connection: AsyncConnection, trusts: Sequence[TrustConfig], _: datetime) -> list[Issue]:
     """Return issues for suspected duplicates, unlinked placements, missing details and unapplied restrictions."""
     configured = {trust.vpd: trust.people for trust in trusts}
-    issues = [
-        Issue(row.vpd, IssueKind.DUPLICATES, row.number)
-        for row in await connection.execute(_OPEN_DUPLICATES, {"vpd": list(configured)})
-    ]
-    issues += [
-        Issue(row.vpd, IssueKind.PLACEMENTS, row.number, row.reason)
-        for row in await connection.execute(_UNLINKED_PLACEMENTS, {"vpd": list(configured)})
-    ]
-    issues += [
-        Issue(row.vpd, IssueKind.FULL_FILE_NEEDED, row.number, "moved-into-scope")
-        for row in await connection.execute(_NEED_DETAILS, {"vpd": list(configured)})
-    ]
+    rows = await connection.execute(_ISSUES, {"vpd": list(configured)})
+    issues = [Issue(row.vpd, IssueKind(row.what), row.number, row.code) for row in rows]
     applied = await connection.execute(select(RESTRICTIONS.c.vpd, RESTRICTIONS.c.content))
     return issues + [
         Issue(row.vpd, IssueKind.RESTRICTION, 1)
@@ -37,19 +27,15 @@ async def find_issues(connection: AsyncConnection, trusts: Sequence[TrustConfig]
     ]
 
 
-_OPEN_DUPLICATES: Final = text(f"""
-SELECT vpd, count(*) AS number
+_ISSUES: Final = text(f"""
+SELECT vpd, '{IssueKind.DUPLICATES}' AS what, '' AS code, count(*) AS number
 FROM (SELECT vpd, state FROM people.duplicates WHERE NOT {IS_IMPLIED}
     UNION ALL SELECT vpd, state FROM people.links) pairs
 WHERE vpd = ANY(CAST(:vpd AS text[])) AND state = 'open' GROUP BY vpd
-""")  # noqa: S608 - a constant
-
-_NEED_DETAILS: Final = text("""
-SELECT vpd, count(*) AS number FROM people.people
-WHERE vpd = ANY(CAST(:vpd AS text[])) AND state = 'out_of_scope' AND needs_details GROUP BY vpd
-""")
-
-_UNLINKED_PLACEMENTS: Final = text("""
-SELECT vpd, reason, count(*) AS number FROM people.unlinked_placements
+UNION ALL
+SELECT vpd, '{IssueKind.PLACEMENTS}', reason, count(*) FROM people.unlinked_placements
 WHERE vpd = ANY(CAST(:vpd AS text[])) GROUP BY vpd, reason
-""")
+UNION ALL
+SELECT vpd, '{IssueKind.FULL_FILE_NEEDED}', 'moved-into-scope', count(*) FROM people.people
+WHERE vpd = ANY(CAST(:vpd AS text[])) AND state = 'out_of_scope' AND needs_details GROUP BY vpd
+""")  # noqa: S608 - made of constants

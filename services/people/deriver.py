@@ -51,7 +51,7 @@ class PersonDeriver:
         self._work = work
         self._config = config
         self._facts = facts
-        self._are_agreements_synced = False
+        self.are_agreements_synced = False
 
     def configured_settings(self, vpd: str) -> PeopleSettings:
         """Return a trust's people settings from ``bridge.yaml``. An unconfigured trust includes everyone."""
@@ -81,7 +81,7 @@ class PersonDeriver:
 
         Derivation follows the stored partners, so a replica that still has the earlier settings cannot revive a link.
         """
-        if self._are_agreements_synced:
+        if self.are_agreements_synced:
             return
         async with self._work.engine.begin() as connection:  # one transaction, so both sides always agree
             stored = await restriction_store.load_partners(connection)
@@ -92,7 +92,7 @@ class PersonDeriver:
             for vpd, partners in changed.items():
                 await store.enqueue_trust(connection, vpd)
                 await close_open_pairs(connection, vpd, partners)
-        self._are_agreements_synced = True
+        self.are_agreements_synced = True
 
     async def lock_rules(self, uow: UnitOfWork, vpds: Iterable[str]) -> dict[str, DerivationRules]:
         """Return the rules of these trusts and their partners, locked until the unit of work ends.

@@ -21,6 +21,7 @@ from shared import records
 from shared.accounting import Fate
 from shared.config import BridgeConfig
 from shared.db.changed_facts import select_changed_facts
+from shared.db.conditions import ALWAYS, any_of, check_condition, has_rows
 from shared.db.facts import FactStore
 from shared.db.unit_of_work import UnitOfWork, UnitOfWorkFactory
 from shared.events import Cause
@@ -36,6 +37,11 @@ BUNDLES_QUEUE: Final = "people.bundles"
 
 REDERIVE_BATCH_SIZE: Final = 500
 """People or org units re-derived in one transaction of the daily tick."""
+
+
+_HAS_DUE: Final = any_of(
+    has_rows("people.hierarchy", "due <= :today"), has_rows("people.people", "due <= :today"), has_rows("people.again")
+)
 
 
 class PeopleHandlers:
@@ -70,6 +76,12 @@ class PeopleHandlers:
             for message, error in batch.faulty:
                 uow.dead_letter(message, QUEUE, error)
 
+    def get_tick_condition(self) -> str:
+        """Return the SQL condition under which ``tick`` has something to do."""
+        if self._trusts_to_sync or not self.deriver.are_agreements_synced:
+            return ALWAYS
+        return _HAS_DUE
+
     async def tick(self, vpd: str = "") -> int:
         """Re-derive a batch of due and queued items for one trust or all. Return their number."""
         if self._trusts_to_sync:  # the handlers are rebuilt whenever the settings change
@@ -78,6 +90,8 @@ class PeopleHandlers:
         await self.deriver.sync_agreements()
         day = self._work.clock.today()
         async with self._work.reading() as connection:
+            if not await check_condition(connection, _HAS_DUE, self._work.clock.now()):
+                return 0
             items = await org_units.list_due_items(connection, day, REDERIVE_BATCH_SIZE, vpd)
             keys = await store.list_due(connection, day, REDERIVE_BATCH_SIZE, vpd)
             waiting = await store.list_queued(connection, REDERIVE_BATCH_SIZE, vpd)

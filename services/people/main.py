@@ -1,20 +1,18 @@
 """Entry point of the ``people`` service. Run it with ``python -m services.people.main``."""
 
-from functools import partial
+from __future__ import annotations
 
-from fastapi import APIRouter
+from functools import partial
+from typing import TYPE_CHECKING
 
 from services.people import attention, handlers, minimiser
-from services.people.api import make_router
 from services.people.erasure.action import erase_people
-from services.people.erasure.api import add_erasure_routes
 from services.people.handlers import PeopleHandlers
 from services.people.projection import PersonProjector
 from services.people.republish import PUBLISHERS
 from services.people.schema import METADATA
 from services.people.search.index_cache import SearchIndexCache
 from services.people.search.loading import load_people
-from services.people.starters_api import add_starter_routes
 from services.people.subject_access import PERSONAL_DATA
 from shared.messaging.consumer import Consumer
 from shared.platform.bundles import unchanged_filter
@@ -27,8 +25,9 @@ from shared.platform.scheduler import runner
 from shared.platform.scheduler.runner import Scheduler
 from shared.platform.scheduler.tasks import create_new_day_task
 from shared.platform.service.component import BackgroundTask, Component, Context
-from shared.platform.service.runtime import serve
-from shared.platform.subject_access import add_export_route
+
+if TYPE_CHECKING:
+    from fastapi import APIRouter
 
 NAME = "people"
 
@@ -47,6 +46,11 @@ def build(context: Context) -> Component:
     screen = MessageScreen(context.work, eraser)
 
     def build_router() -> APIRouter:
+        from services.people.api import make_router
+        from services.people.erasure.api import add_erasure_routes
+        from services.people.starters_api import add_starter_routes
+        from shared.platform.subject_access_api import add_export_route
+
         router = make_router(context.reader, people.commands, projector, indexes)
         router = add_starter_routes(router, context.reader, projector, context.clock)
         add_erasure_routes(router, context.reader, context.clock)
@@ -78,10 +82,10 @@ def build(context: Context) -> Component:
             ),
         ),
         jobs=(
-            BackgroundTask("tick", people.tick),
-            BackgroundTask(runner.JOB, scheduler.run, lambda: scheduler.waiting),
-            BackgroundTask(REPUBLISH_JOB, republisher.run),
-            BackgroundTask(ERASE_JOB, eraser.run),
+            BackgroundTask("tick", people.tick, when=people.get_tick_condition),
+            BackgroundTask(runner.JOB, scheduler.run, lambda: scheduler.waiting, when=scheduler.get_condition),
+            BackgroundTask(REPUBLISH_JOB, republisher.run, when=republisher.get_condition),
+            BackgroundTask(ERASE_JOB, eraser.run, when=eraser.has_tasks),
             BackgroundTask("search-index", partial(indexes.drop_erased, context.work), seldom=True),
         ),
         nights=scheduler,
@@ -92,4 +96,6 @@ def build(context: Context) -> Component:
 
 
 if __name__ == "__main__":
+    from shared.platform.service.runtime import serve
+
     serve(NAME, build)

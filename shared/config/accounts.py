@@ -10,7 +10,7 @@ from shared.lms.account_settings import FieldMapping, LinkSettings
 
 
 class _Section(BaseModel):
-    model_config = ConfigDict(extra="forbid", frozen=True, populate_by_name=True)
+    model_config = ConfigDict(extra="forbid", frozen=True, defer_build=True, populate_by_name=True)
 
 
 class DirectorySettings(_Section):

@@ -21,7 +21,7 @@ _ROLES: Final[dict[Purpose, tuple[Role, Role]]] = {
 class Agreement(BaseModel):
     """One trust's half of an agreement. It has no effect until the other trust's settings hold the other half."""
 
-    model_config = ConfigDict(extra="forbid", frozen=True)
+    model_config = ConfigDict(extra="forbid", frozen=True, defer_build=True)
 
     trust: Vpd
     """The other trust's VPD. Its settings must name this trust too."""

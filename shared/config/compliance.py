@@ -27,7 +27,7 @@ AUDIENCE_FIELDS: Final = (
 
 
 class _Section(BaseModel):
-    model_config = ConfigDict(extra="forbid", frozen=True)
+    model_config = ConfigDict(extra="forbid", frozen=True, defer_build=True)
 
 
 class SubjectLevel(_Section):

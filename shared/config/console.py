@@ -49,7 +49,7 @@ OrganisationId = Annotated[str, Field(coerce_numbers_to_str=True), AfterValidato
 
 
 class _Section(BaseModel):
-    model_config = ConfigDict(extra="forbid", frozen=True)
+    model_config = ConfigDict(extra="forbid", frozen=True, defer_build=True)
 
 
 class TokenGrant(_Section):

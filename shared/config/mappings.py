@@ -26,7 +26,7 @@ Name = Annotated[str, StringConstraints(min_length=1, max_length=700, pattern=r"
 
 
 class _Section(BaseModel):
-    model_config = ConfigDict(extra="forbid", frozen=True, populate_by_name=True)
+    model_config = ConfigDict(extra="forbid", frozen=True, defer_build=True, populate_by_name=True)
 
 
 class Acceptance(_Section):

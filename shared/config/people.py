@@ -8,7 +8,7 @@ FilterValue = Annotated[str, StringConstraints(strip_whitespace=True, min_length
 
 
 class _Section(BaseModel):
-    model_config = ConfigDict(extra="forbid", frozen=True)
+    model_config = ConfigDict(extra="forbid", frozen=True, defer_build=True)
 
 
 class AssignmentFilter(_Section):

@@ -6,7 +6,7 @@ from pydantic import BaseModel, ConfigDict, Field
 class RetentionSettings(BaseModel):
     """How long personal data is stored. Every period is off until it is set, and is then applied each night."""
 
-    model_config = ConfigDict(extra="forbid", frozen=True)
+    model_config = ConfigDict(extra="forbid", frozen=True, defer_build=True)
 
     leavers_days: int | None = Field(default=None, ge=30, le=36_500)
     """Days after their last day until a leaver, or a non-staff person whose record has ended, is erased."""

@@ -30,7 +30,7 @@ def create_secret_reader(vpd: str, path: Path | None) -> Callable[[], str]:
 class Sender(BaseModel):
     """A sender's token. To rotate it, list both the old and new tokens until the sender has switched."""
 
-    model_config = ConfigDict(extra="forbid", frozen=True)
+    model_config = ConfigDict(extra="forbid", frozen=True, defer_build=True)
 
     name: Annotated[str, StringConstraints(pattern=r"^[a-z0-9][a-z0-9-]{0,60}$")]
     """The token's name in the audit trail and the log."""

@@ -12,11 +12,11 @@ from shared.contracts.base import (
     Identifier,
     Limit,
     NoParameters,
-    Reason,
     RequestModel,
     ResponseModel,
     RevealQuery,
     SampleLimit,
+    StrictReason,
     Timestamp,
 )
 from shared.contracts.choices import MAX_ROWS
@@ -50,12 +50,6 @@ MATCH_REASONS: Final = {
     "second-account": "This may be a second account of the same person. If you link it, the first is suspended.",
     "undone": "A previous link was undone.",
 }
-
-
-class StrictReason(Reason):
-    """The actor and reason for an action. Unknown keys are rejected."""
-
-    model_config = ConfigDict(extra="forbid")
 
 
 class MatchDecision(StrictReason):

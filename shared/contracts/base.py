@@ -50,6 +50,12 @@ class Reason(RequestModel):
     why: str = Field(min_length=1, max_length=1000)
 
 
+class StrictReason(Reason):
+    """The actor and reason for an action. Unknown keys are rejected."""
+
+    model_config = ConfigDict(extra="forbid")
+
+
 class RevealQuery(RequestModel):
     """Personal values are masked unless ``reveal`` is set. Revealing them is audited."""
 

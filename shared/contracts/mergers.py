@@ -6,8 +6,7 @@ from typing import Final
 
 from pydantic import ConfigDict, Field
 
-from shared.contracts.accounts import StrictReason
-from shared.contracts.base import TRUST, Identifier, NoParameters, RequestModel, ResponseModel
+from shared.contracts.base import TRUST, Identifier, NoParameters, RequestModel, ResponseModel, StrictReason
 from shared.contracts.choices import MAX_ROWS
 from shared.contracts.operation import Audit, Operation
 from shared.errors import DecisionError

@@ -5,7 +5,6 @@ from typing import Annotated, Final, Literal
 
 from pydantic import Field
 
-from shared.contracts.accounts import StrictReason
 from shared.contracts.base import (
     MAX_BIGINT,
     TRUST,
@@ -15,6 +14,7 @@ from shared.contracts.base import (
     RequestModel,
     ResponseModel,
     RevealQuery,
+    StrictReason,
     Timestamp,
 )
 from shared.contracts.choices import MAX_ROWS, PlanStage

@@ -4,7 +4,7 @@ from typing import Annotated, Final, Literal, Self
 
 from pydantic import Field, model_validator
 
-from shared.contracts.accounts import StoredDecision, StrictReason
+from shared.contracts.accounts import StoredDecision
 from shared.contracts.base import (
     MAX_BIGINT,
     TRUST,
@@ -16,6 +16,7 @@ from shared.contracts.base import (
     NoParameters,
     RequestModel,
     ResponseModel,
+    StrictReason,
     Timestamp,
 )
 from shared.contracts.choices import MAX_ROWS

@@ -5,8 +5,7 @@ from typing import Final
 
 from pydantic import Field
 
-from shared.contracts.accounts import StrictReason
-from shared.contracts.base import TRUST, DayOrEmpty, Identifier, RequestModel, ResponseModel, SampleLimit
+from shared.contracts.base import TRUST, DayOrEmpty, Identifier, RequestModel, ResponseModel, SampleLimit, StrictReason
 from shared.contracts.choices import DEFAULT_UPCOMING_DAYS, MAX_UPCOMING_DAYS
 from shared.contracts.operation import Audit, Operation
 

@@ -5,8 +5,7 @@ from typing import Final, Literal
 
 from pydantic import Field
 
-from shared.contracts.accounts import StrictReason
-from shared.contracts.base import TRUST, RequestModel, ResponseModel, SampleLimit
+from shared.contracts.base import TRUST, RequestModel, ResponseModel, SampleLimit, StrictReason
 from shared.contracts.operation import Audit, Operation
 
 System = Literal["esr", "lms"]

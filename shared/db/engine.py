@@ -64,6 +64,7 @@ def make_engine(
         address.url.set(drivername="postgresql+asyncpg"),
         pool_size=pool,
         max_overflow=0,
+        pool_use_lifo=True,  # a session that was used last has the statements prepared and the tables in its cache
         pool_timeout=STATEMENT_TIMEOUT_SECONDS,
         json_deserializer=msgspec.json.decode,
         hide_parameters=True,  # keep row data out of error messages

@@ -16,6 +16,7 @@ from sqlalchemy.ext.asyncio import AsyncConnection, AsyncEngine
 
 from shared.db import tables
 from shared.db.bulk import build_bulk_insert
+from shared.db.conditions import has_rows
 from shared.db.engine import ASYNC_COMMIT
 from shared.errors import BrokerRefusedError, TransientError, UndeliverableError
 from shared.messaging.broker import Broker
@@ -54,6 +55,8 @@ class Outbox:
         self._queue_full = False
         self._retry_at = 0.0
         table = f"{schema}.outbox"
+        self.has_published = has_rows(table, "published_at IS NOT NULL")
+        self.has_unpublished = has_rows(table, "published_at IS NULL")
         self._insert = build_bulk_insert(
             tables.outbox(MetaData(schema=schema)), ("vpd", "messages"), returning=("vpd", "id")
         )
@@ -141,12 +144,12 @@ class Outbox:
 
     async def reopen(self) -> None:
         """For a non-durable broker: republish everything that was not known to be consumed at shutdown."""
-        async with self._engine.begin() as connection:
+        async with self._autocommit.connect() as connection:
             await connection.execute(self._reopen)
 
     async def delete_published(self) -> None:
         """For a non-durable broker whose queues are now empty: delete the published rows, which have been consumed."""
-        async with self._engine.begin() as connection:
+        async with self._autocommit.connect() as connection:
             await connection.execute(self._delete_published)
 
     async def count_unpublished(self) -> int:

@@ -4,7 +4,7 @@ from importlib import resources
 from typing import Final
 
 from sqlalchemy import text
-from sqlalchemy.ext.asyncio import AsyncConnection, AsyncEngine
+from sqlalchemy.ext.asyncio import AsyncConnection
 
 SERVICES: Final = ("ingest", "people", "competency", "outbound", "confirmations", "console")
 
@@ -22,15 +22,6 @@ def get_head_revision(schema: str) -> str:
     """Return a schema's newest revision. Migration files are numbered, and each revision is named after its number."""
     files = resources.files(MIGRATION_PACKAGES[schema]).joinpath("versions").iterdir()
     return f"{schema}_{max(file.name[:4] for file in files if file.name.endswith('.py'))}"
-
-
-async def is_current(engine: AsyncEngine) -> bool:
-    """Return whether every schema is at this release's latest migration."""
-    async with engine.connect() as connection:
-        for schema in MIGRATION_PACKAGES:
-            if not await is_schema_current(connection, schema):
-                return False
-    return True
 
 
 async def is_schema_current(connection: AsyncConnection, schema: str) -> bool:

@@ -13,6 +13,12 @@ from asyncpg import Connection
 FIRST_USER_OID: Final = 16_384
 """Types from this OID on were created in the database. Lower ones are the same on every server."""
 
+COMMON_ARRAYS: Final = frozenset({199, 1000, 1001, 1005, 1007, 1015, 1016, 1022, 1182, 1185, 3807})
+"""The OIDs of arrays of json, bool, bytea, int2, int4, varchar, int8, float8, date, timestamptz and jsonb.
+
+Asking for all of them costs as much as asking for one.
+"""
+
 
 @dataclass(frozen=True, slots=True)
 class _NoStatement:
@@ -31,10 +37,10 @@ class TypeCachingConnection(Connection):
         typeoids: Iterable[int],
         timeout: float | None,  # noqa: ASYNC109 - the driver's
     ) -> tuple[Any, Any]:
-        oids = frozenset(typeoids)
+        oids = COMMON_ARRAYS.union(typeoids)
         if oids in self.type_cache:
             return self.type_cache[oids], _NoStatement()
-        types, statement = await super()._introspect_types(typeoids, timeout)  # type: ignore[no-untyped-call]
+        types, statement = await super()._introspect_types(oids, timeout)  # type: ignore[no-untyped-call]
         if max(oids) < FIRST_USER_OID:
             self.type_cache[oids] = types
         return types, statement

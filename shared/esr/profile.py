@@ -25,6 +25,7 @@ from shared.esr.specification.syntax import Syntax, read_syntax
 from shared.esr.specification.yaml_source import Section, parse_yaml
 from shared.formats.file_snapshot import read_snapshot_or_file
 from shared.formats.parsing.text import NotTextError
+from shared.formats.parsing.yaml_reader import read_built_in_yaml
 
 __all__ = ["Column", "FileName", "Kind", "Profile", "RecordLayout", "ValueList", "list_profiles", "load_profile"]
 
@@ -93,7 +94,7 @@ def load_profile(name_or_path: str | Path) -> Profile:
     """
     location = f"Profile {name_or_path}"
     if isinstance(name_or_path, str) and "/" not in name_or_path and not name_or_path.endswith((".yaml", ".yml")):
-        return _parse_profile(_read_built_in(name_or_path), location)
+        return _parse_profile(_read_built_in(name_or_path), location, is_built_in=True)
     try:
         text = read_snapshot_or_file(name_or_path)
     except (OSError, NotTextError) as error:
@@ -102,12 +103,12 @@ def load_profile(name_or_path: str | Path) -> Profile:
 
 
 @lru_cache(maxsize=16)
-def _parse_profile(text: str, location: str) -> Profile:
+def _parse_profile(text: str, location: str, *, is_built_in: bool = False) -> Profile:
     """Parse a profile, caching the result because several components of each service load the same one.
 
     The cache is keyed by content, so an edited file is parsed again.
     """
-    source = parse_yaml(text, location)
+    source = Section(location, read_built_in_yaml(text)) if is_built_in else parse_yaml(text, location)
     if EXTENDS in source:
         source = extend_profile(source, {name: _read_built_in(name) for name in list_profiles()})
     require_complete(source, "profile")
@@ -124,6 +125,7 @@ def _list_built_in_files() -> dict[str, Traversable]:
     return {entry.name.removesuffix(".yaml"): entry for entry in folder.iterdir() if entry.name.endswith(".yaml")}
 
 
+@lru_cache
 def _read_built_in(name: str) -> str:
     files = _list_built_in_files()
     if name not in files:

@@ -7,6 +7,7 @@ errors.
 import re
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from difflib import get_close_matches
+from functools import cached_property
 from itertools import compress
 from operator import itemgetter
 
@@ -31,7 +32,6 @@ class RowFormat:
         self._delimiter = syntax.delimiter
         self._encoding = syntax.encoding
         self._signs = syntax.signs
-        self._match = row_pattern(layout, syntax.delimiter).fullmatch
         kept = [(index, column) for index, column in enumerate(layout.columns) if column.kept]
         self._kept = kept
         self._names = tuple(column.name for _, column in kept)
@@ -45,6 +45,11 @@ class RowFormat:
         self._full_row_plausibility = Doubts(kept)
         self._index_of = {column.name: index for index, column in kept}
         self._patterns = {index: pattern for index, column in kept if (pattern := form_pattern(column)) is not None}
+
+    @cached_property
+    def _match(self) -> Callable[[str], re.Match[str] | None]:
+        """Compiled on first use, because a night's file has few of the layouts."""
+        return row_pattern(self.layout, self._delimiter).fullmatch
 
     def read(self, row: str, line: int) -> tuple[dict[str, str], tuple[Fault, ...]]:
         """Return a row's retained, non-empty fields and its validation errors.

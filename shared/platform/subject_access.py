@@ -7,19 +7,13 @@ the schema, so that a new table cannot be forgotten. Values are not masked: the 
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import date, datetime
-from typing import Annotated, Any, Final
+from typing import Any, Final
 
 import msgspec
-from fastapi import APIRouter, Path
 from sqlalchemy import ColumnElement, Table, select
 from sqlalchemy.ext.asyncio import AsyncConnection
 
-from shared.contracts import common
 from shared.db.conditions import one_of
-from shared.db.engine import TrustReader
-from shared.platform.service.routing import Vpd, handle
-
-PersonId = Annotated[str, Path(min_length=1, max_length=60, pattern=r"^[^\x00]+$")]
 
 KEPT_INDEFINITELY: Final = "until the person is erased, on request or after the trust's retention period"
 """The retention of most data."""
@@ -95,22 +89,6 @@ async def export_sections(
         if rows:
             sections.append({"name": table.name, "about": source.description, "kept": source.retention, "rows": rows})
     return sections
-
-
-def add_export_route(
-    router: APIRouter, service: str, reader: TrustReader, tables: Sequence[PersonalDataTable]
-) -> APIRouter:
-    """Return a service's routes plus the subject access export."""
-    combined = APIRouter()
-    combined.include_router(router)
-
-    @handle(combined, common.GET_PERSONAL_DATA, tags=["subject access export"])
-    async def get_personal_data(vpd: Vpd, person_id: PersonId) -> dict[str, Any]:
-        """Export everything that this service stores about a person, unmasked. Empty tables are omitted."""
-        async with reader.trust(vpd) as connection:
-            return {"service": service, "sections": await export_sections(connection, vpd, person_id, tables)}
-
-    return combined
 
 
 def _row_to_json(row: Mapping[str, Any]) -> dict[str, Any]:

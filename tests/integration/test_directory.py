@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 from cryptography import x509
 
-from services.outbound.accounts.directory import SEARCH_BATCH_SIZE, Directory
+from services.outbound.accounts.ldap_directory import SEARCH_BATCH_SIZE, LdapDirectory
 from shared.config.accounts import DirectorySettings
 from shared.errors import ConfigurationError, DirectoryUnavailableError
 from tests.integration.directory_server import (
@@ -42,12 +42,12 @@ def server(tmp_path_factory: pytest.TempPathFactory) -> Iterator[DirectoryServer
         yield running
 
 
-def make_directory(settings: DirectorySettings) -> Directory:
+def make_directory(settings: DirectorySettings) -> LdapDirectory:
     def password() -> str:
         assert settings.password_file is not None
         return settings.password_file.read_text()
 
-    return Directory(settings, password)
+    return LdapDirectory(settings, password)
 
 
 async def test_user_names_are_found_by_employee_number(server: DirectoryServer) -> None:
@@ -145,7 +145,7 @@ def write_secret(folder: Path, secret: str) -> Path:
 @pytest.mark.parametrize("url", ["https://directory.example", "directory.example", "ldaps://"])
 def test_invalid_url_is_refused_at_once(url: str) -> None:
     with pytest.raises(ConfigurationError, match=r"ldaps://directory\.example"):
-        Directory(DirectorySettings(url=url, base=BASE), str)
+        LdapDirectory(DirectorySettings(url=url, base=BASE), str)
 
 
 def test_a_file_without_certificates_is_refused_at_once(server: DirectoryServer, tmp_path: Path) -> None:

@@ -9,16 +9,17 @@ import pytest
 from sqlalchemy import insert
 
 from esrbridge.embedded import as_role
-from esrbridge.reports.issues import read_issues
+from esrbridge.reports.issues import CHECKS, list_issues
 from services.competency.translation.decision import Verdict
-from services.competency.uploads.verifier import NOT_SHOWN_WARNING
-from services.console.issues.acknowledgements import acknowledge
+from services.competency.uploads.store import NOT_SHOWN_WARNING
+from services.console.issues.acknowledgements import acknowledge, load_all, split_acknowledged
 from services.outbound.to_esr.commands import list_open_cases
 from services.outbound.to_esr.decision_types import CompletionState
 from shared.accounting import GROUPS
 from shared.config import TrustConfig
 from shared.contracts.choices import DeadLetterState, FileStatus
 from shared.contracts.issues import IssueKind
+from shared.db.conditions import check_conditions
 from shared.db.engine import TrustReader, make_engine
 from shared.db.releases import SERVICES
 from shared.esr.faults import RecordCode
@@ -221,8 +222,11 @@ class Store:
                 await connection.execute(insert(table).values(filler | columns))
 
     async def list_issues(self, trust=MAPPED, now=NOW):
-        issues, _ = await read_issues(self.readers, trust, now)
-        return issues
+        async with self.admin.connect() as connection:
+            issues = await list_issues(
+                connection, [trust], now, await check_conditions(connection, CHECKS.values(), now)
+            )
+            return split_acknowledged(issues, await load_all(connection))[0]
 
     async def list_kinds(self, *rows, **options):
         await self.fill(rows)

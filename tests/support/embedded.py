@@ -11,9 +11,10 @@ from functools import cache
 import pytest
 
 from esrbridge.folder import STATE
+from esrbridge.folder_database import migrate_if_behind
 from esrbridge.local import postgres
 from esrbridge.local.cluster import Cluster
-from shared.db.migrate import migrate_at
+from shared.db.engine import make_engine
 from tests.support.databases import tune_for_tests
 from tests.support.waiting import run_in_thread
 
@@ -21,13 +22,13 @@ _create_cluster = Cluster._init_data_folder
 
 
 @pytest.fixture(scope="session", autouse=True)
-def _embedded_template(tmp_path_factory, passwords):
+def _embedded_template(tmp_path_factory):
     @cache
     def build_template():
         folder = tmp_path_factory.mktemp("embedded-template")
         with postgres(folder, prefer_wheel=True) as server:
             tune_for_tests(server.url)
-            run_in_thread(migrate_at(server.url, passwords))
+            run_in_thread(_migrate(server.url))
         return Cluster(folder)
 
     def create_from_template(cluster, programs):
@@ -58,6 +59,12 @@ def copied_bridge(source, target):
     _copy(f"{source}/.", target)
     with keep_database_running(target):
         yield target
+
+
+async def _migrate(url):
+    engine = make_engine(url, name="test")
+    await migrate_if_behind(engine)
+    await engine.dispose()
 
 
 def _copy(*paths):

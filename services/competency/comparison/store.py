@@ -12,6 +12,7 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.competency.comparison.compare import NOT_LOADED_CODES, ConfirmedCompletion, Difference
 from services.competency.schema import COMPARISONS, DIFFERENCES, GATES
+from shared.db.conditions import has_rows
 
 
 @dataclass(frozen=True, slots=True)
@@ -31,6 +32,9 @@ async def enqueue(connection: AsyncConnection, files: Sequence[PendingComparison
             vpd=pending.vpd, file_no=pending.file_no, file=pending.file, shows=pending.snapshot_at
         )
         await connection.execute(row.on_conflict_do_nothing())
+
+
+HAS_PENDING: Final = has_rows(COMPARISONS.fullname, "compared_at IS NULL")
 
 
 async def claim_next(connection: AsyncConnection) -> PendingComparison | None:

@@ -18,7 +18,7 @@ from services.competency.domain import is_shown_in_lms
 from services.competency.renewal.renewal_warnings import RenewalCode
 from services.competency.store import PersonKey, StoredDecision
 from services.competency.uploads import store
-from services.competency.uploads.store import UploadKey
+from services.competency.uploads.store import MAX_WRITE_ATTEMPTS, NOT_SHOWN_WARNING, UploadKey
 from shared import events
 from shared.config import TrustConfig
 from shared.db.facts import FactStore
@@ -28,15 +28,8 @@ from shared.lms.product import Capability
 REPORT_GRACE_PERIOD: Final = timedelta(days=2)
 """How long a report may lack a written row: someone must submit the file, and then the LMS's cron must run."""
 
-MAX_WRITE_ATTEMPTS: Final = 3
-"""How many times the same certification is written."""
-
 PEOPLE_PER_BATCH: Final = 500
 """People checked in one transaction."""
-
-NOT_SHOWN_WARNING: Final = (
-    f"{RenewalCode.NOT_SHOWN} It was included in {MAX_WRITE_ATTEMPTS} upload files, but has not appeared in the LMS."
-)
 
 log = structlog.get_logger(__name__)
 

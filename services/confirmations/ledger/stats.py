@@ -14,6 +14,7 @@ from services.confirmations.schema import ANSWERS, FINDINGS, ITEMS, SENT_FILES
 from shared.codes import ConfirmationCode as C
 from shared.contracts.choices import MAX_ROWS
 from shared.contracts.confirmation_codes.descriptions import describe_code
+from shared.db.conditions import any_of, has_rows
 
 MAX_PAGE_ROWS: Final = MAX_ROWS
 """Maximum rows in a page."""
@@ -56,6 +57,11 @@ async def count_by_state(connection: AsyncConnection, vpd: str) -> dict[str, int
     sent, confirmed, refused = (int(value) for value in row)
     counts = {"open": sent - confirmed - refused, "confirmed": confirmed, "rejected": refused}
     return {state: number for state, number in counts.items() if number}
+
+
+HAS_REFUSED: Final = has_rows(ITEMS.fullname, "state = 'rejected'")
+HAS_UNSETTLED: Final = any_of(has_rows(ITEMS.fullname, "state = 'open'"), has_rows(FINDINGS.fullname, "stands"))
+"""SQL condition: there are open items or unresolved anomalies."""
 
 
 async def count_refused(connection: AsyncConnection, vpd: str) -> dict[str, int]:

@@ -7,7 +7,7 @@ removed when the issue is resolved or new items appear.
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import asdict, dataclass
 from datetime import UTC, datetime
-from typing import Any
+from typing import Any, Final
 
 from sqlalchemy import ColumnElement, delete, insert, select, update
 from sqlalchemy.dialects import postgresql
@@ -17,6 +17,7 @@ from services.console.schema import ACKNOWLEDGEMENTS, AUDIT_EVENTS
 from shared.common.metrics.snapshot import ACKNOWLEDGED, GaugeReading
 from shared.config import TrustConfig
 from shared.contracts.issues import Issue, IssueCause, IssueKind, merge_issues
+from shared.db.conditions import has_rows
 from shared.errors import DecisionError
 
 
@@ -42,6 +43,9 @@ class Acknowledgement:
         """Return the JSON representation used in APIs and reports."""
         description = Issue(self.vpd, self.what, self.number, self.code).as_json
         return description | {"who": self.who, "why": self.why, "at": self.at.isoformat()}
+
+
+HAS_ACKNOWLEDGEMENTS: Final = has_rows(ACKNOWLEDGEMENTS.fullname)
 
 
 async def load_all(connection: AsyncConnection) -> dict[IssueCause, Acknowledgement]:

@@ -16,6 +16,7 @@ from sqlalchemy import text
 from services.console import audit, store
 from services.console.audit import DeadLetterAction
 from services.console.dead_letters.actions import build_replay_message, replayed_values
+from shared.db.conditions import has_rows
 from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.messaging.broker import Broker
 from shared.messaging.topology import QUEUES
@@ -87,3 +88,4 @@ _LOST: Final = text(
     "SELECT id FROM console.dead_letters d WHERE d.vpd = t.vpd AND d.state = 'replayed' AND d.line > 0 "
     "AND d.sent_at <= :before ORDER BY d.file_no, d.line, d.id LIMIT :most) d"
 )
+HAS_REPLAYED: Final = has_rows("console.dead_letters", "state = 'replayed'")

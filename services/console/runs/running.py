@@ -22,6 +22,7 @@ from services.console.domain import next_stage, should_halt
 from services.console.runs.operations import build_update, match_items, match_positions
 from services.console.runs.planning import BulkPlanner
 from services.console.schema import ITEMS, LETTERS, OPERATIONS
+from shared.db.conditions import ALWAYS, has_rows
 from shared.db.unit_of_work import UnitOfWork, UnitOfWorkFactory
 
 CHUNK_SIZE: Final = 2_000
@@ -60,6 +61,10 @@ class BulkRunner:
         self._limits = planner.limits
         self.is_active = False
         """Whether any operation was collecting or running at the last poll."""
+
+    def get_condition(self) -> str:
+        """Return the SQL condition under which ``run`` has a step to take, or has to reset ``is_active``."""
+        return ALWAYS if self.is_active else has_rows(OPERATIONS.fullname, "state IN ('collecting', 'running')")
 
     async def run(self) -> int:
         """Run one step of each operation; return how many dead letters were handled, or 0 if none can be now."""

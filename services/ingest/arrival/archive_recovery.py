@@ -18,6 +18,7 @@ from services.ingest.arrival.inbox_scanner import INBOX_FOLDERS, display_name
 from services.ingest.schema import COLLECTED, FILES, UNANSWERED
 from services.ingest.source import FileSource
 from services.ingest.store import AnyRow, is_arrival
+from shared.db.conditions import has_rows
 from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.esr.faults import FileCode
 
@@ -99,7 +100,8 @@ def _loggable_name(row: AnyRow) -> str:
     return str(row.name if row.stream else row.sha256[:12])
 
 
-_NEEDED: Final = text(
-    "SELECT * FROM ingest.files WHERE vpd = ANY(CAST(:vpd AS text[])) AND purged_at IS NULL AND ("  # noqa: S608
-    f"status IN ('received', 'checked', 'held') OR status IN ('ready', 'splitting', 'split') OR {UNANSWERED})"
+_IS_NEEDED: Final = (
+    f"purged_at IS NULL AND (status IN ('received', 'checked', 'held', 'ready', 'splitting', 'split') OR {UNANSWERED})"
 )
+_NEEDED: Final = text(f"SELECT * FROM ingest.files WHERE vpd = ANY(CAST(:vpd AS text[])) AND {_IS_NEEDED}")  # noqa: S608
+HAS_NEEDED: Final = has_rows("ingest.files", _IS_NEEDED)

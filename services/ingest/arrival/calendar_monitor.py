@@ -18,7 +18,7 @@ from services.ingest.schema import ALARMS, FEEDS, FILES
 from shared import events
 from shared.common.clock import LONDON
 from shared.config import WEEKDAYS, TrustConfig
-from shared.db.conditions import one_of
+from shared.db.conditions import has_rows, one_of
 from shared.db.unit_of_work import UnitOfWork, UnitOfWorkFactory
 
 log = structlog.get_logger(__name__)
@@ -59,7 +59,9 @@ class CalendarMonitor:
 
         Also raises any alarms now due.
         """
-        await self._raise_alarms((vpd,), self._work.clock.now().replace(tzinfo=None, second=0, microsecond=0))
+        now = self._work.clock.now().replace(tzinfo=None, second=0, microsecond=0)
+        if self._last_check != (now, self._ingested_count()):
+            await self._raise_alarms((vpd,), now)
         async with self._work.reading() as connection:
             states = await _statuses_for_day(connection, vpd, day)
         expected = WEEKDAYS[day.weekday()] in self._calendars[vpd].calendar.days
@@ -99,6 +101,9 @@ class CalendarMonitor:
     async def _insert_alarm(self, connection: AsyncConnection, vpd: str, alarm: CalendarAlarm) -> bool:
         row = insert(ALARMS).values(vpd=vpd, kind=alarm.kind, subject=alarm.subject, raised_at=self._work.clock.now())
         return bool((await connection.execute(row.on_conflict_do_nothing())).rowcount)
+
+
+HAS_ALARMS: Final = has_rows(ALARMS.fullname)
 
 
 async def list_alarms(connection: AsyncConnection, vpd: str) -> list[dict[str, Any]]:

@@ -127,7 +127,7 @@ class InboxScanner:
         Folders hold years of files and are scanned every 2 seconds, so known files must be very cheap to skip.
         """
         candidates: list[_Candidate] = []
-        for entry in _list_files(f"{self._files}/{vpd}/{INBOX_FOLDERS[origin]}"):
+        for entry in _list_files(Path(self._files, vpd, INBOX_FOLDERS[origin])):  # spelt as in `_seen`, without "./"
             try:
                 stat = entry.stat()
             except FileNotFoundError:
@@ -173,7 +173,7 @@ class InboxScanner:
         return int(outcome != store.KNOWN)
 
 
-def _list_files(folder: str) -> list[os.DirEntry[str]]:
+def _list_files(folder: Path) -> list[os.DirEntry[str]]:
     """Return the files in a folder, or none if it does not exist."""
     try:
         with os.scandir(folder) as entries:

@@ -5,10 +5,9 @@ from datetime import datetime, time, timedelta
 from time import monotonic
 from typing import Final
 
-from sqlalchemy import text
-
 from shared import events
 from shared.config import TrustConfig
+from shared.db.conditions import check_condition, has_rows
 from shared.db.unit_of_work import UnitOfWorkFactory
 
 JOB: Final = "files-read"
@@ -44,13 +43,17 @@ class UnreadFiles:
         return False
 
     async def _has_unapplied(self, vpd: str) -> bool:
-        return await has_unapplied_files(self._work, [vpd])
+        async with self._work.reading() as connection:
+            return await check_condition(connection, build_unapplied_condition([vpd]), self._work.clock.now())
 
 
-async def has_unapplied_files(work: UnitOfWorkFactory, vpds: Sequence[str]) -> bool:
-    """Whether these trusts have an ingested file from ESR that is unchecked, or a confirmation file in progress."""
-    async with work.reading() as connection:
-        return bool(await connection.scalar(_HAS_UNAPPLIED, {"vpds": list(vpds)}))
+def build_unapplied_condition(vpds: Sequence[str]) -> str:
+    """Return the SQL condition that these trusts have an unchecked file from ESR or a confirmation file in progress."""
+    return has_rows(
+        "ingest.files",
+        f"vpd = ANY('{{{','.join(vpds)}}}') AND origin = 'esr' AND (status = 'received' "
+        "OR stream = 'cmc' AND status IN ('checked', 'ready', 'splitting', 'split'))",
+    )
 
 
 class FilesReadReporter:
@@ -86,9 +89,3 @@ def _find_last_deadline(trust: TrustConfig, until: datetime) -> datetime:
         for days_ago in (0, 1)
     )
     return max(deadline for deadline in deadlines if deadline <= until)
-
-
-_HAS_UNAPPLIED: Final = text(
-    "SELECT EXISTS (SELECT FROM ingest.files WHERE vpd = ANY(CAST(:vpds AS text[])) AND origin = 'esr' "
-    "AND status IN ('received', 'checked', 'ready', 'splitting', 'split') AND (status = 'received' OR stream = 'cmc'))"
-)

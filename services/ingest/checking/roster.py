@@ -16,6 +16,7 @@ from services.ingest.domain import AbsenceCount, StreamFile
 from services.ingest.schema import MENTIONS, ROSTER
 from services.ingest.source import PersonMention
 from shared.db.bulk import build_bulk_insert
+from shared.db.conditions import has_rows
 
 CHUNK_SIZE: Final = 5_000
 
@@ -59,6 +60,9 @@ async def merge_file(connection: AsyncConnection, vpd: str, file: StreamFile) ->
 async def delete_mentions(connection: AsyncConnection, vpd: str, sha256: str) -> None:
     """Delete the mentions of a file that has been admitted or never will be."""
     await connection.execute(delete(MENTIONS).where(MENTIONS.c.vpd == vpd, MENTIONS.c.sha256 == sha256))
+
+
+HAS_ABSENT: Final = has_rows(ROSTER.fullname, "absent_from <> ''")
 
 
 async def list_absent(connection: AsyncConnection, vpd: str) -> list[dict[str, str]]:

@@ -1,6 +1,7 @@
 """Stores the finding that stops a feed from being read, so that ``status`` and the console can show it."""
 
 from collections.abc import Sequence
+from typing import Final
 
 from sqlalchemy import delete, select
 from sqlalchemy.dialects.postgresql import insert
@@ -8,6 +9,7 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.ingest.schema import FEED_FINDINGS
 from shared.config import TrustConfig
+from shared.db.conditions import has_rows
 from shared.lms.finding import Finding
 from shared.lms.registry import list_feeds
 
@@ -20,6 +22,9 @@ async def save_finding(connection: AsyncConnection, vpd: str, feed: str, finding
     values = {"code": finding.code, "sentence": finding.sentence}
     row = insert(FEED_FINDINGS).values(vpd=vpd, feed=feed, **values)
     await connection.execute(row.on_conflict_do_update(index_elements=["vpd", "feed"], set_=values))
+
+
+HAS_FINDINGS: Final = has_rows(FEED_FINDINGS.fullname)
 
 
 async def list_findings(connection: AsyncConnection, trusts: Sequence[TrustConfig]) -> list[tuple[str, Finding]]:

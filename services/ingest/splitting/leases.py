@@ -11,6 +11,7 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 from services.ingest.schema import FILES
 from services.ingest.source import FileOffset
 from services.ingest.store import is_arrival
+from shared.db.conditions import has_rows
 from shared.esr.faults import FileCode
 
 BUNDLED_LIMIT_FACTOR: Final = 4
@@ -52,6 +53,11 @@ class InFlightLimits:
     alone: int
     among_others: int
     """Applies while another trust's file is in progress, or was within ``RECENT_ACTIVITY_SECONDS``."""
+
+
+HAS_CLAIMABLE: Final = has_rows("ingest.files", "status IN ('ready', 'splitting')")
+HAS_STARTED: Final = has_rows("ingest.files", "status IN ('splitting', 'split')")
+"""SQL condition: a file may stall, or has to start over."""
 
 
 async def claim(

@@ -3,7 +3,7 @@
 from collections.abc import Mapping, Sequence
 from datetime import datetime
 from pathlib import Path
-from typing import Any
+from typing import Any, Final
 
 import structlog
 from sqlalchemy import Row, func, select, update
@@ -16,7 +16,7 @@ from services.ingest.store import lock_trust
 from shared import events
 from shared.common.atomic_files import write_atomically
 from shared.common.credentials import describe_credential
-from shared.db.conditions import one_of
+from shared.db.conditions import has_rows, one_of
 from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.errors import BridgeError, DecisionError
 from shared.esr.contract import prove_file
@@ -126,6 +126,10 @@ def request_kind(profile: Profile) -> Kind | None:
         ),
         None,
     )
+
+
+HAS_REQUESTS: Final = has_rows(REQUESTS.fullname)
+HAS_UNDELIVERED: Final = has_rows(REQUESTS.fullname, "delivered_at IS NULL")
 
 
 async def list_requests(connection: AsyncConnection, vpd: str) -> list[dict[str, Any]]:

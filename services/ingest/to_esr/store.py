@@ -12,7 +12,7 @@ from services.ingest.schema import ANSWERS, FILES, LINE_CODES, UNANSWERED
 from services.ingest.store import is_arrival
 from shared.db import locks
 from shared.db.bulk import build_bulk_insert
-from shared.db.conditions import one_of
+from shared.db.conditions import any_of, has_rows, one_of
 from shared.network.transport.sent_files import SentFileMarker
 
 BATCH_SIZE: Final = 50
@@ -31,6 +31,12 @@ class FileConfirmation:
     sha256: str
     status: str
     current_run: datetime
+
+
+HAS_UNCONFIRMED: Final = any_of(
+    has_rows("ingest.files", UNANSWERED), has_rows(ANSWERS.fullname, "delivered_at IS NULL")
+)
+"""SQL condition: a confirmation has to be written or delivered."""
 
 
 async def list_unconfirmed(connection: AsyncConnection, vpds: Sequence[str]) -> Sequence[AnyRow]:

@@ -15,7 +15,7 @@ from services.outbound.reconcile import Reconciler
 from shared.common.json_types import Json
 from shared.config import BridgeConfig
 from shared.contracts import accounts as contract
-from shared.contracts.base import RevealQuery
+from shared.contracts.base import RevealQuery, StrictReason
 from shared.db.engine import TrustReader
 from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.platform.service.routing import Vpd, handle
@@ -139,7 +139,7 @@ def _add_lms(router: APIRouter, work: UnitOfWorkFactory, reader: TrustReader, re
         }
 
     @handle(router, contract.RETRY_LMS)
-    async def retry_lms(vpd: Vpd, _: contract.StrictReason) -> Json:
+    async def retry_lms(vpd: Vpd, _: StrictReason) -> Json:
         """Reset the backoff and retry all rejected changes, for example after fixing the LMS configuration."""
         _require_trust(reconciler, vpd)
         async with work.engine.begin() as connection:

@@ -57,12 +57,6 @@ class AccountCommands:
         return {"refused": expected}
 
 
-async def count_pending_decisions(connection: AsyncConnection, vpd: str) -> dict[str, int]:
-    """Count the ``matches`` and ``suspensions`` awaiting an operator's decision."""
-    matches = int(await connection.scalar(_QUESTIONS, {"vpd": vpd}) or 0)
-    return {"matches": matches, "suspensions": await guard.count_held(connection, vpd)}
-
-
 async def list_decisions(
     connection: AsyncConnection,
     vpd: str,
@@ -144,8 +138,6 @@ async def list_pending_accounts(
 def _status_json(row: RowMapping) -> dict[str, Any]:
     return {**row, "closes_on": row["closes_on"].isoformat() if row["closes_on"] else None}
 
-
-_QUESTIONS: Final = text("SELECT count(*) FROM outbound.matches WHERE vpd = :vpd AND state = 'asked'")
 
 _POSSIBLE_DUPLICATE: Final = (
     "CASE WHEN own_person IS NOT NULL AND holder IN ('', vpd || '-' || person_id) "

@@ -20,6 +20,7 @@ from services.outbound.desired_state import is_retired
 from services.outbound.learning.pending import HAS_ACCOUNT, IS_AWAITING_HISTORY, IS_DUE
 from services.outbound.plan.stages import build_stage_condition, build_trust_condition, build_write_condition
 from shared.config import TrustConfig
+from shared.db.conditions import any_of, has_rows
 from shared.events import Person
 from shared.lms.writer_port import Account
 
@@ -107,6 +108,19 @@ class WorkQuery:
     jobs: bool
     held: bool = False
     is_planning: bool = False
+
+
+HAS_PENDING: Final = any_of(
+    has_rows("outbound.accounts", "dirty"),
+    has_rows("outbound.accounts", "look_on <= :today"),
+    has_rows("outbound.matches", "state = 'returning'"),
+    has_rows("outbound.stages", "state = 'rolling-back'"),
+    has_rows("outbound.deliveries", "state IN ('wanted', 'withdrawing')"),
+)
+"""SQL condition: ``find_trusts_with_work`` may find a trust, apart from work on jobs."""
+HAS_PENDING_JOBS: Final = any_of(
+    has_rows("outbound.accounts", "jobs_dirty AND seen IS NOT NULL"), has_rows("outbound.hierarchy", "dirty")
+)
 
 
 async def find_trusts_with_work(

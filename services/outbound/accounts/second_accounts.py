@@ -65,9 +65,9 @@ class SecondAccountFinder:
         while True:
             async with self._work.reading() as connection:
                 rows = await pending.load_page(connection, self._trust.vpd, after, PAGE_SIZE)
-            if not rows:
-                return owners
             owners += self._list_owners(rows)
+            if len(rows) < PAGE_SIZE:
+                return owners
             after = rows[-1].person_id
 
     def _list_owners(self, rows: Sequence[AccountRow]) -> list[AccountOwner]:
@@ -86,6 +86,8 @@ class SecondAccountFinder:
         found = {owner.row.person_id: accounts for owner in owners if (accounts := index.list_accounts(owner))}
         async with self._work.unit() as uow:
             open_questions = list(await uow.connection.scalars(_OPEN_QUESTIONS, {"vpd": vpd})) if withdraws else []
+            if not found and not open_questions:
+                return set()
             # An operator's decision takes the same locks.
             people = set(await uow.connection.scalars(_LOCK, {"vpd": vpd, "people": [*found, *open_questions]}))
             stored = await match_store.load_matches(uow.connection, vpd, sorted(people))

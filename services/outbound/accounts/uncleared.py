@@ -8,7 +8,6 @@ import msgspec
 from sqlalchemy import text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
-from shared.contracts.issues import Issue, IssueKind
 from shared.lms.writer_port import Account, JobAssignment, MayIgnoreEmptyValues
 
 Values = Mapping[str, str]
@@ -54,12 +53,6 @@ async def record_changes(
         await connection.execute(_SAVE, params | {"vpd": vpd})
 
 
-async def find_uncleared_values(connection: AsyncConnection, vpds: Sequence[str]) -> list[Issue]:
-    """Return an issue for each trust with such values."""
-    rows = await connection.execute(_COUNT, {"vpds": list(vpds)})
-    return [Issue(row.vpd, IssueKind.VALUES_NOT_CLEARED, row.number) for row in rows]
-
-
 _SAVE: Final = text("""
 UPDATE outbound.accounts a
 SET uncleared = (a.uncleared - ARRAY(SELECT jsonb_array_elements_text(CAST(t.filled AS jsonb))))
@@ -68,8 +61,3 @@ FROM unnest(CAST(:person_id AS text[]), CAST(:cleared AS text[]), CAST(:filled A
     AS t(person_id, cleared, filled)
 WHERE (a.vpd, a.person_id) = (:vpd, t.person_id)
 """)
-
-_COUNT: Final = text(
-    "SELECT vpd, count(*) AS number FROM outbound.accounts, jsonb_object_keys(uncleared) "
-    "WHERE vpd = ANY(CAST(:vpds AS text[])) AND uncleared <> '{}' GROUP BY vpd"
-)

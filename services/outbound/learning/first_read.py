@@ -17,6 +17,7 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.outbound.desired_state import make_idnumber
 from services.outbound.learning.pending import IS_AWAITING_HISTORY, IS_READ, load_needed_certifications
+from shared.db.conditions import has_rows
 from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.events import TrainingCopy
 from shared.lms.writer_port import ListingUnsupportedError, ObservedTraining, SupportsTrainingListing
@@ -40,6 +41,8 @@ async def read_new_accounts(
     params = {"vpd": vpd, "owners": sorted(owners), "limit": max(MAX_ACCOUNTS_PER_READ, len(owners))}
     async with work.reading() as connection:
         accounts = (await connection.execute(_UNREAD, params)).all()
+    if not accounts:
+        return
     listed = await _list_completions(vpd, driver, [row.person_id for row in accounts if not row.has_training])
     async with work.engine.begin() as connection:
         # A record of unknown origin that matches an achievement may be a copy, which ``competency`` never reports.
@@ -111,6 +114,7 @@ FROM t WHERE (a.vpd, a.person_id) = (:vpd, t.person_id)
 """)
 """An account is read again once its LMS ID is known. That does not restart its wait."""
 
+HAS_AWAITING: Final = has_rows("outbound.accounts o", IS_AWAITING_HISTORY.format(row="o"))
 _AWAITING: Final = text(
     f"SELECT o.vpd, o.person_id FROM outbound.accounts o WHERE {IS_AWAITING_HISTORY.format(row='o')}"
 )

@@ -7,15 +7,16 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from datetime import date
 from time import monotonic
-from typing import Final
+from typing import Any, Final
 
 import msgspec
-from sqlalchemy import text
+from sqlalchemy import Row, text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.outbound.lms.circuit import Circuit
 from services.outbound.plan.schema import OPEN_PLAN
 from services.outbound.schema import OPEN_RUN
+from shared.db.conditions import any_of, has_rows
 from shared.lms.writer_port import Finding
 
 
@@ -42,30 +43,33 @@ class LmsConnectionState:
 async def load(connection: AsyncConnection, vpds: Sequence[str]) -> dict[str, LmsConnectionState]:
     """Return these trusts' connection states, with defaults for any never synced."""
     rows = (await connection.execute(_LOAD, {"vpds": list(vpds)})).all()
-    now = monotonic()
-    states = {vpd: LmsConnectionState() for vpd in vpds}
-    for row in rows:
-        states[row.vpd] = LmsConnectionState(
-            row.kept_by,
-            row.kept,
-            Circuit(None if row.waits is None else now + row.waits, row.failures, row.code),
-            tuple(msgspec.convert(row.findings, list[Finding])) if row.findings else (),
-            row.tried_with,
-            None if row.calls is None else now + row.calls,
-            now + row.news,
-            row.looked_on,
-            row.has_open_run,
-        )
-    return states
+    return {vpd: LmsConnectionState() for vpd in vpds} | {row.vpd: _to_state(row) for row in rows}
 
 
 async def acquire_lease(
     connection: AsyncConnection, vpd: str, holder_id: str, seconds: float
 ) -> LmsConnectionState | None:
     """Lease an LMS for ``seconds``. Return its previous state, or None if another process holds the lease."""
-    previous = (await load(connection, [vpd]))[vpd]
-    result = await connection.execute(_ACQUIRE, {"vpd": vpd, "keeper": holder_id, "seconds": seconds})
-    return previous if result.rowcount else None
+    params = {"vpd": vpd, "vpds": [vpd], "keeper": holder_id, "seconds": seconds}
+    row = (await connection.execute(_ACQUIRE, params)).first()
+    if row is None:
+        return None
+    return _to_state(row) if row.vpd else LmsConnectionState()
+
+
+def _to_state(row: Row[*tuple[Any, ...]]) -> LmsConnectionState:
+    now = monotonic()
+    return LmsConnectionState(
+        row.kept_by,
+        row.kept,
+        Circuit(None if row.waits is None else now + row.waits, row.failures, row.code),
+        tuple(msgspec.convert(row.findings, list[Finding])) if row.findings else (),
+        row.tried_with,
+        None if row.calls is None else now + row.calls,
+        now + row.news,
+        row.looked_on,
+        row.has_open_run,
+    )
 
 
 async def renew_leases(connection: AsyncConnection, vpds: Sequence[str], holder_id: str, seconds: float) -> None:
@@ -112,12 +116,18 @@ SELECT vpd, kept_by, COALESCE(kept_until > clock_timestamp(), false) AS kept, co
 FROM outbound.sites s WHERE vpd = ANY(CAST(:vpds AS text[]))
 """)  # noqa: S608 - made of constants
 
-_ACQUIRE: Final = text("""
+HAS_OPEN_RUN: Final = any_of(has_rows("outbound.reconciliations", OPEN_RUN), has_rows("outbound.plans", OPEN_PLAN))
+
+_ACQUIRE: Final = text(f"""
+WITH acquired AS (
 INSERT INTO outbound.sites AS held (vpd, kept_by, kept_until)
 VALUES (:vpd, :keeper, clock_timestamp() + make_interval(secs => CAST(:seconds AS float8)))
 ON CONFLICT (vpd) DO UPDATE SET kept_by = excluded.kept_by, kept_until = excluded.kept_until, calls_until = NULL
 WHERE held.kept_by = excluded.kept_by OR held.kept_until IS NULL OR held.kept_until <= clock_timestamp()
-""")
+RETURNING true)
+SELECT previous.* FROM acquired LEFT JOIN ({_LOAD.text}) previous ON true
+""")  # noqa: S608 - made of constants
+"""A statement does not see its own changes, so this returns the state from before the lease."""
 
 _RENEW: Final = text("""
 UPDATE outbound.sites SET kept_until = clock_timestamp() + make_interval(secs => CAST(:seconds AS float8))

@@ -15,6 +15,7 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 from services.outbound.lms.drivers import LmsDrivers
 from services.outbound.schema import REFUSED_LEARNING
 from shared import events
+from shared.db.conditions import any_of, has_rows
 from shared.db.unit_of_work import UnitOfWork
 from shared.lms.writer_port import SupportsDeferredResults
 
@@ -32,6 +33,8 @@ async def retry_sample(connection: AsyncConnection, vpd: str, site: LmsDrivers) 
     Drivers with deferred results are skipped, because a retry would look successful every day until the import ran.
     They wait for an operator's retry.
     """
+    if not await connection.scalar(_HAS_REFUSALS, {"vpd": vpd}):
+        return
     drivers: dict[SyncPart, object] = {"accounts": site.accounts, "jobs": site.jobs, "learning": site.learning}
     for part, driver in drivers.items():
         if not isinstance(driver, SupportsDeferredResults):
@@ -110,3 +113,12 @@ _REQUEUE: Final[Mapping[SyncPart, TextClause]] = {
 
 _REQUEUE_ITEMS: Final = text("UPDATE outbound.hierarchy SET dirty = true WHERE vpd = :vpd AND refused <> ''")
 """Requeues all refused organisations and positions: there are few, and others depend on them."""
+
+_HAS_REFUSALS: Final = text(
+    "SELECT "
+    + any_of(
+        has_rows("outbound.accounts", "vpd = :vpd AND (refused <> '' OR jobs_refused <> '')"),
+        has_rows("outbound.hierarchy", "vpd = :vpd AND refused <> ''"),
+        has_rows("outbound.deliveries", f"vpd = :vpd AND {REFUSED_LEARNING}"),
+    )
+)

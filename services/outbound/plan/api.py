@@ -8,7 +8,7 @@ from services.outbound.plan import approval_store, approvals, plan_store, status
 from shared.common.json_types import Json
 from shared.config import TrustConfig
 from shared.contracts import plan as contract
-from shared.contracts.accounts import StrictReason
+from shared.contracts.base import StrictReason
 from shared.db.engine import TrustReader
 from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.platform.service.routing import Vpd, handle

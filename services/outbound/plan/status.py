@@ -7,7 +7,7 @@ from typing import Final
 
 from sqlalchemy.ext.asyncio import AsyncConnection
 
-from services.outbound.accounts.commands import count_pending_decisions
+from services.outbound.accounts.questions import count_pending_decisions
 from services.outbound.lms import connection_state
 from services.outbound.plan import approval_store, item_store, plan_store
 from services.outbound.plan.approval_store import Scope, StoredStage

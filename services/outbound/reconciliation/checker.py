@@ -71,7 +71,7 @@ class LmsChecker:
             if not await runs.start_attempt(connection, self._vpd, run.number, self._work.clock.now()):
                 log.warning("reconciliation abandoned", vpd=self._vpd, code=run.code)
                 return 1
-            active = await runs.get_open(connection, self._vpd, is_dry_run=False)
+            active = await runs.get_open(connection, self._vpd, is_dry_run=False) if is_dry_run else run
         try:
             await self._run_round(run, active.number if active else 0)
         except Exception as error:
@@ -102,6 +102,8 @@ class LmsChecker:
         if run.rounds >= MAX_REPAIR_ROUNDS:
             return 0
         async with self._work.engine.begin() as connection:
+            if not await difference_store.has_any(connection, self._vpd):
+                return 0
             day = self._work.clock.today()
             is_admitted = await guard.admit_repairs(connection, self._vpd, run.number, day, result.limit)
         repairer = Repairer(self._work, self._trust, self._site, run.number)
@@ -156,6 +158,8 @@ class LmsChecker:
             written = [records for records in page if records.row.seen is not None]
             accounts += len(written)
             training += sum(_count_training(records, has_own=has_own) for records in written)
+            if len(page) < PAGE_SIZE:
+                break
             after = people[-1]
         checked = {
             "accounts": None if read.accounts_reason else accounts,

@@ -53,6 +53,12 @@ async def delete(connection: AsyncConnection, vpd: str, differences: Sequence[Di
         await connection.execute(_DELETE, {"vpd": vpd, "people": people, "ids": ids})
 
 
+async def has_any(connection: AsyncConnection, vpd: str) -> bool:
+    """Return whether a trust has any difference, in whatever state."""
+    query = text("SELECT EXISTS (SELECT FROM outbound.differences WHERE vpd = :vpd)")
+    return bool(await connection.scalar(query, {"vpd": vpd}))
+
+
 async def load_repairs(
     connection: AsyncConnection, vpd: str, run: int, codes: Iterable[DifferenceCode], after: Change | None, limit: int
 ) -> list[Difference]:

@@ -55,7 +55,7 @@ async def list_entries(connection: AsyncConnection, vpd: str, day: date, query: 
 
 async def count_entries(connection: AsyncConnection, vpds: Sequence[str], day: date) -> Sequence[EntryRow]:
     """Count the entries that need attention, as rows of ``vpd``, ``code`` and ``number``."""
-    return (await connection.execute(_COUNT, {"vpds": list(vpds), "day": day})).all()
+    return (await connection.execute(text(COUNT_QUERY), {"vpds": list(vpds), "day": day})).all()
 
 
 async def decide(connection: AsyncConnection, vpd: str, now: datetime, decision: DifferenceDecision) -> Json:
@@ -203,10 +203,10 @@ FROM entries e WHERE view = :view AND :code IN ('', code) AND (person_id, id) > 
 ORDER BY person_id, id LIMIT :limit
 """)  # noqa: S608 - made of constants
 
-_COUNT: Final = text(f"""{_ENTRIES}
+COUNT_QUERY: Final = f"""{_ENTRIES}
 SELECT vpd, code, count(*) AS number FROM entries WHERE view = 'attention'
     AND state IN ('conflict', 'returned', 'refused') GROUP BY 1, 2 ORDER BY 1, 2
-""")  # noqa: S608 - made of constants
+"""  # noqa: S608 - made of constants
 
 _CHOSEN: Final = text(f"""{_ENTRIES}
 SELECT DISTINCT ON (id) * FROM entries

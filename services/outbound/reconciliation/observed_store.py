@@ -38,9 +38,10 @@ async def store_listing(
                 )
         async with engine.begin() as connection:
             await connection.execute(_MERGE[part], scope | {"prefix": make_idnumber(vpd, ""), "people": people})
-    finally:
+    except BaseException:
         async with engine.begin() as connection:
             await connection.execute(_CLEAR_PAGES, scope)
+        raise
 
 
 async def remember_lms_ids(engine: AsyncEngine, vpd: str) -> None:
@@ -51,10 +52,10 @@ async def remember_lms_ids(engine: AsyncEngine, vpd: str) -> None:
 
 def _build_merge(table: str, column: str, aggregate: str) -> TextClause:
     return text(f"""
-WITH listed AS MATERIALIZED (
+WITH pages AS (DELETE FROM outbound.observed_pages WHERE vpd = :vpd RETURNING items), listed AS MATERIALIZED (
     SELECT substr(item->>'idnumber', length(CAST(:prefix AS text)) + 1) AS person_id, {aggregate} AS value
-    FROM outbound.observed_pages p, jsonb_array_elements(p.items) AS item
-    WHERE p.vpd = :vpd AND starts_with(item->>'idnumber', :prefix) AND NOT EXISTS (
+    FROM pages p, jsonb_array_elements(p.items) AS item
+    WHERE starts_with(item->>'idnumber', :prefix) AND NOT EXISTS (
         SELECT FROM settings.erased_people e WHERE e.vpd = :vpd
         AND e.person_id = substr(item->>'idnumber', length(CAST(:prefix AS text)) + 1)) GROUP BY 1
 ), changed AS MATERIALIZED (

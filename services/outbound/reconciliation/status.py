@@ -1,6 +1,5 @@
 """Reports the outcome of reconciliation: a run's summary, and the issues that it leaves."""
 
-from collections.abc import Sequence
 from datetime import datetime
 from typing import Final
 
@@ -12,22 +11,27 @@ from services.outbound.reconciliation.runs import Run, RunResult
 from services.outbound.schema import OPEN_RUN
 from shared.common.counts import format_count
 from shared.common.json_types import Json
-from shared.contracts.issues import GRACE_PERIOD, Issue, IssueKind
+from shared.contracts.issues import IssueKind
 
 
 async def get_status(connection: AsyncConnection, vpd: str, now: datetime) -> Json:
     """Return the latest result, any run in progress, and what is waiting for an operator now."""
-    latest = await runs.get_latest(connection, vpd)
     running = await runs.get_open(connection, vpd, is_dry_run=False)
     attention = await _count_attention(connection, vpd, now)
     states, _ = await difference_store.count(connection, vpd, 0)
     return {
-        "latest": latest and _describe(latest, sum(attention.values())),
+        "latest": await describe_latest(connection, vpd, sum(attention.values())),
         "running": running and _describe(running, sum(attention.values())),
         "held": states.get("held", 0),
         "rejection": await guard.find_rejection(connection, vpd, states.get("held", 0)),
         "needs_attention": attention,
     }
+
+
+async def describe_latest(connection: AsyncConnection, vpd: str, needs_attention: int) -> Json | None:
+    """Return the latest result, for a caller that has already counted the entries that need attention."""
+    latest = await runs.get_latest(connection, vpd)
+    return _describe(latest, needs_attention) if latest else None
 
 
 async def describe_run(connection: AsyncConnection, vpd: str, number: int, now: datetime) -> Json | None:
@@ -39,14 +43,6 @@ async def describe_run(connection: AsyncConnection, vpd: str, number: int, now: 
     if run.finished_at is None:
         description["error"] = await connection.scalar(_LMS_ERROR, {"vpd": vpd}) or run.code
     return description
-
-
-async def find_issues(connection: AsyncConnection, vpds: Sequence[str], now: datetime) -> list[Issue]:
-    """Return held repairs, differences that have not been repaired, failed checks and the entries to decide."""
-    rows = await connection.execute(_ISSUES, {"vpds": list(vpds), "long_ago": now - GRACE_PERIOD})
-    issues = [Issue(row.vpd, IssueKind(row.what), row.number, row.code) for row in rows]
-    counts = await entries.count_entries(connection, vpds, now.date())
-    return issues + [Issue(row.vpd, IssueKind.DIFFERENCES, row.number, row.code) for row in counts]
 
 
 def format_summary(result: RunResult, needs_attention: int) -> str:
@@ -104,7 +100,7 @@ def _describe_part(checked: int | None, reason: str) -> Json:
 
 _LMS_ERROR: Final = text("SELECT code FROM outbound.sites WHERE vpd = :vpd")
 
-_ISSUES: Final = text(f"""
+ISSUES_QUERY: Final = f"""
 SELECT vpd, '{IssueKind.REPAIRS}' AS what, '' AS code, count(*) AS number FROM outbound.differences
 WHERE vpd = ANY(CAST(:vpds AS text[])) AND state = 'held' GROUP BY 1
 UNION ALL
@@ -117,5 +113,10 @@ UNION ALL
 SELECT t.vpd, '{IssueKind.LMS_UNCHECKED}', r.code, 1 FROM unnest(CAST(:vpds AS text[])) AS t(vpd) CROSS JOIN LATERAL (
     SELECT state, code FROM outbound.reconciliations WHERE vpd = t.vpd AND NOT {OPEN_RUN} ORDER BY number DESC LIMIT 1
 ) r WHERE r.state = 'failed'
-""")  # noqa: S608 - made of constants
-"""Differences that a healthy run is about to repair are not an issue."""
+UNION ALL
+SELECT vpd, '{IssueKind.DIFFERENCES}', code, number FROM ({entries.COUNT_QUERY}) counted
+"""  # noqa: S608 - made of constants
+"""Held repairs, differences that have not been repaired, failed checks and the entries to decide.
+
+Differences that a healthy run is about to repair are not an issue.
+"""

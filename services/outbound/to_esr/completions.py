@@ -16,6 +16,7 @@ from services.outbound.to_esr.file_builder import COMPLETION_FILE_KIND, Completi
 from services.outbound.to_esr.sequence_guard import WRITE_LOCK, SequenceGuard
 from shared.common.clock import Clock
 from shared.config import TrustConfig
+from shared.db.conditions import ALWAYS, NEVER, any_of, check_condition, has_rows
 from shared.db.unit_of_work import UnitOfWork, UnitOfWorkFactory
 from shared.errors import DecisionError
 from shared.esr.profile import Profile
@@ -47,6 +48,14 @@ class CompletionFileService:
         """The error code that blocks each trust's files, by trust."""
         return self._delivery.waiting
 
+    def get_write_condition(self) -> str:
+        """Return the SQL condition under which ``write`` may change something for any trust."""
+        return any_of(NEVER, *map(_build_work_condition, self._trusts.values()))
+
+    def get_delivery_condition(self) -> str:
+        """Return the SQL condition under which ``deliver`` has something to do."""
+        return self._delivery.get_condition() if self.numbers.is_checked else ALWAYS
+
     async def rerun_cut_off(self, vpd: str, day: int) -> int:
         """Rerun a day's (yyyymmdd) cut-off, writing only what it missed.
 
@@ -69,20 +78,23 @@ class CompletionFileService:
         builder = CompletionFileBuilder(self._trusts[vpd], self._profiles[vpd])
         written = 0
         async with trust_lock(self._work.engine, WRITE_LOCK, vpd) as acquired:
-            if acquired and not (once_on and await self.is_cut_off_done(vpd, once_on)):
-                await self._prepare(self._trusts[vpd])
-            while acquired:
+            if not acquired or (once_on and await self.is_cut_off_done(vpd, once_on)):
+                return 0
+            has_work = await self._prepare(self._trusts[vpd])
+            while True:
                 async with self._work.unit() as uow:
                     if once_on and await store.get_counter(uow.connection, vpd, "cut_off") >= once_on:
                         return written
                     await self.numbers.catch_up(uow.connection, vpd)
-                    await self._apply_policy_change(uow, vpd)
-                    file = await builder.build_next(uow, self._clock.now(), once_on)
-                    await stage_store.close_finished_rollback(uow.connection, vpd)
-                    if once_on and not file.left_over:
+                    left_over = False
+                    if has_work:
+                        await self._apply_policy_change(uow, vpd)
+                        file = await builder.build_next(uow, self._clock.now(), once_on)
+                        await stage_store.close_finished_rollback(uow.connection, vpd)
+                        written, left_over = written + file.written, file.left_over
+                    if once_on and not left_over:
                         await store.set_counter(uow.connection, vpd, "cut_off", once_on)
-                written += file.written
-                if not file.left_over:
+                if not left_over:
                     break
         return written
 
@@ -99,18 +111,41 @@ class CompletionFileService:
         async with self._work.reading() as connection:
             return await store.get_counter(connection, vpd, "cut_off") >= day
 
-    async def _prepare(self, trust: TrustConfig) -> None:
-        """Settle which completions are pending. Each step that locks rows has its own transaction."""
-        today = self._clock.today()
+    async def _prepare(self, trust: TrustConfig) -> bool:
+        """Settle which completions are pending, and return whether there may be anything to do.
+
+        Each step that locks rows has its own transaction.
+        """
+        today, condition = self._clock.today(), _build_work_condition(trust)
+        async with self._work.reading() as connection:
+            if not await check_condition(connection, condition, self._clock.now()):
+                return False
         async with self._work.engine.begin() as connection:
             await history.fix_go_live_day(connection, trust, today)
             await history.requeue_no_longer_outdated(connection, trust, today)
         async with self._work.engine.begin() as connection:
             await withdrawal_guard.admit_or_hold(connection, trust, today)
+        return True
 
     async def _apply_policy_change(self, uow: UnitOfWork, vpd: str) -> None:
         """Requeue policy-dependent completions if the trust's policy has changed."""
-        fingerprint = zlib.crc32(self._trusts[vpd].completions.model_dump_json().encode())
+        fingerprint = _hash_policy(self._trusts[vpd])
         if await store.get_counter(uow.connection, vpd, "completion_policy") != fingerprint:
             await store.requeue_by_state(uow.connection, vpd, _POLICY_DEPENDENT_STATES)
             await store.set_counter(uow.connection, vpd, "completion_policy", fingerprint)
+
+
+def _hash_policy(trust: TrustConfig) -> int:
+    return zlib.crc32(trust.completions.model_dump_json().encode())
+
+
+def _build_work_condition(trust: TrustConfig) -> str:
+    """Return the SQL condition that a trust has completions to decide, or settings that are not applied yet."""
+    own = f"vpd = '{trust.vpd}'"
+    return any_of(
+        has_rows("outbound.completions", f"{own} AND (look_on <= :today OR code = '{history.WITHHELD_CODE}')"),
+        has_rows("outbound.stages", f"{own} AND state = 'rolling-back'"),
+        "NOT " + has_rows("outbound.counters", f"{own} AND name = 'go_live'"),
+        "NOT "
+        + has_rows("outbound.counters", f"{own} AND (name, value) = ('completion_policy', {_hash_policy(trust)})"),
+    )

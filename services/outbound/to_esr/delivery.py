@@ -19,6 +19,7 @@ from services.outbound.to_esr.outfiles import OutFile, SentRecord
 from shared import events
 from shared.common.atomic_files import write_atomically
 from shared.config import TrustConfig
+from shared.db.conditions import ALWAYS, has_rows
 from shared.db.unit_of_work import UnitOfWork, UnitOfWorkFactory
 from shared.errors import StorageUnavailableError, TransportConflictError
 from shared.events import Cause
@@ -44,6 +45,12 @@ class CompletionFileDelivery:
     def waiting(self) -> Mapping[str, str]:
         """The error code that blocks each trust's files, by trust."""
         return self._waiting
+
+    def get_condition(self) -> str:
+        """Return the SQL condition under which ``run`` has something to deliver or to purge."""
+        today = self._work.clock.now().toordinal()
+        is_purged = all(self._purged_on.get(vpd) == today for vpd in self._trusts)
+        return has_rows("outbound.outfiles", "NOT announced") if is_purged else ALWAYS
 
     async def run(self, only: str = "") -> int:
         """Deliver the pending files of one trust or all. Return the number of steps taken."""

@@ -49,6 +49,11 @@ class SequenceGuard:
         self._files = files
         self._unchecked = set(self._profiles)
 
+    @property
+    def is_checked(self) -> bool:
+        """Whether ``check_at_startup`` has nothing left to do."""
+        return not self._unchecked
+
     async def check_at_startup(self) -> None:
         """Compare the folders with the database once after startup, so that a restore is reported at once."""
         for vpd in sorted(self._unchecked):

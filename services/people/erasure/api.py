@@ -12,7 +12,8 @@ from shared.common.clock import Clock
 from shared.contracts import erasure as contract
 from shared.db.conditions import one_of
 from shared.db.engine import TrustReader
-from shared.platform.erasure.api import Findings, add_erasure_route
+from shared.platform.erasure.api import add_erasure_route
+from shared.platform.erasure.findings import Findings
 from shared.platform.service.routing import Vpd, handle
 from shared.platform.subject_access import DataSubject
 

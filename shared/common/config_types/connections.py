@@ -37,7 +37,7 @@ _PATH_SETTINGS: Final = ("password_file", "key_file", "key_passphrase_file", "ho
 class Connection(BaseModel):
     """How a trust's files are transferred. By default another system fills and empties the local folders."""
 
-    model_config = ConfigDict(extra="forbid", frozen=True)
+    model_config = ConfigDict(extra="forbid", frozen=True, defer_build=True)
 
     transport: Literal["folder", "sftp", "ftps"] = "folder"
     """How files are transferred. ``ftps`` uses explicit TLS. ``folder`` without ``path`` means no connection."""

@@ -13,12 +13,11 @@ from itertools import groupby
 from typing import Any, Final
 
 import structlog
-from sqlalchemy import MetaData, text
+from sqlalchemy import text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from shared.common.metrics.registry import Metrics
-from shared.db import tables
-from shared.db.bulk import build_bulk_insert
+from shared.db.conditions import has_rows
 from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.events import FileCompleted
 from shared.messaging.message import Message
@@ -62,18 +61,17 @@ class BarrierStore:
 
     def __init__(self, schema: str, services: Collection[str]) -> None:
         self._services = frozenset(services)
+        self.has_closed = has_rows(f"{schema}.waiting")
         self._record_received = text(_RECORD_RECEIVED.format(schema=schema))
         self._record_completed = text(_RECORD_COMPLETED.format(schema=schema))
         self._select_closed = text(_SELECT_CLOSED.format(schema=schema))
-        self._open = build_bulk_insert(
-            tables.gates(MetaData(schema=schema)),
-            ("vpd", "stream", "upto"),
-            on_conflict="update",
-            update_if="held.upto < excluded.upto",
-            sort=True,
+        self._open = text(
+            _OPEN.format(
+                schema=schema,
+                prune_waiting=_PRUNE.format(schema=schema, table="waiting", key="vpd, stream, file_no"),
+                prune_heard=_PRUNE.format(schema=schema, table="heard", key="vpd, stream, file_no, service, shard"),
+            )
         )
-        keys = {"waiting": "vpd, stream, file_no", "heard": "vpd, stream, file_no, service, shard"}
-        self._prune = [text(_PRUNE.format(schema=schema, table=table, key=key)) for table, key in keys.items()]
 
     async def record_received(
         self, connection: AsyncConnection, messages: Iterable[Message], completed: Iterable[FileCompleted] = ()
@@ -137,8 +135,6 @@ class BarrierStore:
             upto = {(barrier.vpd, barrier.stream): barrier.file_no for barrier in opened}
             columns = {"vpd": [vpd for vpd, _ in upto], "stream": [stream for _, stream in upto]}
             await connection.execute(self._open, columns | {"upto": list(upto.values())})
-            for statement in self._prune:
-                await connection.execute(statement, columns)
         return opened, closed
 
 
@@ -212,10 +208,17 @@ WHERE w.file_no > COALESCE(g.upto, 0) ORDER BY w.vpd, w.stream, w.file_no
 """
 
 
+_OPEN: Final = """
+WITH opened AS (
+    SELECT * FROM unnest(CAST(:vpd AS text[]), CAST(:stream AS text[]), CAST(:upto AS bigint[])) AS t(vpd, stream, upto)
+), pruned_waiting AS ({prune_waiting}), pruned_heard AS ({prune_heard})
+INSERT INTO {schema}.gates AS held (vpd, stream, upto) SELECT * FROM opened ORDER BY 1, 2
+ON CONFLICT (vpd, stream) DO UPDATE SET upto = excluded.upto WHERE held.upto < excluded.upto
+"""
+
 _PRUNE: Final = """
 DELETE FROM {schema}.{table} WHERE ({key}) IN (
-    SELECT {key} FROM {schema}.{table} t JOIN {schema}.gates g USING (vpd, stream)
-    JOIN unnest(CAST(:vpd AS text[]), CAST(:stream AS text[])) o(vpd, stream) USING (vpd, stream)
-    WHERE t.file_no <= g.upto FOR UPDATE OF t SKIP LOCKED)
+    SELECT {key} FROM {schema}.{table} t JOIN opened USING (vpd, stream)
+    WHERE t.file_no <= opened.upto FOR UPDATE OF t SKIP LOCKED)
 """
 """A row that is locked, because an event arrived twice, is deleted with the next file."""

@@ -85,6 +85,17 @@ class _StringLoader(yaml.SafeLoader):
     }
 
 
+def read_built_in_yaml(text: str) -> Any:  # noqa: ANN401 - any YAML value
+    """Parse one of our own files with libyaml, if installed. It is much faster, but accepts and reports differently."""
+    if not yaml.__with_libyaml__:
+        return read_yaml(text).data
+
+    class FastLoader(yaml.CSafeLoader):
+        yaml_implicit_resolvers = _StringLoader.yaml_implicit_resolvers
+
+    return FastLoader(text).get_single_data()
+
+
 def read_yaml(text: str, *, blanks: bool = False) -> YamlDocument:
     """Parse YAML. With ``blanks``, an empty value is an empty string instead of None. Raises InvalidYamlError."""
     try:

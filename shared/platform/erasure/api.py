@@ -1,7 +1,7 @@
 """The route with which a service reports what an erasure would delete, and what stands in its way."""
 
 from collections.abc import Awaitable, Callable, Sequence
-from dataclasses import asdict, dataclass, field
+from dataclasses import asdict
 
 from fastapi import APIRouter
 from sqlalchemy import func, select
@@ -10,18 +10,9 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 from shared.common.json_types import Json
 from shared.contracts import erasure as contract
 from shared.db.engine import TrustReader
+from shared.platform.erasure.findings import Findings
 from shared.platform.service.routing import Vpd, handle
 from shared.platform.subject_access import DataSubject, PersonalDataTable
-
-
-@dataclass(slots=True)
-class Findings:
-    """A service's objections to an erasure, by person ID, and notes on what it would leave. See ``ServiceCheck``."""
-
-    refusals: dict[str, str] = field(default_factory=dict)
-    waits: dict[str, str] = field(default_factory=dict)
-    remains: list[str] = field(default_factory=list)
-
 
 Inspect = Callable[[AsyncConnection, DataSubject], Awaitable[Findings]]
 

@@ -42,6 +42,7 @@ class Eraser:
         self._work = work
         self._tables = tables
         self._action = action
+        self.has_tasks = register.has_tasks(work.service)
 
     async def run(self) -> int:
         """Erase a batch of the people who are due, and return their number."""

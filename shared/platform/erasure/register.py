@@ -12,7 +12,7 @@ from sqlalchemy import delete, exists, func, select, text, update
 from sqlalchemy.dialects.postgresql import insert
 from sqlalchemy.ext.asyncio import AsyncConnection
 
-from shared.db.conditions import one_of
+from shared.db.conditions import has_rows, one_of
 from shared.db.releases import SERVICES
 from shared.settings.schema import ERASED_PEOPLE
 from shared.settings.schema import ERASURE_TASKS as TASKS
@@ -75,6 +75,11 @@ async def find(connection: AsyncConnection, keys: Iterable[PersonKey]) -> dict[P
     params = {"vpd": [vpd for vpd, _ in distinct], "person_id": [person_id for _, person_id in distinct]}
     rows = await connection.execute(_FIND, params)
     return {(row.vpd, row.given): Tombstone(row.person_id, row.erased_on, row.file_no) for row in rows}
+
+
+def has_tasks(service: str = "") -> str:
+    """Return the SQL condition that a service, or any, has an erasure to do or to repeat."""
+    return has_rows(TASKS.fullname, f"'{service}' IN ('', service)")
 
 
 async def list_due(connection: AsyncConnection, service: str, limit: int) -> dict[str, list[str]]:

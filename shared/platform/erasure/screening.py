@@ -8,7 +8,7 @@ import structlog
 from msgspec.structs import replace
 from sqlalchemy.ext.asyncio import AsyncConnection
 
-from shared import records
+from shared import events, records
 from shared.accounting import Fate
 from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.messaging.message import Message
@@ -19,6 +19,8 @@ Handler = Callable[[Sequence[Message]], Awaitable[None]]
 
 ERASED_OUTCOME = Fate.IGNORED_NOT_USED
 """The outcome of a dropped line. The previous release could not read a new one."""
+
+_FILE_COMPLETED = events.NAMES[events.FileCompleted]
 
 log = structlog.get_logger(__name__)
 
@@ -83,6 +85,8 @@ class MessageScreen:
         return on_events
 
     async def _screen(self, messages: Sequence[Message]) -> Sequence[Message | None]:
+        if all(message.type == _FILE_COMPLETED for message in messages):  # which names nobody
+            return messages
         vpds = {message.vpd for message in messages}
         async with self._work.reading() as connection:
             if not await register.has_erasures(connection, vpds):

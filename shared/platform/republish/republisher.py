@@ -11,11 +11,12 @@ from collections.abc import Mapping, Sequence
 from typing import Any, Final, Protocol
 
 import structlog
-from sqlalchemy import MetaData, delete, select, text, update
+from sqlalchemy import MetaData, delete, select, update
 from sqlalchemy.dialects.postgresql import insert
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from shared.config import TrustConfig
+from shared.db.conditions import ALWAYS, NEVER, any_of, check_condition, has_rows
 from shared.db.unit_of_work import UnitOfWork, UnitOfWorkFactory
 from shared.messaging.broker import Broker
 
@@ -54,8 +55,12 @@ class StateRepublisher:
         self._table = metadata.tables[f"{work.service}.retellings"]
         self._marker = f"{work.service}.mark"
         self._declared = 0
-        marked = f" OR EXISTS (SELECT FROM {work.service}.told WHERE marked IS NOT NULL)" if work.sequencer else ""
-        self._has_pending = text(f"SELECT EXISTS (SELECT FROM {self._table}){marked}")  # noqa: S608 - trusted names
+        is_marked = has_rows(f"{work.service}.told", "marked IS NOT NULL") if work.sequencer else NEVER
+        self._is_pending = any_of(has_rows(self._table.fullname), is_marked)
+
+    def get_condition(self) -> str:
+        """Return the SQL condition under which ``run`` has something to do."""
+        return self._is_pending if self._declared == self._broker.declared else ALWAYS
 
     async def request(self, vpd: str, who: str, why: str) -> list[dict[str, Any]]:
         """Start republishing a trust's whole state; return the pending parts."""
@@ -78,7 +83,7 @@ class StateRepublisher:
             await self._check_marker()
             self._declared = declared
         async with self._work.reading() as connection:
-            if not await connection.scalar(self._has_pending):
+            if not await check_condition(connection, self._is_pending, self._work.clock.now()):
                 return 0
         table = self._table
         async with self._work.unit() as uow:

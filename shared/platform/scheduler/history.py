@@ -9,7 +9,7 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 
 from shared.common.clock import Clock
 from shared.platform.scheduler.schedule import Step
-from shared.platform.scheduler.store import AnyRow, SchedulerStore, StepKey
+from shared.platform.scheduler.store import AnyRow, SchedulerStore, StepKey, get_steps_table
 from shared.platform.scheduler.views import describe_run
 
 
@@ -18,10 +18,7 @@ class RunHistory:
 
     def __init__(self, service: str, metadata: MetaData, steps: Mapping[StepKey, Step], clock: Clock) -> None:
         """Look up the scheduler tables in the service's ``metadata``."""
-        schema = metadata.schema
-        # The console's table has another name, because its ``nights`` is older and holds something else.
-        name = "scheduled_steps" if f"{schema}.scheduled_steps" in metadata.tables else "nights"
-        self.store = SchedulerStore(metadata.tables[f"{schema}.{name}"], metadata.tables[f"{schema}.night_runs"])
+        self.store = SchedulerStore(get_steps_table(metadata), metadata.tables[f"{metadata.schema}.night_runs"])
         self._service = service
         self._steps = steps
         self._clock = clock

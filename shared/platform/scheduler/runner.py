@@ -18,12 +18,13 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 
 from shared.common.transient_errors import get_error_code, is_transient
 from shared.config import TrustConfig
+from shared.db.conditions import ALWAYS, NEVER
 from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.errors import DecisionError
 from shared.platform.scheduler.history import RunHistory
 from shared.platform.scheduler.planner import RunPlanner
 from shared.platform.scheduler.schedule import Occurrence, Step, compute_due_at, compute_retry_delay, is_late
-from shared.platform.scheduler.store import AnyRow, AttemptResult, StepKey
+from shared.platform.scheduler.store import AnyRow, AttemptResult, StepKey, has_due_runs
 from shared.platform.scheduler.tasks import ScheduledTask, StepRun
 
 JOB: Final = "nights"
@@ -54,6 +55,7 @@ class Scheduler:
         self.history = RunHistory(work.service, metadata, self._steps, work.clock)
         self._store = self.history.store
         self._planner = RunPlanner(self._store, self._steps)
+        self._has_due_runs = has_due_runs(metadata)
         self._planned_on: date | None = None
         self.late: dict[StepKey, int] = {}
         """The number of overdue, unfinished days for each step."""
@@ -64,15 +66,22 @@ class Scheduler:
         """Return the names of a trust's steps."""
         return [name for trust, name in self._steps if trust == vpd]
 
+    def get_condition(self) -> str:
+        """Return the SQL condition under which ``run`` has something to plan, to run or to report."""
+        if not self._steps:
+            return NEVER
+        return ALWAYS if self.late or self._planned_on != self._work.clock.today() else self._has_due_runs
+
     async def run(self) -> int:
         """Run the steps that are due and return the number attempted."""
         now = self._work.clock.now()
         if self._planned_on != now.date():
             async with self._work.engine.begin() as connection:
-                await self._planner.plan(connection, now)
+                rows = await self._planner.plan(connection, now)
             self._planned_on = now.date()
-        async with self._work.reading() as connection:
-            rows = await self._store.list_pending(connection, self._steps, now)
+        else:
+            async with self._work.reading() as connection:
+                rows = await self._store.list_pending(connection, self._steps, now)
         self._report_late(rows, now)
         self.waiting = {f"{row.step} {row.vpd}": row.code for row in rows if row.state == "failed"}
         tried, began = 0, time.monotonic()
@@ -125,6 +134,9 @@ class Scheduler:
             outcome = await self._attempt(key, StepRun(key[0], row.day))
             occurrence = Occurrence(row.day, row.due_at)
             await self._record_result(lock_connection, key, occurrence, now, outcome, attempts=row.attempts + 1)
+        if not outcome.code and self.late.get(key) == 1:
+            del self.late[key]
+            self._work.metrics.late_steps.labels(self._work.service, key[1], key[0]).set(0)
         return 1
 
     async def _attempt(self, key: StepKey, night: StepRun) -> AttemptResult:

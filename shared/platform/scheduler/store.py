@@ -6,11 +6,13 @@ from datetime import date, datetime
 from functools import cache
 from typing import Any, Final
 
-from sqlalchemy import Executable, Row, Table, bindparam, case, func, select, tuple_, update
+from sqlalchemy import Executable, MetaData, Row, Table, bindparam, case, func, select, text, tuple_, update
 from sqlalchemy.dialects.postgresql import insert
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from shared.db import locks
+from shared.db.bulk import build_bulk_insert
+from shared.db.conditions import has_rows
 from shared.platform.scheduler.schedule import Occurrence
 
 StepKey = tuple[str, str]
@@ -37,6 +39,34 @@ def _select_pending(table: Table) -> Executable:
     return query.order_by(table.c.due_at, table.c.vpd, table.c.step)
 
 
+def get_steps_table(metadata: MetaData) -> Table:
+    """Return a service's table of planned runs."""
+    # The console's table has another name, because its ``nights`` is older and holds something else.
+    console_name = f"{metadata.schema}.scheduled_steps"
+    return metadata.tables[console_name if console_name in metadata.tables else f"{metadata.schema}.nights"]
+
+
+def has_due_runs(metadata: MetaData) -> str:
+    """Return the SQL condition that a service has an unfinished run that is due."""
+    return has_rows(get_steps_table(metadata).fullname, f"state IN {PENDING} AND due_at <= :now")
+
+
+def _to_columns(nights: Sequence[tuple[StepKey, Occurrence]]) -> dict[str, list[Any]]:
+    return {
+        "vpd": [vpd for (vpd, _), _ in nights],
+        "step": [step for (_, step), _ in nights],
+        "day": [occurrence.day for _, occurrence in nights],
+        "due_at": [occurrence.due_at for _, occurrence in nights],
+    }
+
+
+_START: Final = """
+WITH planned AS ({insert})
+UPDATE {table} SET state = 'running', started_at = :now, next_at = :next_at, attempts = attempts + 1
+WHERE (vpd, step, day) = (:run_vpd, :run_step, :run_day)
+"""
+
+
 class SchedulerStore:
     """Reads and writes one service's scheduled runs."""
 
@@ -44,6 +74,13 @@ class SchedulerStore:
         self._nights = nights
         self._runs = runs
         self._schema = nights.schema or ""
+        self._insert = build_bulk_insert(
+            nights,
+            ("vpd", "step", "day", "due_at"),
+            expressions={"next_at": "t.due_at", "state": "'due'"},
+            on_conflict="ignore",
+        )
+        self._start = text(_START.format(insert=self._insert.text, table=nights.fullname))
 
     async def lock(self, connection: AsyncConnection, vpd: str, step: str) -> bool:
         """Try to lock a trust's step until the transaction ends; return whether it was free."""
@@ -65,11 +102,13 @@ class SchedulerStore:
             by_step.setdefault((row.vpd, row.step), []).append(row)
         return by_step
 
-    async def lock_pending(self, connection: AsyncConnection, vpd: str, step: str, upto: datetime) -> Sequence[AnyRow]:
-        """Lock and return one step's unfinished runs that were due by ``upto``."""
-        table = self._nights
-        query = select(table).where(table.c.vpd == vpd, table.c.step == step, table.c.state.in_(PENDING))
-        return (await connection.execute(query.where(table.c.due_at <= upto).with_for_update())).all()
+    async def lock_unfinished(self, connection: AsyncConnection, key: StepKey) -> Sequence[AnyRow]:
+        """Lock and return one step's unfinished runs, each with the step's ``last_planned`` day."""
+        table, planned = self._nights, self._nights.alias()
+        last = select(func.max(planned.c.day)).where(planned.c.vpd == key[0], planned.c.step == key[1])
+        query = select(table, last.scalar_subquery().label("last_planned"))
+        query = query.where(table.c.vpd == key[0], table.c.step == key[1], table.c.state.in_(PENDING))
+        return (await connection.execute(query.with_for_update(of=table))).all()
 
     async def get_last_planned(self, connection: AsyncConnection, keys: Sequence[StepKey]) -> dict[StepKey, date]:
         """Return the last planned day of each step, omitting steps that have never been planned."""
@@ -82,19 +121,8 @@ class SchedulerStore:
 
     async def add(self, connection: AsyncConnection, nights: Sequence[tuple[StepKey, Occurrence]]) -> None:
         """Add planned runs, leaving those that another replica has added."""
-        rows = [
-            {
-                "vpd": vpd,
-                "step": step,
-                "day": occurrence.day,
-                "due_at": occurrence.due_at,
-                "next_at": occurrence.due_at,
-                "state": "due",
-            }
-            for (vpd, step), occurrence in nights
-        ]
-        if rows:
-            await connection.execute(insert(self._nights).on_conflict_do_nothing(), rows)
+        if nights:
+            await connection.execute(self._insert, _to_columns(nights))
 
     async def reschedule(self, connection: AsyncConnection, key: StepKey, day: date, due_at: datetime) -> None:
         """Change the due time of a future run, after its time was changed in ``bridge.yaml``."""
@@ -111,11 +139,20 @@ class SchedulerStore:
         await connection.execute(update(table).where(condition).values(state="covered", covered_by=by))
 
     async def mark_running(
-        self, connection: AsyncConnection, key: StepKey, day: date, now: datetime, next_at: datetime
+        self,
+        connection: AsyncConnection,
+        key: StepKey,
+        day: date,
+        now: datetime,
+        next_at: datetime,
+        later: Sequence[Occurrence],
     ) -> None:
-        """Mark a run as started. After ``next_at`` another replica may take it over if it was abandoned."""
-        values = {"state": "running", "started_at": now, "next_at": next_at, "attempts": self._nights.c.attempts + 1}
-        await connection.execute(update(self._nights).where(self._match_run(*key, day)).values(values))
+        """Mark a run as started, and add the step's ``later`` runs.
+
+        After ``next_at`` another replica may take the run over if it was abandoned.
+        """
+        run = {"run_vpd": key[0], "run_step": key[1], "run_day": day, "now": now, "next_at": next_at}
+        await connection.execute(self._start, run | _to_columns([(key, occurrence) for occurrence in later]))
 
     async def mark_done(
         self,

@@ -1,21 +1,21 @@
 """The types with which each ``main.py`` wires a service: its dependencies and its parts."""
 
+from __future__ import annotations
+
 from collections.abc import Awaitable, Callable, Mapping, Sequence
 from dataclasses import dataclass, field
 from datetime import datetime
 from functools import cached_property
 from pathlib import Path
-from typing import Any, Protocol
+from typing import TYPE_CHECKING, Any, Protocol
 
-import httpx2
-from fastapi import APIRouter
 from sqlalchemy.ext.asyncio import AsyncConnection
-from starlette.types import ASGIApp
 
 from shared.common.clock import Clock
 from shared.common.metrics.snapshot import GaugeReading
 from shared.config import BridgeConfig, TrustConfig
 from shared.contracts.issues import Issue
+from shared.db.conditions import ALWAYS
 from shared.db.engine import TrustReader
 from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.messaging.audit import AuditEntry
@@ -23,6 +23,11 @@ from shared.messaging.broker import Broker
 from shared.messaging.consumer import Consumer
 from shared.platform.republish.republisher import StateRepublisher
 from shared.platform.scheduler.runner import Scheduler
+
+if TYPE_CHECKING:  # a one-shot run serves no routes
+    import httpx2
+    from fastapi import APIRouter
+    from starlette.types import ASGIApp
 
 
 async def _release_nothing() -> None:
@@ -72,6 +77,17 @@ class BackgroundTask:
     """Whether it polls less often: for time-driven work that is not urgent."""
     checks_deadlines: bool = False
     """Whether it acts on the absence of something from ESR. The one-shot mode reads waiting files first."""
+    when: str | Callable[[], str] = ALWAYS
+    """An SQL condition that holds whenever ``run`` may have something to do, or a function that returns one.
+
+    The one-shot mode checks those of all tasks in one statement, and skips the rest. Running services poll regardless.
+    """
+
+    def get_condition(self) -> str:
+        """Return the current ``when``. A task with blocked work always runs, so that ``waiting`` stays current."""
+        if self.waiting():
+            return ALWAYS
+        return self.when if isinstance(self.when, str) else self.when()
 
 
 IssueReader = Callable[[AsyncConnection, Sequence[TrustConfig], datetime], Awaitable[Sequence[Issue]]]
@@ -87,6 +103,12 @@ async def _no_issues(*_: object) -> Sequence[Issue]:
 
 async def _no_metrics(*_: object) -> GaugeReading:
     return {}
+
+
+def _build_empty_router() -> APIRouter:
+    from fastapi import APIRouter  # noqa: PLC0415
+
+    return APIRouter()
 
 
 @dataclass(frozen=True)
@@ -109,7 +131,7 @@ class Component:
     """Republishes its state after the broker has lost messages; runs as one of the tasks."""
     attention: IssueReader = _no_issues
     figures: MetricsReader = _no_metrics
-    build_router: Callable[[], APIRouter] = APIRouter
+    build_router: Callable[[], APIRouter] = _build_empty_router
     leave: Callable[[], Awaitable[None]] = _release_nothing
     """Releases the resources that tasks hold between runs, after they have stopped."""
     guard: Callable[..., Any] | None = None

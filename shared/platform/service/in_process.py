@@ -10,7 +10,7 @@ from shared.contracts.operation import READ_TIMEOUT_SECONDS
 from shared.db.engine import TrustReader
 from shared.network.http_client import create_internal_client
 from shared.platform.service.component import Component
-from shared.platform.service.web import create_api_router
+from shared.platform.service.web import add_api_routes
 
 
 def connect_in_process(component: Component, reader: TrustReader, trusts: Sequence[TrustConfig]) -> httpx2.AsyncClient:
@@ -19,7 +19,7 @@ def connect_in_process(component: Component, reader: TrustReader, trusts: Sequen
     No token is needed, because the caller's current credential is used.
     """
     app = FastAPI(openapi_url=None)
-    app.include_router(create_api_router(component, reader, lambda: trusts))
+    add_api_routes(app, component, reader, lambda: trusts, guard=None)
     transport = httpx2.ASGITransport(app)
     return create_internal_client(
         timeout=READ_TIMEOUT_SECONDS, transport=transport, base_url=f"http://{component.name}"

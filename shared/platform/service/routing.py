@@ -60,6 +60,13 @@ def handle(
     return bind
 
 
+def join_routers(*routers: APIRouter) -> APIRouter:
+    """Return one router with the routes of all. ``include_router`` would analyse every route again at each level."""
+    joined = APIRouter()
+    joined.routes.extend(route for router in routers for route in router.routes)
+    return joined
+
+
 def validate_response(operation: AnyOperation, result: object) -> object:
     """Convert a handler's result to the response model. Tests wrap this function to reject undeclared keys."""
     return operation.parse(result)

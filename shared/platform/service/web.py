@@ -17,11 +17,11 @@ from shared.db.engine import TrustReader
 from shared.errors import ConfigurationError
 from shared.platform.service.attention import make_attention_router
 from shared.platform.service.auditing import create_audit_dependency
-from shared.platform.service.authentication import create_token_guard
+from shared.platform.service.authentication import Guard, create_token_guard
 from shared.platform.service.component import Component, Context
 from shared.platform.service.loops import ServiceLoops
 from shared.platform.service.resync_api import make_resync_router
-from shared.platform.service.routing import handle
+from shared.platform.service.routing import handle, join_routers
 from shared.platform.service.scheduler_api import make_scheduler_router
 from shared.settings.config_source import ConfigSource
 
@@ -49,26 +49,30 @@ def create_http_app(
     app = FastAPI(title=f"ESR Bridge: {component.name}", docs_url=docs, redoc_url=redoc)
     app.include_router(health_routes(component.name, context, loops, follower))
     guard = component.guard or create_token_guard(token, follower.config.trusts, component.sender_routes)
-    api = create_api_router(component, context.reader, lambda: follower.config.trusts)
-    app.include_router(api, dependencies=[Depends(guard)], responses=ERROR_RESPONSES)
+    add_api_routes(app, component, context.reader, lambda: follower.config.trusts, guard)
     if component.pages is not None:
         app.mount("/", component.pages)
     return app
 
 
-def create_api_router(
-    component: Component, reader: TrustReader, trusts: Callable[[], Sequence[TrustConfig]]
-) -> APIRouter:
-    """Build a router with a service's own routes and the common ones. It audits but does not authenticate."""
-    router = APIRouter(dependencies=[Depends(create_audit_dependency(component))])
-    router.include_router(component.router)
+def add_api_routes(
+    app: FastAPI,
+    component: Component,
+    reader: TrustReader,
+    trusts: Callable[[], Sequence[TrustConfig]],
+    guard: Guard | None,
+) -> None:
+    """Add a service's own routes and the common ones, with auditing. Only in-process callers may have no ``guard``."""
+    routers = [component.router]
     if component.guard is None:
-        router.include_router(make_attention_router(component, trusts))
+        routers.append(make_attention_router(component, trusts))
     if component.nights is not None:
-        router.include_router(make_scheduler_router(component.nights, reader, component.work.clock))
+        routers.append(make_scheduler_router(component.nights, reader, component.work.clock))
     if component.retelling is not None:
-        router.include_router(make_resync_router(component.retelling, reader))
-    return router
+        routers.append(make_resync_router(component.retelling, reader))
+    dependencies = [Depends(guard)] if guard else []
+    dependencies.append(Depends(create_audit_dependency(component)))
+    app.include_router(join_routers(*routers), dependencies=dependencies, responses=ERROR_RESPONSES if guard else None)
 
 
 def health_routes(name: str, context: Context, loops: ServiceLoops, follower: ConfigSource) -> APIRouter:

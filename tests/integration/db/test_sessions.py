@@ -19,6 +19,7 @@ async def test_array_types_are_introspected_once_per_process(module_database, mo
             before = len(TypeCachingConnection.type_cache)
             rows = await connection.execute(text(ARRAYS), {"numbers": [1, 2], "days": []})
             assert [tuple(row) for row in rows] == [(1, None), (2, None)]
+            assert await connection.scalar(text("SELECT ARRAY[true]")) == [True]
             assert len(TypeCachingConnection.type_cache) - before == expected
         await engine.dispose()
 

@@ -104,3 +104,10 @@ async def test_corrected_file_reuses_the_name_of_a_quarantined_one(folder: Inbox
     await folder.save("staff.csv", "a", mtime=1000, new_status="quarantined")
     await folder.save("staff.csv", "b", mtime=1001)
     assert [name for name, _ in await folder.names()] == ["staff.csv", "staff.csv"]
+
+
+async def test_known_file_in_the_working_directory_is_not_looked_up_again(folder, tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    inbox = Inbox(folder._work, Path())
+    assert await inbox.save("staff.csv", "a", mtime=1000) == 1
+    assert inbox._scanner._scan() == ({}, None)

@@ -22,7 +22,8 @@ from services.outbound.schema import METADATA as OUTBOUND
 from services.people import subject_access as people
 from services.people.schema import METADATA as PEOPLE
 from shared.db.engine import TrustReader, make_engine
-from shared.platform.subject_access import PersonalDataTable, add_export_route
+from shared.platform.subject_access import PersonalDataTable
+from shared.platform.subject_access_api import add_export_route
 from tests.integration.db.test_migrations import sample_row
 
 SERVICES: Final = {

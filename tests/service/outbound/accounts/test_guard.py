@@ -7,7 +7,8 @@ import pytest
 from sqlalchemy import text
 
 from services.outbound.accounts import guard
-from services.outbound.accounts.commands import count_pending_decisions, list_guard_days
+from services.outbound.accounts.commands import list_guard_days
+from services.outbound.accounts.questions import count_pending_decisions
 from shared import events
 from shared.config.accounts import AccountPolicy
 from shared.errors import DecisionError

@@ -1,0 +1,82 @@
+"""Opens a folder's database. It is migrated only if that has not been done for this release."""
+
+import secrets
+from collections.abc import AsyncIterator
+from contextlib import asynccontextmanager
+from pathlib import Path
+from typing import Final
+
+from sqlalchemy import text
+from sqlalchemy.exc import ProgrammingError
+from sqlalchemy.ext.asyncio import AsyncEngine
+
+from esrbridge.folder import STATE
+from esrbridge.local.postgres import postgres
+from shared.db.engine import make_engine
+from shared.db.releases import MIGRATION_PACKAGES, SERVICES, get_head_revision
+from shared.db.rights.roles import DEFAULT_ROLES
+
+_REVISIONS: Final = ", ".join(
+    f"(SELECT max(version_num) FROM {schema}.alembic_version)"  # noqa: S608 - made of constants
+    for schema in MIGRATION_PACKAGES
+)
+_STATE: Final = text(
+    f"SELECT concat_ws(' ', {_REVISIONS}), shobj_description(oid, 'pg_database') "  # noqa: S608 - made of constants
+    "FROM pg_database WHERE datname = current_database()"
+)
+
+
+@asynccontextmanager
+async def open_database(folder: Path) -> AsyncIterator[AsyncEngine]:
+    """Start the folder's PostgreSQL, and yield an administrator's engine for its migrated database."""
+    with postgres(folder / STATE / "postgres", prefer_wheel=True) as server:
+        engine = make_engine(server.url, name="esrbridge-folder")
+        try:
+            await migrate_if_behind(engine)
+            yield engine
+        finally:
+            await engine.dispose()
+
+
+async def migrate_if_behind(database: AsyncEngine) -> None:
+    """Migrate a folder's database, unless a migration to this release has run to its end.
+
+    The revisions alone do not show that, because roles get their rights afterwards and the process may be killed in
+    between. So the database's comment repeats the revisions once everything is done.
+    """
+    revisions = " ".join(map(get_head_revision, MIGRATION_PACKAGES))
+    try:
+        async with database.connect() as connection:
+            if tuple((await connection.execute(_STATE)).one()) == (revisions, revisions):
+                return
+    except ProgrammingError:  # a new database has no tables
+        pass
+    from shared.db.migrate import migrate_at  # noqa: PLC0415 - rarely needed and slow to import
+
+    await _set_comment(database, "")
+    await migrate_at(get_url(database), _create_passwords())
+    await _set_comment(database, revisions)
+
+
+async def reset_passwords(database: AsyncEngine) -> dict[str, str]:
+    """Give each service's login a new password and return them, so that none has to be stored."""
+    passwords = _create_passwords()
+    changes = "".join(f"ALTER ROLE {DEFAULT_ROLES.login(name)} PASSWORD '{new}'; " for name, new in passwords.items())
+    async with database.begin() as connection:
+        # Repeated hashing protects a password that could be guessed. These cannot, and every connection would pay.
+        await connection.exec_driver_sql(f"DO $$ BEGIN SET LOCAL scram_iterations = 1; {changes}END $$")
+    return passwords
+
+
+def get_url(database: AsyncEngine) -> str:
+    """Return the engine's ``postgresql://`` URL, with its password."""
+    return database.url.set(drivername="postgresql").render_as_string(hide_password=False)
+
+
+def _create_passwords() -> dict[str, str]:
+    return {service: secrets.token_urlsafe(24) for service in SERVICES}
+
+
+async def _set_comment(database: AsyncEngine, comment: str) -> None:
+    async with database.begin() as connection:
+        await connection.exec_driver_sql(f"COMMENT ON DATABASE {database.url.database} IS '{comment}'")

@@ -1,0 +1,89 @@
+"""Runs the services' background tasks in the one-shot mode, skipping those that have nothing to do."""
+
+import asyncio
+from collections.abc import Iterable, Sequence
+from typing import Final
+
+from sqlalchemy.ext.asyncio import AsyncEngine
+
+from services.outbound.reconcile import JOB as RECONCILE
+from shared.common.backoff import compute_backoff
+from shared.common.clock import Clock
+from shared.db.conditions import ALWAYS, NEVER, check_conditions
+from shared.errors import LmsUnavailableError
+from shared.platform.service.component import BackgroundTask
+
+LMS_ATTEMPTS: Final = 3
+LMS_PAUSE: Final = 0.3
+"""Retries of an unavailable LMS before a one-shot run leaves its work for the next run."""
+
+LMS_MAX_PAUSE_SECONDS: Final = 2.4
+
+SINGLE_STEP_JOBS: Final = ("split", "check-lms")
+"""Jobs that give way to the others after each step. A plan needs the LMS's feed to be read between its steps."""
+
+
+class TaskRunner:
+    """Checks the conditions of all ``tasks`` in one statement, and relies on the answers until something is done.
+
+    ``conditions`` are checked with them. Other tasks and conditions are checked only when they are asked for.
+    """
+
+    def __init__(
+        self, database: AsyncEngine, clock: Clock, tasks: Sequence[BackgroundTask] = (), conditions: Sequence[str] = ()
+    ) -> None:
+        self._database = database.execution_options(isolation_level="AUTOCOMMIT")
+        self._clock = clock
+        self._tasks = tasks
+        self._conditions = conditions
+        self._answers: dict[str, bool] = {}
+        self._has_run_since_check = False
+
+    async def run(self, tasks: Sequence[BackgroundTask]) -> int:
+        """Run each task in turn until it is idle, and return the amount of work done."""
+        total = 0
+        for task in tasks:
+            attempts = 0
+            while await self.holds(task.get_condition(), tasks):
+                self._has_run_since_check = True
+                if done := await task.run():
+                    total += done
+                    self.forget_answers()
+                    if task.name in SINGLE_STEP_JOBS:
+                        break
+                elif task.name == RECONCILE and attempts < LMS_ATTEMPTS and _is_lms_unavailable(task):
+                    attempts += 1
+                    await asyncio.sleep(compute_backoff(attempts, LMS_PAUSE, LMS_MAX_PAUSE_SECONDS))
+                else:
+                    break
+        return total
+
+    def forget_answers(self) -> None:
+        """Check the conditions again when they are next needed, because the tables have changed."""
+        self._answers = {}
+
+    async def has_new_work(self) -> bool:
+        """Return whether a condition has come to hold. A task may change tables and still report no work."""
+        if not self._has_run_since_check:
+            return False
+        before = self._answers
+        await self._check(())
+        return any(holds and not before.get(condition) for condition, holds in self._answers.items())
+
+    async def holds(self, condition: str, group: Sequence[BackgroundTask] = ()) -> bool:
+        """Return whether an SQL condition holds. If it has to be checked, those of ``group`` are checked too."""
+        if condition in (ALWAYS, NEVER):
+            return condition == ALWAYS
+        if condition not in self._answers:
+            await self._check([condition, *(task.get_condition() for task in group)])
+        return self._answers[condition]
+
+    async def _check(self, others: Iterable[str]) -> None:
+        self._has_run_since_check = False
+        conditions = [*self._conditions, *(task.get_condition() for task in self._tasks), *others]
+        async with self._database.connect() as connection:
+            self._answers = await check_conditions(connection, conditions, self._clock.now())
+
+
+def _is_lms_unavailable(task: BackgroundTask) -> bool:
+    return LmsUnavailableError.code in task.waiting().values()
