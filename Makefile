@@ -13,7 +13,7 @@ PYTHON := $(RUN)/python
 PYTEST = deploy/local/with-rabbitmq $(PYTHON) -m pytest -n $(WORKERS)
 SOAK := $(RUN)/python -m pytest --timeout 0
 
-.PHONY: help install demo demo-console drill browser test test-system test-rabbitmq-installed coverage test-fast rabbitmq-4 e2e lint types check format docs openapi sbom wheel plugins up bench bench-release bench-national bench-nation bench-week bench-search bench-learning bench-reconcile bench-plan bench-matching crash-points fuzz histories tenants five-years month cluster replicas million big-file faulty-files clean
+.PHONY: help install demo demo-console drill browser test test-system test-release test-rabbitmq-installed coverage test-fast rabbitmq-4 e2e lint types check format docs openapi sbom wheel plugins up bench bench-release bench-national bench-nation bench-week bench-search bench-learning bench-reconcile bench-plan bench-matching crash-points fuzz histories tenants five-years month cluster replicas million big-file faulty-files clean
 
 help: ## list the targets
 	@grep -hE '^[a-z0-9-]+:.*## ' $(MAKEFILE_LIST) | awk -F ':.*## ' '{printf "  make %-15s %s\n", $$1, $$2}'
@@ -38,11 +38,15 @@ drill: .venv/.ready ## create five practice incidents and a task sheet for an op
 test: .venv/.ready ## run the main tests: unit, service, end to end on RabbitMQ and PostgreSQL, one browser journey
 	@deploy/local/need-browser || true
 	@deploy/local/need-server phpunit phpunit PHPUnit || true
-	@$(PYTEST) -m "not system" $(ARGS) $(ON_FAILURE)
+	@$(PYTEST) -m main $(ARGS) $(ON_FAILURE)
 
-test-system: .venv/.ready ## run the system tests: process kills, the cluster, soak tests, SFTP, LDAP, PgBouncer, all browser tests
+test-system: .venv/.ready ## run the system tests: stories, kills, restores, upgrades, SFTP, LDAP, PgBouncer, browser tests
 	@deploy/local/need-system-tools
 	@$(PYTEST) -m system $(ARGS) $(ON_FAILURE)
+
+test-release: .venv/.ready ## run the long tests, which CI leaves out: soak tests, a broker cluster, large files, more kills
+	@deploy/local/need-system-tools
+	@$(PYTEST) -m release $(ARGS) $(ON_FAILURE)
 
 test-rabbitmq-installed: .venv/.ready ## run the broker conformance suite on the system's RabbitMQ, which may be version 3
 	@deploy/local/need-rabbitmq
@@ -101,7 +105,7 @@ wheel: .venv/.ready ## build the installable package (folder dist/)
 plugins: ## build installable zip files of the Moodle and Totara plugins (folder dist/)
 	@python3 deploy/build_plugins.py
 
-fuzz: .venv/.ready ## run the property tests with 5,000 examples instead of 100 (slow)
+fuzz: .venv/.ready ## run the property tests with 5,000 examples instead of 30 (slow)
 	@ESRBRIDGE_TEST_EXAMPLES=5000 $(SOAK) tests/unit/shared/esr tests/unit/shared/lms tests/unit/sandbox/esr -q
 	@ESRBRIDGE_TEST_EXAMPLES=5000 $(SOAK) tests/service/confirmations/test_commute.py -q
 

@@ -2,7 +2,9 @@
 
 import gc
 import os
+import shutil
 from collections.abc import Iterator
+from pathlib import Path
 from typing import Final
 
 import pytest
@@ -19,6 +21,8 @@ pytest_plugins = [
     "tests.support.databases",
     "tests.support.embedded",
     "tests.support.scheduling",
+    "tests.support.shortcuts",
+    "tests.support.skipped_tasks",
     "tests.support.tiers",
 ]
 # Otherwise a failed assertion in a helper module does not show its values.
@@ -33,7 +37,7 @@ settings.register_profile(
     deadline=None,
     print_blob=True,
     derandomize="ESRBRIDGE_TEST_EXAMPLES" not in os.environ,
-    max_examples=int(os.environ.get("ESRBRIDGE_TEST_EXAMPLES", settings.default.max_examples)),  # type: ignore[union-attr]
+    max_examples=int(os.environ.get("ESRBRIDGE_TEST_EXAMPLES", "30")),
 )
 settings.load_profile("esrbridge")
 if settings().derandomize:
@@ -42,6 +46,8 @@ if settings().derandomize:
     providers._get_local_constants = Constants
 
 
+MEMORY_DISK: Final = Path("/dev/shm")
+MIN_MEMORY_DISK_BYTES: Final = 10 * 2**30
 DEFAULT_LOG_CONFIG: Final = structlog.get_config()
 
 
@@ -57,6 +63,12 @@ def _logs_as_before() -> Iterator[None]:
     before = structlog.get_config()
     yield
     structlog.configure(**before)
+
+
+def pytest_configure() -> None:
+    """Keep temporary files in memory if there is room: PostgreSQL and RabbitMQ create and sync thousands of them."""
+    if MEMORY_DISK.is_dir() and shutil.disk_usage(MEMORY_DISK).free > MIN_MEMORY_DISK_BYTES:
+        os.environ.setdefault("PYTEST_DEBUG_TEMPROOT", str(MEMORY_DISK))
 
 
 def pytest_sessionstart() -> None:

@@ -3,6 +3,8 @@
 import asyncio
 from datetime import timedelta
 
+import pytest
+
 from tests.acceptance.trust import FIRE, RESUSCITATION, SAFEGUARDING, account
 from tests.support.personal_data import connect_to_folder, search_files, search_tables
 
@@ -20,6 +22,7 @@ def list_issues(trust):
     return [issue["what"] for issue in trust.report["trusts"][trust.vpd]["needs_somebody"]]
 
 
+@pytest.mark.own_bridge
 def test_leaver_is_erased_stays_erased_and_gets_their_account_back_when_rehired(trust):
     trust.settings["accounts"] = {"jobs": True}
     person, _ = trust.employ(), trust.employ()
@@ -72,6 +75,7 @@ def test_leaver_is_erased_stays_erased_and_gets_their_account_back_when_rehired(
     assert (trust.received_by_esr(), trust.esr.days(person, RESUSCITATION)) == (sent, [completed])
 
 
+@pytest.mark.own_bridge
 def test_other_trust_keeps_the_account_and_the_training_that_crossed(trust):
     other = trust.add_trust("902")
     trust.agree(other, "shared-site")

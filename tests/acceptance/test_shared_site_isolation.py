@@ -1,9 +1,12 @@
 """Two trusts use one site without an agreement, and each leaves the other's accounts and training alone."""
 
+import pytest
+
 from tests.acceptance.trust import FIRE
 from tests.support.cli import run_cli
 
 
+@pytest.mark.own_bridge
 def test_trusts_without_an_agreement_stay_apart(trust):
     other = trust.add_trust("902")
     ours, theirs, day = trust.employ(), other.employ(), trust.ago(5)

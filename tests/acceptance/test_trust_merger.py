@@ -2,6 +2,8 @@
 
 from collections import defaultdict
 
+import pytest
+
 from tests.acceptance.trust import FIRE, LOCAL, RESUSCITATION, SAFEGUARDING
 from tests.support.cli import run_cli
 
@@ -44,6 +46,7 @@ def list_handovers(trust, person):
     return [entry["decision"] for entry in decisions if entry["decision"] in ("hand over", "give back")]
 
 
+@pytest.mark.own_bridge
 def test_matching_hands_accounts_over_although_the_old_trust_has_ended_everyone(trust):
     old, new = trust, trust.add_trust("902")
     has_jobs = hasattr(old.lms, "jobs")

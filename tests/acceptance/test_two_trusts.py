@@ -2,9 +2,12 @@
 
 from datetime import timedelta
 
+import pytest
+
 from tests.acceptance.trust import FIRE, RESUSCITATION, SAFEGUARDING
 
 
+@pytest.mark.own_bridge
 def test_someone_who_works_for_two_trusts_on_one_site_has_one_account(trust):
     other = trust.add_trust("902")
     trust.agree(other, "shared-site")

@@ -5,6 +5,7 @@ import json
 import socket
 from collections.abc import Iterator
 from contextlib import contextmanager
+from contextvars import ContextVar
 from datetime import date, datetime, time, timedelta
 from pathlib import Path
 
@@ -16,8 +17,11 @@ from tests.acceptance.esr import ScriptedEsr
 from tests.acceptance.sites import Site, open_simulated_site, open_site, wants_real_site
 from tests.support.cli import run_cli
 from tests.support.embedded import keep_database_running
+from tests.support.serving import UNTHROTTLED
 
 VPD = "901"
+CURRENT_VPD = ContextVar("vpd", default=VPD)
+"""The running story's trust. Of stories that share a bridge, only the first has ``VPD``."""
 FIRE, SAFEGUARDING, RESUSCITATION, LOCAL = "3100001", "3100002", "3100003", "3190001"
 CERTIFICATIONS = {FIRE: ("FIRE", 2), SAFEGUARDING: ("SGA", 3), RESUSCITATION: ("RESUS", 1)}
 """Each competence's certification and its period in years, which is the same in ESR."""
@@ -31,8 +35,16 @@ STORY_DAYS = 15
 
 
 class Trust:
-    def __init__(self, folder: Path, site: Site, clock: FixedClock, vpd: str = VPD, beside: "Trust | None" = None):
-        self.folder, self.lms, self.clock, self.vpd = folder / "bridge", site, clock, vpd
+    def __init__(
+        self,
+        folder: Path,
+        site: Site,
+        clock: FixedClock,
+        vpd: str = VPD,
+        beside: "Trust | None" = None,
+        bridge_folder: Path | None = None,
+    ):
+        self.folder, self.lms, self.clock, self.vpd = bridge_folder or folder / "bridge", site, clock, vpd
         state = folder / (f"esr-{vpd}.sqlite" if beside else "esr.sqlite")
         self.esr = ScriptedEsr(state, vpd, clock, beside=beside and beside.esr)
         self.first_day = beside.first_day if beside else clock.today()
@@ -87,31 +99,28 @@ class Trust:
         for _ in range(count):
             self.clock.set(datetime.combine(self.clock.today() + timedelta(days=1), time(6), LONDON))
             for trust in self._trusts if esr_runs else ():
-                trust._run_esr()
+                trust.run_esr()
             with socket.socket() as closed:
                 closed.bind(("127.0.0.1", 0))
                 outage = {} if lms_is_up else {"url": f"http://127.0.0.1:{closed.getsockname()[1]}"}
                 self.write_settings(outage)
-                report = self.run("once", "--json", code=None)
+                report = self._run_bridge()
             for trust in self._trusts:
                 trust.report = report
 
     def write_settings(self, lms_changes: dict[str, str] | None = None) -> None:
         """Write every trust's settings to ``bridge.yaml`` now. A trust's own ``lms`` section is used as it is."""
         sections = [
-            {"vpd": trust.vpd, "lms": trust.lms.lms_settings | (lms_changes or {})} | trust.settings
+            {"vpd": trust.vpd, "lms": UNTHROTTLED | trust.lms.lms_settings | (lms_changes or {})} | trust.settings
             for trust in self._trusts
         ]
-        (self.folder / "bridge.yaml").write_text(yaml.safe_dump({"trusts": sections}), encoding="utf-8")
+        self._save_settings(sections)
 
     def run(self, command: str, *options: object, code: int | None = 0):
         """Run a command on the bridge's folder at the story's time, and return the JSON that it prints."""
-        now = self.clock.now().astimezone(LONDON).strftime("%Y-%m-%dT%H:%M")
         if len(self._trusts) > 1 and command not in WHOLE_FOLDER_COMMANDS:
             options = (*options, "--trust", self.vpd)
-        result = run_cli(*command.split(), self.folder, *options, code=code, env={"ESRBRIDGE_NOW": now})
-        assert result.exit_code < 2, result.output
-        return json.loads(result.stdout)
+        return run_command(self.folder, self.clock.now(), command, *options, code=code)
 
     def apply_mappings(self, **content: object) -> None:
         """Apply a version of the mappings. By default it has those of ``bridge.yaml``."""
@@ -148,7 +157,7 @@ class Trust:
                     received.append((record["change_reason"], parse_day(record["date_from"])))
         return received
 
-    def _run_esr(self) -> None:
+    def run_esr(self) -> None:
         now = self.clock.now()
         self.esr.confirm_completions(self._to_esr, self._from_esr, now - timedelta(hours=8))
         if self.esr.write_requested(self._from_esr, now):
@@ -158,10 +167,24 @@ class Trust:
         else:
             self.esr.write_full(self._from_esr, now.date())
 
+    def _save_settings(self, sections: list[dict[str, object]]) -> None:
+        (self.folder / "bridge.yaml").write_text(yaml.safe_dump({"trusts": sections}), encoding="utf-8")
+
+    def _run_bridge(self):
+        return self.run("once", "--json", code=None)
+
+
+def run_command(folder: Path, now: datetime, command: str, *options: object, code: int | None = 0):
+    """Run a command on a folder, and return the JSON that it prints."""
+    environment = {"ESRBRIDGE_NOW": now.astimezone(LONDON).strftime("%Y-%m-%dT%H:%M")}
+    result = run_cli(*command.split(), folder, *options, code=code, env=environment)
+    assert result.exit_code < 2, result.output
+    return json.loads(result.stdout)
+
 
 def account(person: str) -> str:
     """Return the idnumber of a person's account."""
-    return f"{VPD}-{person}"
+    return f"{CURRENT_VPD.get()}-{person}"
 
 
 def add_years(day: date, years: int) -> date:
@@ -169,13 +192,20 @@ def add_years(day: date, years: int) -> date:
 
 
 @contextmanager
-def open_trust(folder: Path, *, simulated: bool = False) -> Iterator[Trust]:
-    """Yield a trust on the real site if the environment names one, unless ``simulated``."""
+def open_totara(folder: Path, *, simulated: bool = False) -> Iterator[tuple[Site, FixedClock]]:
+    """Yield the real site if the environment names one, unless ``simulated``, and the story's clock."""
     is_real = wants_real_site() and not simulated
     first_day = datetime.now(LONDON).date() - timedelta(days=STORY_DAYS) if is_real else date(2026, 3, 10)
     clock = FixedClock(datetime.combine(first_day, time(12), LONDON))
+    with (open_site if is_real else open_simulated_site)(folder, clock) as site:
+        yield site, clock
+
+
+@contextmanager
+def open_trust(folder: Path, site_opener=None, *, simulated: bool = False) -> Iterator[Trust]:
+    """Yield a trust with a bridge of its own, on Totara unless ``site_opener`` says otherwise."""
     with (
-        (open_site if is_real else open_simulated_site)(folder, clock) as site,
+        site_opener(folder) if site_opener else open_totara(folder, simulated=simulated) as (site, clock),
         keep_database_running(folder / "bridge"),
     ):
         yield Trust(folder, site, clock)

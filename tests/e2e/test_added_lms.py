@@ -6,14 +6,15 @@ import sys
 from pathlib import Path
 from typing import Any
 
-import yaml
-
 from tests.e2e import story
 from tests.e2e.test_moodle_learning import FERN, VPD, competences_sent
+from tests.e2e.trusts import (
+    write_settings,
+)
 
 
 def run_once(folder: Path, lms: dict[str, Any], now: str) -> subprocess.CompletedProcess[str]:
-    (folder / "bridge.yaml").write_text(yaml.safe_dump({"trusts": [story.trust(VPD, lms)]}))
+    write_settings(folder, {VPD: {"lms": lms}})
     command = [sys.executable, "-m", "tests.e2e.tiny_lms", "once", str(folder), "--now", now, "--json"]
     return subprocess.run(command, cwd=Path(__file__).parents[2], capture_output=True, text=True, check=False)
 

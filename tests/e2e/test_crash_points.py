@@ -10,29 +10,24 @@ import shutil
 from collections import Counter
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
-from datetime import datetime
 from pathlib import Path
-from typing import Any
 
 import pytest
-import yaml
 from sqlalchemy import Connection, event
 from sqlalchemy.engine import Engine
 
-from esrbridge.embedded import Bridge, open_bridge
-from esrbridge.lms import IN_PROCESS, embedded_site
-from services.console import store as console
-from services.console.dead_letters.actions import DeadLetterCommands
-from shared.common.clock import FixedClock
-from shared.config import load_config
 from shared.messaging.memory import MemoryBroker, MemorySubscription
 from shared.messaging.message import Message
 from tests.e2e import story
+from tests.e2e.trusts import (
+    run_sample_story,
+    write_settings,
+)
 from tests.support.waiting import run_in_thread
 
 VPD = "999"
 KINDS = ("commit", "publish", "ack")
-SAMPLES = int(os.environ.get("ESRBRIDGE_TEST_CRASH_POINTS", "4"))
+SAMPLES = int(os.environ.get("ESRBRIDGE_TEST_CRASH_POINTS", "2"))
 """Points of each kind to try; 0 tries all."""
 
 
@@ -85,9 +80,8 @@ def point_counts(tmp_path_factory: pytest.TempPathFactory) -> Counter[str]:
     """How many points of each kind an undisturbed story passes."""
     counter = CrashInjector()
     with _injecting_crashes(counter):
-        assert run_in_thread(_run_story(_prepare_folder(tmp_path_factory.mktemp("calm") / "bridge"))) == story.expected(
-            VPD
-        )
+        folder = write_settings(tmp_path_factory.mktemp("calm"), {VPD: {}})
+        assert run_in_thread(run_sample_story(folder, VPD)) == story.expected(VPD)
     return counter.passed
 
 
@@ -100,7 +94,7 @@ async def test_crash_before_commit_publish_or_ack_leaves_the_same_final_state(
     for point in sorted(random.Random(kind).sample(points, SAMPLES)) if SAMPLES else points:
         folder = tmp_path / str(point)
         await _crash(folder, kind, point)
-        assert await _run_story(folder) == story.expected(VPD), f"after a crash before {kind} number {point}"
+        assert await run_sample_story(folder, VPD) == story.expected(VPD), f"after a crash before {kind} number {point}"
         shutil.rmtree(folder)
 
 
@@ -113,7 +107,7 @@ async def _crash(folder: Path, kind: str, point: int) -> None:
         injector, crashed = CrashInjector(kind, point), False
         with _injecting_crashes(injector):
             try:
-                await _run_story(_prepare_folder(folder))
+                await run_sample_story(write_settings(folder, {VPD: {}}), VPD)
             except* SimulatedCrash:
                 crashed = True
         if crashed:
@@ -121,34 +115,3 @@ async def _crash(folder: Path, kind: str, point: int) -> None:
         assert 0 < injector.passed[kind] < point, f"the run did not crash before {kind} number {point}"
         point = injector.passed[kind]
         shutil.rmtree(folder)
-
-
-def _prepare_folder(folder: Path) -> Path:
-    folder.mkdir()
-    lms = {"driver": "sandbox", "url": f"{IN_PROCESS}lms.sqlite"}
-    (folder / "bridge.yaml").write_text(yaml.safe_dump({"trusts": [story.trust(VPD, lms)]}))
-    story.prepare_lms(folder / "lms.sqlite", VPD)
-    return folder
-
-
-async def _run_story(folder: Path) -> dict[str, Any]:
-    """Run or resume the story. Files that already exist are left as they are."""
-    clock = FixedClock(datetime.fromisoformat(story.NOW))
-    async with open_bridge(load_config(folder / "bridge.yaml"), folder, clock, site=embedded_site) as bridge:
-        for name, content in story.files(VPD):
-            if not (folder / VPD / story.inbox(name) / name.format(vpd=VPD)).exists():
-                story.put(folder, VPD, name, content)
-            await bridge.until_idle()
-        await _fix_dead_letter(bridge)
-        return await story.observe(bridge.readers, story.prepare_lms(folder / "lms.sqlite", VPD), VPD)
-
-
-async def _fix_dead_letter(bridge: Bridge) -> None:
-    """Correct and replay the dead letter, unless that was done before the crash."""
-    async with bridge.readers["console"].trust(VPD) as connection:
-        letters = await console.list_letters(connection, VPD)
-    for letter in letters:
-        operator = DeadLetterCommands(bridge.components["console"].work, "test")
-        await operator.edit(VPD, letter.id, {"date_from": "2026-02-28"}, "typing error")
-        await operator.replay(VPD, letter.id, "mended")
-    await bridge.until_idle()

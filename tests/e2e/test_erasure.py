@@ -5,18 +5,17 @@ from datetime import UTC, date, datetime, timedelta
 
 import asyncpg
 import pytest
-import yaml
 
-from esrbridge.embedded import open_bridge
-from esrbridge.lms import IN_PROCESS, embedded_site
 from esrbridge.local_client import create_local_client
-from shared.common.clock import FixedClock
-from shared.config import load_config
 from shared.contracts import console, dead_letters, erasure, people
 from shared.messaging.topology import EVENTS, RECORDS
 from shared.network.service_client import RefusedError
 from shared.platform.service.attention import collect_service_issues
 from tests.e2e import feed, story
+from tests.e2e.trusts import (
+    open_folder,
+    write_settings,
+)
 from tests.support.personal_data import connect_to_folder, search_tables
 
 VPD = "991"
@@ -106,13 +105,10 @@ class Trust:
 
 @pytest.fixture
 async def trust(tmp_path, request):
-    settings = story.trust(VPD, {"driver": "sandbox", "url": f"{IN_PROCESS}lms.sqlite"})
-    story.prepare_lms(tmp_path / "lms.sqlite", VPD)
-    (tmp_path / "bridge.yaml").write_text(yaml.safe_dump({"trusts": [settings | getattr(request, "param", {})]}))
-    clock = FixedClock(datetime(2026, 3, 2, 6, tzinfo=UTC))
+    write_settings(tmp_path, {VPD: getattr(request, "param", {})})
     with connect_to_folder(tmp_path) as url:
-        async with open_bridge(load_config(tmp_path / "bridge.yaml"), tmp_path, clock, site=embedded_site) as bridge:
-            trust = Trust(bridge, url, clock)
+        async with open_folder(tmp_path, now="2026-03-02T06:00") as bridge:
+            trust = Trust(bridge, url, bridge.clock)
             trust.messages = []
             publish = bridge.broker.publish
 

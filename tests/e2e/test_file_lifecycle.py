@@ -1,7 +1,7 @@
 """The life cycle of files: confirmed, repeated, held, released, discarded, requested, monitored and purged."""
 
 import os
-from collections.abc import AsyncIterator, Iterator
+from collections.abc import Iterator
 from datetime import date, datetime, timedelta
 from pathlib import Path
 from typing import Any
@@ -9,58 +9,12 @@ from typing import Any
 import pytest
 
 from esrbridge.embedded import archive_of
-from esrbridge.once import log_file
 from services.ingest.to_esr import confirmation_writer as answers_module
 from services.ingest.to_esr.full_file_requests import FileActionError, FullFileRequester
 from shared.errors import TransientError
 from shared.esr.profile import load_profile
 from tests.e2e import feed, story
-from tests.e2e.trusts import Trust, advance_clock, file_status, open_trust, perform_file_action, put
-from tests.support.embedded import keep_database_running
-
-DAY = date(2026, 3, 2)
-"""The day of the first full file. The story's clock is set to the following evening."""
-
-STAFF = range(1001, 1101)
-"""A hundred people."""
-
-
-@pytest.fixture(scope="module")
-def folder(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Path]:
-    """A one-shot folder with a log file, whose PostgreSQL keeps running between tests."""
-    folder = tmp_path_factory.mktemp("settled")
-    with log_file(folder), keep_database_running(folder):
-        yield folder
-
-
-@pytest.fixture(scope="module")
-def vpds() -> Iterator[str]:
-    """Unused VPDs, so that each test has its own trust."""
-    return iter(str(number) for number in range(101, 999))
-
-
-@pytest.fixture
-async def new_trust(folder: Path, vpds: Iterator[str]) -> AsyncIterator[Trust]:
-    """A trust that has loaded nothing."""
-    async with open_trust(folder, next(vpds)) as trust:
-        yield trust
-
-
-@pytest.fixture
-async def trust(new_trust: Trust) -> Trust:
-    """A trust that has loaded the sample full file."""
-    new_trust.put(story.FULL, story.sample(new_trust.vpd, story.FULL))
-    await new_trust.run_night()
-    return new_trust
-
-
-@pytest.fixture
-async def staffed(new_trust: Trust) -> Trust:
-    """A trust of a hundred people, loaded from a full file."""
-    put(new_trust, DAY, 1, STAFF, full=True)
-    await new_trust.run_night()
-    return new_trust
-
+from tests.e2e.trusts import DAY, STAFF, Trust, advance_clock, file_status, open_trust, perform_file_action, put
 
 # --- a confirmation for every file -------------------------------------------------------------------------------
 

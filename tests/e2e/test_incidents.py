@@ -22,7 +22,6 @@ from typing import Any, BinaryIO
 
 import pytest
 
-from esrbridge.once import log_file
 from services.console import store as console
 from services.console.dead_letters.actions import DeadLetterCommands
 from services.ingest.splitting import splitter
@@ -33,35 +32,17 @@ from shared.messaging.consumer import BATCH
 from shared.messaging.memory import MemoryBroker
 from shared.messaging.message import Message
 from tests.e2e import feed, story
-from tests.e2e.trusts import LMS, Trust, advance_clock, file_status, open_trust, perform_file_action, put
-from tests.support.embedded import keep_database_running
-
-DAY = date(2026, 3, 2)
-STAFF = range(1001, 1101)
-
-
-@pytest.fixture(scope="module")
-def folder(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Path]:
-    """A one-shot folder with a log file, whose PostgreSQL keeps running between tests."""
-    folder = tmp_path_factory.mktemp("incidents")
-    with log_file(folder), keep_database_running(folder):
-        yield folder
-
-
-@pytest.fixture(scope="module")
-def vpds() -> Iterator[str]:
-    """Unused VPDs, so that each test has its own trust."""
-    return iter(str(number) for number in range(101, 999))
-
-
-@pytest.fixture
-async def staffed(folder: Path, vpds: Iterator[str]) -> AsyncIterator[Trust]:
-    """A trust of a hundred people, loaded from a full file."""
-    async with open_trust(folder, next(vpds)) as trust:
-        put(trust, DAY, 1, STAFF, full=True)
-        await trust.run_night()
-        yield trust
-
+from tests.e2e.trusts import (
+    DAY,
+    STAFF,
+    Trust,
+    advance_clock,
+    file_status,
+    open_lms,
+    open_trust,
+    perform_file_action,
+    put,
+)
 
 APOSTROPHES = {0x2018: "'", 0x2019: "'"}
 
@@ -85,7 +66,7 @@ async def test_incident_5_any_byte_in_a_field_fails_at_most_one_record(staffed: 
     assert (file["accounted"]["applied"], file["accounted"]["dead_lettered"]) == (len(records) - 9, 9)
     # too long; NUL, CR, LF and five bytes undefined in Windows-1252
     assert report["dead_letters"] == {"R102": 1, "R106": 8}
-    lms = story.prepare_lms(staffed.folder / LMS.format(vpd=staffed.vpd), staffed.vpd)
+    lms = open_lms(staffed.folder, staffed.vpd)
     names = {account["idnumber"]: account["lastname"] for account in lms.accounts()}
     accepted = [byte for byte in byte_values if byte not in b"\0\r\n\x81\x8d\x8f\x90\x9d"]
     assert {byte: names[f"{staffed.vpd}-{5000 + byte}"] for byte in accepted} == {

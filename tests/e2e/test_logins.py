@@ -10,7 +10,7 @@ from sandbox.moodle import http as moodle_http
 from sandbox.moodle.schema import TOKEN
 from sandbox.products import KNOWN_USER_IDNUMBER, create_moodle_site
 from services.outbound.accounts import commands, logins
-from services.outbound.accounts.directory import Directory
+from services.outbound.accounts.ldap_directory import LdapDirectory
 from services.outbound.reconciliation import runs
 from tests.e2e import feed
 from tests.e2e.test_lms_products import FIRST, VPD, applicant, employee, serve_app
@@ -77,7 +77,7 @@ def directory(monkeypatch):
     async def find_usernames(_, numbers):
         return {number: names[key] for number in numbers if (key := int(number) - 20_000_000) in names}
 
-    monkeypatch.setattr(Directory, "find_usernames", find_usernames)
+    monkeypatch.setattr(LdapDirectory, "find_usernames", find_usernames)
     return names
 
 
@@ -88,7 +88,7 @@ def open_hospital(tmp_path):
 
     @asynccontextmanager
     async def open_with(accounts):
-        lms = {"driver": "moodle-rest", "url": url, "token_file": tmp_path / "token", "calls_per_minute": 60_000}
+        lms = {"driver": "moodle-rest", "url": url, "token_file": tmp_path / "token"}
         lms["moodle"] = {"known_user": KNOWN_USER_IDNUMBER}
         async with open_trust(folder, VPD, lms=lms, accounts=accounts) as trust:
             yield Hospital(trust, moodle)

@@ -7,51 +7,50 @@ import signal
 import subprocess
 import sys
 from collections.abc import Sequence
-from datetime import datetime
 from pathlib import Path
 from typing import Any
 
 import pytest
-import yaml
 
-from esrbridge.embedded import Bridge, open_bridge
-from esrbridge.lms import IN_PROCESS, embedded_site
-from services.console import store as console
-from services.console.dead_letters.actions import DeadLetterCommands
+from esrbridge.embedded import Bridge
 from services.ingest import store as ingest
-from shared.common.clock import FixedClock
-from shared.config import load_config
 from shared.messaging.memory import Chaos
 from shared.messaging.message import Message
 from shared.messaging.topology import DEAD, RECORDS
 from tests.e2e import story
+from tests.e2e.trusts import (
+    fix_dead_letter,
+    observe,
+    open_folder,
+    run_sample_story,
+    write_settings,
+)
 from tests.support.cli import run_cli
 
 VPD = "999"
-LMS = "lms.sqlite"
+SEEDS = [0, *(pytest.param(seed, marks=pytest.mark.release) for seed in (1, 2))]
 
 
 @pytest.fixture
 def folder(tmp_path: Path) -> Path:
-    (tmp_path / "bridge.yaml").write_text(
-        yaml.safe_dump({"trusts": [story.trust(VPD, {"driver": "sandbox", "url": f"{IN_PROCESS}{LMS}"})]})
-    )
-    story.prepare_lms(tmp_path / LMS, VPD)
-    return tmp_path
+    return write_settings(tmp_path, {VPD: {}})
 
 
-async def test_sample_story_ends_in_the_expected_state(folder: Path) -> None:
-    assert await _run_story(folder, None) == story.expected(VPD)
+async def test_sample_story_ends_in_the_expected_state_and_leaves_nothing_to_do(folder: Path) -> None:
+    assert await run_sample_story(folder, VPD) == story.expected(VPD)
+
+    async with open_folder(folder) as bridge:
+        await bridge.until_idle()
+    assert bridge.events == {}
 
 
-@pytest.mark.parametrize("seed", range(3))
+@pytest.mark.parametrize("seed", SEEDS)
 async def test_story_survives_duplicates_reordering_and_lost_acks(folder: Path, seed: int) -> None:
     chaos = Chaos(seed, duplicate=0.3, reorder=0.5, lose_ack=0.2)
 
-    assert await _run_story(folder, chaos) == story.expected(VPD)
+    assert await run_sample_story(folder, VPD, chaos) == story.expected(VPD)
 
 
-@pytest.mark.system
 @pytest.mark.usefixtures("without_template")
 def test_killing_a_one_shot_run_at_any_moment_and_running_again_ends_the_same(folder: Path) -> None:
     rng = random.Random(7)
@@ -68,19 +67,10 @@ def test_killing_a_one_shot_run_at_any_moment_and_running_again_ends_the_same(fo
     assert asyncio.run(_open_and_observe(folder)) == story.expected(VPD)
 
 
-async def test_a_second_run_finds_nothing_to_do(folder: Path) -> None:
-    await _run_story(folder, None)
-
-    async with _open(folder, None) as bridge:
-        await bridge.until_idle()
-
-    assert bridge.events == {}
-
-
-@pytest.mark.parametrize("seed", range(3))
+@pytest.mark.parametrize("seed", SEEDS)
 async def test_republishing_recovers_messages_lost_by_the_broker(folder: Path, seed: int) -> None:
     rng = random.Random(seed)
-    async with _open(folder, None) as bridge:
+    async with open_folder(folder) as bridge:
         publish = bridge.broker.publish
 
         for name, content in story.files(VPD):
@@ -101,14 +91,14 @@ async def test_republishing_recovers_messages_lost_by_the_broker(folder: Path, s
                 if component.retelling:
                     assert await component.retelling.request(VPD, "test", "the broker was emptied")
             await bridge.until_idle()
-        await _fix_dead_letter(bridge)
-        assert await _observe(folder, bridge) == story.expected(VPD)
+        await fix_dead_letter(bridge, VPD)
+        assert await observe(bridge, VPD) == story.expected(VPD)
         assert await _pending_republishes(bridge) == []
 
 
 async def test_run_continues_until_lost_records_are_resent(folder: Path) -> None:
     lost: set[str] = set()
-    async with _open(folder, None) as bridge:
+    async with open_folder(folder) as bridge:
         publish = bridge.broker.publish
 
         async def lose_once(messages: Sequence[Message]) -> None:
@@ -135,38 +125,9 @@ async def _pending_republishes(bridge: Bridge) -> list[dict[str, Any]]:
     return pending
 
 
-async def _run_story(folder: Path, chaos: Chaos | None) -> dict[str, Any]:
-    async with _open(folder, chaos) as bridge:
-        for name, content in story.files(VPD):
-            story.put(folder, VPD, name, content)
-            await bridge.until_idle()
-        await _fix_dead_letter(bridge)
-        return await _observe(folder, bridge)
-
-
-async def _fix_dead_letter(bridge: Bridge) -> None:
-    """Correct and replay the invalid record, as an operator would."""
-    async with bridge.readers["console"].trust(VPD) as connection:
-        (letter,) = await console.list_letters(connection, VPD)
-    assert (letter.code, letter.line) == ("R103", 5)
-    operator = DeadLetterCommands(bridge.components["console"].work, "test")
-    await operator.edit(VPD, letter.id, {"date_from": "2026-02-28"}, "typing error")
-    await operator.replay(VPD, letter.id, "mended")
-    await bridge.until_idle()
-
-
-def _open(folder: Path, chaos: Chaos | None) -> Any:
-    clock = FixedClock(datetime.fromisoformat(story.NOW))
-    return open_bridge(load_config(folder / "bridge.yaml"), folder, clock, site=embedded_site, chaos=chaos)
-
-
-async def _observe(folder: Path, bridge: Bridge) -> dict[str, Any]:
-    return await story.observe(bridge.readers, story.prepare_lms(folder / LMS, VPD), VPD)
-
-
 async def _open_and_observe(folder: Path) -> dict[str, Any]:
-    async with _open(folder, None) as bridge:
-        return await _observe(folder, bridge)
+    async with open_folder(folder) as bridge:
+        return await observe(bridge, VPD)
 
 
 def _run_and_kill(folder: Path, after: float) -> None:

@@ -14,6 +14,7 @@ from tests.support.brokers import start_broker
 
 VICTIMS = {name: str(902 + number) for number, name in enumerate((*SERVICES, "lms", "rabbitmq", "emptied", "postgres"))}
 """The VPD for each process to kill, so that each test runs the story in its own trust."""
+IN_CI = ("ingest", "outbound", "emptied", "postgres")
 
 
 @pytest.fixture(scope="module")
@@ -28,7 +29,9 @@ def stack(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Stack]:
         yield running
 
 
-@pytest.mark.parametrize("victim", VICTIMS)
+@pytest.mark.parametrize(
+    "victim", [pytest.param(name, marks=() if name in IN_CI else pytest.mark.release) for name in VICTIMS]
+)
 async def test_killing_and_restarting_any_process_gives_the_same_final_state(stack: Stack, victim: str) -> None:
     vpd = VICTIMS[victim]
     name = f"lms-{vpd}" if victim == "lms" else victim

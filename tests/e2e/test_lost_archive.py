@@ -1,26 +1,16 @@
 """Loss of the archive's disk: files that still exist are archived again, and the rest are reported by name."""
 
 import shutil
-from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
 
 from esrbridge.embedded import archive_of
-from esrbridge.once import log_file
 from shared.errors import StorageUnavailableError
 from tests.e2e import story
 from tests.e2e.trusts import Trust, file_status, open_trust
-from tests.support.embedded import keep_database_running
 
 COMPLETE = ("complete", "")
-
-
-@pytest.fixture(scope="module")
-def folder(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Path]:
-    folder = tmp_path_factory.mktemp("lost")
-    with log_file(folder), keep_database_running(folder):
-        yield folder
 
 
 async def hold_file_and_lose_archive(trust: Trust) -> Path:

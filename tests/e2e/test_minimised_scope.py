@@ -5,12 +5,10 @@ from datetime import date
 from functools import partial
 
 import pytest
-import yaml
 
-from esrbridge.lms import IN_PROCESS
-from sandbox.lms.site import SandboxLms
 from shared.messaging.consumer import Consumer
 from tests.e2e import feed, story
+from tests.e2e.trusts import FILES_LMS, open_lms, write_settings
 from tests.support.cli import run_cli
 from tests.support.embedded import keep_database_running
 from tests.support.personal_data import connect_to_folder, search_tables
@@ -38,11 +36,7 @@ def build_post(key, organisation, **columns):
 def test_only_scope_is_stored_until_a_full_file_follows_a_move(tmp_path, monkeypatch, restriction):
     # Each record is handled before the next arrives, as in a large file.
     monkeypatch.setattr("services.people.main.Consumer", partial(Consumer, batch=1))
-    trust = story.trust(VPD, {"driver": "sandbox", "url": f"{IN_PROCESS}lms.sqlite"})
-    (tmp_path / "bridge.yaml").write_text(
-        yaml.safe_dump({"trusts": [trust | {"people": restriction | {"minimise": True}}]})
-    )
-    story.prepare_lms(tmp_path / "lms.sqlite", VPD)
+    write_settings(tmp_path, {VPD: {"people": restriction | {"minimise": True}}})
 
     def run_night(number, records, *, full):
         day = date(2026, 3, 1 + number)
@@ -60,7 +54,7 @@ def test_only_scope_is_stored_until_a_full_file_follows_a_move(tmp_path, monkeyp
             return run_in_thread(search_tables(url, list_values(*people)))
 
     def list_accounts():
-        return {account["lastname"] for account in SandboxLms(tmp_path / "lms.sqlite", VPD).accounts()}
+        return {account["lastname"] for account in open_lms(tmp_path, VPD).accounts()}
 
     people = [build_person(key) for key in range(1, 7)]
     posts = [
@@ -86,10 +80,9 @@ def test_only_scope_is_stored_until_a_full_file_follows_a_move(tmp_path, monkeyp
 
 
 def test_minimised_people_keep_their_state_for_erasure_and_for_a_wider_restriction(tmp_path):
-    def write_settings(*organisations):
+    def configure(*organisations):
         people = {"include": {"organisations": list(organisations)}, "minimise": True}
-        trust = story.trust(VPD, {"driver": "files"}) | {"people": people, "retention": {"leavers_days": 30}}
-        (tmp_path / "bridge.yaml").write_text(yaml.safe_dump({"trusts": [trust]}))
+        write_settings(tmp_path, {VPD: FILES_LMS | {"people": people, "retention": {"leavers_days": 30}}})
 
     def run(*arguments, now="2026-03-02T06:00"):
         result = run_cli(*arguments, "--now", now, code=None)
@@ -102,12 +95,12 @@ def test_minimised_people_keep_their_state_for_erasure_and_for_a_wider_restricti
     )
     records = [build_person(OUTSIDE), leaver, build_post(OUTSIDE, "20"), build_post(MOVER, "20")]
     story.put(tmp_path, VPD, feed.name(VPD, day, 1, full=True), feed.feed(VPD, day, 1, records, full=True))
-    write_settings("10")
+    configure("10")
     run("once", tmp_path)
     with keep_database_running(tmp_path):
         assert "Cannot be erased" in run("people", "erase", tmp_path, OUTSIDE)
         assert "Leavers: 1 past" in run("people", "retention", tmp_path, now="2026-04-02T06:00")
-        write_settings("10", "20")
+        configure("10", "20")
         assert json.loads(run("people", "restriction", "show", tmp_path))["effect"] == {
             "out_of_scope to in scope after a full file": {"people": 1, "person_ids": [str(OUTSIDE)]}
         }

@@ -6,7 +6,6 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-import yaml
 from rich.console import Console
 
 from esrbridge.once import run_once
@@ -19,6 +18,7 @@ from sandbox.products import KNOWN_USER_IDNUMBER, create_moodle_site
 from shared.common.clock import FixedClock
 from tests.e2e import story
 from tests.e2e.test_lms_products import serve_app
+from tests.e2e.trusts import write_settings
 
 VPD = "999"
 FERN = f"{VPD}-9000001"
@@ -58,10 +58,9 @@ def site(tmp_path: Path) -> MoodleSite:
 def configure(folder: Path, url: str, site: MoodleSite) -> None:
     folder.mkdir()
     (folder / "token").write_text(TOKEN)
-    lms = {"driver": "moodle-rest", "url": url, "token_file": "token", "calls_per_minute": 60_000}
+    lms = {"driver": "moodle-rest", "url": url, "token_file": "token"}
     moodle = {"known_user": KNOWN_USER_IDNUMBER, "framework": site.framework, "completions": {"report": site.report}}
-    trust = story.trust(VPD, lms | {"moodle": moodle})
-    (folder / "bridge.yaml").write_text(yaml.safe_dump({"trusts": [trust]}))
+    write_settings(folder, {VPD: {"lms": lms | {"moodle": moodle}}})
 
 
 async def run_night(folder: Path, site: MoodleSite, now: datetime) -> dict[str, Any]:

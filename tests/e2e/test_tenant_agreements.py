@@ -7,21 +7,19 @@ searched for the others' values.
 import re
 from collections.abc import AsyncIterator, Mapping
 from contextlib import asynccontextmanager
-from datetime import datetime
 from pathlib import Path
 from typing import Any
 
-import yaml
 from sqlalchemy import select
 
-from esrbridge.embedded import open_bridge
-from esrbridge.lms import IN_PROCESS, embedded_site
-from sandbox.lms.site import SandboxLms
 from services.console.schema import AUDIT_EVENTS
-from shared.common.clock import FixedClock
-from shared.config import load_config
 from tests.e2e import story
 from tests.e2e.test_tenants import TwoTrustBridge, discover_endpoints
+from tests.e2e.trusts import (
+    open_folder,
+    open_lms,
+    write_settings,
+)
 
 OURS, PARTNER, THIRD = "991", "739", "628"
 ID_PREFIXES = {OURS: "90000", PARTNER: "77300", THIRD: "66200"}
@@ -51,14 +49,8 @@ def localise(content: bytes, vpd: str) -> bytes:
 
 @asynccontextmanager
 async def run_trusts(folder: Path, agreements: Mapping[str, list[Any]]) -> AsyncIterator[TwoTrustBridge]:
-    trusts = []
-    for vpd in ID_PREFIXES:
-        lms = {"driver": "sandbox", "url": f"{IN_PROCESS}{vpd}.sqlite"}
-        trusts.append(story.trust(vpd, lms) | {"agreements": agreements.get(vpd, [])})
-        story.prepare_lms(folder / f"{vpd}.sqlite", vpd)
-    (folder / "bridge.yaml").write_text(yaml.safe_dump({"trusts": trusts}))
-    clock = FixedClock(datetime.fromisoformat(story.NOW))
-    async with open_bridge(load_config(folder / "bridge.yaml"), folder, clock, site=embedded_site) as bridge:
+    write_settings(folder, {vpd: {"agreements": agreements.get(vpd, [])} for vpd in ID_PREFIXES})
+    async with open_folder(folder) as bridge:
         for name in (story.FULL, story.FIRST_CHANGES):
             for vpd in ID_PREFIXES:
                 story.put(folder, vpd, name, localise(story.sample(vpd, name), vpd))
@@ -67,7 +59,7 @@ async def run_trusts(folder: Path, agreements: Mapping[str, list[Any]]) -> Async
         (folder / PARTNER / "from-trust" / "placements.csv").write_text(REGISTER)
         story.put(folder, OURS, story.COMPLETED, story.completions(OURS))
         await bridge.until_idle()
-        yield await discover_endpoints(bridge, clock)
+        yield await discover_endpoints(bridge, bridge.clock)
 
 
 async def find_foreign_values(building: TwoTrustBridge, vpd: str) -> set[str]:
@@ -84,7 +76,7 @@ async def find_foreign_values(building: TwoTrustBridge, vpd: str) -> set[str]:
 
 def list_trained_today(folder: Path, vpd: str) -> set[str]:
     """Return the accounts in a trust's LMS that have a completion made at our trust."""
-    current = SandboxLms(folder / f"{vpd}.sqlite", vpd).certifications()["current"]
+    current = open_lms(folder, vpd).certifications()["current"]
     return {row["idnumber"] for row in current if row["completed_on"] == COMPLETED_ON}
 
 

@@ -11,28 +11,28 @@ import re
 from collections import defaultdict
 from collections.abc import AsyncIterator, Iterable, Iterator, Mapping
 from dataclasses import dataclass, field
-from datetime import datetime
 from pathlib import Path
 from typing import Any
 from urllib.parse import quote, unquote_plus
 
 import httpx2
 import pytest
-import yaml
 from fastapi import Depends, FastAPI
 from fastapi.routing import APIRoute
 
 from esrbridge.console import create_console_app
-from esrbridge.embedded import Bridge, open_bridge
-from esrbridge.lms import IN_PROCESS, embedded_site
+from esrbridge.embedded import Bridge
 from services.console.web.access.demo import DemoAccounts
 from services.console.web.access.guard import ApiClient, api_guard
 from services.console.web.access.rights import ALL_ROLES, PAGES, Caller, Right
 from services.console.web.access.sessions import SessionStore
 from shared.common.clock import FixedClock
-from shared.config import load_config
 from shared.formats.cstf import SUBJECTS
 from tests.e2e import story
+from tests.e2e.trusts import (
+    open_folder,
+    write_settings,
+)
 from tests.service.harness import bearer
 from tests.service.test_service_apis import api_routes
 
@@ -141,21 +141,14 @@ class TwoTrustBridge:
 
 @pytest.fixture
 async def building(tmp_path: Path) -> AsyncIterator[TwoTrustBridge]:
-    trusts = []
-    for vpd in (OURS, THEIRS):
-        trusts.append(story.trust(vpd, {"driver": "sandbox", "url": f"{IN_PROCESS}{vpd}.sqlite"}))
-        story.prepare_lms(tmp_path / f"{vpd}.sqlite", vpd)
-    (tmp_path / "bridge.yaml").write_text(yaml.safe_dump({"trusts": trusts}))
-    config = load_config(tmp_path / "bridge.yaml")
-    clock = FixedClock(datetime.fromisoformat(story.NOW))
-    async with open_bridge(config, tmp_path, clock, site=embedded_site) as bridge:
+    async with open_folder(write_settings(tmp_path, {OURS: {}, THEIRS: {}})) as bridge:
         for (name, ours), (_, theirs) in zip(story.files(OURS), story.files(THEIRS), strict=True):
             story.put(tmp_path, OURS, name, ours)
             story.put(
                 tmp_path, THEIRS, name, re.sub(b"|".join(THEIR_VALUES), lambda match: THEIR_VALUES[match[0]], theirs)
             )
             await bridge.until_idle()
-        yield await discover_endpoints(bridge, clock)
+        yield await discover_endpoints(bridge, bridge.clock)
 
 
 async def discover_endpoints(bridge: Bridge, clock: FixedClock) -> TwoTrustBridge:

@@ -5,21 +5,19 @@ import sys
 import threading
 from collections import defaultdict
 from collections.abc import Iterator
-from datetime import datetime
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
 
 import pytest
-import yaml
 from opentelemetry.proto.collector.trace.v1.trace_service_pb2 import ExportTraceServiceRequest
 from opentelemetry.proto.trace.v1.trace_pb2 import Span
 
-from esrbridge.embedded import open_bridge
-from esrbridge.lms import IN_PROCESS, embedded_site
-from shared.common.clock import FixedClock
-from shared.config import load_config
 from shared.messaging.tracing.tracer import TRACER
 from tests.e2e import story
+from tests.e2e.trusts import (
+    open_folder,
+    write_settings,
+)
 
 VPD = "999"
 
@@ -60,16 +58,11 @@ def collector(monkeypatch: pytest.MonkeyPatch) -> Iterator[Collector]:
 
 
 async def test_traces_link_line_to_account_and_completion_to_confirmation(collector: Collector, tmp_path: Path) -> None:
-    (tmp_path / "bridge.yaml").write_text(
-        yaml.safe_dump({"trusts": [story.trust(VPD, {"driver": "sandbox", "url": f"{IN_PROCESS}lms.sqlite"})]})
-    )
-    story.prepare_lms(tmp_path / "lms.sqlite", VPD)
-    clock = FixedClock(datetime.fromisoformat(story.NOW))
     TRACER.start("test", 1.0)
     # The second file changes Fern only through lines without her person ID, so no line can be this trace's root.
     indirect_trace_id = bytes.fromhex(TRACER.for_person(VPD, "feed", 20260303_00000002, "9000001").split("-")[1])
     try:
-        async with open_bridge(load_config(tmp_path / "bridge.yaml"), tmp_path, clock, site=embedded_site) as bridge:
+        async with open_folder(write_settings(tmp_path, {VPD: {}})) as bridge:
             for name, content in story.files(VPD):
                 story.put(tmp_path, VPD, name, content)
                 await bridge.until_idle()

@@ -1,31 +1,49 @@
-"""Trusts on an in-process bridge, for tests that deliver files and check their outcomes."""
+"""Sets up a folder with the sample trust, for tests of exact files, single commands and injected faults.
+
+A story about people and their training belongs in ``tests/acceptance`` instead.
+"""
 
 import json
 from collections.abc import AsyncIterator
-from contextlib import asynccontextmanager
+from contextlib import AbstractAsyncContextManager, asynccontextmanager
 from dataclasses import dataclass
 from datetime import date, datetime, timedelta
 from pathlib import Path
 from typing import Any
 
+import yaml
+from pydantic_core import to_jsonable_python
 from sqlalchemy import select
 
 from esrbridge.embedded import STATE, Bridge, archive_of, open_bridge
+from esrbridge.folder import CONFIG
 from esrbridge.lms import IN_PROCESS, embedded_site
 from esrbridge.reports.report import collect_report
+from sandbox.lms.site import SandboxLms
 from services.competency import store as competency
 from services.confirmations import store as confirmations
+from services.console import store as console
+from services.console.dead_letters.actions import DeadLetterCommands
 from services.ingest.actions import FileAction, FileCommands
 from services.ingest.arrival.archive import Archive
 from services.outbound import store as outbound
 from services.people import store as people
 from shared.accounting import Fate
 from shared.common.clock import FixedClock
-from shared.config import BridgeConfig
+from shared.config import load_config
 from shared.db.ledger import OutcomeLedger
+from shared.messaging.memory import Chaos
 from tests.e2e import feed, story
+from tests.support.serving import UNTHROTTLED
+
+DAY = date(2026, 3, 2)
+"""The day of the first full file. The story's clock is set to the following evening."""
+
+STAFF = range(1001, 1101)
+"""A hundred people."""
 
 LMS = "lms-{vpd}.sqlite"
+FILES_LMS = {"lms": {"driver": "files"}}
 STORES = {"people": people, "competency": competency, "outbound": outbound, "confirmations": confirmations}
 PERSONAL = (
     "Sampleton", "Fern", "Mockford", "Rowan", "Placeholder", "Zo\u00eb", "Specimen", "Orla", "Loosestrife",
@@ -67,7 +85,7 @@ class Trust:
                     if table.name not in ("outbox", "sites"):
                         result = await connection.execute(select(table).where(table.c.vpd == self.vpd))
                         rows[table.fullname] = sorted(map(repr, result))
-        lms = story.prepare_lms(self.folder / LMS.format(vpd=self.vpd), self.vpd)
+        lms = open_lms(self.folder, self.vpd)
         return rows | {"accounts": lms.accounts(), "lms": lms.certifications(), "evidence": lms.evidence()}
 
     async def outcomes(self, name: str) -> dict[int, Fate]:
@@ -85,15 +103,63 @@ class Trust:
         ]
 
 
+def open_lms(folder: Path, vpd: str) -> SandboxLms:
+    return story.prepare_lms(folder / LMS.format(vpd=vpd), vpd)
+
+
+def write_settings(folder: Path, settings: dict[str, dict[str, Any]], **sections: Any) -> Path:
+    """Write ``bridge.yaml`` with a sample trust for each VPD. It has a sandbox LMS unless its settings name another."""
+    folder.mkdir(parents=True, exist_ok=True)
+    trusts = []
+    for vpd, own in settings.items():
+        trusts.append(story.trust(vpd, {"driver": "sandbox", "url": IN_PROCESS + LMS.format(vpd=vpd)}) | own)
+        trusts[-1]["lms"] = UNTHROTTLED | trusts[-1]["lms"]
+        if "lms" not in own:
+            open_lms(folder, vpd)
+    (folder / CONFIG).write_text(yaml.safe_dump(to_jsonable_python({"trusts": trusts} | sections)), "utf-8")
+    return folder
+
+
+def open_folder(
+    folder: Path, *, now: str = story.NOW, chaos: Chaos | None = None
+) -> AbstractAsyncContextManager[Bridge]:
+    """Open the folder's bridge in this process. Its clock stands still until the test sets it."""
+    clock = FixedClock(datetime.fromisoformat(now))
+    return open_bridge(load_config(folder / CONFIG), folder, clock, site=embedded_site, chaos=chaos)
+
+
 @asynccontextmanager
 async def open_trust(folder: Path, vpd: str, *, now: str = story.NOW, **settings: Any) -> AsyncIterator[Trust]:
-    """Open a bridge that serves one trust of the story, with further settings of its section of ``bridge.yaml``."""
-    lms = {"driver": "sandbox", "url": IN_PROCESS + LMS.format(vpd=vpd)}
-    config = BridgeConfig.model_validate({"trusts": [story.trust(vpd, lms) | settings]})
-    story.prepare_lms(folder / LMS.format(vpd=vpd), vpd)
-    clock = FixedClock(datetime.fromisoformat(now))
-    async with open_bridge(config, folder, clock, site=embedded_site) as bridge:
-        yield Trust(vpd, bridge, folder, clock)
+    """Open a bridge that serves one sample trust, with further settings of its section of ``bridge.yaml``."""
+    async with open_folder(write_settings(folder, {vpd: settings}), now=now) as bridge:
+        yield Trust(vpd, bridge, folder, bridge.clock)
+
+
+async def run_sample_story(folder: Path, vpd: str, chaos: Chaos | None = None) -> dict[str, Any]:
+    """Run or resume the sample story, and return its final state. Files that already exist are left as they are."""
+    async with open_folder(folder, chaos=chaos) as bridge:
+        for name, content in story.files(vpd):
+            if not (folder / vpd / story.inbox(name) / name.format(vpd=vpd)).exists():
+                story.put(folder, vpd, name, content)
+            await bridge.until_idle()
+        await fix_dead_letter(bridge, vpd)
+        return await observe(bridge, vpd)
+
+
+async def fix_dead_letter(bridge: Bridge, vpd: str) -> None:
+    """Correct and replay the sample story's invalid record as an operator would, unless that has been done."""
+    async with bridge.readers["console"].trust(vpd) as connection:
+        letters = await console.list_letters(connection, vpd)
+    operator = DeadLetterCommands(bridge.components["console"].work, "test")
+    for letter in letters:
+        assert (letter.code, letter.line) == ("R103", 5)
+        await operator.edit(vpd, letter.id, {"date_from": "2026-02-28"}, "typing error")
+        await operator.replay(vpd, letter.id, "mended")
+    await bridge.until_idle()
+
+
+async def observe(bridge: Bridge, vpd: str) -> dict[str, Any]:
+    return await story.observe(bridge.readers, open_lms(bridge.folder, vpd), vpd)
 
 
 def put(trust: Trust, day: date, seq: int, people: Any, *, full: bool = False, since: date | None = None) -> str:

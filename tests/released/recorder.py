@@ -11,6 +11,7 @@ from sqlalchemy.engine import Connection, Engine
 FOLDER = "ESRBRIDGE_TEST_STATEMENTS"
 """The variable that names the folder they are written to."""
 
+_folder = os.environ.get(FOLDER, "")  # read now, because tests run commands without the ESRBRIDGE_ variables
 _seen: set[tuple[str, str]] = set()
 
 
@@ -22,5 +23,5 @@ def _write_down(connection: Connection, _: Any, statement: str, *__: Any) -> Non
     service = (connection.engine.url.username or "").removeprefix("esrbridge_")
     if service != connection.engine.url.username and (service, statement) not in _seen:
         _seen.add((service, statement))
-        with (Path(os.environ[FOLDER]) / f"{os.getpid()}.jsonl").open("a") as file:
+        with (Path(_folder) / f"{os.getpid()}.jsonl").open("a") as file:
             file.write(json.dumps([service, statement]) + "\n")

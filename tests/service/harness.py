@@ -1,7 +1,6 @@
 """One service, running as it does in a container, but in this process and without a socket."""
 
 import asyncio
-import socket
 from collections.abc import AsyncIterator, Callable
 from contextlib import asynccontextmanager
 from dataclasses import dataclass
@@ -19,6 +18,7 @@ from shared.db.migrate import login
 from shared.platform.service.runtime import make_app
 from shared.settings.environment import Settings
 from tests.support.cli import run_cli_process
+from tests.support.serving import open_listener
 from tests.support.waiting import eventually
 
 TOKEN = "a token for tests"
@@ -71,7 +71,7 @@ async def running(
         files=files,
         archive=files / "archive",
         api_token=token,
-        scan_seconds=0.05,
+        scan_seconds=0.15,
         settle_seconds=0,
         claim_seconds=claim_seconds,
         every_record=every_record,
@@ -108,8 +108,7 @@ class ServiceAddress:
 @asynccontextmanager
 async def listening(service: RunningService) -> AsyncIterator[ServiceAddress]:
     """Expose a running service on a port, for other processes."""
-    with socket.socket() as listener:
-        listener.bind(("127.0.0.1", 0))
+    with open_listener() as listener:
         server = uvicorn.Server(uvicorn.Config(service.app, lifespan="off", log_config=None))
         serving = asyncio.create_task(server.serve([listener]))
         try:

@@ -30,11 +30,13 @@ END $$
 
 
 def tune_for_tests(url):
-    """Drop two costs from a server of our own. Tests kill processes, never the machine, and have no real passwords."""
+    """Drop some costs from a server of our own. Tests kill processes, never the machine, and have no real passwords."""
     password = make_url(url).password
     execute_sql(
         url,
         "ALTER SYSTEM SET fsync = off",
+        "ALTER SYSTEM SET full_page_writes = off",
+        "ALTER SYSTEM SET max_wal_size = '128MB'",  # the folder may be in memory
         # The default is 4,096 rounds of hashing for every connection.
         "ALTER SYSTEM SET scram_iterations = 1",
         "SET scram_iterations = 1",
@@ -96,7 +98,7 @@ def module_database(shared_database):
 @contextmanager
 def _copied_database(server_url, template):
     name = f"esrbridge_test_{secrets.token_hex(6)}"
-    execute_sql(server_url, f"CREATE DATABASE {name} TEMPLATE {template}")
+    execute_sql(server_url, f"CREATE DATABASE {name} TEMPLATE {template} STRATEGY FILE_COPY")
     try:
         yield make_url(server_url).set(database=name).render_as_string(hide_password=False)
     finally:

@@ -1,4 +1,4 @@
-"""Runs the longest files first, so that no worker is left alone with one at the end."""
+"""Runs the longest files first, so that no worker is left alone with one at the end, and reports the slowest."""
 
 import json
 from collections import Counter
@@ -7,6 +7,7 @@ import pytest
 
 DURATIONS_FILE = "tests/durations.json"
 MIN_STORED_SECONDS = 5
+REPORTED_FILES = 10
 
 
 def pytest_addoption(parser):
@@ -20,13 +21,22 @@ def pytest_collection_modifyitems(config, items):
 
 
 def pytest_terminal_summary(terminalreporter, config):
-    if not config.getoption("store_durations") or hasattr(config, "workerinput"):
+    if hasattr(config, "workerinput"):
         return
     measured = Counter()
     for reports in terminalreporter.stats.values():
         for report in reports:
             if isinstance(report, pytest.TestReport):
                 measured[_get_file(report)] += report.duration
+    if len(measured) > REPORTED_FILES:
+        terminalreporter.section(f"the {REPORTED_FILES} slowest files")
+        for file, seconds in measured.most_common(REPORTED_FILES):
+            terminalreporter.line(f"{seconds:4.0f} s  {file}")
+    if config.getoption("store_durations"):
+        _store_durations(config, measured)
+
+
+def _store_durations(config, measured):
     durations = {
         file: round(seconds)
         for file, seconds in sorted({**_read_durations(config), **measured}.items())

@@ -1,8 +1,11 @@
-"""Divides the tests between ``make test`` and ``make test-system``. Every test is in exactly one of them."""
+"""Divides the tests between three commands. Each test is marked with exactly one tier, which ``-m`` selects."""
+
+from collections import Counter
 
 import pytest
 
-MAIN, SYSTEM = "main", "system"
+MAIN, SYSTEM, RELEASE = "main", "system", "release"
+COMMANDS = {MAIN: "make test", SYSTEM: "make test-system", RELEASE: "make test-release"}
 
 TIERS = {
     "tests/": MAIN,
@@ -15,52 +18,54 @@ TIERS = {
     "tests/browser/": SYSTEM,
     "tests/browser/test_journeys.py::test_edit_replay_and_read_the_history": MAIN,
     "tests/e2e/": SYSTEM,
+    "tests/e2e/scale/": RELEASE,
+    "tests/e2e/scale/test_faulty_files.py": SYSTEM,
     "tests/e2e/test_loop_embedded.py::test_sample_story": MAIN,
     "tests/e2e/test_loop_processes.py": MAIN,
     "tests/integration/": SYSTEM,
     "tests/integration/messaging/test_conformance.py": MAIN,
     "tests/service/console/dead_letters/test_killed.py": SYSTEM,
     "tests/service/month/": SYSTEM,
-    "tests/service/people/test_histories.py": SYSTEM,
+    "tests/service/people/test_histories.py": RELEASE,
     "tests/service/network/transport/": SYSTEM,
-    "tests/service/years/": SYSTEM,
+    "tests/service/years/": RELEASE,
 }
-"""The longest prefix of a test's id decides. A single test can also be marked with ``@pytest.mark.system``."""
+"""The longest prefix of a test's id decides, unless the test has a tier's marker, such as ``pytest.mark.system``."""
 
-OTHER_COMMANDS = {"not system": "make test-system", "system": "make test"}
-"""For each tier's ``-m`` option, the command that runs the rest."""
+
+def pytest_configure(config):
+    for tier, command in COMMANDS.items():
+        config.addinivalue_line("markers", f"{tier}: runs in `{command}`")
+    config.pluginmanager.register(OtherTierReporter(config))
 
 
 @pytest.hookimpl(tryfirst=True)  # before -m selects
 def pytest_collection_modifyitems(items):
     for item in items:
-        prefix = max(filter(item.nodeid.startswith, TIERS), key=len, default="tests/")
-        if TIERS[prefix] == SYSTEM:
-            item.add_marker(pytest.mark.system)
+        if not _get_tier(item):
+            item.add_marker(TIERS[max(filter(item.nodeid.startswith, TIERS), key=len, default="tests/")])
 
 
-def pytest_configure(config):
-    config.pluginmanager.register(OtherTierReporter(config))
+def _get_tier(item):
+    return next((marker.name for marker in item.iter_markers() if marker.name in COMMANDS), None)
 
 
 class OtherTierReporter:
     """Says how many tests were not run because of their tier. With workers, pytest itself does not count them."""
 
     def __init__(self, config):
-        self._other_command = OTHER_COMMANDS.get(config.option.markexpr)
-        self._is_system_run = config.option.markexpr == SYSTEM
+        self._tier = config.option.markexpr
         self._output = getattr(config, "workeroutput", {})  # xdist sends a worker's to the main process
-        self._output["in_other_tier"] = 0
+        self._output["deselected"] = {}
 
     def pytest_deselected(self, items):
-        self._output["in_other_tier"] += sum(
-            bool(item.get_closest_marker(SYSTEM)) != self._is_system_run for item in items
-        )
+        self._output["deselected"] = dict(Counter(map(_get_tier, items)) + Counter(self._output["deselected"]))
 
     @pytest.hookimpl(optionalhook=True)
     def pytest_testnodedown(self, node):
         self._output.update(getattr(node, "workeroutput", {}))  # every worker collects all tests
 
     def pytest_terminal_summary(self, terminalreporter):
-        if self._other_command and (count := self._output["in_other_tier"]):
-            terminalreporter.line(f"{count} not run here: they belong to `{self._other_command}`", bold=True)
+        for tier, command in COMMANDS.items():
+            if self._tier in COMMANDS and tier != self._tier and (count := self._output["deselected"].get(tier)):
+                terminalreporter.line(f"{count} not run here: they belong to `{command}`", bold=True)

@@ -18,15 +18,15 @@ from tests.support.prerequisites import require_program
 def test_server(): require_program("no-such-server", "its-package")
 def test_other(): pass
 """
-IN_BOTH_TIERS = """
+IN_ALL_TIERS = """
 import pytest
 def test_unit(): pass
 @pytest.mark.system
 def test_kill_a(): pass
 @pytest.mark.system
 def test_kill_b(): pass
-@pytest.mark.system
-def test_kill_c(): pass
+@pytest.mark.release
+def test_soak(): pass
 """
 
 
@@ -56,19 +56,29 @@ def test_the_longest_files_run_first(pytester, run_pytest):
     run_pytest("scheduling").stdout.fnmatch_lines(["test_c.py*", "test_b.py*", "test_a.py*"])
 
 
+def test_a_run_ends_with_its_slowest_files_and_its_time(pytester, run_pytest):
+    pytester.makeconftest("def pytest_runtest_logreport(report): report.duration = int(report.nodeid[5:7])")
+    pytester.makepyfile(**{f"test_{number}": "def test_it(): pass" for number in range(10, 22)})
+    (pytester.mkdir("tests") / "durations.json").write_text("{}")
+    *files, total = list(filter(None, run_pytest("scheduling").outlines))[-11:]
+    assert files == [f"{3 * number:4} s  test_{number}.py" for number in range(21, 11, -1)]  # set-up, call, teardown
+    assert "12 passed in" in total
+
+
 @pytest.mark.parametrize(
     ("options", "expected"),
     [
-        (["-m", "not system", "-p", "xdist.plugin", "-n", "2"], "3 not run here: they belong to `make test-system`"),
-        (["-m", "system", "-k", "kill_a"], "1 not run here: they belong to `make test`"),
+        (["-m", "main", "-p", "xdist.plugin", "-n", "2"], {"make test-system": 2, "make test-release": 1}),
+        (["-m", "system", "-k", "kill_a"], {"make test": 1, "make test-release": 1}),
     ],
 )
-def test_a_run_says_how_many_tests_belong_to_the_other_tier(pytester, run_pytest, options, expected):
-    pytester.makeini("[pytest]\nmarkers = system")
-    pytester.makepyfile(IN_BOTH_TIERS)
+def test_a_run_says_how_many_tests_belong_to_the_other_tiers(pytester, run_pytest, options, expected):
+    pytester.makepyfile(IN_ALL_TIERS)
     result = run_pytest("tiers", *options)
     result.assert_outcomes(passed=1)
-    assert expected in result.outlines
+    assert [line for line in result.outlines if "not run here" in line] == [
+        f"{count} not run here: they belong to `{command}`" for command, count in expected.items()
+    ]
 
 
 def test_an_unreachable_broker_is_reported_by_its_variable_and_without_the_password(pytester, run_pytest, monkeypatch):

@@ -2,6 +2,8 @@
 
 # ruff: noqa: F401
 
+import pytest
+
 from tests.acceptance.test_corrections_in_esr import (
     test_copy_of_one_subject_is_no_evidence_of_another_in_the_same_course,
     test_corrected_date_replaces_the_one_in_the_lms,
@@ -51,3 +53,5 @@ from tests.acceptance.test_validity import (
     test_training_that_esr_has_ended_does_not_certify_for_the_lms_period,
     test_training_that_has_expired_by_the_trusts_period_is_valid_nowhere,
 )
+
+pytestmark = pytest.mark.timeout(1800)  # the first test runs all the stories

@@ -12,7 +12,11 @@ import pytest
 from esrbridge.exit_codes import ATTENTION, SUCCESS
 from tests.e2e import story
 from tests.e2e.bad_input.conftest import _assert_valid_file_is_still_applied, _find_file
-from tests.e2e.trusts import LMS, Trust, open_trust
+from tests.e2e.trusts import (
+    Trust,
+    open_lms,
+    open_trust,
+)
 
 
 def _changes(vpd: str) -> list[bytes]:
@@ -313,7 +317,7 @@ async def test_out_of_order_file_is_held_with_f006_until_the_gap_fills(folder: P
 
 async def _observe(trust: Trust) -> str:
     """The final state without the trust's number, with sorted keys: the database returns counts in any order."""
-    lms = story.prepare_lms(trust.folder / LMS.format(vpd=trust.vpd), trust.vpd)
+    lms = open_lms(trust.folder, trust.vpd)
     return pformat(await story.observe(trust.bridge.readers, lms, trust.vpd)).replace(trust.vpd, "999")
 
 

@@ -11,7 +11,11 @@ from esrbridge.exit_codes import ATTENTION
 from shared.accounting import Fate
 from tests.e2e import story
 from tests.e2e.bad_input.conftest import _assert_valid_file_is_still_applied, _find_file
-from tests.e2e.trusts import LMS, Trust, open_trust
+from tests.e2e.trusts import (
+    Trust,
+    open_lms,
+    open_trust,
+)
 
 
 async def test_completion_with_a_bad_date_is_dead_lettered_and_the_rest_applied(trust: Trust) -> None:
@@ -99,7 +103,7 @@ async def test_backslashes_and_quotes_reach_the_lms_unchanged(trust: Trust) -> N
     await trust.run_night()
 
     assert await trust.outcomes(name) == OTHER_RECORDS | {2: Fate.APPLIED}
-    lms = story.prepare_lms(trust.folder / LMS.format(vpd=trust.vpd), trust.vpd)
+    lms = open_lms(trust.folder, trust.vpd)
     (orla,) = [account for account in lms.accounts() if account["idnumber"] == f"{trust.vpd}-9000099"]
     assert orla["lastname"] == "O'Spec\\u0000\"i\\men"
 

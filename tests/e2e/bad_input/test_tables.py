@@ -10,8 +10,14 @@ from services.ingest.non_staff.files import NonStaffFileSource
 from services.outbound.to_esr.commands import list_open_cases
 from shared.contracts.confirmation_codes.descriptions import describe_code
 from shared.errors import StorageUnavailableError
-from tests.e2e import feed, story
-from tests.e2e.trusts import LMS, advance_clock, file_status, open_trust, perform_file_action
+from tests.e2e import feed
+from tests.e2e.trusts import (
+    advance_clock,
+    file_status,
+    open_lms,
+    open_trust,
+    perform_file_action,
+)
 
 DAY = date(2026, 3, 3)
 COMPETENCE, CERTIFICATION = "NHS|CSTF|Fire Safety - 2 Years|", "FIRE"
@@ -56,7 +62,7 @@ async def send_completions(trust):
 
 
 def list_names(trust):
-    accounts = story.prepare_lms(trust.folder / LMS.format(vpd=trust.vpd), trust.vpd).accounts()
+    accounts = open_lms(trust.folder, trust.vpd).accounts()
     return [(account["firstname"], account["lastname"]) for account in accounts if "-N-" in account["idnumber"]]
 
 

@@ -7,15 +7,17 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-import yaml
 from openpyxl import load_workbook
 
-from esrbridge.lms import IN_PROCESS
 from sandbox.lms.operations import EnsureAccount
 from sandbox.lms.site import SandboxLms
 from shared.config import BridgeConfig, TrustConfig
 from tests.e2e import feed, story
 from tests.e2e.commands.test_files import run
+from tests.e2e.trusts import (
+    open_lms,
+    write_settings,
+)
 from tests.service.harness import running
 from tests.support.embedded import copied_bridge, keep_database_running
 
@@ -28,15 +30,14 @@ LINK = {"by": "employee_number", "employee_number_field": "esr"}
 
 
 def lms(folder: Path) -> SandboxLms:
-    return SandboxLms(folder / "lms.sqlite", VPD)
+    return open_lms(folder, VPD)
 
 
 @pytest.fixture(scope="module")
 def prepared_folder(tmp_path_factory: pytest.TempPathFactory) -> Path:
     """Ten people hired, of whom one had an account under another name; the next day seven of them have left."""
     folder = tmp_path_factory.mktemp("accounts")
-    trust = story.trust(VPD, {"driver": "sandbox", "url": IN_PROCESS + "lms.sqlite"}) | {"accounts": {"link": LINK}}
-    (folder / "bridge.yaml").write_text(yaml.safe_dump({"trusts": [trust]}), "utf-8")
+    write_settings(folder, {VPD: {"accounts": {"link": LINK}}})
     existing_account = EnsureAccount(
         operation="ensure_account", idnumber="by-hand", username="fern", firstname="Staff", lastname="Before",
         email="fern@lms.example", account_type="PERM", fields={"esr": str(MATCHED_PERSON + 20_000_000)},

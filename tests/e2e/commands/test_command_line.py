@@ -12,12 +12,15 @@ from typing import Any
 
 import pytest
 import typer
-import yaml
 from typer.testing import Result
 
 from esrbridge.cli import app
 from shared.db.releases import SERVICES
 from tests.e2e import story
+from tests.e2e.trusts import (
+    FILES_LMS,
+    write_settings,
+)
 from tests.support.cli import run_cli, run_cli_process
 from tests.support.embedded import copied_bridge
 
@@ -83,7 +86,7 @@ class StoryRuns:
 @pytest.fixture(scope="module")
 def story_runs(tmp_path_factory: pytest.TempPathFactory) -> StoryRuns:
     folder = tmp_path_factory.mktemp("story")
-    (folder / "bridge.yaml").write_text(yaml.safe_dump({"trusts": [story.trust(VPD, {"driver": "files"})]}))
+    write_settings(folder, {VPD: FILES_LMS})
     bad_row = f"C0000000009,{VPD}-9000002,FIRE,{BAD_DATE[:4]}-02-31T10:00:00+00:00,,FIRE-EL-01,e-Learning\r\n"
     story.put(folder, VPD, story.FULL, story.sample(VPD, story.FULL))
     story.put(folder, VPD, story.FIRST_CHANGES, story.sample(VPD, story.FIRST_CHANGES))

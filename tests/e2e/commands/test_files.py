@@ -7,9 +7,12 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-import yaml
 
 from tests.e2e import feed, story
+from tests.e2e.trusts import (
+    FILES_LMS,
+    write_settings,
+)
 from tests.support.cli import run_cli
 from tests.support.embedded import copied_bridge, keep_database_running
 
@@ -27,8 +30,7 @@ def run(*arguments: str | Path, code: int = 0, token: str = "") -> str:
 def prepared_folder(tmp_path_factory: pytest.TempPathFactory) -> Path:
     """A folder in which a full file was applied and one changes file waits for those before it."""
     folder = tmp_path_factory.mktemp("files")
-    config = {"trusts": [story.trust(VPD, {"driver": "files"})]}
-    (folder / "bridge.yaml").write_text(yaml.safe_dump(config), "utf-8")
+    write_settings(folder, {VPD: FILES_LMS})
     story.put(folder, VPD, story.FULL, story.sample(VPD, story.FULL))
     story.put(folder, VPD, HELD, feed.feed(VPD, date(2026, 3, 5), 4, feed.staff([7001, 7002])))
     with keep_database_running(folder):

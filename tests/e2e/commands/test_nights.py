@@ -6,10 +6,13 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-import yaml
 from typer.testing import Result
 
 from tests.e2e import story
+from tests.e2e.trusts import (
+    FILES_LMS,
+    write_settings,
+)
 from tests.support.cli import run_cli
 from tests.support.embedded import copied_bridge, keep_database_running
 
@@ -31,8 +34,7 @@ def nights_json(*arguments: str | Path, code: int = 0) -> Any:
 def prepared_folder(tmp_path_factory: pytest.TempPathFactory) -> Path:
     """A folder on which the bridge ran in the evening, after the cut-off."""
     folder = tmp_path_factory.mktemp("nights")
-    section = story.trust(VPD, {"driver": "files"}) | {"completions": {"cut_off": "18:00"}}
-    (folder / "bridge.yaml").write_text(yaml.safe_dump({"trusts": [section]}), "utf-8")
+    write_settings(folder, {VPD: FILES_LMS | {"completions": {"cut_off": "18:00"}}})
     for name, content in story.files(VPD)[:3]:
         story.put(folder, VPD, name, content)
     with keep_database_running(folder):

@@ -3,10 +3,10 @@
 import json
 
 import pytest
-import yaml
 from standardwebhooks.webhooks import Webhook
 
 from tests.e2e import story
+from tests.e2e.trusts import FILES_LMS, write_settings
 from tests.support.cli import run_cli
 from tests.support.embedded import keep_database_running
 from tests.support.notifications import run_mail_server, run_receiver
@@ -20,9 +20,8 @@ TEAMS_WORKFLOW = (
 )
 
 
-def write_settings(folder, notify, console=None, **secrets):
-    trust = story.trust(VPD, {"driver": "files"}) | {"name": "Example", "notify": notify}
-    (folder / "bridge.yaml").write_text(yaml.safe_dump({"trusts": [trust], "console": console or {}}))
+def configure(folder, notify, console=None, **secrets):
+    write_settings(folder, {VPD: FILES_LMS | {"name": "Example", "notify": notify}}, console=console or {})
     for name, content in secrets.items():
         (folder / name).write_text(content)
 
@@ -30,7 +29,7 @@ def write_settings(folder, notify, console=None, **secrets):
 def test_once_sends_the_summary_and_alerts_and_repeats_nothing(tmp_path):
     with run_mail_server() as mailbox, run_receiver() as receiver, keep_database_running(tmp_path):
         notify = [{"mail": [TEAM]}, {"webhook": f"http://{receiver.host}/", "secret_file": "hook"}]
-        write_settings(tmp_path, notify, {"mail": mailbox.settings}, hook=WHSEC)
+        configure(tmp_path, notify, {"mail": mailbox.settings}, hook=WHSEC)
         story.put(tmp_path, VPD, story.FULL, story.sample(VPD, story.FULL))
         report = json.loads(run_cli("once", tmp_path, "--json", "--now", "2026-03-02T06:00", code=None).stdout)
         [summary] = mailbox.subjects(TEAM)
@@ -49,7 +48,7 @@ def test_once_sends_the_summary_and_alerts_and_repeats_nothing(tmp_path):
 
 def test_once_repeats_nothing_when_the_folder_is_named_another_way(tmp_path, monkeypatch):
     with run_receiver() as receiver, keep_database_running(tmp_path):
-        write_settings(tmp_path, [{"address_file": "chat"}], chat=f"json://{receiver.host}/")
+        configure(tmp_path, [{"address_file": "chat"}], chat=f"json://{receiver.host}/")
         monkeypatch.chdir(tmp_path)
         for folder in (tmp_path, "."):
             run_cli("once", folder, "--now", "2026-03-02T08:00", code=None)
@@ -58,7 +57,7 @@ def test_once_repeats_nothing_when_the_folder_is_named_another_way(tmp_path, mon
 
 def test_notify_test_works_on_a_folder(tmp_path):
     with run_mail_server() as mailbox, keep_database_running(tmp_path):
-        write_settings(tmp_path, [{"mail": [TEAM]}], {"mail": mailbox.settings, "notify": [{"mail": [HOST]}]})
+        configure(tmp_path, [{"mail": [TEAM]}], {"mail": mailbox.settings, "notify": [{"mail": [HOST]}]})
         results = json.loads(run_cli("notify", "test", tmp_path).stdout)
         assert results == [{"place": "notify.0 (mail)", "sent": True, "reason": ""}]
         assert (mailbox.subjects(TEAM), mailbox.subjects(HOST)) == (["ESR Bridge, Example: test"], [])
@@ -90,7 +89,7 @@ def test_notify_test_works_on_a_folder(tmp_path):
 )
 def test_check_finds_a_channel_that_cannot_work(tmp_path, of_hosting_team, channel, secret, error):
     trusts, hosts = ([], [channel]) if of_hosting_team else ([channel], [])
-    write_settings(tmp_path, trusts, {"notify": hosts}, secret=secret)
+    configure(tmp_path, trusts, {"notify": hosts}, secret=secret)
     output = run_cli("check", tmp_path, "--json", code=1).stdout
     [reported_error] = json.loads(output)["faults"]
     assert reported_error["place"].startswith("console.notify.0." if of_hosting_team else "trusts.0.notify.0.")
@@ -101,7 +100,7 @@ def test_check_finds_a_channel_that_cannot_work(tmp_path, of_hosting_team, chann
 def test_check_accepts_a_teams_workflow_url_and_reads_the_mail_secret(tmp_path):
     oauth = {"token_url": "https://login.example/token", "client_id": "us", "client_secret_file": "client"}
     console = {"mail": {"host": "smtp.example", "sender": HOST, "oauth": oauth}}
-    write_settings(tmp_path, [{"address_file": "teams"}], console, teams=TEAMS_WORKFLOW)
+    configure(tmp_path, [{"address_file": "teams"}], console, teams=TEAMS_WORKFLOW)
     assert "console.mail.oauth.client_secret_file" in run_cli("check", tmp_path, code=1).stdout
     run_cli("check", tmp_path, "--no-secrets")
     (tmp_path / "client").write_text("s3cret")

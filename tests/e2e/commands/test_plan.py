@@ -5,13 +5,11 @@ from datetime import date
 
 import openpyxl
 import pytest
-import yaml
 
-from esrbridge.lms import IN_PROCESS
-from sandbox.lms.site import SandboxLms
 from shared.config import BridgeConfig, TrustConfig
 from tests.e2e import feed, story
 from tests.e2e.commands.test_files import run
+from tests.e2e.trusts import open_lms, write_settings
 from tests.service.harness import listening, running
 from tests.support.embedded import keep_database_running
 
@@ -32,14 +30,13 @@ def make_organisation(key, parent=""):
 
 
 def list_accounts(folder):
-    accounts = SandboxLms(folder / "lms.sqlite", VPD).accounts()
+    accounts = open_lms(folder, VPD).accounts()
     return {account["idnumber"][-1]: "suspended" if account["suspended"] else "open" for account in accounts}
 
 
 @pytest.fixture
 def folder(tmp_path):
-    trust = story.trust(VPD, {"driver": "sandbox", "url": IN_PROCESS + "lms.sqlite"}) | {"mode": "plan"}
-    (tmp_path / "bridge.yaml").write_text(yaml.safe_dump({"trusts": [trust]}), "utf-8")
+    write_settings(tmp_path, {VPD: {"mode": "plan"}})
     records = [make_organisation("10"), make_organisation("11", "10"), make_organisation("20")]
     records += [make_person(person) for person in ORGANISATIONS]
     records += [feed.assignment(person, organisation_id=key) for person, key in ORGANISATIONS.items()]

@@ -5,10 +5,13 @@ process that has imported everything.
 """
 
 import pytest
-import yaml
 
 from esrbridge.cli import COMMANDS, GROUPS
 from tests.e2e import story
+from tests.e2e.trusts import (
+    FILES_LMS,
+    write_settings,
+)
 from tests.support.cli import run_cli_process
 from tests.support.embedded import keep_database_running
 
@@ -53,7 +56,7 @@ CASES = [
 @pytest.fixture(scope="module")
 def folder(tmp_path_factory):
     folder = tmp_path_factory.mktemp("processes")
-    (folder / "bridge.yaml").write_text(yaml.safe_dump({"trusts": [story.trust(VPD, {"driver": "files"})]}))
+    write_settings(folder, {VPD: FILES_LMS})
     story.put(folder, VPD, story.FULL, story.sample(VPD, story.FULL))
     assert run_cli_process("once", folder, "--json", env=ENVIRONMENT).stderr == ""
     with keep_database_running(folder):

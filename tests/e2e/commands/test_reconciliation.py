@@ -7,13 +7,11 @@ from datetime import date
 from pathlib import Path
 
 import pytest
-import yaml
 
-from esrbridge.lms import IN_PROCESS
-from sandbox.lms.site import SandboxLms
 from shared.config import BridgeConfig, TrustConfig
 from tests.e2e import feed, story
 from tests.e2e.commands.test_files import run
+from tests.e2e.trusts import LMS, open_lms, write_settings
 from tests.service.harness import listening, running
 from tests.support.embedded import copied_bridge, keep_database_running
 
@@ -25,7 +23,7 @@ WHY = ("--why", "restored on purpose")
 
 
 def list_suspended(folder: Path) -> list[bool]:
-    return [account["suspended"] for account in SandboxLms(folder / "lms.sqlite", VPD).accounts()]
+    return [account["suspended"] for account in open_lms(folder, VPD).accounts()]
 
 
 def make_record(person_id: int, **columns: str) -> tuple[str, dict[str, str]]:
@@ -42,17 +40,15 @@ def put_leaver(folder: Path, day: date, number: int, person_id: int) -> None:
 def prepared_folder(tmp_path_factory: pytest.TempPathFactory) -> Path:
     """Five people, of whom the first has left. Then the LMS was restored to before that."""
     folder = tmp_path_factory.mktemp("reconciliation")
-    trust = story.trust(VPD, {"driver": "sandbox", "url": IN_PROCESS + "lms.sqlite"})
-    trust["reconciliation"] = {"max_changes_always": 2}
-    (folder / "bridge.yaml").write_text(yaml.safe_dump({"trusts": [trust]}), "utf-8")
+    write_settings(folder, {VPD: {"reconciliation": {"max_changes_always": 2}}})
     day, records = date(2026, 3, 3), [*map(make_record, PEOPLE), *map(feed.assignment, PEOPLE)]
     story.put(folder, VPD, feed.name(VPD, day, 1, full=True), feed.feed(VPD, day, 1, records, full=True))
     with keep_database_running(folder):
         run("once", folder, "--now", "2026-03-03T18:30")
-        shutil.copy(folder / "lms.sqlite", folder / "backup.sqlite")
+        shutil.copy(folder / LMS.format(vpd=VPD), folder / "backup.sqlite")
         put_leaver(folder, date(2026, 3, 4), 2, PEOPLE[0])
         assert "5 accounts and 0 training records checked; 0 repaired" in run("once", folder, *EVENING)
-    shutil.copy(folder / "backup.sqlite", folder / "lms.sqlite")
+    shutil.copy(folder / "backup.sqlite", folder / LMS.format(vpd=VPD))
     return folder
 
 
@@ -83,7 +79,7 @@ def test_dry_run_writes_nothing_even_with_a_file_waiting_and_a_step_due(folder: 
 
 
 def test_empty_lms_is_filled_after_one_approval(folder: Path) -> None:
-    (folder / "lms.sqlite").unlink()
+    (folder / LMS.format(vpd=VPD)).unlink()
     assert "approve" in run("reconcile", folder, *EVENING, code=1).partition("--expected 4")[0].splitlines()[-1]
     assert json.loads(run("reconciliation", "show", folder, *EVENING))["held"] == 4
     assert "is not 3" in run("reconciliation", "approve", folder, "--expected", "3", *WHY, *EVENING, code=2)
@@ -96,7 +92,7 @@ def test_empty_lms_is_filled_after_one_approval(folder: Path) -> None:
 
 def test_difference_that_returned_is_accepted_then_repaired(folder: Path) -> None:
     run("reconcile", folder, *EVENING)
-    shutil.copy(folder / "backup.sqlite", folder / "lms.sqlite")
+    shutil.copy(folder / "backup.sqlite", folder / LMS.format(vpd=VPD))
     assert "1 needs attention" in run("reconcile", folder, *EVENING, code=1)
     (entry,) = json.loads(run("reconciliation", "list", folder, *EVENING))
     assert "either the ID" in run("reconciliation", "accept", folder, *WHY, code=2)
@@ -108,7 +104,7 @@ def test_difference_that_returned_is_accepted_then_repaired(folder: Path) -> Non
 
 
 def test_unreadable_lms_is_a_failure_and_changes_nothing(folder: Path) -> None:
-    (folder / "lms.token").write_text("another token")
+    (folder / f"lms-{VPD}.token").write_text("another token")
     assert "has not finished (LMS_MISCONFIGURED" in run("reconcile", folder, *EVENING, code=2)
     assert json.loads(run("reconciliation", "list", folder, "--view", "repairs")) == []
 

@@ -1,5 +1,6 @@
 """A real PgBouncer in front of the tests' PostgreSQL, with TLS for its clients."""
 
+import os
 import shutil
 import signal
 import subprocess
@@ -62,8 +63,9 @@ def pgbouncer(folder: Path, url: str, *, mode: str = "session", pool: int = 20, 
     )
     account = server_account()
     if account is not None:  # like PostgreSQL it does not run as root
+        root = Path(os.environ.get("PYTEST_DEBUG_TEMPROOT") or tempfile.gettempdir())
         for path in (folder, *folder.parents):
-            if Path(tempfile.gettempdir()) in path.parents:  # pytest's own folders, which it makes private
+            if root in path.parents:  # pytest's own folders, which it makes private
                 path.chmod(path.stat().st_mode | 0o001)
         for path in (folder, *folder.iterdir()):
             shutil.chown(path, account)

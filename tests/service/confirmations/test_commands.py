@@ -6,9 +6,12 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-import yaml
 
 from tests.e2e import story
+from tests.e2e.trusts import (
+    FILES_LMS,
+    write_settings,
+)
 from tests.service.confirmations.rig import (
     OTHER,
     SENT,
@@ -37,7 +40,7 @@ def run(*arguments: str | Path, code: int = 0) -> Any:
 @pytest.fixture(scope="module")
 def folder(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Path]:
     folder = tmp_path_factory.mktemp("completions")
-    (folder / "bridge.yaml").write_text(yaml.safe_dump({"trusts": [story.trust(VPD, {"driver": "files"})]}))
+    write_settings(folder, {VPD: FILES_LMS})
     for name, content in story.files(VPD)[:3]:
         story.put(folder, VPD, name, content)
     run_cli("once", str(folder), "--now", story.NOW, "--json", code=None)

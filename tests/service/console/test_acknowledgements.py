@@ -4,7 +4,6 @@ import json
 from datetime import timedelta
 
 import pytest
-import yaml
 
 from services.console import attention
 from services.console.issues import acknowledgements
@@ -12,6 +11,10 @@ from services.console.notifications import store
 from services.console.notifications.notifier import Notifier
 from shared.common.metrics.snapshot import ACKNOWLEDGED
 from tests.e2e import story
+from tests.e2e.trusts import (
+    FILES_LMS,
+    write_settings,
+)
 from tests.service.console.web.rig import NOON, open_console_rig
 from tests.support.cli import run_cli
 
@@ -96,7 +99,7 @@ async def test_acknowledgement_covers_only_existing_occurrences(console, history
 
 
 def test_unmatched_confirmation_fails_a_folder_only_until_acknowledged(tmp_path) -> None:
-    (tmp_path / "bridge.yaml").write_text(yaml.safe_dump({"trusts": [story.trust("999", {"driver": "files"})]}))
+    write_settings(tmp_path, {"999": FILES_LMS})
     story.put(tmp_path, "999", story.FULL, story.sample("999", story.FULL))
     story.put(tmp_path, "999", story.ANSWERS, story.answers("999"))
     arguments = (str(tmp_path), "--now", "2026-03-02T06:00")

@@ -34,7 +34,7 @@ CONFIG = BridgeConfig.model_validate(
     {
         "trusts": [
             {"vpd": vpd, "mappings": [{"competence_id": "3100001", "certification": "FIRE"}]}
-            for vpd in ("991", "992", *(str(number) for number in range(910, 930)))
+            for vpd in ("991", "992", "910", "911")
         ]
         + [
             {
@@ -181,59 +181,59 @@ async def test_receipt_reports_the_outcome_of_each_reference(serve: Serve, rows:
 
 
 async def test_the_same_batch_again_gives_the_same_receipt_and_no_second_file(serve: Serve, rows: Any) -> None:
-    async with run_services(serve, rows, "912", people=1) as running:
-        first = await post(running, "912", item("912", 1))
+    async with run_services(serve, rows, "910", people=1) as running:
+        first = await post(running, "910", item("910", 1))
         await wait_for_outcomes(running, first["status_url"])
-        assert await post(running, "912", item("912", 1), item("912", 1)) == first
-        [file] = await get(running, "/v1/trusts/912/files")
+        assert await post(running, "910", item("910", 1), item("910", 1)) == first
+        [file] = await get(running, "/v1/trusts/910/files")
         assert (file["repeats"], file["accounted"]["applied"]) == (0, 1)
 
 
 async def test_resending_a_batch_after_a_withdrawal_applies_it_again(serve: Serve, rows: Any) -> None:
-    async with run_services(serve, rows, "917", 2) as running:
-        completion, other = item("917", 1), item("917", 2)
-        first = await post(running, "917", completion)
-        withdrawal = await post(running, "917", completion | {"withdrawn": "yes"})
-        await post(running, "917", other)
-        again = await post(running, "917", completion)
+    async with run_services(serve, rows, "911", 2) as running:
+        completion, other = item("911", 1), item("911", 2)
+        first = await post(running, "911", completion)
+        withdrawal = await post(running, "911", completion | {"withdrawn": "yes"})
+        await post(running, "911", other)
+        again = await post(running, "911", completion)
         assert len({first["receipt"], withdrawal["receipt"], again["receipt"]}) == 3
-        assert await post(running, "917", completion) == again
+        assert await post(running, "911", completion) == again
         assert (await wait_for_outcomes(running, again["status_url"]))["accounted"]["applied"] == 1
     async with rows("ingest") as connection:
-        files = await connection.execute(select(FILES.c.name).where(FILES.c.vpd == "917").order_by(FILES.c.number))
+        files = await connection.execute(select(FILES.c.name).where(FILES.c.vpd == "911").order_by(FILES.c.number))
         names = [name.removeprefix("api-").removesuffix(".csv") for name in files.scalars()]
     assert (names[0], names[1], names[3]) == (first["receipt"], withdrawal["receipt"], again["receipt"])
 
 
 async def test_repeated_completion_is_unchanged_but_a_new_expiry_applies(serve: Serve, rows: Any) -> None:
-    async with run_services(serve, rows, "913", people=3) as running:
-        await wait_for_outcomes(running, (await post(running, "913", item("913", 1), item("913", 2)))["status_url"])
-        other = await post(running, "913", item("913", 1), item("913", 2, expires_on="2027-03-03"), item("913", 3))
+    async with run_services(serve, rows, "911", people=3) as running:
+        await wait_for_outcomes(running, (await post(running, "911", item("911", 1), item("911", 2)))["status_url"])
+        other = await post(running, "911", item("911", 1), item("911", 2, expires_on="2027-03-03"), item("911", 3))
         receipt = await wait_for_outcomes(running, other["status_url"])
         assert [entry["fate"] for entry in receipt["completions"]] == ["unchanged", "applied", "applied"]
         # a different completion despite the same reference
-        later = item("913", 1, completed_at="2026-03-04T09:00:00+00:00")
-        receipt = await wait_for_outcomes(running, (await post(running, "913", later))["status_url"])
+        later = item("911", 1, completed_at="2026-03-04T09:00:00+00:00")
+        receipt = await wait_for_outcomes(running, (await post(running, "911", later))["status_url"])
         assert [entry["fate"] for entry in receipt["completions"]] == ["applied"]
     async with rows("competency") as connection:
         keys = (await connection.execute(competency.FACTS.select().where(competency.FACTS.c.owner == "9000001"))).all()
-    assert len([fact for fact in keys if fact.vpd == "913"]) == 2
+    assert len([fact for fact in keys if fact.vpd == "911"]) == 2
 
 
 async def test_concurrent_identical_batches_share_one_receipt_and_file(serve: Serve, tmp_path: Path) -> None:
     async with serve("ingest") as running:
-        items = [item("914", number) for number in range(300)]
-        results = await asyncio.gather(*(post(running, "914", *items) for _ in range(6)))
+        items = [item("910", number) for number in range(300)]
+        results = await asyncio.gather(*(post(running, "910", *items) for _ in range(6)))
         assert [entry == results[0] for entry in results] == [True] * 6
-        [file] = await get(running, "/v1/trusts/914/files")
+        [file] = await get(running, "/v1/trusts/910/files")
     assert file["sha256"].startswith(results[0]["receipt"])
     [name] = archived_names(tmp_path)
-    assert hashlib.sha256((tmp_path / "archive" / "914" / name).read_bytes()).hexdigest() == file["sha256"]
+    assert hashlib.sha256((tmp_path / "archive" / "910" / name).read_bytes()).hexdigest() == file["sha256"]
 
 
 async def test_receipt_is_paginated(serve: Serve) -> None:
     async with serve("ingest") as running:
-        result = await post(running, "915", *(item("915", number) for number in range(250)))
+        result = await post(running, "911", *(item("911", number) for number in range(250)))
         references: list[str] = []
         offset: int | None = 0
         sizes = []
@@ -254,24 +254,24 @@ async def test_receipt_is_paginated(serve: Serve) -> None:
 
 async def test_receipt_shows_pending_and_dead_lettered_completions(serve: Serve, rows: Any) -> None:
     async with serve("ingest") as running:
-        result = await post(running, "916", item("916", 1), item("916", 2))
+        result = await post(running, "910", item("910", 1), item("910", 2))
         [first, _] = (await get(running, result["status_url"]))["completions"]
         assert (first["fate"], first["rule"], first["reason"]) == ("pending", "pending", "not processed yet")
         name = f"api-{result['receipt']}.csv"
         async with rows("ingest") as connection:
-            await OutcomeLedger("ingest").decide(connection, [(("916", name), 3, Fate.DEAD_LETTERED)])
-            await connection.execute(insert(LINE_CODES).values(vpd="916", file=name, line=3, code="R902"))
+            await OutcomeLedger("ingest").decide(connection, [(("910", name), 3, Fate.DEAD_LETTERED)])
+            await connection.execute(insert(LINE_CODES).values(vpd="910", file=name, line=3, code="R902"))
         [_, second] = (await get(running, result["status_url"]))["completions"]
     assert (second["fate"], second["code"]) == ("dead_lettered", "R902")
 
 
 async def test_receipt_of_a_purged_file_still_has_totals(serve: Serve, rows: Any) -> None:
-    async with run_services(serve, rows, "917", people=1) as running:
-        result = await post(running, "917", item("917", 1))
+    async with run_services(serve, rows, "911", people=1) as running:
+        result = await post(running, "911", item("911", 1))
         await wait_for_outcomes(running, result["status_url"])
         async with rows("ingest") as connection:
             await connection.execute(
-                update(FILES).where(FILES.c.vpd == "917").values(purged_at=datetime(2027, 3, 3, tzinfo=UTC))
+                update(FILES).where(FILES.c.vpd == "911").values(purged_at=datetime(2027, 3, 3, tzinfo=UTC))
             )
         receipt = await get(running, result["status_url"])
     assert (receipt["purged"], receipt["completions"], receipt["next_offset"]) == (True, [], None)
@@ -280,17 +280,17 @@ async def test_receipt_of_a_purged_file_still_has_totals(serve: Serve, rows: Any
 
 async def test_a_receipt_belongs_to_its_trust(serve: Serve) -> None:
     async with serve("ingest") as running:
-        result = await post(running, "918", item("918", 1))
+        result = await post(running, "910", item("910", 1))
         await get(running, result["status_url"])
-        await get(running, result["status_url"].replace("918", "919"), 404)
-        await get(running, f"/v1/trusts/918/receipts/{'0' * 32}", 404)
-        await get(running, "/v1/trusts/918/receipts/..%2Ffiles", 404)
-        await get(running, f"/v1/trusts/918/receipts/{'_' * 32}", 422)
+        await get(running, result["status_url"].replace("910", "911"), 404)
+        await get(running, f"/v1/trusts/910/receipts/{'0' * 32}", 404)
+        await get(running, "/v1/trusts/910/receipts/..%2Ffiles", 404)
+        await get(running, f"/v1/trusts/910/receipts/{'_' * 32}", 422)
 
 
 async def test_batch_of_the_maximum_size_is_accepted(serve: Serve) -> None:
     async with serve("ingest") as running:
-        result = await post(running, "920", *(item("920", number) for number in range(MAX_BATCH_RECORDS)))
+        result = await post(running, "910", *(item("910", number) for number in range(MAX_BATCH_RECORDS)))
     assert result["records"] == MAX_BATCH_RECORDS
 
 
@@ -306,15 +306,15 @@ async def test_invalid_batch_is_rejected_listing_errors_without_values(serve: Se
     async with serve("ingest") as running:
         result = await post(
             running,
-            "921",
-            item("921", 1),
-            item("921", 2, completed_at="Canary", reference="Canary"),
-            item("922", 3, colour="Canary"),
-            item("921", 4, method=None),
-            item("921", 4, method="Canary"),
+            "911",
+            item("911", 1),
+            item("911", 2, completed_at="Canary", reference="Canary"),
+            item("910", 3, colour="Canary"),
+            item("911", 4, method=None),
+            item("911", 4, method="Canary"),
             status=422,
         )
-        await assert_nothing_stored(running, "921", tmp_path)
+        await assert_nothing_stored(running, "911", tmp_path)
     assert [(error["index"], error["field"], error["code"]) for error in result["faults"]] == [
         (1, "completed_at", "L103"),
         (2, "colour", "L105"),
@@ -328,8 +328,8 @@ async def test_invalid_batch_is_rejected_listing_errors_without_values(serve: Se
 async def test_a_batch_with_impossible_dates_is_refused(serve: Serve) -> None:
     dates = [{"completed_at": "1970-01-01"}, {"completed_at": "2962-03-01"}, {"expires_on": "1970-01-01"}]
     async with serve("ingest") as running:
-        items = [item("921", number, **changes) for number, changes in enumerate(dates)]
-        refusal = await post(running, "921", *items, status=422)
+        items = [item("911", number, **changes) for number, changes in enumerate(dates)]
+        refusal = await post(running, "911", *items, status=422)
     assert [(fault["code"], fault["field"]) for fault in refusal["faults"]] == [
         ("L110", "completed_at"),
         ("L110", "completed_at"),
@@ -340,19 +340,19 @@ async def test_a_batch_with_impossible_dates_is_refused(serve: Serve) -> None:
 @pytest.mark.parametrize("body", [b"", b"{", b'{"completions": []}', b"[" * 100_000, b"\xff\xfe{"])
 async def test_malformed_body_is_l005(serve: Serve, body: bytes, tmp_path: Path) -> None:
     async with serve("ingest") as running:
-        response = await running.client.post("/v1/trusts/921/completions", content=body)
+        response = await running.client.post("/v1/trusts/911/completions", content=body)
         assert (response.status_code, [error["code"] for error in response.json()["faults"]]) == (422, ["L005"])
-        await assert_nothing_stored(running, "921", tmp_path)
+        await assert_nothing_stored(running, "911", tmp_path)
 
 
 async def test_unknown_trust_is_404_and_a_bad_token_is_401(serve: Serve, tmp_path: Path) -> None:
     async with serve("ingest") as running:
         assert "trust" in (await post(running, "935", item("935", 1), status=404))["detail"]
-        path = "/v1/trusts/921/completions"
+        path = "/v1/trusts/911/completions"
         for headers in ({}, {"Authorization": "Bearer wrong"}):
-            response = await running.anonymous.post(path, json={"completions": [item("921", 1)]}, headers=headers)
+            response = await running.anonymous.post(path, json={"completions": [item("911", 1)]}, headers=headers)
             assert response.status_code == 401
-        await assert_nothing_stored(running, "921", tmp_path)
+        await assert_nothing_stored(running, "911", tmp_path)
 
 
 async def oversized_body(chunk_sizes: list[int]) -> AsyncIterator[bytes]:
@@ -364,13 +364,13 @@ async def oversized_body(chunk_sizes: list[int]) -> AsyncIterator[bytes]:
 
 async def test_too_large_a_request_is_413_before_it_is_read_to_its_end(serve: Serve, tmp_path: Path) -> None:
     async with serve("ingest") as running:
-        items = [item("921", number) for number in range(MAX_BATCH_RECORDS + 1)]
-        assert str(MAX_BATCH_RECORDS) in (await post(running, "921", *items, status=413))["detail"]
-        path = "/v1/trusts/921/completions"
+        items = [item("911", number) for number in range(MAX_BATCH_RECORDS + 1)]
+        assert str(MAX_BATCH_RECORDS) in (await post(running, "911", *items, status=413))["detail"]
+        path = "/v1/trusts/911/completions"
         oversized = await running.client.post(path, content=b" " * (MAX_BODY_BYTES + 1))
         assert oversized.status_code == 413
-        padded = msgspec.json.encode({"completions": [item("921", 1)]}).ljust(MAX_BODY_BYTES)
-        await assert_nothing_stored(running, "921", tmp_path)
+        padded = msgspec.json.encode({"completions": [item("911", 1)]}).ljust(MAX_BODY_BYTES)
+        await assert_nothing_stored(running, "911", tmp_path)
         assert (await running.client.post(path, content=padded)).status_code == 202
         chunk_sizes: list[int] = []
         response = await running.client.post(path, content=oversized_body(chunk_sizes))
@@ -384,13 +384,13 @@ async def test_too_large_a_request_is_413_before_it_is_read_to_its_end(serve: Se
 async def test_database_outage_returns_503_and_stores_nothing(serve: Serve, database: str, tmp_path: Path) -> None:
     async with FaultyNetwork(database) as network, serve("ingest", database=network.url) as running:
         await network.cut()
-        result = await post(running, "923", item("923", 1), status=503)
+        result = await post(running, "911", item("911", 1), status=503)
         assert "Try again" in result["detail"]
         assert archived_names(tmp_path) == []
-        assert (await running.client.get(f"/v1/trusts/923/receipts/{'0' * 32}")).status_code == 503
+        assert (await running.client.get(f"/v1/trusts/911/receipts/{'0' * 32}")).status_code == 503
         network.restore()
         await running.wait_for_json("/health/ready", lambda body: not body["waiting"])
-        result = await post(running, "923", item("923", 1))
+        result = await post(running, "911", item("911", 1))
         assert (await get(running, result["status_url"]))["records"] == 1
 
 
@@ -398,7 +398,7 @@ async def test_batch_is_accepted_during_a_broker_outage(serve: Serve, rabbitmq_u
     async with FaultyNetwork(rabbitmq_url) as network, serve("ingest", broker=network.url) as running:
         await network.cut()
         async with asyncio.timeout(TIMEOUT_SECONDS):
-            result = await post(running, "924", item("924", 1))
+            result = await post(running, "910", item("910", 1))
         assert len(archived_names(tmp_path)) == 1
         network.restore()
         await running.wait_for_json(result["status_url"], lambda body: body["status"] == "split")
@@ -406,13 +406,13 @@ async def test_batch_is_accepted_during_a_broker_outage(serve: Serve, rabbitmq_u
 
 async def test_batch_that_cannot_be_archived_is_rejected(serve: Serve, tmp_path: Path) -> None:
     (tmp_path / "archive").mkdir()
-    (tmp_path / "archive" / "925").write_text("a file where a folder should be")
+    (tmp_path / "archive" / "911").write_text("a file where a folder should be")
     async with serve("ingest") as running:
-        await post(running, "925", item("925", 1), status=503)
-        assert await get(running, "/v1/trusts/925/files") == []
-        (tmp_path / "archive" / "925").unlink()
-        await post(running, "925", item("925", 1))
-        assert len(await get(running, "/v1/trusts/925/files")) == 1
+        await post(running, "911", item("911", 1), status=503)
+        assert await get(running, "/v1/trusts/911/files") == []
+        (tmp_path / "archive" / "911").unlink()
+        await post(running, "911", item("911", 1))
+        assert len(await get(running, "/v1/trusts/911/files")) == 1
 
 
 CRASH_SCRIPT = """
@@ -431,13 +431,13 @@ CRASH_SCRIPT = """
         os.kill(os.getpid(), signal.SIGKILL)
 
     async def main():
-        config = BridgeConfig.model_validate({"trusts": [{"vpd": "926"}, {"vpd": "927"}]})
+        config = BridgeConfig.model_validate({"trusts": [{"vpd": "910"}, {"vpd": "911"}]})
         service = running(
             "ingest", database=database, password=password, broker=broker, files=Path(files), config=config
         )
         async with service as one:
             accept.write_atomically = last_act
-            vpd = "926" if moment == "after the archive" else "927"
+            vpd = "910" if moment == "after the archive" else "911"
             item = {"reference": "r1", "person_id": "9000001", "certification_idnumber": "FIRE"}
             item["completed_at"] = "2026-03-03T14:22:10+00:00"
             await one.client.post(f"/v1/trusts/{vpd}/completions", json={"completions": [item]})
@@ -446,7 +446,7 @@ CRASH_SCRIPT = """
 """
 
 
-@pytest.mark.parametrize(("moment", "vpd"), [("after the archive", "926"), ("before the archive", "927")])
+@pytest.mark.parametrize(("moment", "vpd"), [("after the archive", "910"), ("before the archive", "911")])
 @pytest.mark.system
 async def test_crash_before_commit_stores_nothing_and_a_retry_succeeds(
     serve: Serve,
@@ -474,20 +474,20 @@ async def test_crash_before_commit_stores_nothing_and_a_retry_succeeds(
 
 async def test_accepted_batch_is_processed_after_a_restart(serve: Serve, rows: Any, tmp_path: Path) -> None:
     async with serve("ingest") as running:
-        result = await post(running, "928", item("928", 1))  # the service stops straight afterwards
-    async with run_services(serve, rows, "928", people=1) as running:
+        result = await post(running, "910", item("910", 1))  # the service stops straight afterwards
+    async with run_services(serve, rows, "910", people=1) as running:
         assert (await wait_for_outcomes(running, result["status_url"]))["accounted"]["applied"] == 1
 
 
 async def test_folder_file_named_like_a_receipt_does_not_replace_it(serve: Serve, rows: Any, tmp_path: Path) -> None:
     """A file dropped under a receipt's name is read in the native format, and rejected if the receipt came first."""
-    async with run_services(serve, rows, "929", people=1) as running:
-        result = await post(running, "929", item("929", 1))
+    async with run_services(serve, rows, "911", people=1) as running:
+        result = await post(running, "911", item("911", 1))
         await wait_for_outcomes(running, result["status_url"])
-        folder = tmp_path / "929" / "from-lms"
+        folder = tmp_path / "911" / "from-lms"
         folder.mkdir(parents=True)
         (folder / f"api-{result['receipt']}.csv").write_bytes(b"not,ours\n1,2\n")
-        path = "/v1/trusts/929/files"
+        path = "/v1/trusts/911/files"
         files = await running.wait_for_json(path, lambda body: len(body) == 2 and body[0]["status"] != "received")
         assert [(entry["status"], entry["code"]) for entry in files] == [("quarantined", "L002"), ("complete", "")]
         assert (await get(running, result["status_url"]))["status"] == "complete"

@@ -30,6 +30,7 @@ from shared.platform.service.component import Context
 from shared.platform.service.in_process import connect_in_process
 from tests.acceptance.sites import open_simulated_site
 from tests.service.outbound.bench import FEED, NOON, VPD, make_person
+from tests.support.serving import UNTHROTTLED
 
 WHO = {"who": "a.nother", "why": "a test"}
 FERN, IDNUMBER = "9000001", "999-9000001"
@@ -149,7 +150,7 @@ async def start(module_database, passwords, tmp_path) -> AsyncIterator:
                     return LmsDrivers(driver, driver, driver)
             elif product == "totara":
                 site = stack.enter_context(open_simulated_site(tmp_path, clock))
-                lms = site.lms_settings | {"calls_per_minute": 1_000_000}
+                lms = site.lms_settings | UNTHROTTLED
             else:
                 site, lms = None, {"driver": product}
             if site:

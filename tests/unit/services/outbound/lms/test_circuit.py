@@ -1,6 +1,7 @@
 """When an LMS is called: circuit backoff, the suspension guard and the rate limit."""
 
 from datetime import UTC, datetime
+from functools import partial
 from pathlib import Path
 
 import httpx2
@@ -9,6 +10,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from services.outbound.accounts.guard import SuspensionCounts, should_hold
+from services.outbound.lms import drivers
 from services.outbound.lms.circuit import (
     BUSY_BACKOFF_SECONDS,
     INITIAL_BACKOFF_SECONDS,
@@ -121,6 +123,7 @@ async def test_all_drivers_of_a_site_share_its_limit(tmp_path: Path, monkeypatch
         return httpx2.Response(503, request=request)
 
     monkeypatch.setattr(httpx2, "AsyncHTTPTransport", lambda **_: httpx2.MockTransport(unavailable))
+    monkeypatch.setattr(drivers, "RateLimitedTransport", partial(RateLimitedTransport, clock=lambda: 0))
     (tmp_path / "secret").write_text("x")
     client = {"client_id": "esr-bridge", "client_secret_file": tmp_path / "secret"}
     lms = {"driver": "totara-plugin", "url": "https://lms.example", "graphql": client, "calls_per_minute": 600}

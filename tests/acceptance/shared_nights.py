@@ -1,0 +1,70 @@
+"""Runs a module's stories side by side on one bridge, each with its own trust, ESR and LMS.
+
+Only one story runs at a time. When it asks for a night it pauses, and once all have, one ``esrbridge once`` serves
+those whose night comes first. A story's other commands see only its own trust, so they do no other's work early.
+"""
+
+from contextlib import ExitStack
+from itertools import count
+
+import yaml
+from greenlet import getcurrent, greenlet
+
+from esrbridge.reports.report import needs_attention
+from tests.acceptance.trust import CURRENT_VPD, VPD, Trust, run_command
+from tests.support.embedded import keep_database_running
+
+
+class SharingTrust(Trust):
+    def __init__(self, folder, site, clock, vpd, bridge_folder):
+        super().__init__(folder, site, clock, vpd, bridge_folder=bridge_folder)
+        self.sections = []
+
+    def add_trust(self, *_):
+        raise AssertionError("a story with several trusts needs @pytest.mark.own_bridge")
+
+    def run(self, command, *options, code=0):
+        _write_settings(self.folder, [self])
+        return super().run(command, *options, code=code)
+
+    def _save_settings(self, sections):
+        self.sections = sections
+
+    def _run_bridge(self):
+        own = getcurrent().parent.switch(self)["trusts"][self.vpd]
+        return {"exit": int(needs_attention(own)), "trusts": {self.vpd: own}}
+
+
+def run_stories(folder, open_site, stories):
+    """Call each story with a trust. Return, in the same order, the error that ended it or None."""
+    bridge_folder, errors = folder / "bridge", [None] * len(stories)
+
+    def run_story(index, vpd):
+        CURRENT_VPD.set(vpd)
+        (folder / vpd).mkdir()
+        try:
+            with open_site(folder / vpd) as (site, clock):
+                stories[index](trust=SharingTrust(folder / vpd, site, clock, vpd, bridge_folder))
+        except KeyboardInterrupt:
+            raise
+        except BaseException as error:  # noqa: BLE001 - pytest's skips and failures are not Exceptions
+            errors[index] = error
+
+    with keep_database_running(bridge_folder), ExitStack() as stack:
+        waiting = {}
+        for index, number in zip(range(len(stories)), count(int(VPD))):
+            story = greenlet(run_story)
+            stack.callback(story.throw)  # closes its site, if a night fails
+            waiting[story] = story.switch(index, str(number))
+        while waiting := {story: trust for story, trust in waiting.items() if not story.dead}:
+            now = min(trust.clock.now() for trust in waiting.values())  # a story may have skipped ahead
+            due = {story: trust for story, trust in waiting.items() if trust.clock.now() == now}
+            _write_settings(bridge_folder, due.values())
+            report = run_command(bridge_folder, now, "once", "--json", code=None)
+            waiting |= {story: story.switch(report) for story in due}
+    return errors
+
+
+def _write_settings(folder, trusts):
+    sections = [section for trust in trusts for section in trust.sections]
+    (folder / "bridge.yaml").write_text(yaml.safe_dump({"trusts": sections}), encoding="utf-8")

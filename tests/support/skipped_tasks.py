@@ -1,0 +1,53 @@
+"""Makes every in-process run a test of its tasks' ``when`` conditions.
+
+A condition that is too narrow would leave work undone without any error. So once a bridge is idle, the tasks that it
+would skip are run anyway, and must find nothing to do.
+"""
+
+import re
+from contextvars import ContextVar
+
+import pytest
+from sqlalchemy import Engine, event
+
+from esrbridge.embedded import Bridge
+from shared.db.conditions import check_conditions
+
+_WRITE = re.compile(r"\s*(INSERT|DELETE|UPDATE(?! outbound.sites SET kept_until))")  # renewing a lease is not work
+_WRITES = ContextVar("writes", default=None)
+run_until_idle = Bridge.until_idle
+
+
+@pytest.fixture(autouse=True, scope="session")
+def _checked_conditions():
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(Bridge, "until_idle", _run_and_check)
+        event.listen(Engine, "after_cursor_execute", _record_write)
+        yield
+        event.remove(Engine, "after_cursor_execute", _record_write)
+
+
+async def _run_and_check(bridge, on_progress=None, *, at_once=True):
+    await run_until_idle(bridge, on_progress, at_once=at_once)
+    tasks = [
+        (f"{part.name}'s task {task.name}", task, task.get_condition())
+        for part in bridge.components.values()
+        for task in (*part.jobs, *part.when_idle)
+    ]
+    async with bridge.database.connect() as connection:
+        holds = await check_conditions(connection, [condition for *_, condition in tasks], bridge.clock.now())
+    token = _WRITES.set(writes := [])
+    try:
+        for name, task, condition in tasks:
+            is_skipped = not holds[condition] and task.get_condition() == condition  # a timer may have run out since
+            if is_skipped and (await task.run() or writes):
+                # Not an assertion, whose text a command would hide as it does for any internal error.
+                pytest.fail(f"{name} has work that its `when` does not cover. It wrote: {writes}")
+    finally:
+        _WRITES.reset(token)
+
+
+def _record_write(_connection, cursor, statement, *_):
+    writes = _WRITES.get()
+    if writes is not None and cursor.rowcount > 0 and _WRITE.match(statement):
+        writes.append(statement)
