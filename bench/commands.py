@@ -1,50 +1,116 @@
-"""Benchmark CLI start-up: help against importing typer alone, and ``status`` against an idle run.
+"""``python -m bench.commands``: the fixed cost of commands on a folder, beside an earlier release.
 
-Measures the CPU time of whole processes. The commands alternate, so that machine load affects them equally.
+Each release has its own trust on the simulated Totara. They take turns, so that the machine's load affects both alike.
 """
 
+import argparse
+import ctypes
 import os
-import shutil
-import statistics
 import subprocess
 import sys
+from collections import defaultdict
+from collections.abc import Iterator
+from contextlib import ExitStack, suppress
+from datetime import datetime, time, timedelta
 from pathlib import Path
+from statistics import median
 from tempfile import TemporaryDirectory
+from typing import Final
 
-ROUNDS = 9
-PROGRAM = shutil.which("esrbridge", path=str(Path(sys.executable).parent)) or "esrbridge"
+from bench.release import REPO_ROOT, prepare_release
+from shared.common.clock import LONDON, FixedClock
+from tests.acceptance.simulated_totara import open_simulated_site
+from tests.acceptance.trust import FIRE, Trust
 
-LIBRARY = "import typer alone"
+BASELINE_RELEASE: Final = "e028b645"
+PEOPLE: Final = 20
+PR_SET_CHILD_SUBREAPER: Final = 36
+
+_COUNTING_PROGRAM: Final = """
+import atexit, runpy, sys
+from sqlalchemy import Engine, event
+statements = []
+event.listen(Engine, "before_cursor_execute", lambda *_: statements.append(None))
+atexit.register(lambda: print(len(statements), file=sys.stderr))
+runpy.run_module("esrbridge.cli", run_name="__main__")
+"""
+"""Counts what the product sends, so not BEGIN, COMMIT or the driver's own set-up of a session."""
 
 
-def measure_cpu_seconds(*command: str) -> float:
-    """Return the CPU seconds used by a command and the child processes it waited for."""
-    before = os.times()
-    subprocess.run(command, check=False, capture_output=True)
-    after = os.times()
-    return (after.children_user - before.children_user) + (after.children_system - before.children_system)
+class Side:
+    """A release, with a trust whose folder only that release opens."""
+
+    def __init__(self, tree: Path, folder: Path, stack: ExitStack) -> None:
+        self._programs = tree / ".venv" / "bin"
+        clock = FixedClock(datetime(2026, 3, 10, 12, tzinfo=LONDON))
+        self._trust = Trust(folder, stack.enter_context(open_simulated_site(folder, clock)), clock)
+        self._people = [self._trust.employ() for _ in range(PEOPLE)]
+        self._trust.write_settings()
+        for _ in range(2):
+            self._start_night()
+            self._run("once", counts=False)
+
+    def measure_round(self, number: int, *, counts: bool) -> Iterator[tuple[str, float]]:
+        """Yield each command's statements if ``counts``, or else its CPU seconds. Counting would add to those."""
+        self._trust.esr.add(self._people[number % PEOPLE], FIRE, self._trust.ago(400 - number))
+        self._start_night()
+        yield "`once`, a night of one change", self._run("once", counts=counts)
+        self._run("once", counts=False)  # reads back what that night wrote to the LMS
+        yield "`once`, nothing to do", self._run("once", counts=counts)
+        yield "`status`", self._run("status", counts=counts)
+
+    def _start_night(self) -> None:
+        clock = self._trust.clock
+        clock.set(datetime.combine(clock.today() + timedelta(days=1), time(6), LONDON))
+        self._trust.run_esr()
+
+    def _run(self, command: str, *, counts: bool) -> float:
+        program = [self._programs / "python", "-c", _COUNTING_PROGRAM] if counts else [self._programs / "esrbridge"]
+        now = f"{self._trust.clock.today()}T06:00"
+        before = _read_busy_seconds()
+        # Not in this tree, or `python -c` would import its code instead of the release's.
+        result = subprocess.run(
+            [*program, command, ".", "--now", now], cwd=self._trust.folder, capture_output=True, text=True, check=False
+        )
+        if result.returncode:
+            raise SystemExit(f"`{command}` exited with {result.returncode}:\n{result.stdout}{result.stderr}")
+        return float(result.stderr.split()[-1]) if counts else _read_busy_seconds() - before
+
+
+def _read_busy_seconds() -> float:
+    """Return the CPU time of this process's descendants, which include the folder's PostgreSQL."""
+    with suppress(ChildProcessError):
+        while os.wait():
+            pass
+    times = os.times()
+    return times.children_user + times.children_system
 
 
 def main() -> None:
-    with TemporaryDirectory() as temp_dir:
-        folder = str(Path(temp_dir) / "demo")
-        subprocess.run([PROGRAM, "demo", folder, "--people", "200"], check=True, capture_output=True)
-        commands = {
-            LIBRARY: (sys.executable, "-c", "import typer"),
-            "esrbridge --help": (PROGRAM, "--help"),
-            "esrbridge files list --help": (PROGRAM, "files", "list", "--help"),
-            "esrbridge status FOLDER": (PROGRAM, "status", folder),
-            "esrbridge once FOLDER, nothing to do": (PROGRAM, "once", folder, "--json"),
+    parser = argparse.ArgumentParser(prog="python -m bench.commands", description=__doc__)
+    parser.add_argument("--release", default=BASELINE_RELEASE, help="commit or tag to compare with (%(default)s)")
+    parser.add_argument("--rounds", type=int, default=5, help="timed runs of each command (%(default)s)")
+    options = parser.parse_args()
+    trees = {options.release: prepare_release(options.release), "now": REPO_ROOT}
+    # PostgreSQL detaches from the command that starts it. As its new parent, this process is told its CPU time.
+    if ctypes.CDLL(None).prctl(PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0):
+        raise SystemExit("this benchmark needs Linux")
+    samples: dict[tuple[str, bool], dict[str, list[float]]] = defaultdict(lambda: defaultdict(list))
+    with ExitStack() as stack:
+        sides = {
+            name: Side(tree, Path(stack.enter_context(TemporaryDirectory())), stack) for name, tree in trees.items()
         }
-        costs: dict[str, list[float]] = {name: [] for name in commands}
-        for _ in range(ROUNDS):
-            for name, command in commands.items():
-                costs[name].append(measure_cpu_seconds(*command))
-    library = statistics.median(costs[LIBRARY])
-    print(f"CPU seconds: median of {ROUNDS} rounds (minimum), and ratio to importing typer")
-    for name, samples in costs.items():
-        median = statistics.median(samples)
-        print(f"  {name:40} {median:6.2f} ({min(samples):.2f})  {median / library:5.1f}x")
+        for number in range(options.rounds + 1):
+            counts = number == options.rounds
+            for name, side in reversed(sides.items()) if number % 2 else sides.items():
+                for command, value in side.measure_round(number, counts=counts):
+                    samples[command, counts][name].append(value)
+            print(".", end="", file=sys.stderr, flush=True)
+    print(f"\n| Command | Measure | {options.release} | now | Ratio |\n|---|---|---:|---:|---:|")
+    for (command, counts), by_side in samples.items():
+        old, new = (median(by_side[name]) for name in trees)
+        measure, digits = ("SQL statements", 0) if counts else ("CPU seconds", 2)
+        print(f"| {command} | {measure} | {old:.{digits}f} | {new:.{digits}f} | {new / old:.2f} |")
 
 
 if __name__ == "__main__":
