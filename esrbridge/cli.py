@@ -3,6 +3,7 @@
 import atexit
 import gc
 import importlib
+import os
 from collections.abc import Iterator, Mapping
 from functools import cache
 from typing import Annotated, Any, Final
@@ -144,6 +145,7 @@ def run() -> None:
     gc.set_threshold(ALLOCATIONS_BEFORE_FIRST_COLLECTION)
     gc.callbacks.append(freeze_imports)
     atexit.register(gc.freeze)
+    os.environ.setdefault("PYDANTIC_DISABLE_PLUGINS", "1")  # the search reads every installed package's metadata
     app()
 
 

@@ -2,7 +2,7 @@
 
 from fastapi import APIRouter
 
-from services.competency import queue, store, views
+from services.competency import queue, summary, views
 from services.competency.comparison import store as comparisons
 from services.competency.mappings.commands import MappingCommands
 from shared.common.json_types import Json
@@ -27,7 +27,7 @@ def _add_decisions(router: APIRouter, reader: TrustReader) -> None:
     async def count_decisions(vpd: Vpd) -> Counts:
         """Count achievements and completions by verdict."""
         async with reader.trust(vpd) as connection:
-            return await store.count_by_verdict(connection, vpd)
+            return await summary.count_by_verdict(connection, vpd)
 
     @handle(router, competency.LIST_DECISIONS)
     async def list_decisions(vpd: Vpd, person_id: str) -> list[Json]:
@@ -45,7 +45,7 @@ def _add_decisions(router: APIRouter, reader: TrustReader) -> None:
     async def list_parked(vpd: Vpd) -> list[Json]:
         """List the records that are waiting for their person or competence."""
         async with reader.trust(vpd) as connection:
-            return await store.list_parked(connection, vpd)
+            return await summary.list_parked(connection, vpd)
 
 
 def _add_mappings(router: APIRouter, reader: TrustReader, commands: MappingCommands) -> None:

@@ -7,7 +7,7 @@ from typing import Final
 from sqlalchemy import text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
-from services.competency.uploads.store import MAX_WRITE_ATTEMPTS, NOT_SHOWN_WARNING
+from services.competency.renewal.renewal_warnings import MAX_WRITE_ATTEMPTS, NOT_SHOWN_WARNING
 from services.competency.versioning.store import BRIDGE_YAML
 from shared.config import TrustConfig
 from shared.contracts.issues import Issue, IssueKind

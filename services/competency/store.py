@@ -3,10 +3,10 @@
 from collections import defaultdict
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from datetime import date
-from typing import Any, Final
+from typing import Final
 
 import msgspec
-from sqlalchemy import func, select, text
+from sqlalchemy import text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.competency.domain import Catalogue, Decision, Definition, PersonState
@@ -15,7 +15,6 @@ from services.competency.schema import DECISIONS, FACTS, METADATA, PEOPLE, SCHEM
 from services.competency.translation.shared_training import NO_LINKS, PersonLinks
 from shared.config.mappings import MappingSet
 from shared.db.bulk import build_bulk_insert
-from shared.db.conditions import has_rows
 from shared.events import Person, PersonEvent
 
 __all__ = ["DECISIONS", "FACTS", "METADATA", "PEOPLE", "SCHEMA", "PersonKey", "StoredDecision"]
@@ -157,36 +156,6 @@ async def mark_removed(connection: AsyncConnection, removed: Sequence[tuple[Pers
                 "key": [decision.key for _, decision in removed],
             },
         )
-
-
-async def count_by_verdict(connection: AsyncConnection, vpd: str) -> dict[str, int]:
-    """Count a trust's decisions by verdict."""
-    number = func.count().label("number")
-    query = select(DECISIONS.c.verdict, number).where(DECISIONS.c.vpd == vpd).group_by(DECISIONS.c.verdict)
-    return {row.verdict: row.number for row in await connection.execute(query)}
-
-
-HAS_PARKED: Final = has_rows(DECISIONS.fullname, "verdict LIKE 'parked%'")
-
-
-async def list_parked(connection: AsyncConnection, vpd: str, limit: int = 1000) -> list[dict[str, Any]]:
-    """Return the parked records, each with its file, line and missing dependency."""
-    query = (
-        select(DECISIONS.c.person_id, DECISIONS.c.verdict, DECISIONS.c.need, DECISIONS.c.decision)
-        .where(DECISIONS.c.vpd == vpd, DECISIONS.c.verdict.like("parked%"))
-        .order_by(DECISIONS.c.person_id, DECISIONS.c.key)
-        .limit(limit)
-    )
-    return [
-        {
-            "file": row.decision["version"]["file"],
-            "line": row.decision["version"]["line"],
-            "reason": row.verdict,
-            "person_id": row.person_id,
-            "waits_for": row.need or row.person_id,
-        }
-        for row in await connection.execute(query)
-    ]
 
 
 _KEYS: Final = "unnest(CAST(:vpd AS text[]), CAST(:person_id AS text[])) AS t(vpd, person_id)"

@@ -1,8 +1,10 @@
 """The daily limit on withdrawals, which applies separately to ESR and to the LMS."""
 
+from __future__ import annotations
+
 from dataclasses import dataclass
 from datetime import date
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
 from sqlalchemy import text
 from sqlalchemy.ext.asyncio import AsyncConnection
@@ -10,7 +12,9 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 from services.outbound.to_esr.store import get_counter, set_counter
 from shared.config.bridge import ReconciliationPolicy
 from shared.contracts.issues import IssueKind
-from shared.contracts.withdrawals import System
+
+if TYPE_CHECKING:  # slow to import, and the status of a folder does not need them
+    from shared.contracts.withdrawals import System
 
 
 @dataclass(frozen=True, slots=True)

@@ -9,7 +9,7 @@ from pathlib import Path
 from typing import Any
 
 from sandbox.lms.site import SandboxLms
-from services.competency import store as competency
+from services.competency import summary
 from services.confirmations import store as confirmations
 from services.console import store as console
 from services.ingest import store as ingest
@@ -166,7 +166,7 @@ async def observe(readers: Mapping[str, TrustReader], lms: SandboxLms, vpd: str)
             for item in await confirmations.list_items(connection, vpd)
         }
     async with readers["competency"].trust(vpd) as connection:
-        verdicts = await competency.count_by_verdict(connection, vpd)
+        verdicts = await summary.count_by_verdict(connection, vpd)
     async with readers["console"].trust(vpd) as connection:
         letters = {state: len(await console.list_letters(connection, vpd, state=state)) for state in LETTER_STATES}
     certifications = lms.certifications()

@@ -10,8 +10,8 @@ from sqlalchemy import insert
 
 from esrbridge.embedded import as_role
 from esrbridge.reports.issues import CHECKS, list_issues
+from services.competency.renewal.renewal_warnings import NOT_SHOWN_WARNING
 from services.competency.translation.decision import Verdict
-from services.competency.uploads.store import NOT_SHOWN_WARNING
 from services.console.issues.acknowledgements import acknowledge, load_all, split_acknowledged
 from services.outbound.to_esr.commands import list_open_cases
 from services.outbound.to_esr.decision_types import CompletionState

@@ -297,3 +297,11 @@ def _esr_mismatch_warnings(after: PredictedOutcome, esr_expiry: Expiry | None) -
             f"({esr_expiry.reason})."
         )
         yield RenewalWarning(RenewalCode.DATES_DIFFER, text)
+
+
+MAX_WRITE_ATTEMPTS: Final = 3
+"""How many times the same certification is written."""
+
+NOT_SHOWN_WARNING: Final = (
+    f"{RenewalCode.NOT_SHOWN} It was included in {MAX_WRITE_ATTEMPTS} upload files, but has not appeared in the LMS."
+)

@@ -7,17 +7,8 @@ from typing import Any, Final
 from sqlalchemy import Row, select, text, tuple_
 from sqlalchemy.ext.asyncio import AsyncConnection
 
-from services.competency.renewal.renewal_warnings import RenewalCode
 from services.competency.schema import UPLOADS
 from services.competency.store import PersonKey
-
-MAX_WRITE_ATTEMPTS: Final = 3
-"""How many times the same certification is written."""
-
-NOT_SHOWN_WARNING: Final = (
-    f"{RenewalCode.NOT_SHOWN} It was included in {MAX_WRITE_ATTEMPTS} upload files, but has not appeared in the LMS."
-)
-
 
 UploadKey = tuple[str, str, str]
 """A (trust, person ID, decision key) tuple."""

@@ -15,10 +15,10 @@ from services.competency import store as people
 from services.competency.decision_events import publish_decision
 from services.competency.deriver import NO_CAUSE, DecisionDeriver
 from services.competency.domain import is_shown_in_lms
-from services.competency.renewal.renewal_warnings import RenewalCode
+from services.competency.renewal.renewal_warnings import MAX_WRITE_ATTEMPTS, NOT_SHOWN_WARNING, RenewalCode
 from services.competency.store import PersonKey, StoredDecision
 from services.competency.uploads import store
-from services.competency.uploads.store import MAX_WRITE_ATTEMPTS, NOT_SHOWN_WARNING, UploadKey
+from services.competency.uploads.store import UploadKey
 from shared import events
 from shared.config import TrustConfig
 from shared.db.facts import FactStore

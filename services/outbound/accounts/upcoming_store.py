@@ -1,10 +1,12 @@
 """Forecasts each day's suspensions from the leaving dates already known, and approves them in advance."""
 
+from __future__ import annotations
+
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from datetime import date, datetime, timedelta
 from math import ceil
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
 from sqlalchemy import Row, text
 from sqlalchemy.ext.asyncio import AsyncConnection
@@ -16,9 +18,11 @@ from services.outbound.schema import HAS_LEAVING_DATE
 from shared.common.json_types import Json
 from shared.config import TrustConfig
 from shared.contracts.issues import Issue, IssueKind
-from shared.contracts.suspensions import AdvanceApproval, ApprovalRevocation, UpcomingQuery
 from shared.db.unit_of_work import UnitOfWork
 from shared.errors import DecisionError
+
+if TYPE_CHECKING:  # slow to import, and the status of a folder does not need them
+    from shared.contracts.suspensions import AdvanceApproval, ApprovalRevocation, UpcomingQuery
 
 NOTICE_DAYS: Final = 14
 """Operators are notified this long before a day whose suspensions would be held."""

@@ -5,10 +5,12 @@ removed them, conflicts that ``competency`` found, and echoes that an upgrade ma
 can read.
 """
 
+from __future__ import annotations
+
 from collections.abc import Sequence
 from dataclasses import replace
 from datetime import date, datetime
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
 from sqlalchemy import Row, text
 from sqlalchemy.ext.asyncio import AsyncConnection
@@ -21,9 +23,11 @@ from services.outbound.reconciliation.changes import DifferenceCode
 from services.outbound.reconciliation.delivery_sql import IS_LIVE, UNWANTED_COPIES
 from services.outbound.schema import UNWANTED_IN_LMS
 from shared.common.json_types import Json
-from shared.contracts.reconciliation import DifferenceDecision, DifferenceQuery
 from shared.errors import DecisionError
 from shared.events import ConflictCode
+
+if TYPE_CHECKING:  # slow to import, and the status of a folder does not need them
+    from shared.contracts.reconciliation import DifferenceDecision, DifferenceQuery
 
 EntryRow = Row[*tuple[Any, ...]]
 

@@ -11,7 +11,7 @@ import pytest
 from sqlalchemy import text
 
 from esrbridge.embedded import as_role
-from services.competency import queue, store, views
+from services.competency import queue, summary, views
 from services.competency.handlers import CompetencyHandlers
 from services.competency.versioning.store import MAPPINGS as MAPPING_VERSIONS
 from shared import events, records
@@ -404,4 +404,4 @@ async def test_affected_people_are_rederived_in_bounded_batches(
         assert (await rig.competency.mapping_commands.apply(VPD, "sam", "start anew"))["people"] == 3
         assert [await rig.competency.tick() for _ in range(4)] == [1, 1, 1, 0]
         async with rig.reader.trust(VPD) as connection:
-            assert await store.count_by_verdict(connection, VPD) == {"evidence": 5, "unmapped": 1}
+            assert await summary.count_by_verdict(connection, VPD) == {"evidence": 5, "unmapped": 1}
