@@ -5,12 +5,14 @@ those whose night comes first. A story's other commands see only its own trust, 
 """
 
 from contextlib import ExitStack
+from copy import deepcopy
 from itertools import count
 
 import yaml
 from greenlet import getcurrent, greenlet
 
 from esrbridge.reports.report import needs_attention
+from shared.config import load_config
 from tests.acceptance.trust import CURRENT_VPD, VPD, Trust, run_command
 from tests.support.embedded import keep_database_running
 
@@ -28,7 +30,10 @@ class SharingTrust(Trust):
         return super().run(command, *options, code=code)
 
     def _save_settings(self, sections):
-        self.sections = sections
+        if sections != self.sections:
+            self.sections = deepcopy(sections)
+            _write_settings(self.folder, [self])
+            load_config(self.folder / "bridge.yaml")  # a mistake fails this story, not everybody's night
 
     def _run_bridge(self):
         own = getcurrent().parent.switch(self)["trusts"][self.vpd]

@@ -17,6 +17,12 @@ def test_stories_share_a_folder_but_not_their_people_or_failures(tmp_path):
         if error:
             raise error
 
-    stories = [partial(hire, nights=1, error=failure), partial(hire, nights=2)]
-    assert run_stories(tmp_path, partial(open_totara, simulated=True), stories) == [failure, None]
+    def misconfigure(trust):
+        trust.settings["no_such_setting"] = 1
+        trust.run_nights()
+
+    stories = [partial(hire, nights=1, error=failure), partial(hire, nights=2), misconfigure]
+    *errors, last = run_stories(tmp_path, partial(open_totara, simulated=True), stories)
+    assert errors == [failure, None]
+    assert "no_such_setting" in str(last)
     assert seen == [(tmp_path / "bridge", "901", {"employee": 1}), (tmp_path / "bridge", "902", {"employee": 2})]
