@@ -44,7 +44,7 @@ test-system: .venv/.ready ## run the system tests: stories, kills, restores, upg
 	@deploy/local/need-system-tools
 	@$(PYTEST) -m system $(ARGS) $(ON_FAILURE)
 
-test-release: .venv/.ready ## run the long tests, which CI leaves out: soak tests, a broker cluster, large files, more kills
+test-release: .venv/.ready ## run the long tests, which CI leaves out: a broker cluster, large files, more kills
 	@deploy/local/need-system-tools
 	@$(PYTEST) -m release $(ARGS) $(ON_FAILURE)
 

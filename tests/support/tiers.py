@@ -18,17 +18,21 @@ TIERS = {
     "tests/browser/": SYSTEM,
     "tests/browser/test_journeys.py::test_edit_replay_and_read_the_history": MAIN,
     "tests/e2e/": SYSTEM,
+    "tests/e2e/commands/test_check.py": MAIN,
+    "tests/e2e/commands/test_starters.py": MAIN,
     "tests/e2e/scale/": RELEASE,
     "tests/e2e/scale/test_faulty_files.py": SYSTEM,
     "tests/e2e/test_loop_embedded.py::test_sample_story": MAIN,
     "tests/e2e/test_loop_processes.py": MAIN,
     "tests/integration/": SYSTEM,
+    "tests/integration/db/test_completion_items.py": MAIN,
+    "tests/integration/db/test_purge_trust.py": MAIN,
     "tests/integration/messaging/test_conformance.py": MAIN,
     "tests/service/console/dead_letters/test_killed.py": SYSTEM,
     "tests/service/month/": SYSTEM,
-    "tests/service/people/test_histories.py": RELEASE,
+    "tests/service/people/test_histories.py": SYSTEM,
     "tests/service/network/transport/": SYSTEM,
-    "tests/service/years/": RELEASE,
+    "tests/service/years/": SYSTEM,
 }
 """The longest prefix of a test's id decides, unless the test has a tier's marker, such as ``pytest.mark.system``."""
 
