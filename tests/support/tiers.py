@@ -10,11 +10,8 @@ COMMANDS = {MAIN: "make test", SYSTEM: "make test-system", RELEASE: "make test-r
 TIERS = {
     "tests/": MAIN,
     "tests/acceptance/": SYSTEM,
-    "tests/acceptance/test_corrections_in_esr.py::test_corrected_date_replaces_the_one_in_the_lms": MAIN,
-    "tests/acceptance/test_corrections_in_lms.py::test_moved_date_is_one_correction": MAIN,
     "tests/acceptance/test_restored_lms.py::test_restored_lms_is_repaired_by_the_next_night": MAIN,
     "tests/acceptance/totara_plugin/": MAIN,
-    "tests/acceptance/moodle/test_training.py::test_course_is_complete_then_due_then_retaken": MAIN,
     "tests/browser/": SYSTEM,
     "tests/browser/test_journeys.py::test_edit_replay_and_read_the_history": MAIN,
     "tests/e2e/": SYSTEM,
@@ -29,8 +26,10 @@ TIERS = {
     "tests/integration/db/test_purge_trust.py": MAIN,
     "tests/integration/messaging/test_conformance.py": MAIN,
     "tests/service/console/dead_letters/test_killed.py": SYSTEM,
+    "tests/service/ingest/test_completions_api.py": SYSTEM,
     "tests/service/month/": SYSTEM,
     "tests/service/people/test_histories.py": SYSTEM,
+    "tests/service/people/test_order_independence.py": SYSTEM,
     "tests/service/network/transport/": SYSTEM,
     "tests/service/years/": SYSTEM,
 }

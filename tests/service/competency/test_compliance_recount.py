@@ -214,7 +214,7 @@ TITLES = {
 @pytest.mark.parametrize(
     "compliance", RULES, ids=["the eleven", "rules", "added", "added to the eleven", "only", "ignored"]
 )
-@pytest.mark.parametrize("seed", range(3))
+@pytest.mark.parametrize("seed", [0, *(pytest.param(seed, marks=pytest.mark.release) for seed in (1, 2))])
 async def test_statistics_equal_a_recount_from_the_facts(
     database: str, passwords: Mapping[str, str], compliance: dict[str, Any], seed: int
 ) -> None:

@@ -367,6 +367,7 @@ async def test_collecting_a_plan_resumes_after_a_crash(rig: DeadLetterRig) -> No
 
 
 @pytest.mark.parametrize("moment", ["before", "after"])
+@pytest.mark.system
 async def test_run_survives_a_crash_at_any_step_and_applies_nothing_twice(rig: DeadLetterRig, moment: str) -> None:
     letters = await create_fixed_letters(rig, *["A!"] * 60)
     number = await start_run(rig, canary=5, per_second=7)

@@ -325,6 +325,7 @@ async def test_rows_per_person_and_competence_in_a_file_are_limited(open_bench: 
         assert [len(bench.records(name)) for name in names] == [2, 1, 1]
 
 
+@pytest.mark.system
 async def test_thousands_of_completions_are_read_in_pages_into_one_file(bench: CompletionBench) -> None:
     completions = [bench.completed(key=f"k{number:04}", competence_id=str(number)) for number in range(2500)]
     await bench.handle_events(*completions, events.FileCompleted(vpd=VPD, cause=LMS, status="complete", records=1))
