@@ -27,6 +27,10 @@ REPO_ROOT: Final = Path(__file__).parents[1]
 BASELINE_RELEASE: Final = "d172e9f"
 """The latest commit with a compatibility promise. The first is efb387d."""
 
+PYTHON: Final = Path(sys.executable).resolve()
+"""Both sides run on this interpreter, because two builds of one Python version can differ by a fifth in speed."""
+PACKAGES: Final = ("esrbridge", "sandbox", "services", "shared")
+
 BEGIN: Final = "<!-- compared: written by `make bench-release`, not by hand -->"
 END: Final = "<!-- end of compared -->"
 
@@ -122,13 +126,18 @@ def prepare_release(commit: str) -> Path:
         ["git", "rev-parse", "--short", f"{commit}^{{commit}}"], cwd=REPO_ROOT, text=True
     ).strip()
     tree = REPO_ROOT / ".cache" / "releases" / sha
-    if not (tree / ".ready").exists():
+    ready = tree / ".ready"
+    if not ready.exists() or ready.read_text() != str(PYTHON):
         shutil.rmtree(tree, ignore_errors=True)
         tree.mkdir(parents=True)
         archive = subprocess.check_output(["git", "archive", sha], cwd=REPO_ROOT)
         subprocess.run(["tar", "-x", "-C", str(tree)], input=archive, check=True)
-        subprocess.run(["make", "--silent", "install"], cwd=tree, check=True)
-        (tree / ".ready").touch()
+        uv = shutil.which("uv") or REPO_ROOT / ".tools" / "bin" / "uv"
+        subprocess.run(
+            [uv, "sync", "--locked", "--quiet", "--compile-bytecode", "--python", PYTHON], cwd=tree, check=True
+        )
+        subprocess.run([PYTHON, "-m", "compileall", "-q", "-j", "0", *PACKAGES], cwd=tree, check=True)
+        ready.write_text(str(PYTHON))
     return tree
 
 
