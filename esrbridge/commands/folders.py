@@ -96,7 +96,7 @@ def _print_report(report: dict[str, Any], folder: Path, *, json_: bool) -> None:
     else:
         from esrbridge.reports.text import print_report
 
-        print_report(report, Console(soft_wrap=True), str(folder))
+        print_report(report, Console(soft_wrap=True, emoji=False, highlight=False), str(folder))
     raise typer.Exit(report["exit"])
 
 

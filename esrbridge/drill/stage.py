@@ -17,7 +17,7 @@ from sandbox.lms.site import SandboxLms
 from services.confirmations import store as confirmations
 from services.console import audit, store
 from services.ingest.schema import ACTIONS as FILE_ACTIONS
-from services.outbound.accounts.commands import list_decisions
+from services.outbound.decision_log import list_decisions
 from services.outbound.to_esr.commands import list_open_cases
 from shared.esr.profile import load_profile
 from shared.esr.writer import write_file

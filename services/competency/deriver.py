@@ -33,7 +33,6 @@ from shared.facts import Fact, newest
 LMS_ENTITIES: Final = ("completion", "certification")
 """Entities whose files are numbered separately from ESR's."""
 
-NO_CAUSE: Final = Cause("", "", 0)
 
 Mappings = Dictionary[str, MappingSet]
 """The active mappings of each trust."""

@@ -13,7 +13,7 @@ from typing import Final
 from services.competency import esr_confirmations, queue, reinstatement, store
 from services.competency.comparison.comparer import FullFileComparer
 from services.competency.compliance import store as compliance
-from services.competency.deriver import NO_CAUSE, DecisionDeriver, Mappings
+from services.competency.deriver import DecisionDeriver, Mappings
 from services.competency.mappings import lms_certifications
 from services.competency.mappings.commands import MappingCommands
 from services.competency.record_parsing import parse_deletion, parse_fact
@@ -31,6 +31,7 @@ from shared.db.conditions import ALWAYS, any_of, check_condition, has_rows
 from shared.db.facts import FactStore
 from shared.db.unit_of_work import UnitOfWork, UnitOfWorkFactory
 from shared.events import Cause
+from shared.events.terms import NO_CAUSE
 from shared.facts import Fact
 from shared.messaging.message import Message
 from shared.records import Batch, Record

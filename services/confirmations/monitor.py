@@ -21,6 +21,7 @@ from shared.config import TrustConfig
 from shared.db.conditions import any_of, has_rows
 from shared.db.unit_of_work import UnitOfWork, UnitOfWorkFactory
 from shared.events.files_read import are_files_read
+from shared.events.terms import NO_CAUSE
 
 BATCH_SIZE: Final = 500
 """Events published in one transaction."""
@@ -87,7 +88,7 @@ class ConfirmationMonitor:
         trust = self._trusts[row.vpd]
         due = due_at(trust.calendar, trust.completions.answer_days, row.sent_on)
         event = events.ConfirmationOverdue(
-            vpd=row.vpd, cause=events.Cause("", "", 0), reference=row.reference, person_id=row.person_id, key=row.key,
+            vpd=row.vpd, cause=NO_CAUSE, reference=row.reference, person_id=row.person_id, key=row.key,
             sent_file=row.sent_file, position=row.position, change=row.change, sent_at=row.sent_at.isoformat(),
             due_at=due.isoformat() if due else "",
         )  # fmt: skip

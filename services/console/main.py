@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Awaitable, Callable
-from functools import partial
+from functools import cache, partial
 from typing import TYPE_CHECKING
 
 from services.console import attention, handlers, store
@@ -16,8 +16,6 @@ from services.console.erasure.retention import Retention, retention_step
 from services.console.handlers import ConsoleHandlers
 from services.console.issues import acknowledgements
 from services.console.limits import DeadLetterLimits
-from services.console.notifications import notifier
-from services.console.notifications.notifier import Notifier
 from services.console.peers import create_peer_client
 from services.console.runs import lost_replays
 from services.console.runs.planning import BulkPlanner
@@ -38,6 +36,7 @@ if TYPE_CHECKING:
     from fastapi import APIRouter
     from starlette.types import ASGIApp
 
+    from services.console.notifications.notifier import Notifier
     from shared.platform.service.authentication import Guard
 
 NAME = "console"
@@ -48,7 +47,6 @@ def build(context: Context) -> Component:
     schemas, limits = RecordValidator(context.config), DeadLetterLimits()
     client = create_peer_client(context)
     check_issues = attention.create_issue_check(context.faults, partial(attention.list_unserved_issues, context))
-    notices = Notifier(context.work, context.config, client, check_issues)
     audit = AuditStore(context.work)
     console = ConsoleHandlers(context.work, schemas)
     planner = BulkPlanner(context.work, schemas, limits)
@@ -72,11 +70,17 @@ def build(context: Context) -> Component:
         context.broker, handlers.OUTCOMES_QUEUE, console.on_outcomes, console.fail_unstorable, wait=closing_wait
     )
 
+    @cache
+    def get_notifier() -> Notifier:
+        from services.console.notifications.notifier import Notifier
+
+        return Notifier(context.work, context.config, client, check_issues)
+
     def build_router() -> APIRouter:
         from services.console.erasure.api import make_erasure_router
         from shared.platform.service.routing import join_routers
 
-        router = _build_routes(context, schemas, planner, watch, client, notices, check_issues)
+        router = _build_routes(context, schemas, planner, watch, client, get_notifier(), check_issues)
         return join_routers(router, make_erasure_router(erasures, retention))
 
     guard, pages = _build_web_access(context)
@@ -108,17 +112,23 @@ def build(context: Context) -> Component:
             ),
             BackgroundTask("carry-over", _repeat_until_done(context.broker.carry_over)),
             # An embedded bridge has no services to call over HTTP; see ``esrbridge.notifications``.
-            *([] if context.embedded else [BackgroundTask(notifier.JOB, notices.start_due)]),
+            *([] if context.embedded else [_build_notification_task(get_notifier())]),
         ),
         nights=scheduler,
         attention=check_issues,
         figures=acknowledgements.read_metrics,
-        leave=notices.close,
+        leave=lambda: get_notifier().close(),
         build_router=build_router,
         record_audit=audit.record,
         guard=guard,
         pages=pages,
     )
+
+
+def _build_notification_task(notices: Notifier) -> BackgroundTask:
+    from services.console.notifications.notifier import JOB
+
+    return BackgroundTask(JOB, notices.start_due)
 
 
 def _build_web_access(context: Context) -> tuple[Guard | None, ASGIApp | None]:

@@ -3,14 +3,13 @@
 from collections import defaultdict
 from collections.abc import Iterable, Mapping, Sequence
 from datetime import datetime
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
 import msgspec
 from sqlalchemy import ARRAY, Column, Row, Text, TextClause, cast, func, insert, select, text, true, update
 from sqlalchemy.dialects.postgresql import insert as upsert
 from sqlalchemy.ext.asyncio import AsyncConnection
 
-from services.console.dead_letters.validation import RecordValidator
 from services.console.schema import ACTIONS, EDITS, ITEMS, KEYS, LETTERS, METADATA, SCHEMA, STAFF
 from services.console.search_hashes import SearchHashes, compute_search_hashes, generate_key
 from shared.accounting import LineFate
@@ -18,6 +17,9 @@ from shared.db.bulk import build_bulk_insert
 from shared.db.conditions import has_rows
 from shared.db.ledger import FileKey
 from shared.messaging.message import Message
+
+if TYPE_CHECKING:  # slow to import, and the status of a folder does not need it
+    from services.console.dead_letters.validation import RecordValidator
 
 __all__ = ["ACTIONS", "LETTERS", "METADATA", "SCHEMA"]
 
@@ -164,7 +166,7 @@ async def resolve_letters(
         await connection.execute(update(ITEMS).where(sent).values(state=outcome, at=now))
 
 
-async def backfill_causes(connection: AsyncConnection, schemas: RecordValidator, limit: int = 200) -> int:
+async def backfill_causes(connection: AsyncConnection, schemas: "RecordValidator", limit: int = 200) -> int:
     """Fill in the cause of dead letters that an earlier release stored without one; return how many."""
     rows = (await connection.execute(_UNDESCRIBED, {"rows": limit})).all()
     for row in rows:

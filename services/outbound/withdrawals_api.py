@@ -5,7 +5,7 @@ from typing import Final
 
 from fastapi import APIRouter, HTTPException
 
-from services.outbound.accounts.match_store import AuditedDecision, record_decision
+from services.outbound.decision_log import AuditedDecision, record_decision
 from services.outbound.learning import guard as lms_guard
 from services.outbound.to_esr import withdrawal_guard as esr_guard
 from shared.common.json_types import Json

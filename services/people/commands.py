@@ -3,7 +3,7 @@
 from typing import Any, Final, Literal
 
 from services.people import restriction_store, store
-from services.people.deriver import NO_CAUSE, PersonDeriver
+from services.people.deriver import PersonDeriver
 from services.people.duplicates import pairs
 from services.people.links import within_trust
 from services.people.links.decisions import apply_decision
@@ -14,6 +14,7 @@ from shared.config.people import PeopleSettings
 from shared.db.facts import FactStore
 from shared.db.unit_of_work import UnitOfWork, UnitOfWorkFactory
 from shared.errors import DecisionError
+from shared.events.terms import NO_CAUSE
 
 PairVerdict = Literal["same", "different", "undo"]
 

@@ -31,9 +31,8 @@ from shared.config.people import PeopleSettings
 from shared.db.facts import FactStore
 from shared.db.unit_of_work import UnitOfWork, UnitOfWorkFactory
 from shared.events import Cause, Person
+from shared.events.terms import NO_CAUSE
 from shared.facts import Fact, Version
-
-NO_CAUSE: Final = Cause("", "", 0)
 
 INITIAL_RESTRICTION_AUDIT: Final = ("bridge.yaml", "initial restriction")
 """The actor and reason recorded for a trust's first restriction."""

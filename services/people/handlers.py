@@ -11,7 +11,7 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.people import org_units, store
 from services.people.commands import PeopleCommands
-from services.people.deriver import NO_CAUSE, PersonDeriver
+from services.people.deriver import PersonDeriver
 from services.people.duplicates import references
 from services.people.org_units import OrgUnitKey
 from services.people.record_parsing import parse_deletion, parse_fact
@@ -25,6 +25,7 @@ from shared.db.conditions import ALWAYS, any_of, check_condition, has_rows
 from shared.db.facts import FactStore
 from shared.db.unit_of_work import UnitOfWork, UnitOfWorkFactory
 from shared.events import Cause
+from shared.events.terms import NO_CAUSE
 from shared.facts import Deletion, Fact
 from shared.messaging.message import Message
 from shared.records import Batch, Record

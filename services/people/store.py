@@ -11,6 +11,7 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 from services.people.schema import METADATA, PEOPLE, REDERIVE_QUEUE, SCHEMA
 from shared.db.bulk import build_bulk_insert
 from shared.events import Cause, Person
+from shared.events.terms import NO_CAUSE
 from shared.facts import Version
 
 __all__ = ["METADATA", "PEOPLE", "SCHEMA"]
@@ -19,8 +20,6 @@ PersonKey = tuple[str, str]
 """(trust, person ID)."""
 
 _PERSON: Final = msgspec.json.Decoder(Person)
-
-_NO_CAUSE: Final = Cause("", "", 0)
 
 
 class StoredPerson(msgspec.Struct, frozen=True, gc=False):
@@ -128,7 +127,7 @@ async def enqueue_trust(connection: AsyncConnection, vpd: str) -> int:
 async def claim(connection: AsyncConnection, keys: Iterable[PersonKey]) -> dict[PersonKey, Cause]:
     """Remove people from the queue, skipping those that another replica has locked."""
     rows = await connection.execute(_CLAIM, key_columns(keys))
-    return {(row.vpd, row.person_id): Cause("feed", row.file, row.file_no) if row.file else _NO_CAUSE for row in rows}
+    return {(row.vpd, row.person_id): Cause("feed", row.file, row.file_no) if row.file else NO_CAUSE for row in rows}
 
 
 async def count_by_state(connection: AsyncConnection, vpd: str) -> dict[str, int]:

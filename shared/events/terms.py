@@ -20,6 +20,10 @@ class Cause(msgspec.Struct, frozen=True, gc=False):
     file_no: int
 
 
+NO_CAUSE: Final = Cause("", "", 0)
+"""For an event that derives from no file, and so waits for none."""
+
+
 class Job(msgspec.Struct, frozen=True, omit_defaults=True, gc=False):
     """An active assignment, with the fields that an LMS job assignment needs. Dates are ISO."""
 

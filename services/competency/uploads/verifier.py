@@ -13,7 +13,7 @@ from msgspec.structs import replace
 
 from services.competency import store as people
 from services.competency.decision_events import publish_decision
-from services.competency.deriver import NO_CAUSE, DecisionDeriver
+from services.competency.deriver import DecisionDeriver
 from services.competency.domain import is_shown_in_lms
 from services.competency.renewal.renewal_warnings import MAX_WRITE_ATTEMPTS, NOT_SHOWN_WARNING, RenewalCode
 from services.competency.store import PersonKey, StoredDecision
@@ -23,6 +23,7 @@ from shared import events
 from shared.config import TrustConfig
 from shared.db.facts import FactStore
 from shared.db.unit_of_work import UnitOfWork, UnitOfWorkFactory
+from shared.events.terms import NO_CAUSE
 from shared.lms.product import Capability
 
 REPORT_GRACE_PERIOD: Final = timedelta(days=2)

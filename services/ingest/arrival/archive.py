@@ -23,6 +23,7 @@ from shared.common.atomic_files import create_private_file
 from shared.config import TrustConfig
 from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.errors import StorageUnavailableError
+from shared.events.terms import NO_CAUSE
 
 CHUNK_BYTES: Final = 1024 * 1024
 
@@ -131,7 +132,7 @@ class ArchivePurger:
                 )
             if rows:
                 size = sum(row.size for row in rows)
-                event = events.ArchivePurged(vpd=vpd, cause=events.Cause("", "", 0), files=len(rows), size=size)
+                event = events.ArchivePurged(vpd=vpd, cause=NO_CAUSE, files=len(rows), size=size)
                 uow.emit(event, before.isoformat())
                 log.info("archive purged", vpd=vpd, count=len(rows))
         await asyncio.to_thread(self._archive.clean_up, vpd, before)

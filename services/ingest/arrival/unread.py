@@ -9,6 +9,7 @@ from shared import events
 from shared.config import TrustConfig
 from shared.db.conditions import check_condition, has_rows
 from shared.db.unit_of_work import UnitOfWorkFactory
+from shared.events.terms import NO_CAUSE
 
 JOB: Final = "files-read"
 
@@ -73,7 +74,7 @@ class FilesReadReporter:
             deadline = _find_last_deadline(trust, now + REPORT_LEAD)
             if self._reported_for.get(trust.vpd) == deadline or await self._should_wait(trust.vpd):
                 continue
-            event = events.FilesRead(vpd=trust.vpd, cause=events.Cause("", "", 0), at=now.isoformat())
+            event = events.FilesRead(vpd=trust.vpd, cause=NO_CAUSE, at=now.isoformat())
             async with self._work.unit() as uow:
                 uow.emit(event, event.at)
             self._reported_for[trust.vpd] = deadline

@@ -1,7 +1,7 @@
 """Publishes the list of certifications in a trust's LMS whenever it changes."""
 
 from collections.abc import Iterable, Mapping, Sequence
-from typing import Any, Final
+from typing import Any
 
 import msgspec
 from sqlalchemy import select
@@ -9,9 +9,8 @@ from sqlalchemy.dialects.postgresql import insert
 
 from services.ingest.schema import TOTARA_READS
 from shared.db.unit_of_work import UnitOfWork
-from shared.events import Cause, CertificationsListed, ListedCertification
-
-NO_CAUSE: Final = Cause("", "", 0)
+from shared.events import CertificationsListed, ListedCertification
+from shared.events.terms import NO_CAUSE
 
 
 async def publish_json_if_changed(uow: UnitOfWork, vpd: str, items: Iterable[Mapping[str, Any]]) -> None:

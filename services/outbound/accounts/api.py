@@ -4,6 +4,7 @@ from time import monotonic
 
 from fastapi import APIRouter, HTTPException
 
+from services.outbound import decision_log
 from services.outbound.accounts import commands, guard, match_views
 from services.outbound.accounts.commands import AccountCommands
 from services.outbound.accounts.match_decisions import MatchDecision
@@ -72,7 +73,7 @@ def _add_accounts(router: APIRouter, work: UnitOfWorkFactory, reader: TrustReade
         decisions.
         """
         async with reader.trust(vpd) as connection:
-            return await commands.list_decisions(
+            return await decision_log.list_decisions(
                 connection, vpd, query.subject, accounts=query.accounts, after=query.after, limit=query.limit
             )
 

@@ -1,21 +1,19 @@
 """Operator commands for accounts: decide matches, and release or refuse held suspensions."""
 
 from collections.abc import Sequence
-from typing import Any, Final, get_args
+from typing import Any, Final
 
-from sqlalchemy import RowMapping, and_, exists, select, text
+from sqlalchemy import RowMapping, select, text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.outbound.accounts import guard
-from services.outbound.accounts.match_decisions import MatchDecision, MatchVerdict, decide_matches
+from services.outbound.accounts.match_decisions import MatchDecision, decide_matches
 from services.outbound.accounts.match_views import list_open_matches as list_open_matches  # noqa: PLC0414
+from services.outbound.decision_log import MatchVerdict
 from services.outbound.groups.store import Policies
-from services.outbound.schema import DECISIONS, GUARDS
-from shared.common.credentials import describe_credential
+from services.outbound.schema import GUARDS
 from shared.contracts.choices import MAX_ROWS
 from shared.db.unit_of_work import UnitOfWorkFactory
-
-VERDICTS: Final[tuple[MatchVerdict, ...]] = get_args(MatchVerdict)
 
 MAX_LISTED: Final = MAX_ROWS
 
@@ -55,45 +53,6 @@ class AccountCommands:
             day = self._work.clock.today()
             await guard.refuse(uow, vpd, day, expected=expected, who=self._who, why=why)
         return {"refused": expected}
-
-
-async def list_decisions(
-    connection: AsyncConnection,
-    vpd: str,
-    subject: str = "",
-    *,
-    accounts: bool = False,
-    after: int = 0,
-    limit: int = MAX_LISTED,
-) -> list[dict[str, Any]]:
-    """Return a page of decisions, newest first, for one person, for ``suspensions``, or for all.
-
-    ``accounts`` selects only match decisions. The cursor is the last ``number``. ``stands`` marks a person's latest
-    match decision.
-    """
-    newer = DECISIONS.alias()
-    same = (newer.c.vpd == DECISIONS.c.vpd) & (newer.c.subject == DECISIONS.c.subject)
-    superseded = exists().where(same, newer.c.number > DECISIONS.c.number, newer.c.decision.in_(VERDICTS))
-    is_match_decision = DECISIONS.c.decision.in_(VERDICTS)
-    conditions = [DECISIONS.c.vpd == vpd]
-    conditions += [DECISIONS.c.subject == subject] if subject else []
-    conditions += [is_match_decision] if accounts else []
-    conditions += [DECISIONS.c.number < after] if after else []
-    query = select(DECISIONS, and_(is_match_decision, ~superseded).label("stands")).where(*conditions)
-    return [
-        {
-            "number": row.number,
-            "subject": row.subject,
-            "decision": row.decision,
-            "who": row.who,
-            **describe_credential(row.credential),
-            "why": row.why,
-            "at": row.decided_at.isoformat(),
-            "details": row.details,
-            "stands": row.stands,
-        }
-        for row in await connection.execute(query.order_by(DECISIONS.c.number.desc()).limit(limit))
-    ]
 
 
 async def list_guard_days(connection: AsyncConnection, vpd: str) -> list[dict[str, Any]]:

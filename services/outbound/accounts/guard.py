@@ -12,13 +12,14 @@ from sqlalchemy import text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.outbound.accounts.approval_store import IS_APPROVED
-from services.outbound.accounts.match_store import AuditedDecision, record_decision
 from services.outbound.accounts.pending import UNRELEASED_SUSPENSION
 from services.outbound.barriers import ACCOUNT_BARRIER
+from services.outbound.decision_log import AuditedDecision, record_decision
 from shared.config.accounts import AccountPolicy
 from shared.db.unit_of_work import UnitOfWork
 from shared.errors import DecisionError
-from shared.events import Cause, SuspensionsHeld
+from shared.events import SuspensionsHeld
+from shared.events.terms import NO_CAUSE
 
 SUBJECT: Final = "suspensions"
 
@@ -109,7 +110,7 @@ async def hold(uow: UnitOfWork, vpd: str, day: date) -> None:
     params = {"vpd": vpd, "day": day, "suspensions": counts.waiting, "accounts": counts.open}
     await uow.connection.execute(_HOLD, params)
     if is_first_today:
-        event = SuspensionsHeld(vpd=vpd, cause=Cause("", "", 0), suspensions=counts.waiting, accounts=counts.open)
+        event = SuspensionsHeld(vpd=vpd, cause=NO_CAUSE, suspensions=counts.waiting, accounts=counts.open)
         uow.emit(event, SUBJECT, day.isoformat())
 
 

@@ -8,7 +8,7 @@ import structlog
 from services.outbound.accounts import match_queue, match_store
 from services.outbound.accounts.driver_calls import get_link_driver, reattach
 from services.outbound.accounts.match_evidence import FormerPeople
-from services.outbound.accounts.match_store import AuditedDecision, MatchAttempt, StoredMatch
+from services.outbound.accounts.match_store import MatchAttempt, StoredMatch
 from services.outbound.accounts.match_survey import NamesLookup as NamesLookup  # noqa: PLC0414
 from services.outbound.accounts.match_survey import SiteSurvey, build_criteria, get_link_settings
 from services.outbound.accounts.matching import (
@@ -21,12 +21,14 @@ from services.outbound.accounts.matching import (
     normalise_name,
 )
 from services.outbound.accounts.pending import AccountResult, AccountRow, save_results
+from services.outbound.decision_log import AuditedDecision, record_decisions
 from services.outbound.desired_state import make_idnumber
 from services.outbound.domain import AccountStep
 from shared import events
 from shared.config import TrustConfig
 from shared.db.unit_of_work import UnitOfWork, UnitOfWorkFactory
 from shared.errors import LmsUnavailableError
+from shared.events.terms import NO_CAUSE
 from shared.lms.linking_port import AccountLink
 from shared.lms.writer_port import Account, Accounts, AccountSearchCriteria, Candidate, OperationResult
 
@@ -36,7 +38,6 @@ NOT_FOUND_CODES = frozenset({"unknown-account"})
 IDNUMBER_RESTORED = "idnumber-changed"
 """Marks an account whose idnumber has just been restored, until its step is done."""
 
-NO_CAUSE = events.Cause("", "", 0)
 
 CONFLICT_REASONS: Mapping[str, MatchReason] = {"username-taken": "username-taken", "email-taken": "email-taken"}
 """Refusal codes meaning that an existing account may be the person's."""
@@ -291,7 +292,7 @@ class AccountLinker:
                 for match in changed
                 if match.state == "chosen"
             ]
-            await match_store.record_decisions(uow.connection, vpd, links, self._work.clock.now())
+            await record_decisions(uow.connection, vpd, links, self._work.clock.now())
             matched = {key: _MATCHED_BY_STATE[match.state] for key, match in saved.items()}
             await match_queue.save_progress(uow.connection, vpd, matched)
         return saved

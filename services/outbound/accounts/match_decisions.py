@@ -3,13 +3,14 @@
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from datetime import UTC, datetime
-from typing import Any, Final, Literal
+from typing import Any, Final
 
 from sqlalchemy import Row, text
 
 from services.outbound.accounts import match_store
-from services.outbound.accounts.linking import CONFLICT_REASONS, NO_CAUSE
-from services.outbound.accounts.match_store import SECOND_ACCOUNT, AuditedDecision, StoredMatch
+from services.outbound.accounts.linking import CONFLICT_REASONS
+from services.outbound.accounts.match_store import SECOND_ACCOUNT, StoredMatch
+from services.outbound.decision_log import AuditedDecision, MatchVerdict, record_decision
 from services.outbound.desired_state import make_idnumber
 from services.outbound.groups.decisions import apply_to_group
 from services.outbound.groups.store import Policies, find_grouped
@@ -17,8 +18,7 @@ from shared.common.json_types import Json
 from shared.db.unit_of_work import UnitOfWork, UnitOfWorkFactory
 from shared.errors import DecisionError
 from shared.events import PersonLinked
-
-MatchVerdict = Literal["link", "new", "undo"]
+from shared.events.terms import NO_CAUSE
 
 _MAX_PROBLEMS_SHOWN: Final = 20
 
@@ -80,7 +80,7 @@ async def decide_matches(
             await _save(uow, work, vpd, (before, after), has_account=account.has_account)
             details = {"lms_id": decision.lms_id or before.lms_id}
             entry = AuditedDecision(person_id, decision.verdict, who, why, details)
-            await match_store.record_decision(uow.connection, vpd, entry, work.clock.now())
+            await record_decision(uow.connection, vpd, entry, work.clock.now())
             if decision.verdict == "link":
                 event = PersonLinked(
                     vpd=vpd, cause=NO_CAUSE, person_id=person_id, revision=account.revision, decided_by="operator"
@@ -123,7 +123,7 @@ async def _apply_to_groups(
             remaining.append(replace(decision, person_id=outcome.person_id))
             continue
         entry = AuditedDecision(decision.person_id, "choose", *actor, {"lms_id": decision.lms_id})
-        await match_store.record_decision(uow.connection, vpd, entry, now)
+        await record_decision(uow.connection, vpd, entry, now)
         results.append({"person_id": decision.person_id, "decision": "link", "state": "linked", "note": ""})
     return remaining, results, problems
 

@@ -1,7 +1,7 @@
-"""Queries for account matches, pending referrals and the decision log."""
+"""Queries for account matches and pending referrals."""
 
 from collections.abc import Mapping, Sequence
-from dataclasses import asdict, dataclass, field
+from dataclasses import dataclass, field
 from datetime import datetime
 from typing import Any, Final
 
@@ -12,7 +12,6 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 from services.outbound.accounts.match_evidence import Evidence
 from services.outbound.accounts.matching import Match
 from services.outbound.desired_state_store import REDELIVER
-from services.outbound.schema import DECISIONS
 from shared.lms.writer_port import Candidate
 
 SECOND_ACCOUNT: Final = "second-account"
@@ -49,17 +48,6 @@ class MatchAttempt:
     revision: int
     match: Match
     candidates: Sequence[Candidate]
-
-
-@dataclass(frozen=True, slots=True)
-class AuditedDecision:
-    """A decision about a person or about suspensions, with who made it (or ``rule``) and why."""
-
-    subject: str
-    decision: str
-    who: str
-    why: str
-    details: dict[str, Any]
 
 
 async def load_matches(connection: AsyncConnection, vpd: str, people: Sequence[str]) -> dict[str, StoredMatch]:
@@ -99,20 +87,6 @@ async def save_matches(connection: AsyncConnection, vpd: str, matches: Sequence[
         ordered = sorted(matches, key=lambda match: match.person_id)
         values = {"vpd": vpd, "now": now, "matches": msgspec.json.encode(ordered).decode()}
         await connection.execute(_UPSERT_MATCHES, values)
-
-
-async def record_decision(connection: AsyncConnection, vpd: str, decision: AuditedDecision, now: datetime) -> None:
-    """Append a decision to the permanent log."""
-    await record_decisions(connection, vpd, [decision], now)
-
-
-async def record_decisions(
-    connection: AsyncConnection, vpd: str, decisions: Sequence[AuditedDecision], now: datetime
-) -> None:
-    """Append decisions to the permanent log."""
-    if decisions:
-        rows = [asdict(decision) | {"vpd": vpd, "decided_at": now} for decision in decisions]
-        await connection.execute(DECISIONS.insert(), rows)
 
 
 async def requeue_account(connection: AsyncConnection, vpd: str, person_id: str, matched: str, *, reset: bool) -> None:

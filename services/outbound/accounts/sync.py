@@ -19,7 +19,7 @@ from services.outbound.accounts import (
 )
 from services.outbound.accounts.directory import Directory
 from services.outbound.accounts.driver_calls import call_driver
-from services.outbound.accounts.linking import CONFLICT_REASONS, NO_CAUSE, NOT_FOUND_CODES, AccountLinker
+from services.outbound.accounts.linking import CONFLICT_REASONS, NOT_FOUND_CODES, AccountLinker
 from services.outbound.accounts.login_messages import get_message_driver
 from services.outbound.accounts.pending import AccountResult, AccountRow
 from services.outbound.accounts.reader import AccountReader
@@ -42,6 +42,7 @@ from shared import events
 from shared.codes import AccountCode
 from shared.config import TrustConfig
 from shared.db.unit_of_work import UnitOfWork, UnitOfWorkFactory
+from shared.events.terms import NO_CAUSE
 from shared.lms.product import Capability
 from shared.lms.writer_port import Account, Accounts, OperationResult
 from shared.messaging.tracing.tracer import TRACER

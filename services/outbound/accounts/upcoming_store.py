@@ -13,7 +13,7 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.outbound.accounts.approval_store import IS_APPROVED, LAST_DAY
 from services.outbound.accounts.guard import SUBJECT, SuspensionCounts, daily_limit, should_hold
-from services.outbound.accounts.match_store import AuditedDecision, record_decision
+from services.outbound.decision_log import AuditedDecision, record_decision
 from services.outbound.schema import HAS_LEAVING_DATE
 from shared.common.json_types import Json
 from shared.config import TrustConfig

@@ -14,14 +14,12 @@ from services.outbound.jobs import pending as due_jobs
 from services.outbound.jobs.existing import AdoptableJobs, find_adoptable_jobs, record_earlier_jobs
 from services.outbound.jobs.pending import HierarchyRow, JobHolder, JobsResult, JobsRow, ManagerJobs
 from services.outbound.lms import refusals
-from shared import events
 from shared.config import TrustConfig
 from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.errors import LmsBusyError
 from shared.lms.linking_port import SupportsJobAdoption
 from shared.lms.writer_port import HierarchyItem, JobAssignment, Jobs, OperationResult
 
-NO_CAUSE: Final = events.Cause("", "", 0)
 _ENDED_STATES: Final = ("leaver", "out_of_scope", "unknown")
 _NOTHING_TO_DO: Final = OperationResult("applied")
 

@@ -23,6 +23,7 @@ from shared.config import TrustConfig
 from shared.db.unit_of_work import UnitOfWork, UnitOfWorkFactory
 from shared.errors import LmsBusyError
 from shared.events import TrainingCopy
+from shared.events.terms import NO_CAUSE
 from shared.lms.writer_port import (
     Certification,
     Evidence,
@@ -32,8 +33,6 @@ from shared.lms.writer_port import (
     SupportsWithdrawal,
 )
 from shared.messaging.tracing.tracer import TRACER
-
-NO_CAUSE: Final = events.Cause("", "", 0)
 
 EXPIRED_CODES: Final = ("run-out", "window-passed")
 """Rejection codes for a certification that would expire or reset the learner's progress within an hour."""

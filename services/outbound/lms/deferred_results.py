@@ -12,9 +12,8 @@ from sqlalchemy import text
 from services.outbound.learning import pending as due_learning
 from shared import events
 from shared.db.unit_of_work import UnitOfWorkFactory
+from shared.events.terms import NO_CAUSE
 from shared.lms.writer_port import Channel, DeferredResult, SupportsDeferredResults
-
-NO_CAUSE: Final = events.Cause("", "", 0)
 
 
 class DeferredResultHandler:

@@ -17,9 +17,8 @@ from services.outbound.schema import REFUSED_LEARNING
 from shared import events
 from shared.db.conditions import any_of, has_rows
 from shared.db.unit_of_work import UnitOfWork
+from shared.events.terms import NO_CAUSE
 from shared.lms.writer_port import SupportsDeferredResults
-
-NO_CAUSE: Final = events.Cause("", "", 0)
 
 SyncPart = Literal["accounts", "jobs", "learning"]
 

@@ -11,11 +11,10 @@ from typing import Final
 
 from sqlalchemy.ext.asyncio import AsyncConnection
 
-from services.outbound.accounts import match_store
 from services.outbound.accounts.driver_calls import get_link_driver, read_accounts
-from services.outbound.accounts.match_store import AuditedDecision
 from services.outbound.accounts.matching import has_bridge_idnumber
 from services.outbound.accounts.pending import AccountRow
+from services.outbound.decision_log import AuditedDecision, record_decisions
 from services.outbound.desired_state import make_idnumber
 from services.outbound.locks import SYNC_LOCK
 from services.outbound.mergers import store, training
@@ -125,7 +124,7 @@ class AccountHandover:
                     if item.old_vpd == old_vpd
                     for person_id in (item.old_person_id if vpd == old_vpd else item.person_id,)
                 ]
-                await match_store.record_decisions(uow.connection, vpd, decisions, self._work.clock.now())
+                await record_decisions(uow.connection, vpd, decisions, self._work.clock.now())
                 uow.messages += [self._to_audit_entry(vpd, decision).to_message() for decision in decisions]
 
     def _to_audit_entry(self, vpd: str, decision: AuditedDecision) -> AuditEntry:

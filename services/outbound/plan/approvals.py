@@ -7,7 +7,7 @@ from typing import Final
 import msgspec
 from sqlalchemy.ext.asyncio import AsyncConnection
 
-from services.outbound.accounts.match_store import AuditedDecision, record_decision
+from services.outbound.decision_log import AuditedDecision, record_decision
 from services.outbound.locks import trust_lock
 from services.outbound.plan import approval_store, item_store, plan_store
 from services.outbound.plan.approval_store import Scope, StoredStage

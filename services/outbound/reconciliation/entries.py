@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING, Any, Final
 from sqlalchemy import Row, text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
-from services.outbound.accounts.match_store import AuditedDecision, record_decision
+from services.outbound.decision_log import AuditedDecision, record_decision
 from services.outbound.learning import store as delivery_store
 from services.outbound.learning.copies import Delivery
 from services.outbound.reconciliation import runs

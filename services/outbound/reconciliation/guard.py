@@ -9,8 +9,7 @@ from typing import Final
 from sqlalchemy import text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
-from services.outbound.accounts.commands import list_decisions
-from services.outbound.accounts.match_store import AuditedDecision, record_decision
+from services.outbound.decision_log import AuditedDecision, list_decisions, record_decision
 from services.outbound.reconciliation import runs
 from shared.common.json_types import Json
 from shared.errors import DecisionError

@@ -6,8 +6,9 @@ Otherwise a mistyped ID would withdraw the person's training from the LMS and fr
 from collections.abc import Sequence
 
 from services.outbound.accounts import match_store, pending
-from services.outbound.accounts.match_store import AuditedDecision, StoredMatch
+from services.outbound.accounts.match_store import StoredMatch
 from services.outbound.accounts.match_survey import SiteSurvey
+from services.outbound.decision_log import AuditedDecision, record_decision
 from services.outbound.lms import refusals
 from services.outbound.reverting import state_store
 from shared.config import TrustConfig
@@ -42,6 +43,6 @@ async def cancel_impossible_relinks(
             if await match_store.cancel_relink(uow.connection, trust.vpd, match, now):
                 refusals.publish_refusal(uow, trust.vpd, row.person_id, row.revision, code, row.refused)
                 decision = AuditedDecision(row.person_id, "cancel", "rule", code, {"lms_id": match.next_lms_id})
-                await match_store.record_decision(uow.connection, trust.vpd, decision, now)
+                await record_decision(uow.connection, trust.vpd, decision, now)
         cancelled += 1
     return cancelled

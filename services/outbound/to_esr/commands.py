@@ -5,8 +5,7 @@ from typing import Any, Final, Literal
 from sqlalchemy import text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
-from services.outbound.accounts import match_store
-from services.outbound.accounts.match_store import AuditedDecision
+from services.outbound.decision_log import AuditedDecision, record_decision
 from services.outbound.schema import COMPLETION_CASES
 from shared.contracts.choices import MAX_ROWS
 from shared.contracts.confirmation_codes.descriptions import describe_code
@@ -75,7 +74,7 @@ class CompletionCommands:
         self, connection: AsyncConnection, vpd: str, subject: str, verdict: str, why: str, details: dict[str, Any]
     ) -> None:
         decision = AuditedDecision(subject, verdict, self._who, why, details)
-        await match_store.record_decision(connection, vpd, decision, self._work.clock.now())
+        await record_decision(connection, vpd, decision, self._work.clock.now())
 
 
 async def list_open_cases(

@@ -22,7 +22,7 @@ from shared.config import TrustConfig
 from shared.db.conditions import ALWAYS, has_rows
 from shared.db.unit_of_work import UnitOfWork, UnitOfWorkFactory
 from shared.errors import StorageUnavailableError, TransportConflictError
-from shared.events import Cause
+from shared.events.terms import NO_CAUSE
 from shared.network.transport.sent_files import OUTBOX, SentFileMarker, record_sent_file
 
 PUBLISH_BATCH_SIZE: Final = 2_000
@@ -159,7 +159,7 @@ def publish_sent(uow: UnitOfWork, vpd: str, file: str, sent: SentRecord, deliver
     """Publish that a record was sent in a file."""
     event = events.CompletionSent(
         vpd=vpd,
-        cause=Cause("", "", 0),
+        cause=NO_CAUSE,
         reference=sent.reference,
         person_id=sent.person_id,
         key=sent.key,

@@ -33,6 +33,7 @@ from shared.esr.reader import check_fields
 from shared.esr.writer import write_file
 from shared.events import Cause, Change, Person
 from shared.events.files_read import are_files_read
+from shared.events.terms import NO_CAUSE
 
 COMPLETION_FILE_KIND: Final = "CMP"
 PAGE_SIZE: Final = 1_000
@@ -230,7 +231,7 @@ def _publish_if_withheld(uow: UnitOfWork, vpd: str, case: CompletionCase, next_s
     cause = case.event_data.get("cause")
     publish_withheld(uow, vpd, case.person_id, case.key, case.revision, next_step.code, cause, revision)
     if next_step.state == "unsendable":
-        event_cause = Cause(**cause) if cause else Cause("", "", 0)
+        event_cause = Cause(**cause) if cause else NO_CAUSE
         failed = events.DeliveryFailed(vpd=vpd, cause=event_cause, subject=case.key, code=next_step.code)
         uow.emit(failed, case.key, case.revision)
 
@@ -246,7 +247,7 @@ def publish_withheld(
     person_revision: int = 0,
 ) -> None:
     """Publish that a completion is withheld, and why. ``cause`` is the completion's own cause."""
-    event_cause = Cause(**cause) if cause else Cause("", "", 0)
+    event_cause = Cause(**cause) if cause else NO_CAUSE
     withheld = events.CompletionWithheld(
         vpd=vpd, cause=event_cause, person_id=person_id, key=key, revision=revision, code=code
     )

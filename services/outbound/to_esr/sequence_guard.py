@@ -14,8 +14,7 @@ from typing import Any, Final
 import structlog
 from sqlalchemy.ext.asyncio import AsyncConnection
 
-from services.outbound.accounts import match_store
-from services.outbound.accounts.match_store import AuditedDecision
+from services.outbound.decision_log import AuditedDecision, record_decision
 from services.outbound.locks import trust_lock
 from services.outbound.to_esr import outfiles, store
 from services.outbound.to_esr.file_builder import COMPLETION_FILE_KIND
@@ -109,7 +108,7 @@ class SequenceGuard:
         self, connection: AsyncConnection, vpd: str, sent_file: SentFileMarker, who: str, why: str
     ) -> None:
         decision = AuditedDecision(sent_file.name, "raise-numbers", who, why, {"file": sent_file.name})
-        await match_store.record_decision(connection, vpd, decision, self._work.clock.now())
+        await record_decision(connection, vpd, decision, self._work.clock.now())
 
 
 async def _advance_past(connection: AsyncConnection, vpd: str, sent_file: SentFileMarker, now: datetime) -> bool:

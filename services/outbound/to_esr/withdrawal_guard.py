@@ -10,7 +10,6 @@ from typing import Final
 from sqlalchemy import text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
-from services.outbound.accounts.linking import NO_CAUSE
 from services.outbound.learning import store as delivery_store
 from services.outbound.learning.copies import RESTORE_KEY_PREFIX
 from services.outbound.schema import WITHDRAWAL_HELD
@@ -23,6 +22,7 @@ from shared import events
 from shared.config import TrustConfig
 from shared.contracts.issues import IssueKind
 from shared.db.unit_of_work import UnitOfWork
+from shared.events.terms import NO_CAUSE
 
 HELD_CODE: Final = "O105"
 PAGE_SIZE: Final = 1_000

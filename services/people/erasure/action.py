@@ -4,7 +4,7 @@ from collections.abc import Iterable
 
 from sqlalchemy import ColumnElement, Text, and_, delete, literal, update
 
-from services.people.deriver import NO_CAUSE, PersonDeriver
+from services.people.deriver import PersonDeriver
 from services.people.erasure import records
 from services.people.erasure.status import StoredRecord
 from services.people.schema import FACTS, LINKS
@@ -12,6 +12,7 @@ from services.people.store import PersonKey
 from shared.common.clock import Clock
 from shared.db.conditions import one_of
 from shared.db.unit_of_work import UnitOfWork
+from shared.events.terms import NO_CAUSE
 from shared.messaging.audit import build_person_entry
 from shared.platform.erasure import register
 from shared.platform.erasure.eraser import DeleteRows

@@ -7,11 +7,11 @@ from typing import Any
 import pytest
 
 from services.people import store
-from services.people.deriver import NO_CAUSE
 from services.people.record_parsing import parse_deletion, parse_fact
 from shared import records
 from shared.db.facts import FactStore
 from shared.errors import DecisionError
+from shared.events.terms import NO_CAUSE
 from tests.service.people.rig import (
     VPD,
     PeopleRig,

@@ -44,7 +44,7 @@ class HrImportDriver(Driver[TotaraSiteSettings]):
     capabilities = _PEOPLE | Capability.HIERARCHIES | Capability.IMPORTS
 
     async def create_writer(self, context: "WriterContext[TotaraSiteSettings]") -> "Channel":
-        from shared.lms.products.totara.writers import create_hr_import_writer
+        from shared.lms.products.totara.hr_import.factory import create_hr_import_writer
 
         storage = context.records.driver_storage(self.name)
         return await create_hr_import_writer(context, storage, has_plugin=PluginDriver.name in context.routing.drivers)
@@ -89,7 +89,7 @@ class CompletionUploadDriver(Driver[TotaraSiteSettings]):
     capabilities = Capability.LEARNING | Capability.MANUAL_UPLOAD
 
     async def create_writer(self, context: "WriterContext[TotaraSiteSettings]") -> "Channel":
-        from shared.lms.products.totara.writers import create_upload_writer
+        from shared.lms.products.totara.completion_upload.factory import create_upload_writer
 
         return await create_upload_writer(context, context.records.driver_storage(self.name))
 

@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 
 from services.console.web.pages.matches import MASK
-from services.outbound.accounts import commands
+from services.outbound.decision_log import list_decisions
 from shared.contracts.accounts import MATCH_REASONS as REASONS
 from tests.service.conftest import Serve
 from tests.service.console.web.rig import ConsoleRig, open_console_rig
@@ -228,5 +228,5 @@ async def test_stubbed_match_has_the_same_shape_as_a_real_one(
         assert match["reason"] in REASONS
         await outbound.commands.decide_match(VPD, FERN.person_id, "link", "a test", candidate["lms_id"])
         async with outbound.work.engine.connect() as connection:
-            (decision,) = await commands.list_decisions(connection, VPD)
+            (decision,) = await list_decisions(connection, VPD)
             assert (decision.keys(), decision["stands"]) == (LINKED.keys(), True)

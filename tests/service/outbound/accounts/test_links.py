@@ -11,9 +11,9 @@ from sqlalchemy import text
 
 from sandbox.lms.operations import Adopt, EnsureAccount, Reactivate, Suspend
 from sandbox.lms.site import SandboxLms
-from services.outbound.accounts import commands, match_store
+from services.outbound.accounts import commands
 from services.outbound.accounts.directory import Directory
-from services.outbound.accounts.match_store import AuditedDecision
+from services.outbound.decision_log import AuditedDecision, list_decisions, record_decision
 from shared import events
 from shared.config.accounts import DirectorySettings
 from shared.errors import DecisionError, DirectoryUnavailableError
@@ -237,7 +237,7 @@ async def test_every_decision_is_kept_with_who_and_why(bench: BenchFactory) -> N
         await outbound.sync_people(FERN)
         await outbound.commands.decide_match(VPD, "9000001", "undo", "it was her twin")
         async with outbound.work.engine.connect() as connection:
-            decisions = await commands.list_decisions(connection, VPD, "9000001")
+            decisions = await list_decisions(connection, VPD, "9000001")
         assert [(item["decision"], item["who"], item["why"]) for item in decisions] == [
             ("undo", "a.nother", "it was her twin"),
             ("link", "rule", "all-agree"),
@@ -253,20 +253,18 @@ async def test_decisions_are_paginated_and_can_be_limited_to_accounts(bench: Ben
         async with outbound.work.engine.begin() as connection:
             for number in range(4):
                 other = AuditedDecision(f"L{number}", "resend", "a.nother", "lost", {})
-                await match_store.record_decision(connection, VPD, other, now)
-                await match_store.record_decision(
-                    connection, VPD, AuditedDecision("9000009", "link", "rule", "all-agree", {}), now
-                )
-            all_decisions = await commands.list_decisions(connection, VPD)
+                await record_decision(connection, VPD, other, now)
+                await record_decision(connection, VPD, AuditedDecision("9000009", "link", "rule", "all-agree", {}), now)
+            all_decisions = await list_decisions(connection, VPD)
             assert [item["number"] for item in all_decisions] == sorted(
                 (item["number"] for item in all_decisions), reverse=True
             )
             links = [item for item in all_decisions if item["decision"] == "link"]
-            assert await commands.list_decisions(connection, VPD, accounts=True) == links
-            first = await commands.list_decisions(connection, VPD, accounts=True, limit=3)
-            rest = await commands.list_decisions(connection, VPD, accounts=True, after=first[-1]["number"])
+            assert await list_decisions(connection, VPD, accounts=True) == links
+            first = await list_decisions(connection, VPD, accounts=True, limit=3)
+            rest = await list_decisions(connection, VPD, accounts=True, after=first[-1]["number"])
             assert (len(first), first + rest) == (3, links)
-            assert await commands.list_decisions(connection, VPD, after=rest[-1]["number"] + 1, limit=1) == rest[-1:]
+            assert await list_decisions(connection, VPD, after=rest[-1]["number"] + 1, limit=1) == rest[-1:]
         assert [(item["subject"], item["stands"]) for item in (*links[:2], links[-1])] == [
             ("9000009", True),
             ("9000009", False),

@@ -7,8 +7,8 @@ import pytest
 from sqlalchemy import text
 
 from services.outbound.accounts import upcoming_store
-from services.outbound.accounts.commands import list_decisions
 from services.outbound.attention import find_issues
+from services.outbound.decision_log import list_decisions
 from shared import events
 from shared.contracts.issues import IssueKind
 from shared.contracts.suspensions import AdvanceApproval, ApprovalRevocation, UpcomingQuery
