@@ -8,11 +8,23 @@ from zoneinfo import ZoneInfo
 import pytest
 
 ZONE = ZoneInfo("Europe/London")
+TABLES = Path(__file__).parent / "cases"
+
+
+def read_table(table):
+    return json.loads((TABLES / f"{table}.json").read_text(encoding="utf-8"), object_pairs_hook=_refuse_repeats)
+
+
+def _refuse_repeats(pairs):
+    names = [name for name, _ in pairs]
+    if repeated := {name for name in names if names.count(name) > 1}:
+        raise ValueError(f"repeated names, of which only the last would be tested: {sorted(repeated)}")
+    return dict(pairs)
 
 
 def for_each_case(table, section):
     """Parametrize a test with a section's cases, with the table's defaults filled in."""
-    sections = json.loads((Path(__file__).parent / "cases" / f"{table}.json").read_text(encoding="utf-8"))
+    sections = read_table(table)
     defaults = sections.get("defaults", {})
     cases = [defaults.get("case", {}) | case for case in sections[section].values()]
     for case in cases:

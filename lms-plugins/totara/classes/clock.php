@@ -17,7 +17,7 @@ final class clock {
      * Returns the first second of a day in the site's time zone, or 0 if the text is not a valid date.
      */
     public static function midnight(string $day): int {
-        if (!preg_match('/^(\d{4})-(\d{2})-(\d{2})$/', $day, $part) || !checkdate($part[2], $part[3], $part[1])) {
+        if (!preg_match('/^(\d{4})-(\d{2})-(\d{2})$/D', $day, $part) || !checkdate($part[2], $part[3], $part[1])) {
             return 0;
         }
         return (new \DateTime($day, self::zone()))->getTimestamp();
