@@ -49,9 +49,9 @@ def status(
 ) -> None:
     """Show the current status and what needs attention, without changing anything.
 
-    For a folder, prints the report of `once`. For a URL, lists the issues of all services; the exit code is 1 if any
-    needs attention or a service does not respond. A URL without --trust needs the shared token, and also lists trusts
-    that are not served and the installation's own issues.
+    For a folder, prints the report of the last `once`, without files that have arrived since. For a URL, lists the
+    issues of all services; the exit code is 1 if any needs attention or a service does not respond. A URL without
+    --trust needs the shared token, and also lists trusts that are not served and the installation's own issues.
     """
     from esrbridge.targets.address import is_url
 

@@ -179,7 +179,10 @@ def run_command(folder: Path, now: datetime, command: str, *options: object, cod
     environment = {"ESRBRIDGE_NOW": now.astimezone(LONDON).strftime("%Y-%m-%dT%H:%M")}
     result = run_cli(*command.split(), folder, *options, code=code, env=environment)
     assert result.exit_code < 2, result.output
-    return json.loads(result.stdout)
+    try:
+        return json.loads(result.stdout)
+    except json.JSONDecodeError:
+        raise AssertionError(f"`{command}` printed no JSON. Does it need --json?\n{result.output}") from None
 
 
 def account(person: str) -> str:

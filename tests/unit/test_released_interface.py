@@ -18,7 +18,8 @@ def interface():
 
 @pytest.mark.parametrize("release", list_releases("interface.json"))
 def test_interface_still_contains_that_of_a_release(release, interface):
-    assert find_breaks(json.loads(read_recording(release, "interface.json")), interface) == []
+    breaks = find_breaks(json.loads(read_recording(release, "interface.json")), interface)
+    assert not breaks, "\n".join(breaks)
 
 
 def build_object(*required, **properties):
