@@ -13,7 +13,7 @@ PYTHON := $(RUN)/python
 PYTEST = deploy/local/with-rabbitmq $(PYTHON) -m pytest -n $(WORKERS)
 SOAK := $(RUN)/python -m pytest --timeout 0
 
-.PHONY: help install demo demo-console drill browser test test-system test-release test-rabbitmq-installed coverage test-fast rabbitmq-4 e2e lint types check format docs openapi sbom wheel plugins up bench bench-release bench-national bench-nation bench-week bench-search bench-learning bench-reconcile bench-plan bench-matching crash-points fuzz histories tenants five-years month cluster replicas million big-file faulty-files clean
+.PHONY: help install demo demo-console drill browser test test-system test-release test-rabbitmq-installed coverage .coverage-report test-fast rabbitmq-4 e2e lint types check format docs openapi sbom wheel plugins up bench bench-release bench-national bench-nation bench-week bench-search bench-learning bench-reconcile bench-plan bench-matching crash-points fuzz histories tenants five-years month cluster replicas million big-file faulty-files clean
 
 help: ## list the targets
 	@grep -hE '^[a-z0-9-]+:.*## ' $(MAKEFILE_LIST) | awk -F ':.*## ' '{printf "  make %-15s %s\n", $$1, $$2}'
@@ -52,10 +52,13 @@ test-rabbitmq-installed: .venv/.ready ## run the broker conformance suite on the
 	@deploy/local/need-rabbitmq
 	@$(RUN)/python -m pytest tests/integration/messaging/test_conformance.py
 
-# ARGS may select tests of one tier only; pytest's exit code 5 means that a tier had none.
+# ARGS may select tests of one tier only; pytest's exit code 5 means that a tier had none. A failed test still gives a report.
 coverage: .venv/.ready ## measure line and branch coverage of `make test`; with TIERS="test test-system", of both
 	@$(RUN)/coverage erase
-	@$(MAKE) --no-print-directory $(TIERS) PYTHON="$(RUN)/coverage run" ON_FAILURE='|| [ $$$$? = 5 ]'
+	@$(MAKE) --no-print-directory --keep-going $(TIERS) PYTHON="$(RUN)/coverage run" ON_FAILURE='|| [ $$$$? = 5 ]'; \
+		status=$$?; $(MAKE) --no-print-directory .coverage-report && exit $$status
+
+.coverage-report:
 	@$(RUN)/coverage combine --quiet
 	@$(RUN)/coverage html --directory .cache/coverage/html
 	@$(RUN)/coverage json -o - | $(RUN)/python -c 'import json, sys; \
