@@ -9,7 +9,7 @@ from typing import Any
 import pytest
 from sqlalchemy import text
 
-from services.outbound.accounts import commands as people_desk
+from services.outbound.decision_log import list_decisions
 from services.outbound.schema import METADATA
 from shared import events
 from shared.errors import DecisionError
@@ -34,7 +34,7 @@ async def bench(database: str, passwords: Mapping[str, str], tmp_path: Path) -> 
 
 async def last_decision(bench: CompletionBench) -> dict[str, Any]:
     async with bench.work.engine.connect() as connection:
-        return (await people_desk.list_decisions(connection, VPD))[0]
+        return (await list_decisions(connection, VPD))[0]
 
 
 async def test_resend_by_reference_is_recorded_with_who_and_why(
