@@ -258,6 +258,8 @@ class AccountSync:
                     updates.append(self._add_login_messages(accepted, row, step, can_send=can_send))
                 elif taken_values.can_replace(row, result.code):
                     updates.append(replace(self._build_result(row, None, done=False), refused=result.code))
+                elif _may_be_given_up(row, result):
+                    updates.append(self._handle_refused(uow, row, step, result, day + timedelta(days=1)))
                 elif row.person_id not in referred:
                     look_on = self._next_check_day(row, names.get(row.person_id, ""), day)
                     updates.append(self._handle_refused(uow, row, step, result, look_on))
@@ -292,6 +294,7 @@ class AccountSync:
             (row, step, result)
             for (row, step), result in zip(members, results, strict=True)
             if result.status == "rejected" and result.code in CONFLICT_REASONS and not step.is_temporary
+            if not _may_be_given_up(row, result)
         ]
         new = [(row, step.account, result) for row, step, result in conflicts if step.operation == "ensure_account"]
         referred = await self._linker.refer_conflicts(new) if new else set()
@@ -351,6 +354,14 @@ class AccountSync:
         return AccountResult(
             row.person_id, row.revision, created, refused=code, look_on=look_on, released=is_suspension
         )
+
+
+def _may_be_given_up(row: AccountRow, result: OperationResult) -> bool:
+    """Whether a new account's address may still be on an account that the person shared, so it is worth one retry.
+
+    If that account is another trust's, it gives the address up in that trust's pass, which may come after this one.
+    """
+    return row.has_been_grouped and row.seen is None and result.code == "email-taken" and row.refused != result.code
 
 
 def _publish_change(uow: UnitOfWork, vpd: str, row: AccountRow, step: AccountStep) -> None:

@@ -1,6 +1,7 @@
 """A trust cannot link an account of another trust on the same simulated Totara or Moodle site."""
 
 from contextlib import asynccontextmanager
+from datetime import timedelta
 from functools import partial
 
 import pytest
@@ -149,3 +150,33 @@ async def test_operator_is_refused_at_once_even_if_the_driver_cannot_see_the_lin
         with pytest.raises(DecisionError, match=r"belongs to trust 991.*'shared-site'.*'esrbridge people same'"):
             await check([MatchDecision("5", "link", str(linked))])
         await check([MatchDecision("5", "link", str(shared.site.add_account("nobodys")))])
+
+
+@pytest.mark.parametrize("is_given_up", [True, False])
+async def test_address_left_on_the_shared_account_is_tried_again_before_anyone_is_asked(open_shared_site, is_given_up):
+    async with open_shared_site("totara-plugin", "totara-plugin") as (shared, (kept, _)):
+
+        async def send_link(state, revision):
+            to_other, to_owner = (events.RecordLink(*key, "shared-site", state) for key in ((OTHER, "5"), (OWNER, "1")))
+            left = {"last_name": "Mockford", "termination_date": "2026-01-31", "revision": revision}
+            await shared.send(OWNER, make_person("1", "leaver", links=(to_other,), **left))
+            await shared.send(OTHER, make_person("5", last_name="Mockford", links=(to_owner,), revision=revision))
+
+        await send_link("active", 2)
+        await shared.sync()
+        assert shared.site.account(kept).email == "p5@trust.example"
+
+        await send_link("ended", 3)
+        owner = shared.reconciler.trusts.pop(OWNER)  # so that the other trust is first
+        await shared.sync()
+        if is_given_up:
+            shared.reconciler.trusts[OWNER] = owner
+            await shared.sync()
+        shared.work.clock.set(NOON + timedelta(days=1))
+        await shared.sync()
+        shared.reconciler.trusts[OWNER] = owner
+
+        own = shared.site.account(f"{OTHER}-5")
+        async with shared.work.engine.connect() as connection:
+            reasons = [question["reason"] for question in await list_open_matches(connection, OTHER, reveal=False)]
+        assert (own and own.email, reasons) == (("p5@trust.example", []) if is_given_up else (None, ["email-taken"]))
