@@ -247,11 +247,26 @@ class Channel(Protocol):
 
 
 @dataclass(frozen=True, slots=True)
+class SiteProblem:
+    """Something in the LMS that needs attention but, unlike a ``Finding``, does not stop the bridge from writing.
+
+    ``sentence`` says what is wrong and what to do, and names no person.
+    """
+
+    code: str
+    sentence: str
+    certification: str = ""
+    """The idnumber of the certification concerned, if any. The problem then counts only while that is mapped."""
+    count: int = 1
+
+
+@dataclass(frozen=True, slots=True)
 class PluginDescription:
-    """The installed plugin's version and, if it is older than this release's, what it cannot do."""
+    """The installed plugin's version, what it cannot do if it is older than this release's, and the site's health."""
 
     version: str
     limits: str = ""
+    problems: Sequence[SiteProblem] = ()
 
 
 @runtime_checkable
@@ -259,7 +274,7 @@ class PluginDescriber(Protocol):
     """A driver that works through a plugin in the LMS."""
 
     async def describe_plugin(self) -> PluginDescription:
-        """Ask the plugin for its version."""
+        """Ask the plugin for its version and the site's health."""
         ...
 
 
