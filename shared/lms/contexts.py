@@ -57,6 +57,8 @@ class WriterContext(Generic[SettingsT]):
     """Raises ConfigurationError immediately if the file is unreadable."""
     transport: httpx2.AsyncBaseTransport | None
     """Applies the site's rate limit across all of the trust's writers. None if ``lms.url`` is not set."""
+    syncs_jobs: bool = False
+    """Whether the trust has job assignments written, which a driver may need more rights for."""
 
 
 @dataclass(frozen=True, slots=True)

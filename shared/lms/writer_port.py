@@ -185,7 +185,10 @@ class ObservedTraining:
     origin: Literal["bridge", "lms", ""] = ""
     """Who wrote it; empty if the LMS cannot tell."""
     is_removed: bool = False
-    """Whether a person removed or re-dated it. A record that is missing without this marker was lost."""
+    """Whether a person removed or re-dated it. A record that is missing without this marker was lost.
+
+    A marker without a day says that the person's data in that certification was purged for data protection.
+    """
     replaces: str = ""
     """The day that it had before a person edited it."""
 

@@ -56,6 +56,7 @@ async def create_drivers(trust: TrustConfig, files: Path, clock: Clock, records:
         records=records,
         open_secret=partial(_open_checked_secret, trust.vpd),
         transport=transport,
+        syncs_jobs=trust.syncs_jobs,
     )
     # Settings validation has already checked that each driver supports its assigned role.
     writers: dict[str, Any] = {name: await get_driver(name).create_writer(context) for name in sorted(lms.drivers)}
