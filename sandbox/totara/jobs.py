@@ -11,12 +11,13 @@ from sandbox.totara.state import TotaraSettings
 from sandbox.totara.users import resolve_user
 from shared.common.json_types import Json
 
+CAPABILITY: Final = "totara/hierarchy:assignuserposition"
 NO_JOB: Final = "Job assignment does not exist or you do not have permission to manage it."
 
 
 def create_job(db: sqlite3.Connection, settings: TotaraSettings, values: Json) -> Json:
     """Create a job assignment. Raises RefusedError if the request is not allowed or is invalid."""
-    if not settings.jobs_allowed:
+    if CAPABILITY not in settings.capabilities:
         raise RefusedError("No permission to create job assignments for this user.")
     user = resolve_user(db, settings, values.get("user"))
     if state.find(db, "job", userid=user["id"], idnumber=values["idnumber"]):
@@ -58,7 +59,7 @@ def find_job(db: sqlite3.Connection, settings: TotaraSettings, target: Json | No
             criteria[name] = (target or {})[name]
     if (target or {}).get("user"):
         criteria["userid"] = resolve_user(db, settings, (target or {})["user"])["id"]
-    rows = state.find(db, "job", **criteria) if criteria and settings.jobs_allowed else []
+    rows = state.find(db, "job", **criteria) if criteria and CAPABILITY in settings.capabilities else []
     if len(rows) != 1:
         raise RefusedError(NO_JOB)
     return rows[0]

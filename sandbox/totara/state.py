@@ -57,6 +57,13 @@ AUTHS: Final = {"manual": True, "approved": True, "connect": True, "oauth2": Fal
 
 PASSWORD_SUBJECT: Final = "New user account"  # noqa: S105 - the subject of an e-mail
 
+CAPABILITIES: Final = frozenset({
+    "local/esrbridge:exchange", "totara/evidence:manageanyevidenceonothers", "moodle/user:create", "moodle/user:update",
+    "moodle/user:managelogin", "moodle/user:viewdetails", "moodle/user:viewalldetails", "moodle/user:viewhiddendetails",
+    "moodle/site:viewfullnames", "totara/hierarchy:assignuserposition",
+})  # fmt: skip
+"""The capabilities that the simulated site checks."""
+
 Row = Mapping[str, Any]
 
 
@@ -70,9 +77,14 @@ class TotaraSettings:
     service_suspended: bool = False
     service_zone: str = "Europe/Paris"
     """The service account's time zone. A zone ahead of UTC prevents profile dates from shifting by a day."""
-    users_hidden: bool = False
-    """The service account may not view other users: lists contain only itself, without an error."""
-    jobs_allowed: bool = True
+    capabilities: frozenset[str] = CAPABILITIES
+    """Those of the service account."""
+    hides_suspension: bool = False
+    """Whether ``suspended`` is one of the site's hidden user fields."""
+    cron_stopped: bool = False
+    """Cron counts as running otherwise, however far the clock moves between a test's calls to it."""
+    disabled_tasks: frozenset[str] = frozenset()
+    """The class names of scheduled tasks."""
     error_level: Literal["none", "normal", "developer"] = "normal"
     emails_shown: bool = False
     points_per_minute: int = 250_000
@@ -80,10 +92,9 @@ class TotaraSettings:
     shortened_output: frozenset[str] = frozenset()
     """User fields that this version of the site does not support. They are omitted from responses."""
     plugin: bool = True
-    """Whether the ESR Bridge plugin is installed. ``plugin_refused`` denies the service account access to it."""
-    plugin_refused: bool = False
-    plugin_protocol: Literal[1, 2, 3] = 3
-    """Protocol 1 has no edits, removals or listings, and protocol 2 has no links."""
+    """Whether the ESR Bridge plugin is installed."""
+    plugin_protocol: Literal[1, 2, 3, 4] = 4
+    """Protocol 1 has no edits, removals or listings, 2 has no links, and 3 no report on the site's health."""
     out: bool = False
     gateway_responses: tuple[tuple[int, dict[str, str]], ...] = ()
     """Queued (status, headers) responses that a simulated gateway returns for the next API requests."""

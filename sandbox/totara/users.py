@@ -37,7 +37,7 @@ def list_users(db: sqlite3.Connection, settings: TotaraSettings, query: Json | N
     visible = db.execute(
         f"select * from user where deleted = 0 and (? = 0 or username = 'apiservice') "  # noqa: S608 - checked above
         f"order by {column} {'desc' if descending else 'asc'}",
-        (int(settings.users_hidden),),
+        (int("moodle/user:viewalldetails" not in settings.capabilities),),
     ).fetchall()
     remaining = visible
     if pagination.get("cursor"):
@@ -52,7 +52,7 @@ def list_users(db: sqlite3.Connection, settings: TotaraSettings, query: Json | N
 
 
 def serialise_user(db: sqlite3.Connection, settings: TotaraSettings, row: sqlite3.Row) -> Json:
-    """Serialise a user for a response. E-mail addresses are hidden by default."""
+    """Serialise a user for a response. A field that the service account may not see is null."""
     kinds = {name: item["datatype"] for name, item in state.get_field_definitions(db).items()}
     user: Json = {name: row[name] for name in ("idnumber", "username", "firstname", "lastname", "middlename")}
     user |= {"id": str(row["id"]), "fullname": f"{row['firstname']} {row['lastname']}"}
@@ -63,20 +63,29 @@ def serialise_user(db: sqlite3.Connection, settings: TotaraSettings, row: sqlite
         for name, data in state.get_profile_fields(db, row["id"]).items()
     ]
     user["job_assignments"] = [dict(job) | {"id": str(job["id"])} for job in state.find(db, "job", userid=row["id"])]
-    return user
+    hidden = {
+        "moodle/site:viewfullnames": ("firstname", "lastname"),
+        "moodle/user:viewalldetails": ("idnumber", "username", "middlename"),
+        "moodle/user:viewhiddendetails": ("suspended",) if settings.hides_suspension else (),
+    }
+    missing = hidden.keys() - settings.capabilities if row["username"] != "apiservice" else ()
+    return user | {name: None for capability in missing for name in hidden[capability]}
 
 
 def resolve_user(db: sqlite3.Connection, settings: TotaraSettings, reference: Json | None) -> sqlite3.Row:
     """Return the one user that a reference matches on all its fields. Every failure has the same message."""
     filters = {name: value for name, value in (reference or {}).items() if value not in (None, "")}
     matches = state.find(db, "user", deleted=0, **filters) if filters else []
-    if len(matches) != 1 or (settings.users_hidden and matches[0]["username"] != "apiservice"):
+    may_view = "moodle/user:viewdetails" in settings.capabilities
+    if len(matches) != 1 or not (may_view or matches[0]["username"] == "apiservice"):
         raise RefusedError(USER_NOT_FOUND)
     return matches[0]
 
 
 def create_user(db: sqlite3.Connection, settings: TotaraSettings, values: Json, now: int) -> sqlite3.Row:
     """Create a user. Raises RefusedError if the values are invalid."""
+    if "moodle/user:create" not in settings.capabilities:
+        raise RefusedError("You do not have capabilities to create a user.")
     if values.get("password") and values.get("generate_password"):
         raise RefusedError("You cannot set password and generate password at the same time.")
     if not values.get("password") and not values.get("generate_password"):
@@ -95,6 +104,10 @@ def create_user(db: sqlite3.Connection, settings: TotaraSettings, values: Json, 
 def update_user(db: sqlite3.Connection, settings: TotaraSettings, target: Json, values: Json, now: int) -> sqlite3.Row:
     """Update a user, or raise RefusedError. Null values are left unchanged."""
     row = resolve_user(db, settings, target)
+    if "moodle/user:update" not in settings.capabilities:
+        raise RefusedError("You do not have capabilities to update a user.")
+    if values.get("suspended") is not None and "moodle/user:managelogin" not in settings.capabilities:
+        raise RefusedError("You do not have capabilities to suspend a user.")
     if values.get("suspended") and row["username"] == "apiservice":
         raise RefusedError("A service account user is not allowed to suspend itself when making a request.")
     _validate(db, values, row["id"])

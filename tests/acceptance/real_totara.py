@@ -56,6 +56,7 @@ class RealSite(RealProduct, Site):
         self.lms_settings = build_lms_settings(variables["URL"], variables["CLIENT_ID"], variables["SECRET_FILE"])
         self._server = variables["SERVER"]
         RealProduct.__init__(self, variables["DATABASE_URL"], MAIL_VARIABLE)
+        self.act("set_last_cron", days_ago=0)  # a test site has no cron, because stories run its tasks
         Site.__init__(self)
 
     def act(self, action: str, *, days_ahead: int = 0, **values: Any) -> str:
@@ -133,6 +134,27 @@ class RealSite(RealProduct, Site):
 
     def unassign(self, idnumber, certification):
         self.act("unassign", user=idnumber, certification=certification)
+
+    def purge(self, idnumber, certification=""):
+        self.act("purge", user=idnumber, certification=certification or None)
+
+    def extend(self, idnumber, certification, day):
+        self.act("extend", user=idnumber, certification=certification, time=to_timestamp(day))
+
+    def grant(self, capabilities):
+        self.act("grant", capabilities=list(capabilities))
+
+    def forget_origins(self):
+        self.act("forget_origins")
+
+    def stop_cron(self):
+        self.act("set_last_cron", days_ago=2)
+
+    def disable_task(self, class_name):
+        self.act("disable_task", name=class_name)
+
+    def set_window(self, certification, period):
+        self.act("set_window", certification=certification, period=period)
 
     def run_cron(self, days_ahead=0):
         self.act("run_cron", days_ahead=days_ahead)

@@ -120,6 +120,28 @@ class SimulatedSite(Site):
     def unassign(self, idnumber, certification):
         self.totara.unassign(self._username(idnumber), certification)
 
+    def purge(self, idnumber, certification=""):
+        self.totara.purge(self._username(idnumber), certification)
+
+    def extend(self, idnumber, certification, day):
+        self.totara.extend(self._username(idnumber), certification, to_timestamp(day))
+
+    def grant(self, capabilities):
+        self.totara.settings.capabilities = frozenset(capabilities)
+
+    def forget_origins(self):
+        self.totara.plugin.reinstall()
+
+    def stop_cron(self):
+        self.totara.settings.cron_stopped = True
+
+    def disable_task(self, class_name):
+        self.totara.settings.disabled_tasks |= {class_name}
+
+    def set_window(self, certification, period):
+        with self._transaction() as db:
+            db.execute("update certif set window = ? where idnumber = ?", (period, certification))
+
     def run_cron(self, days_ahead=0):
         self.totara.cron(int(self._clock.now().timestamp()) + days_ahead * 86_400)
 

@@ -3,7 +3,7 @@
 import csv
 import tempfile
 from abc import ABC, abstractmethod
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, field
 from datetime import UTC, date, datetime, time
 from pathlib import Path
@@ -217,6 +217,33 @@ class Site(ABC):
 
     @abstractmethod
     def unassign(self, idnumber: Person, certification: str) -> None: ...
+
+    @abstractmethod
+    def purge(self, idnumber: Person, certification: str = "") -> None:
+        """Purge a person's certification data for data protection, in one certification or in all."""
+
+    @abstractmethod
+    def extend(self, idnumber: Person, certification: str, day: date) -> None:
+        """Grant a certified person an extension until ``day``."""
+
+    @abstractmethod
+    def grant(self, capabilities: Collection[str]) -> None:
+        """Give the service account's role exactly these capabilities."""
+
+    @abstractmethod
+    def forget_origins(self) -> None:
+        """Leave the plugin as it is when it has just been installed on a site with these completions."""
+
+    @abstractmethod
+    def stop_cron(self) -> None:
+        """Make it two days since cron last ran."""
+
+    @abstractmethod
+    def disable_task(self, class_name: str) -> None: ...
+
+    @abstractmethod
+    def set_window(self, certification: str, period: str) -> None:
+        """Change the length of a certification's renewal window."""
 
     @abstractmethod
     def run_cron(self, days_ahead: int = 0) -> None:

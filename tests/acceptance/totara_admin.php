@@ -155,6 +155,63 @@ final class admin_actions {
         (new program($this->program->id))->update_learner_assignments(true);
     }
 
+    public function purge() {
+        global $DB, $USER;
+        $times = ['timecreated' => time(), 'timechanged' => time()];
+        $typeid = $DB->insert_record('totara_userdata_purge_type', $times + ['fullname' => 'Training', 'idnumber' => uniqid(),
+            'userstatus' => (new \totara_userdata\userdata\target_user($this->user))->status, 'usercreated' => $USER->id,
+            'description' => '', 'allowmanual' => 1, 'allowdeleted' => 0, 'allowsuspended' => 0]);
+        $DB->insert_record('totara_userdata_purge_type_item', $times + ['purgetypeid' => $typeid, 'purgedata' => 1,
+            'component' => 'totara_certification', 'name' => 'assignment_completion']);
+        $context = $this->program ? context_program::instance($this->program->id) : context_system::instance();
+        $purgeid = \totara_userdata\userdata\manager::create_purge($this->user->id, $context->id, $typeid, 'manual');
+        $result = \totara_userdata\userdata\manager::execute_purge($purgeid);
+        self::check($result == \totara_userdata\userdata\item::RESULT_STATUS_SUCCESS);
+        sleep(1); // Totara stores whole seconds, so what a story does next would seem to precede the purge.
+    }
+
+    /** Makes the change that prog_process_extensions() makes when a manager grants a request. */
+    public function extend() {
+        [$current, $progress] = certif_load_completion($this->program->id, $this->user->id);
+        $current->timeexpires = $progress->timedue = $this->input['time'];
+        self::check(certif_write_completion($current, $progress, 'Due date extension granted'));
+    }
+
+    public function grant() {
+        global $DB;
+        $context = context_system::instance();
+        $userid = $DB->get_field('totara_api_client', 'user_id', [], MUST_EXIST);
+        role_unassign_all(['userid' => $userid]);
+        $roleid = create_role('Granted', uniqid('granted'), '');
+        foreach ($this->input['capabilities'] as $capability) {
+            self::check((bool) get_capability_info($capability));
+            assign_capability($capability, CAP_ALLOW, $roleid, $context->id);
+        }
+        role_assign($roleid, $userid, $context->id);
+    }
+
+    public function forget_origins() {
+        global $DB;
+        $DB->delete_records(\local_esrbridge\days::TABLE);
+        \local_esrbridge\days::record_existing();
+    }
+
+    public function set_last_cron() {
+        global $DB;
+        $DB->set_field('task_scheduled', 'lastruntime', time() - $this->input['days_ago'] * DAYSECS);
+    }
+
+    public function disable_task() {
+        $task = \core\task\manager::get_scheduled_task($this->input['name']);
+        $task->set_disabled(true);
+        \core\task\manager::configure_scheduled_task($task);
+    }
+
+    public function set_window() {
+        global $DB;
+        $DB->set_field('certif', 'windowperiod', $this->input['period'], ['id' => $this->terms->id]);
+    }
+
     public function run_cron() {
         (new \totara_certification\task\update_certification_task())->execute();
     }

@@ -81,7 +81,8 @@ final class comparison {
         global $DB;
         [$in, $params] = $DB->get_in_or_equal(array_keys($users));
         $columns = 'id, userid, certifid, status, renewalstatus, COALESCE(timecompleted, 0) AS timecompleted,
-                    COALESCE(timeexpires, 0) AS timeexpires, COALESCE(timewindowopens, 0) AS timewindowopens';
+                    COALESCE(timeexpires, 0) AS timeexpires, COALESCE(timewindowopens, 0) AS timewindowopens,
+                    COALESCE(baselinetimeexpires, 0) AS baselinetimeexpires';
         $sql = "SELECT $columns, 1 AS iscurrent FROM {certif_completion} WHERE userid $in
                  UNION ALL
                 SELECT $columns, 0 AS iscurrent FROM {certif_completion_history} WHERE userid $in AND timecompleted > 0
@@ -101,10 +102,11 @@ final class comparison {
     private static function update_days(array $stored, array $records, array $changes, array $users, array $programs): array {
         $days = [];
         $hasremovals = false;
+        $purges = purges::load_times(array_keys($users)); // After the records, so that a purge under way is seen.
         foreach ($users as $userid => $user) {
             $certifications = $user->deleted ? [] : ($stored[$userid] ?? []) + ($records[$userid] ?? []);
             foreach (array_intersect_key($programs, $certifications) as $certifid => $program) {
-                $tracker = new days($userid, $program, $stored[$userid][$certifid] ?? []);
+                $tracker = new days($userid, $program, $stored[$userid][$certifid] ?? [], $purges[$userid][$certifid] ?? 0);
                 $days[$userid][$certifid] = $tracker->update($records[$userid][$certifid] ?? [],
                     $changes[$userid][$certifid][0] ?? null);
                 $hasremovals = $hasremovals || $tracker->hasremovals;

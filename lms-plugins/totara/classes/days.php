@@ -39,34 +39,54 @@ final class days {
 
     private $userid;
     private $program;
+    private $timepurged;
     private $stored = [];
 
     /**
      * Stores the site's completions with an unknown origin, because an earlier installation may have written them.
+     *
+     * @param bool $werereported whether an earlier version has reported their expiry dates, including extensions
      */
-    public static function record_existing(): void {
+    public static function record_existing(bool $werereported = false): void {
         global $DB;
+        $expiry = $werereported ? 'timeexpires'
+            : 'CASE WHEN baselinetimeexpires BETWEEN 1 AND timeexpires THEN baselinetimeexpires ELSE timeexpires END';
         $now = clock::milliseconds();
         $DB->execute("INSERT INTO {local_esrbridge_day}
                              (userid, certifid, timecompleted, timeexpires, currentid, historyid, windowopen, state, noticedms)
                       SELECT userid, certifid, timecompleted, COALESCE(MAX(timeexpires), 0), MAX(currentid), MAX(historyid),
                              MAX(windowopen), 'present', $now
-                        FROM (SELECT userid, certifid, timecompleted, timeexpires, id AS currentid, 0 AS historyid,
+                        FROM (SELECT userid, certifid, timecompleted, $expiry AS timeexpires, id AS currentid, 0 AS historyid,
                                      CASE WHEN renewalstatus = 1 THEN 1 ELSE 0 END AS windowopen
                                 FROM {certif_completion}
                                UNION ALL
-                              SELECT userid, certifid, timecompleted, timeexpires, 0, id, 0
+                              SELECT userid, certifid, timecompleted, $expiry, 0, id, 0
                                 FROM {certif_completion_history}) completions
                        WHERE timecompleted > 0
                     GROUP BY userid, certifid, timecompleted");
     }
 
     /**
+     * Returns a row's expiry without any extension, which gives time to retrain and does not prolong the training.
+     *
+     * Versions before 4.0 stored and reported extensions. Those stay, so that an upgrade changes nothing in ESR.
+     *
+     * @param \stdClass $row timeexpires and baselinetimeexpires
+     * @param \stdClass|null $day the row's stored day
+     */
+    public static function calculate_expiry(\stdClass $row, ?\stdClass $day): int {
+        $reported = $day && $day->state === self::PRESENT ? $day->timeexpires : 0;
+        return (int) min($row->timeexpires, max($row->baselinetimeexpires ?: $row->timeexpires, $reported));
+    }
+
+    /**
      * @param int $userid
      * @param \stdClass $program id and certifid
      * @param \stdClass[] $rows the stored days
+     * @param int $timepurged when the user's data in this certification was last purged, or 0
      */
-    public function __construct(int $userid, \stdClass $program, array $rows) {
+    public function __construct(int $userid, \stdClass $program, array $rows, int $timepurged) {
+        $this->timepurged = $timepurged;
         $this->userid = $userid;
         $this->program = $program;
         foreach ($rows as $row) {
@@ -85,7 +105,7 @@ final class days {
      * @return \stdClass[] by day
      */
     public function update(array $records, ?\stdClass $change): array {
-        $observed = self::observe($records);
+        $observed = $this->observe($records);
         $days = $added = [];
         foreach ($observed as $day => $values) {
             $old = $this->stored[$day] ?? null;
@@ -101,6 +121,9 @@ final class days {
         }
         $missing = [];
         foreach (array_diff_key($this->stored, $observed) as $day => $old) {
+            if ($this->was_purged($old)) {
+                continue;
+            }
             $days[$day] = $row = clone $old;
             if ($old->state === self::PRESENT) {
                 $row->state = $change && $change->day === $day ? self::WITHDRAWN : self::REMOVED;
@@ -114,7 +137,7 @@ final class days {
             if (isset($edits[$day])) {
                 $edits[$day]->origin = $old->origin;
                 $edits[$day]->timereplaced = $old->timecompleted;
-            } else if ($records ? self::has_lapsed($old, end($records)) : $this->was_purged($old)) {
+            } else if ($records && self::has_lapsed($old, end($records))) {
                 unset($days[$day]);
             }
         }
@@ -129,14 +152,14 @@ final class days {
     /**
      * Merges the rows of each day. The dates of the last row count.
      */
-    private static function observe(array $records): array {
+    private function observe(array $records): array {
         $days = [];
         foreach ($records as $row) {
             if ($row->timecompleted > 0) {
                 $day = clock::day($row->timecompleted);
                 $days[$day] = [
                     'timecompleted' => $row->timecompleted,
-                    'timeexpires' => $row->timeexpires,
+                    'timeexpires' => self::calculate_expiry($row, $this->stored[$day] ?? null),
                     'currentid' => $row->iscurrent ? $row->id : 0,
                     'historyid' => $row->iscurrent ? $days[$day]['historyid'] ?? 0 : $row->id,
                     'windowopen' => (int) ($row->iscurrent && $row->renewalstatus == self::RENEWAL_DUE),
@@ -203,14 +226,9 @@ final class days {
     }
 
     /**
-     * Returns whether the user's certification data was purged for data protection, which does not undo the training.
+     * Returns whether a missing day was purged for data protection, which does not undo the training.
      */
     private function was_purged(\stdClass $old): bool {
-        global $DB;
-        $sql = "SELECT 1
-                  FROM {totara_userdata_purge} p
-                  JOIN {totara_userdata_purge_item} i ON i.purgeid = p.id AND i.component = 'totara_certification'
-                 WHERE p.userid = ? AND i.timestarted >= ?";
-        return $DB->record_exists_sql($sql, [$this->userid, intdiv($old->noticedms, 1000)]);
+        return $old->state === self::PRESENT && $this->timepurged && $this->timepurged >= intdiv($old->noticedms, 1000);
     }
 }

@@ -75,6 +75,11 @@ final class listing {
                 }
             }
         }
+        foreach (purges::load_times(array_keys($users)) as $userid => $times) {
+            foreach (array_intersect_key($idnumbers, $times) as $idnumber) {
+                $records[] = [$users[$userid]->personkey, 'certification', $idnumber, '', '', '', true, ''];
+            }
+        }
         return $records;
     }
 

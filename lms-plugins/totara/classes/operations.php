@@ -11,7 +11,7 @@ defined('MOODLE_INTERNAL') || die();
 final class operations {
 
     /** The version of the requests and responses. The bridge rejects a version older than it needs. */
-    const PROTOCOL = 3;
+    const PROTOCOL = 4;
 
     const CAPABILITY = 'local/esrbridge:exchange';
 
@@ -21,6 +21,7 @@ final class operations {
 
     const ALL = [
         'site' => [site::class, 'describe'],
+        'health' => [health::class, 'check'],
         'certifications' => [certifications::class, 'all'],
         'accounts' => [accounts::class, 'find'],
         'account_list' => [listing::class, 'list_accounts'],

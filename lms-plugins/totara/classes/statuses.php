@@ -107,7 +107,7 @@ final class statuses {
             yield [
                 'status' => $row->iscurrent ? self::name_status($row) : 'history',
                 'timecompleted' => $row->timecompleted,
-                'timeexpires' => $row->timeexpires,
+                'timeexpires' => days::calculate_expiry($row, $day),
                 'timewindowopens' => $row->iscurrent ? $row->timewindowopens : 0,
                 'origin' => $day->origin ?? null,
                 'timereplaced' => $day->timereplaced ?? 0,

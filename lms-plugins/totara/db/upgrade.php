@@ -25,7 +25,7 @@ function xmldb_local_esrbridge_upgrade($oldversion) {
             }
         }
         $DB->delete_records('local_esrbridge_day'); // An interrupted upgrade may have filled it.
-        \local_esrbridge\days::record_existing();
+        \local_esrbridge\days::record_existing(true);
         upgrade_plugin_savepoint(true, 2026122600, 'local', 'esrbridge');
     }
 

@@ -62,6 +62,12 @@ class TotaraCertifications(TotaraSite):
         with database.transaction(self._path) as db:
             certs.unassign(db, *self._key(db, username, certification), self._now())
 
+    def purge(self, username: str, certification: str = "") -> None:
+        """Purge a user's certification data for data protection, in one certification or in all."""
+        with database.transaction(self._path) as db:
+            for row in state.find(db, "certif", **({"idnumber": certification} if certification else {})):
+                certs.purge(db, *self._key(db, username, row["idnumber"]), self._now())
+
     def extend(self, username: str, certification: str, expires: int) -> None:
         """Extend the expiry and the programme's due date, leaving the baseline unchanged."""
         self._edit(username, certification, expires=expires, due=expires)

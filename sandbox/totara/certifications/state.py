@@ -1,6 +1,7 @@
 """The sandbox Totara's certification storage: records, programme records, history, uploads and events."""
 
 import sqlite3
+import time
 from dataclasses import dataclass
 from typing import Any, Final
 from zoneinfo import ZoneInfo
@@ -55,6 +56,8 @@ WINDOW_OPEN: Final = "window open"
 EXPIRED: Final = "expired"
 
 COMPLETED_EVENT: Final = "program_completed"
+PURGE_EVENT: Final = "data_purged"
+"""The record of a purge of a user's data in one certification."""
 EDIT_EVENT: Final = "completion_edited"
 """The completion editor's log entry. Its text is the row's old and new time of completion; 0 means none."""
 
@@ -188,3 +191,11 @@ def unassign(db: sqlite3.Connection, userid: int, certifid: int, now: int) -> No
         state.insert(db, "certif_history", row | {"unassigned": 1})
     for table in ("certif_assignment", "certif_completion", "prog_completion"):
         db.execute(f"delete from {table} where userid = ? and certifid = ?", (userid, certifid))  # noqa: S608
+
+
+def purge(db: sqlite3.Connection, userid: int, certifid: int, now: int) -> None:
+    """Delete a user's assignment, records, history and log in a certification."""
+    for table in ("certif_assignment", "certif_completion", "prog_completion", "certif_history", "cert_event"):
+        db.execute(f"delete from {table} where userid = ? and certifid = ?", (userid, certifid))  # noqa: S608
+    # The site's clock may be a test's fixed one, which could not order the purge and the plugin's reads.
+    record_event(db, now, PURGE_EVENT, userid, certifid, str(time.time_ns()))

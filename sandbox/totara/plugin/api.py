@@ -11,7 +11,7 @@ from sandbox.site_calendar import SiteCalendar
 from sandbox.totara import state
 from sandbox.totara.certifications.rules import METHODS
 from sandbox.totara.engine import RefusedError
-from sandbox.totara.plugin import feed, jobs, links, listing, tables
+from sandbox.totara.plugin import feed, health, jobs, links, listing, tables
 from sandbox.totara.plugin.comparison import Comparison
 from sandbox.totara.plugin.writes import UserWriter, build_outcome
 from sandbox.totara.state import TotaraSettings
@@ -23,11 +23,12 @@ REFUSED: Final = (
 )
 
 _RENEWALS: Final = {number: name for name, number in METHODS.items()}
-_VERSIONS: Final = {1: "2026121800", 2: "2026122600", 3: "2026122601"}
+_VERSIONS: Final = {1: "2026121800", 2: "2026122600", 3: "2026122601", 4: "2026122900"}
 _FIRST_PROTOCOL: Final = {
     **dict.fromkeys(("changes", "account_list", "training_list"), 2),
     **dict.fromkeys(("site_accounts", "link_accounts", "unlink_accounts", "set_idnumbers", "job_list"), 3),
     **dict.fromkeys(("adopt_jobs", "restore_jobs", "send_login_messages", "preview_completions"), 3),
+    "health": 4,
 }
 
 Handler = Callable[[Comparison, Json], Json]
@@ -45,7 +46,7 @@ class SandboxPlugin:
 
     def upgrade(self) -> None:
         """Upgrade to the newest protocol. Cursors stay valid. From protocol 1, completions get an unknown origin."""
-        earlier_protocol, self._settings.plugin_protocol = self._settings.plugin_protocol, 3
+        earlier_protocol, self._settings.plugin_protocol = self._settings.plugin_protocol, 4
         if earlier_protocol > 1:
             return
         with database.transaction(self._path) as db:
@@ -53,7 +54,7 @@ class SandboxPlugin:
             db.execute("delete from plugin_evidence")
             db.execute("delete from plugin_status where status = 'removed'")
             db.execute("update plugin_status set origin = '', replaces = ''")
-            tables.record_existing_days(db, SiteCalendar(self._settings.zone))
+            tables.record_existing_days(db, SiteCalendar(self._settings.zone), were_reported=True)
 
     def reinstall(self) -> None:
         """Uninstall the plugin, which drops its tables, and install it again."""
@@ -73,6 +74,7 @@ class SandboxPlugin:
         """The resolver of each field in the schema."""
         handlers: Mapping[str, Handler] = {
             "site": lambda *_: self._describe_site(),
+            "health": partial(health.check_site, self._settings),
             "certifications": lambda comparison, _: _list_certifications(comparison),
             "accounts": listing.find_accounts,
             "account_list": listing.list_accounts,
@@ -96,17 +98,20 @@ class SandboxPlugin:
         return {f"{NAME}_{name}": partial(self._run, name, handler) for name, handler in handlers.items()}
 
     def _run(self, operation: str, handler: Handler, **arguments: Json) -> Json:
-        if self._settings.plugin_refused:
+        if "local/esrbridge:exchange" not in self._settings.capabilities:
             raise RefusedError(REFUSED)
         if self._settings.plugin_protocol < _FIRST_PROTOCOL.get(operation, 1):
             raise RefusedError(f"There is no such operation: {operation}")
         with database.transaction(self._path) as db:
-            comparison = Comparison(db, SiteCalendar(self._settings.zone), self._now())
+            reports_extensions = self._settings.plugin_protocol < 4
+            comparison = Comparison(db, SiteCalendar(self._settings.zone), self._now(), reports_extensions)
             return handler(comparison, arguments.get("input", {}))
 
     def _describe_site(self) -> Json:
         protocol, zone = self._settings.plugin_protocol, self._settings.zone
-        return {"protocol": protocol, "plugin": _VERSIONS[protocol], "totara": "17.3", "time_zone": zone, "lacks": []}
+        may_add_evidence = "totara/evidence:manageanyevidenceonothers" in self._settings.capabilities
+        versions = {"protocol": protocol, "plugin": _VERSIONS[protocol], "totara": "17.3"}
+        return versions | {"time_zone": zone, "lacks": [] if may_add_evidence else ["evidence-refused"]}
 
 
 def _list_certifications(comparison: Comparison) -> Json:

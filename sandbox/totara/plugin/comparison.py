@@ -11,7 +11,7 @@ from sandbox.plugin_feed import NO_DATES, create_token, update_feed
 from sandbox.site_calendar import SiteCalendar
 from sandbox.totara import state
 from sandbox.totara.certifications import state as certs
-from sandbox.totara.plugin.tables import PRESENT, REMOVED, SELECT_COMPLETIONS, WITHDRAWN
+from sandbox.totara.plugin.tables import PRESENT, REMOVED, SELECT_COMPLETIONS, WITHDRAWN, calculate_expiry
 from shared.common.json_types import Json
 
 _STATUS: Final = {
@@ -40,6 +40,8 @@ class Comparison:
     db: sqlite3.Connection
     calendar: SiteCalendar
     now: int
+    reports_extensions: bool = False
+    """As the plugin did before protocol 4."""
 
     def compare_user(self, user: sqlite3.Row, change: BridgeChange | None = None) -> None:
         """Bring a user's days and feed rows up to date, in every certification or only the one that changed."""
@@ -68,8 +70,15 @@ class Comparison:
             create_token(self.db)
 
     def _update_days(self, key: Json, records: list[sqlite3.Row], stored: Days, change: BridgeChange | None) -> Days:
+        observed = self._observe_days(records, stored)
+        purges = state.find(self.db, "cert_event", name=certs.PURGE_EVENT, **key) if stored.keys() - observed else []
+        purged_at = max((int(purge["text"]) for purge in purges), default=-1)
+        stored = {
+            day: old
+            for day, old in stored.items()
+            if day in observed or old["state"] != PRESENT or old["noticed"] > purged_at
+        }
         days = {day: dict(row) for day, row in stored.items()}
-        observed = self._observe_days(records)
         added = [day for day in sorted(observed) if day not in stored or stored[day]["state"] != PRESENT]
         for day, values in observed.items():
             days[day] = days.get(day, {}) | values | {"state": PRESENT}
@@ -95,17 +104,23 @@ class Comparison:
                 row["replaces"] = ""
         return days
 
-    def _observe_days(self, records: list[sqlite3.Row]) -> Days:
+    def _observe_days(self, records: list[sqlite3.Row], stored: Days) -> Days:
         """Merge the rows of each day. The current record's dates count, or else those with the latest expiry."""
         days: Days = {}
         for row in sorted(records, key=lambda row: (row["is_current"], row["expires"])):
             if row["completed"]:
                 day = days.setdefault(self.calendar.to_day(row["completed"]), {"historyid": 0})
-                day |= {name: row[name] for name in ("completed", "expires", "is_current")}
+                day |= {name: row[name] for name in ("completed", "is_current")}
+                day["expires"] = self._calculate_expiry(row, stored)
                 day["window_open"] = int(row["is_current"] and row["state"] == certs.WINDOW_OPEN)
                 if not row["is_current"]:
                     day["historyid"] = row["id"]
         return days
+
+    def _calculate_expiry(self, row: sqlite3.Row, days: Days) -> int:
+        day = days.get(self.calendar.to_day(row["completed"]))
+        reported = day["expires"] if day and day["state"] == PRESENT else 0
+        return calculate_expiry(row, row["expires"] if self.reports_extensions else reported)
 
     def _find_edits(self, key: Json, present: Days, removed: Days, added: Days) -> dict[str, str]:
         """Return the added days that are edits, by the removed day that each had before."""
@@ -151,7 +166,7 @@ class Comparison:
     def _list_statuses(self, records: list[sqlite3.Row], days: Days) -> Iterator[Json]:
         for row in sorted(records, key=lambda row: (not row["is_current"], row["completed"], row["expires"])):
             day = days.get(self.calendar.to_day(row["completed"]), NO_DATES)
-            values = {"completed": row["completed"], "expires": row["expires"], "noticed": 0}
+            values = {"completed": row["completed"], "expires": self._calculate_expiry(row, days), "noticed": 0}
             values |= {"origin": day["origin"], "replaces": day["replaces"]}
             if row["is_current"]:
                 yield values | {"status": _STATUS[row["state"]], "opens": row["opens"]}

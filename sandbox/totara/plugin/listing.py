@@ -8,6 +8,7 @@ from itertools import islice
 from typing import Final
 
 from sandbox.totara import state
+from sandbox.totara.certifications.state import PURGE_EVENT
 from sandbox.totara.plugin.comparison import Comparison
 from sandbox.totara.plugin.tables import REMOVED, SELECT_COMPLETIONS, WITHDRAWN, is_built_in
 from shared.common.json_types import Json
@@ -86,6 +87,12 @@ def _list_completions(comparison: Comparison, userid: int) -> Iterator[Record]:
         is_removed = row["state"] == REMOVED
         expires_on = "" if is_removed else comparison.calendar.to_day(row["expires"])
         yield "certification", row["idnumber"], row["day"], expires_on, row["origin"], is_removed, row["replaces"]
+    for row in comparison.db.execute(
+        "select distinct c.idnumber from cert_event e join certif c on c.id = e.certifid and c.idnumber <> '' "
+        "where e.userid = ? and e.name = ?",
+        (userid, PURGE_EVENT),
+    ):
+        yield "certification", row["idnumber"], "", "", "", True, ""
 
 
 def _list_evidence(comparison: Comparison, userid: int) -> Iterator[Record]:

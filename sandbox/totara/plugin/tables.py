@@ -31,19 +31,26 @@ WITHDRAWN: Final = "withdrawn"
 """The bridge withdrew the completion."""
 
 SELECT_COMPLETIONS: Final = (
-    "select id, userid, certifid, state, completed, expires, opens, 1 as is_current from certif_completion where {0} "
-    "union all select id, userid, certifid, state, completed, expires, opens, 0 from certif_history where {0}"
+    "select id, userid, certifid, state, completed, expires, baseline, opens, 1 as is_current from certif_completion "
+    "where {0} union all "
+    "select id, userid, certifid, state, completed, expires, baseline, opens, 0 from certif_history where {0}"
 )
 
 
-def record_existing_days(db: sqlite3.Connection, calendar: SiteCalendar) -> None:
+def calculate_expiry(row: sqlite3.Row, reported: int) -> int:
+    """Return a row's expiry without any extension, except one that was ``reported`` before protocol 4."""
+    return int(min(row["expires"], max(row["baseline"] or row["expires"], reported)))
+
+
+def record_existing_days(db: sqlite3.Connection, calendar: SiteCalendar, *, were_reported: bool = False) -> None:
     """Record the site's completions with an unknown origin, as installing or upgrading the plugin does."""
     for row in db.execute(SELECT_COMPLETIONS.format("completed > 0")).fetchall():
+        expires = row["expires"] if were_reported else calculate_expiry(row, 0)
         db.execute(
             "insert into plugin_day (userid, certifid, day, completed, expires, is_current, historyid) "
             "values (?, ?, ?, ?, ?, ?, ?) on conflict do update set historyid = excluded.historyid",
             (
-                row["userid"], row["certifid"], calendar.to_day(row["completed"]), row["completed"], row["expires"],
+                row["userid"], row["certifid"], calendar.to_day(row["completed"]), row["completed"], expires,
                 row["is_current"], 0 if row["is_current"] else row["id"],
             ),
         )  # fmt: skip

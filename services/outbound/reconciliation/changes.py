@@ -3,7 +3,7 @@
 import hashlib
 from dataclasses import dataclass
 from enum import StrEnum
-from typing import Literal
+from typing import Final, Literal
 
 Treatment = Literal["pending", "repair", "ask", "repair-later", "ask-later", "note"]
 """What a difference leads to.
@@ -11,6 +11,8 @@ Treatment = Literal["pending", "repair", "ask", "repair-later", "ask-later", "no
 pending: the sync passes will write it. repair: it is repaired, subject to the guard. ask: an operator decides. The
 ``later`` forms apply only if a later check still finds it. note: it is only recorded.
 """
+
+_PURGE_ADVICE: Final = "If the purge was meant, accept it. Otherwise repair it, which writes the training again."
 
 
 class DifferenceCode(StrEnum):
@@ -51,6 +53,12 @@ class DifferenceCode(StrEnum):
         "someone removed training from the LMS that ESR still has",
         "If ESR is wrong, correct it there. Otherwise repair it, which writes the training again.",
     )
+    COPY_PURGED = (
+        "copy-purged",
+        "ask",
+        "the person's data was purged in the LMS, including training that ESR still has",
+        _PURGE_ADVICE,
+    )
     COPY_REDATED = (
         "copy-redated",
         "ask",
@@ -87,6 +95,12 @@ class DifferenceCode(StrEnum):
         ),
     )
     COMPLETION_MISSING = ("completion-missing", "repair", "the LMS has lost one of its own completions")
+    COMPLETION_PURGED = (
+        "completion-purged",
+        "ask",
+        "the person's data was purged in the LMS, including a completion that still counts",
+        _PURGE_ADVICE,
+    )
     COMPLETION_RESTORED = ("completion-restored", "repair", "a restore brought back a completion that was removed")
     COMPLETION_BACK = ("completion-back", "repair-later", "a completion that was removed is in the LMS again")
     COMPLETION_REMOVED = (

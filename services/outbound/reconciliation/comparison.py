@@ -7,7 +7,7 @@ of training. Everything else belongs to the LMS's administrators and is never a 
 import unicodedata
 from collections.abc import Collection, Iterator, Sequence
 from dataclasses import dataclass, replace
-from typing import Literal
+from typing import Final, Literal
 
 import msgspec
 
@@ -21,6 +21,8 @@ from shared.lms.writer_port import Account, Candidate, ObservedTraining, Profile
 TrainingKind = Literal["certification", "evidence"]
 TrainingKey = tuple[TrainingKind, str, str]
 """A training record in an account: its kind, reference and day."""
+
+_PURGE_CODES: Final = (DifferenceCode.COPY_PURGED, DifferenceCode.COMPLETION_PURGED)
 
 
 class Delivery(msgspec.Struct, frozen=True, array_like=True, gc=False):
@@ -113,6 +115,8 @@ def compare(desired: DesiredState, written: WrittenState, observed: ObservedStat
     training = list(_compare_copies(desired, listing))
     if observed.has_lms_completions:
         training += _compare_completions(desired, listing)
+    if desired.account.suspended:  # purging a leaver is routine, and there is nothing to decide unless they return
+        training = [change for change in training if change.code not in _PURGE_CODES]
     is_suspended = written.account.suspended or (observed.account is not None and observed.account.suspended)
     return changes + [replace(change, is_suspended=is_suspended) for change in training]
 
@@ -196,6 +200,10 @@ class _Listing:
         self.present = {_get_key(record): record for record in records if not record.is_removed}
         self.markers = {_get_key(record): record for record in records if record.is_removed}
 
+    def is_purged(self, key: TrainingKey) -> bool:
+        """Whether a purge explains a missing record: it has no marker of its own, and its certification has one."""
+        return key not in self.markers and (*key[:2], "") in self.markers
+
     def find_new_day(self, key: TrainingKey) -> str:
         """Return the day to which a person moved a record, following repeated edits; empty if there is none."""
         kind, reference, day = key
@@ -226,7 +234,9 @@ def _compare_copies(desired: DesiredState, listing: _Listing) -> Iterator[Change
     for delivery in desired.deliveries:
         key = delivery.copy
         if delivery.status == "written" and key not in listing.present:
-            if key not in listing.markers:
+            if listing.is_purged(key):
+                yield _training_change(desired, DifferenceCode.COPY_PURGED, key, delivery)
+            elif key not in listing.markers:
                 yield _training_change(desired, DifferenceCode.COPY_MISSING, key, delivery)
             elif (new_day := listing.find_new_day(key)) and (*key[:2], new_day) not in _list_needed(desired):
                 change = _training_change(desired, DifferenceCode.COPY_REDATED, key, delivery)
@@ -272,7 +282,9 @@ def _compare_completions(desired: DesiredState, listing: _Listing) -> Iterator[C
         if key in listing.present:
             continue
         code = DifferenceCode.COMPLETION_REMOVED if key in listing.markers else DifferenceCode.COMPLETION_MISSING
-        if code is DifferenceCode.COMPLETION_MISSING:
+        if listing.is_purged(key):
+            code = DifferenceCode.COMPLETION_PURGED
+        elif code is DifferenceCode.COMPLETION_MISSING:
             lost.add(own.certification)
         yield Change(desired.person_id, code, *key, expires_on=own.expires_on)
     needed = _list_needed(desired) if desired.removed else set()

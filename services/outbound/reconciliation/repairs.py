@@ -39,8 +39,17 @@ _WITHDRAWAL_CODES: Final = (
     DifferenceCode.COMPLETION_RESTORED,
     DifferenceCode.COMPLETION_BACK,
 )
-_WRITE_BACK_CODES: Final = (DifferenceCode.COMPLETION_MISSING, DifferenceCode.COMPLETION_REMOVED)
-_COPY_CODES: Final = (DifferenceCode.COPY_MISSING, DifferenceCode.COPY_REMOVED, DifferenceCode.COPY_REDATED)
+_WRITE_BACK_CODES: Final = (
+    DifferenceCode.COMPLETION_MISSING,
+    DifferenceCode.COMPLETION_REMOVED,
+    DifferenceCode.COMPLETION_PURGED,
+)
+_COPY_CODES: Final = (
+    DifferenceCode.COPY_MISSING,
+    DifferenceCode.COPY_REMOVED,
+    DifferenceCode.COPY_REDATED,
+    DifferenceCode.COPY_PURGED,
+)
 
 _HARMLESS_REFUSALS: Final = (*EXPIRED_CODES, "account-suspended")
 """Refusals of a write-back that leave nothing to fix. It is tried again if the account is reactivated."""

@@ -68,3 +68,16 @@ async def test_cache_does_not_hide_an_emptied_site(
         rig.site.add_account("999-3", "person3", last_name="Restored")
         assert [result.status for result in await driver.ensure_account(accounts)] == ["applied"] * 3
     assert [rig.site.account(account.idnumber).last_name for account in accounts] == ["Placeholder"] * 3
+
+
+async def test_purge_is_marked_without_days_and_only_where_it_applied(rig):
+    rig.site.add_certification("IG")
+    for name in ("FIRE", "IG"):
+        rig.site.complete(LEARNER, name, days_ago(30))
+    await rig.read_feed()
+
+    rig.site.purge(LEARNER, "FIRE")
+    rig.site.remove(LEARNER, "IG", days_ago(30))
+
+    records = {(item.reference, item.completed_on, item.is_removed) for item in await rig.list_training()}
+    assert records == {("FIRE", "", True), ("IG", str(days_ago(30)), True)}

@@ -5,8 +5,8 @@ namespace local_esrbridge;
 /**
  * Which days were recorded, edited, removed or have lapsed, and what the feed then reports.
  *
- * The class reads the real time, so the table's expiries are long past or far ahead. It queries the database if no row is
- * left, or for an edit outside the history, so the table has no such case.
+ * The class reads the real time, so the table's expiries are long past or far ahead. It queries the database for an edit
+ * outside the history, so the table has no such case.
  */
 final class days_test extends \PHPUnit\Framework\TestCase {
     /** Totara's status and renewalstatus. */
@@ -60,8 +60,9 @@ final class days_test extends \PHPUnit\Framework\TestCase {
             'currentid' => $day['is_current'] ? self::CURRENT_ID : 0,
             'historyid' => $day['history_id'],
             'windowopen' => (int) $day['window_open'],
+            'noticedms' => cases::parse_time($day['noticed']) * 1000,
         ] + days::DEFAULTS), $case['stored']);
-        $days = new days(1, (object) ['id' => 1, 'certifid' => 1], $stored);
+        $days = new days(1, (object) ['id' => 1, 'certifid' => 1], $stored, cases::parse_time($case['purged']));
         return $days->update(self::create_rows($case), $case['bridge_change'] ? (object) ['day' => $case['bridge_change']] : null);
     }
 
@@ -73,6 +74,7 @@ final class days_test extends \PHPUnit\Framework\TestCase {
             'renewalstatus' => self::STATUSES[$row['status']][1],
             'timecompleted' => cases::parse_time($row['completed']),
             'timeexpires' => cases::parse_time($row['expires']),
+            'baselinetimeexpires' => cases::parse_time($row['baseline']),
             'timewindowopens' => 0,
         ], $case['rows']);
     }

@@ -21,6 +21,7 @@ STATES = {
 @pytest.fixture
 def comparison():
     with closing(sqlite3.connect(":memory:")) as db:
+        db.row_factory = sqlite3.Row
         db.executescript(certs.SCHEMA)
         yield Comparison(db, SiteCalendar(ZONE.key), parse_time("2026-06-15"))
 
@@ -34,6 +35,7 @@ def rows(case):
             "state": STATES[row["status"]],
             "completed": parse_time(row["completed"]),
             "expires": parse_time(row["expires"]),
+            "baseline": parse_time(row["baseline"]),
             "opens": 0,
         }
         for row in case["rows"]
@@ -44,10 +46,12 @@ def rows(case):
 def days(case, comparison, rows):
     stored = {
         comparison.calendar.to_day(parse_time(day["completed"])): day
-        | {name: parse_time(day[name]) for name in ("completed", "expires")}
-        | {"historyid": day["history_id"], "noticed": 0}
+        | {name: parse_time(day[name]) for name in ("completed", "expires", "noticed")}
+        | {"historyid": day["history_id"]}
         for day in case["stored"]
     }
+    if case["purged"]:
+        certs.record_event(comparison.db, 0, certs.PURGE_EVENT, 1, 1, str(parse_time(case["purged"])))
     change = BridgeChange(1, case["bridge_change"], certs.CertificationRecord()) if case["bridge_change"] else None
     return comparison._update_days({"userid": 1, "certifid": 1}, rows, stored, change)
 

@@ -26,6 +26,9 @@ CORRECTIONS_PROTOCOL_VERSION: Final = 2
 LINKS_PROTOCOL_VERSION: Final = 3
 """The first protocol version with links, the whole site's accounts, job adoption, login messages and previews."""
 
+HEALTH_PROTOCOL_VERSION: Final = 4
+"""The first protocol version that reports the site's health, marks purges, and leaves extensions out of expiries."""
+
 MAX_LIGHT_ROWS_PER_CALL: Final = 500
 """The plugin's own limit, for operations that import nothing."""
 
@@ -70,6 +73,7 @@ _PAGING: Final = _fields("cursor", "more")
 
 OPERATIONS: Final[Mapping[str, Operation]] = {
     "site": Operation("query", "", _fields("protocol", "plugin", "totara", "time_zone", "lacks")),
+    "health": Operation("query", "health_input", {"problems": _fields("code", "subject")}),
     "certifications": Operation(
         "query",
         "",

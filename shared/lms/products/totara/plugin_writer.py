@@ -11,9 +11,10 @@ from zoneinfo import ZoneInfo
 
 from shared.errors import LmsMisconfiguredError
 from shared.lms.linking_port import CompletionPreview
-from shared.lms.products.totara import plugin_listing
+from shared.lms.products.totara import health, plugin_listing
 from shared.lms.products.totara.plugin_client import (
     CORRECTIONS_PROTOCOL_VERSION,
+    HEALTH_PROTOCOL_VERSION,
     LINKS_PROTOCOL_VERSION,
     MAX_LIGHT_ROWS_PER_CALL,
     MAX_ROWS_PER_CALL,
@@ -46,13 +47,23 @@ PREREQUISITE_ADVICE: Final[Mapping[str, str]] = {
 }
 """Advice for each missing prerequisite that the plugin can report."""
 
+_ADDED_BY_PROTOCOL: Final = {
+    HEALTH_PROTOCOL_VERSION: "report the site's health, purges and extensions",
+    LINKS_PROTOCOL_VERSION: "link accounts without replacing their ID numbers",
+    CORRECTIONS_PROTOCOL_VERSION: "carry corrections",
+}
+
 
 class TotaraPlugin:
-    """Implements ``Learning``, withdrawal, previews and both listings. ``zone`` is the site's configured time zone."""
+    """Implements ``Learning``, withdrawal, previews and both listings.
+
+    ``zone`` is the site's configured time zone. ``capabilities`` are those that the trust's other drivers need.
+    """
 
     lists_lms_completions = True
 
-    def __init__(self, plugin: PluginClient, zone: str) -> None:
+    def __init__(self, plugin: PluginClient, zone: str, capabilities: Sequence[str] = ()) -> None:
+        self._capabilities = capabilities
         self._plugin = plugin
         self._zone = zone
         self._rows_per_call = MAX_ROWS_PER_CALL
@@ -81,16 +92,14 @@ class TotaraPlugin:
         return findings
 
     async def describe_plugin(self) -> PluginDescription:
-        """Ask the plugin for its version and Totara's."""
+        """Ask the plugin for its version, Totara's, and the site's health."""
         site = await self._plugin.request("site")
-        limits = ""
-        if site["protocol"] < LINKS_PROTOCOL_VERSION:
-            limits = "which cannot link accounts without replacing their ID numbers"
-        if site["protocol"] < CORRECTIONS_PROTOCOL_VERSION:
-            limits += ", or carry corrections"
-        return PluginDescription(
-            f"plugin {site['plugin']} (protocol {site['protocol']}), Totara {site['totara']}", limits
-        )
+        version = f"plugin {site['plugin']} (protocol {site['protocol']}), Totara {site['totara']}"
+        if limits := [limit for protocol, limit in _ADDED_BY_PROTOCOL.items() if site["protocol"] < protocol]:
+            return PluginDescription(version, f"which cannot {', or '.join(limits)}")
+        report = await self._plugin.request("health", {"capabilities": list(self._capabilities)})
+        problems = health.describe_problems((item["code"], item["subject"]) for item in report["problems"])
+        return PluginDescription(version, problems=problems)
 
     async def close(self) -> None:
         """Close connections."""

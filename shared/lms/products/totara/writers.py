@@ -1,9 +1,11 @@
 """Factory functions for the writers that call Totara over HTTP. Those that write files have their own packages."""
 
 from shared.lms.contexts import WriterContext
-from shared.lms.products.totara.graphql.writer import TotaraGraphql
+from shared.lms.products.totara.graphql.writer import TotaraGraphql, TotaraWithoutPlugin
+from shared.lms.products.totara.health import ACCOUNT_CAPABILITIES, JOB_CAPABILITIES
 from shared.lms.products.totara.plugin_client import PluginClient, create_plugin_client
 from shared.lms.products.totara.plugin_writer import TotaraPlugin
+from shared.lms.products.totara.product import GraphqlDriver
 from shared.lms.products.totara.settings import TotaraSiteSettings
 
 Context = WriterContext[TotaraSiteSettings]
@@ -11,7 +13,7 @@ Context = WriterContext[TotaraSiteSettings]
 
 def create_graphql_writer(context: Context, *, has_plugin: bool) -> TotaraGraphql:
     """Create the external API writer, which uses the plugin for account lookups if it is installed."""
-    return TotaraGraphql(
+    return (TotaraGraphql if has_plugin else TotaraWithoutPlugin)(
         context.settings,
         context.open_secret(context.settings.graphql.client_secret_file),
         transport=context.transport,
@@ -22,7 +24,10 @@ def create_graphql_writer(context: Context, *, has_plugin: bool) -> TotaraGraphq
 
 def create_plugin_writer(context: Context) -> TotaraPlugin:
     """Create the plugin writer."""
-    return TotaraPlugin(create_writer_client(context), context.settings.time_zone)
+    capabilities: tuple[str, ...] = ACCOUNT_CAPABILITIES if context.routing.accounts == GraphqlDriver.name else ()
+    if context.syncs_jobs and context.routing.jobs == GraphqlDriver.name:
+        capabilities += JOB_CAPABILITIES
+    return TotaraPlugin(create_writer_client(context), context.settings.time_zone, capabilities)
 
 
 def create_writer_client(context: Context) -> PluginClient:

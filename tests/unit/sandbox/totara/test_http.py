@@ -384,7 +384,7 @@ async def test_paging_by_id_is_complete_but_by_timemodified_skips_users(site: Sa
 
 async def test_missing_capability_hides_all_other_users(site: SandboxTotara, caller: ApiCaller) -> None:
     site.add_user(username="other", idnumber="G-1")
-    site.settings.users_hidden = True
+    site.settings.capabilities -= {"moodle/user:viewdetails", "moodle/user:viewalldetails"}
     listed = (await caller.execute(USERS))["data"]["core_user_users"]
     assert (len(listed["items"]), listed["total"]) == (1, 1)
 
@@ -441,5 +441,5 @@ async def test_unknown_and_forbidden_job_assignments_give_the_same_error(
     await caller.execute(CREATE, input=person())
     unknown = await caller.error_message(CHANGE_JOB, target={"idnumber": "J1"}, input={})
     await caller.execute(JOB, input={"idnumber": "J1", "user": {"idnumber": "G-1"}})
-    site.settings.jobs_allowed = False
+    site.settings.capabilities -= {"totara/hierarchy:assignuserposition"}
     assert await caller.error_message(CHANGE_JOB, target={"idnumber": "J1"}, input={}) == unknown

@@ -74,17 +74,18 @@ def extract_user(data: Mapping[str, Any] | None) -> Mapping[str, Any] | None:
     return None
 
 
+def has_values(user: Mapping[str, Any], sent: Mapping[str, object]) -> bool:
+    """Whether a returned user has what was sent. A field that the service account may not see is null, and passes."""
+    return all(user[name] is None or user[name] == value for name, value in sent.items())
+
+
 def verify_account(account: Account, user: Mapping[str, Any], returned: Candidate) -> OperationResult:
-    """Compare the returned user with what was sent. E-mail addresses are usually hidden, so a missing one passes."""
-    pairs = (
-        (account.idnumber, returned.idnumber),
-        (account.username, returned.username),
-        (account.first_name, returned.first_name),
-        (account.last_name, returned.last_name),
-        (account.middle_names, user["middlename"] or ""),
-        (account.email.lower() or returned.email.lower(), returned.email.lower() or account.email.lower()),
-    )
-    if any(sent != seen for sent, seen in pairs) or (account.suspended and not returned.suspended):
+    """Compare the returned user with what was sent, as far as it can be read."""
+    sent = _core_fields(account) | ({"suspended": True} if account.suspended else {})
+    email = sent.pop("email", "")
+    has_other_email = email and returned.email and email.lower() != returned.email.lower()
+    has_other_key = user["idnumber"] is not None and returned.idnumber != account.idnumber
+    if has_other_email or has_other_key or not has_values(user, sent):
         return NOT_KEPT
     mismatches = [
         profile_field

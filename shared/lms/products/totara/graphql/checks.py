@@ -5,8 +5,8 @@ from typing import Final
 from shared.errors import LmsMisconfiguredError, LmsUnavailableError
 from shared.lms.products.totara.client import TotaraClient
 from shared.lms.products.totara.graphql.accounts import UPDATE
-from shared.lms.products.totara.graphql.index import QUERY, extract_user_page
-from shared.lms.products.totara.responses import ERROR_HIDDEN, NOT_FOUND, has_missing_fields
+from shared.lms.products.totara.graphql.index import QUERY, extract_user_page, list_missing_capabilities
+from shared.lms.products.totara.responses import ERROR_HIDDEN, NOT_FOUND, Reply, has_missing_fields
 from shared.lms.writer_port import Finding
 
 STATUS_QUERY: Final = "query { totara_webapi_status { status } }"
@@ -57,13 +57,25 @@ async def check_site(call: TotaraClient, *, by_email: bool) -> list[Finding]:
     return findings + await _check_user_visibility(call, by_email=by_email)
 
 
+async def find_missing_capabilities(call: TotaraClient) -> list[str]:
+    """Return the capabilities for lack of which the newest accounts have hidden fields."""
+    reply = await _request_users(call, "DESC")
+    users = extract_user_page(reply.data, reply.code)["items"]
+    return sorted({name for user in users for name in list_missing_capabilities(user)})
+
+
+async def _request_users(call: TotaraClient, direction: str) -> Reply:
+    """Request two users, because one may be the service account, which sees all of its own fields."""
+    query = {"pagination": {"limit": 2, "cursor": ""}, "sort": [{"column": "id", "direction": direction}]}
+    return await call.request({"query": QUERY, "variables": {"query": query}})
+
+
 async def _check_user_visibility(call: TotaraClient, *, by_email: bool) -> list[Finding]:
     """Check that the client can list users.
 
     A missing permission causes no error; the list is simply empty or contains only the service account.
     """
-    query = {"pagination": {"limit": 2, "cursor": ""}, "sort": [{"column": "id", "direction": "ASC"}]}
-    reply = await call.request({"query": QUERY, "variables": {"query": query}})
+    reply = await _request_users(call, "ASC")
     if reply.data is not None:
         try:
             page = extract_user_page(reply.data, reply.code)

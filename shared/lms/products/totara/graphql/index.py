@@ -14,8 +14,9 @@ from zoneinfo import ZoneInfo
 from shared.errors import LmsMisconfiguredError, LmsUnavailableError
 from shared.lms.products.totara.client import TotaraClient
 from shared.lms.products.totara.graphql.match import match_accounts
+from shared.lms.products.totara.health import VIEW_HIDDEN_FIELDS, VIEW_NAMES
 from shared.lms.products.totara.responses import TOO_COMPLEX, format_selection, has_missing_fields
-from shared.lms.writer_port import AccountSearchCriteria, Candidate
+from shared.lms.writer_port import AccountSearchCriteria, Candidate, ListingUnsupportedError
 
 PAGE_SIZE: Final = 100
 MIN_PAGE_SIZE: Final = 5
@@ -45,6 +46,7 @@ class AccountCache:
         self._limit = PAGE_SIZE
         self._users: dict[str, Candidate] = {}
         self._ids: dict[str, str] = {}
+        self._hidden_by: dict[str, Sequence[str]] = {}
         self._cursors: list[str] = [""]
         self._last_ids: list[int] = []
         self._loaded_at: float | None = None
@@ -58,6 +60,7 @@ class AccountCache:
         candidate = read_user(user, user["custom_fields"], self._zone)
         self._drop(candidate.lms_id)
         self._users[candidate.lms_id] = candidate
+        self._hidden_by[candidate.lms_id] = list_missing_capabilities(user)
         if candidate.idnumber:
             self._ids[candidate.idnumber] = candidate.lms_id
         return candidate
@@ -88,10 +91,17 @@ class AccountCache:
         return match_accounts(sought, self._users.values())
 
     async def list_accounts(self, prefix: str) -> AsyncIterator[Sequence[Candidate]]:
-        """Read the whole site again, so that later writes also see what a restore changed. Yield a trust's accounts."""
+        """Yield a trust's accounts. Raises ListingUnsupportedError if hidden fields would look like changed ones."""
+        accounts = [account for account in await self.reload() if account.idnumber.startswith(prefix)]
+        if missing := sorted({name for account in accounts for name in self._hidden_by.get(account.lms_id, ())}):
+            raise ListingUnsupportedError(f"Totara hides fields from a service account without {', '.join(missing)}.")
+        yield accounts
+
+    async def reload(self) -> list[Candidate]:
+        """Read the whole site again, so that later writes also see what a restore changed. Return every account."""
         self._clear()
         await self._read_new()
-        yield [account for account in self._users.values() if account.idnumber.startswith(prefix)]
+        return list(self._users.values())
 
     async def _load(self) -> None:
         """Load new users, first discarding the cache if it is more than an hour old."""
@@ -180,6 +190,12 @@ def read_user(user: Mapping[str, Any], custom: Sequence[Mapping[str, Any]] | Non
         auth=user.get("auth") or "",
         middle_names=user["middlename"] or "",
     )
+
+
+def list_missing_capabilities(user: Mapping[str, Any]) -> Sequence[str]:
+    """Return the capabilities for lack of which Totara gave null for fields that every account has."""
+    needed = (("firstname", VIEW_NAMES), ("suspended", VIEW_HIDDEN_FIELDS))
+    return tuple(capability for name, capability in needed if user[name] is None)
 
 
 def extract_user_page(data: Mapping[str, Any] | None, code: str) -> Mapping[str, Any]:

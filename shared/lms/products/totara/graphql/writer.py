@@ -16,6 +16,7 @@ from shared.lms.products.totara.graphql.index import AccountCache
 from shared.lms.products.totara.graphql.jobs import JobAssignmentWriter
 from shared.lms.products.totara.graphql.plugin_index import PluginAccountCache
 from shared.lms.products.totara.graphql.writes import NO_ACCOUNT, AccountWriter
+from shared.lms.products.totara.health import CAPABILITY_MISSING, describe_problems
 from shared.lms.products.totara.plugin_accounts import PROTECTED_USER_IDS, PluginAccountOperations
 from shared.lms.products.totara.plugin_client import PluginClient
 from shared.lms.products.totara.rules import NOT_BY_THIS_DRIVER, validate_text
@@ -28,6 +29,7 @@ from shared.lms.writer_port import (
     HierarchyItem,
     JobAssignment,
     OperationResult,
+    PluginDescription,
 )
 
 COMMIT_DELAY_SECONDS: Final = 60.0
@@ -112,11 +114,10 @@ class TotaraGraphql(PluginAccountOperations):
                 yield page
             return
         cache = self._index if isinstance(self._index, AccountCache) else AccountCache(self._call, self._zone.key)
-        async for page in cache.list_accounts(""):
-            accounts = [account for account in page if account.lms_id not in PROTECTED_USER_IDS]
-            if isinstance(self._index, PluginAccountCache):
-                accounts = await self._index.fetch_accounts_by("ids", [account.lms_id for account in accounts])
-            yield accounts
+        accounts = [account for account in await cache.reload() if account.lms_id not in PROTECTED_USER_IDS]
+        if isinstance(self._index, PluginAccountCache):
+            accounts = await self._index.fetch_accounts_by("ids", [account.lms_id for account in accounts])
+        yield accounts
 
     async def adopt(self, lms_id: str, idnumber: str, *, instead_of: str = "") -> OperationResult:
         """Set an account's idnumber, replacing any existing value."""
@@ -140,3 +141,12 @@ class TotaraGraphql(PluginAccountOperations):
     async def remove_job_assignment(self, jobs: Sequence[JobAssignment]) -> list[OperationResult]:
         """Remove job assignments."""
         return await self._jobs.remove(jobs)
+
+
+class TotaraWithoutPlugin(TotaraGraphql):
+    """The driver for a site without the plugin, where only the fields that the API hides show a missing capability."""
+
+    async def describe_plugin(self) -> PluginDescription:
+        """Report the capabilities without which writes cannot be verified."""
+        missing = await checks.find_missing_capabilities(self._call)
+        return PluginDescription("not used", problems=describe_problems((CAPABILITY_MISSING, name) for name in missing))

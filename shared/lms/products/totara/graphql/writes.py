@@ -3,7 +3,7 @@
 An account with an unknown outcome is looked up before it is retried.
 """
 
-from collections.abc import Callable, Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from typing import Final
 
@@ -17,6 +17,7 @@ from shared.lms.products.totara.graphql.accounts import (
     build_update,
     extract_user,
     failure_result,
+    has_values,
     verify_account,
 )
 from shared.lms.products.totara.graphql.dates import DateCorrector
@@ -72,7 +73,7 @@ class AccountWriter:
                 documents[index] = build_edit(current, {"suspended": suspended})
         replies = await self._call.mutate(list(documents.values()))
         for index, reply in zip(documents, replies, strict=True):
-            result = self._verify_reply(reply, lambda returned: returned.suspended == suspended)
+            result = self._verify_reply(reply, {"suspended": suspended})
             if reply.code == NOT_FOUND:  # the cache was stale; it is refreshed before the next attempt
                 result = OperationResult("unknown", NOT_FOUND)
             results[index] = self._track_unknown(idnumbers[index], result)
@@ -83,7 +84,7 @@ class AccountWriter:
         (reply,) = await self._call.mutate([build_edit(Candidate(lms_id, "", ""), {"idnumber": idnumber})])
         if reply.code == NOT_FOUND:
             return NO_ACCOUNT
-        return self._verify_reply(reply, lambda returned: returned.lms_idnumber == idnumber)
+        return self._verify_reply(reply, {"idnumber": idnumber})
 
     async def _attempt(self, desired: AccountsByIndex, results: ResultsByIndex, *, create: bool) -> AccountsByIndex:
         """Send each account once. Return those to retry because our cached state was wrong."""
@@ -142,11 +143,12 @@ class AccountWriter:
             result = NO_ACCOUNT
         return self._track_unknown(account.idnumber, result)
 
-    def _verify_reply(self, reply: Reply, is_applied: Callable[[Candidate], bool]) -> OperationResult:
+    def _verify_reply(self, reply: Reply, sent: Mapping[str, object]) -> OperationResult:
         user = extract_user(reply.data)
         if user is None:
             return failure_result(reply) if reply.data is None else OperationResult("unknown", "fields-missing")
-        return APPLIED if is_applied(self._index.cache_user(user)) else NOT_KEPT
+        self._index.cache_user(user)
+        return APPLIED if has_values(user, sent) else NOT_KEPT
 
     def _track_unknown(self, idnumber: str, result: OperationResult) -> OperationResult:
         if result.status == "unknown":

@@ -173,7 +173,7 @@ async def test_listings_are_paged_and_have_profile_fields(
 
 async def test_each_plugin_problem_has_its_finding(site: SandboxTotara, driver: TotaraPlugin) -> None:
     assert await driver.check() == []
-    site.settings.plugin_refused = True
+    site.settings.capabilities -= {"local/esrbridge:exchange"}
     assert [finding.code for finding in await driver.check()] == ["right-missing"]
     site.settings.plugin = False
     assert [finding.code for finding in await driver.check()] == ["plugin-missing"]
@@ -199,3 +199,24 @@ async def test_with_the_plugin_people_are_found_without_reading_everybody(site: 
     assert [candidate.idnumber for candidate in candidates] == ["999-1"]
     assert await accounts.ensure_account([ZOE, replace(TOM, last_name="Changed")]) == [APPLIED, APPLIED]
     assert site.users()[1]["lastname"] == "Changed"
+
+
+async def test_plugin_without_a_health_report_says_so(site: SandboxTotara, driver: TotaraPlugin) -> None:
+    site.settings.plugin_protocol, site.settings.cron_stopped = 3, True
+    description = await driver.describe_plugin()
+    assert ("health" in description.limits, description.problems) == (True, ())
+    site.plugin.upgrade()
+    description = await driver.describe_plugin()
+    assert (description.limits, [problem.code for problem in description.problems]) == ("", ["cron-stopped"])
+
+
+@pytest.mark.parametrize("capability", ["moodle/site:viewfullnames", "moodle/user:viewhiddendetails"])
+async def test_hidden_fields_are_written_but_not_verified(site: SandboxTotara, capability: str) -> None:
+    site.settings.hides_suspension = True
+    site.settings.capabilities -= {capability}
+    accounts = new_graphql(site)
+    assert await accounts.update_account([replace(ZOE, last_name="Married", suspended=True)]) == [APPLIED]
+    assert await accounts.suspend([TOM.idnumber]) == [APPLIED]
+    assert (site.user(ZOE.idnumber)["lastname"], site.user(TOM.idnumber)["suspended"]) == ("Married", 1)
+    with pytest.raises(ListingUnsupportedError, match=capability):
+        await anext(accounts.list_accounts("999-"))

@@ -34,7 +34,7 @@ async def test_error_level_that_hides_or_reveals_too_much_is_found(
 async def test_a_missing_permission_that_looks_like_an_empty_answer_is_found(
     site: SandboxTotara, driver: TotaraGraphql
 ) -> None:
-    site.settings.users_hidden = True
+    site.settings.capabilities -= {"moodle/user:viewdetails", "moodle/user:viewalldetails"}
     assert [finding.code for finding in await driver.check()] == ["users-hidden"]
 
 

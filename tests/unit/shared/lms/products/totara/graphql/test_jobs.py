@@ -72,7 +72,7 @@ async def test_jobs_the_service_account_may_not_manage_are_not_taken_for_missing
 ) -> None:
     await driver.ensure_account([ZOE, TOM])
     await driver.put_job_assignment([BOSS, NURSE])
-    site.settings.jobs_allowed = False
+    site.settings.capabilities -= {"totara/hierarchy:assignuserposition"}
     assert (await driver.put_job_assignment([NURSE]))[0].status == "rejected"
 
 
