@@ -37,6 +37,8 @@ class LmsRecord(msgspec.Struct, gc=False):
     """The days that it had before someone edited it, the latest first."""
     impossible_day: date | None = None
     """The day that someone has changed it to, if that cannot be right. The edit is then not applied."""
+    extended_to: date | None = None
+    """The later expiry that its current row has been given while the renewal window was open."""
 
     @property
     def certification_day(self) -> CertificationDay:
@@ -76,6 +78,7 @@ def read_lms_records(facts: Iterable[Fact], today: date | None = None) -> LmsRec
     records.rows.extend((fact.version, row) for fact, row in rows if row.status != "removed")
     _undo_rejected_withdrawals(by_key)
     records.removed.extend(_merge_rows(by_key, rows, today))
+    _choose_expiries(by_key, [row for _, row in records.rows])
     records.withdrawals.extend(record for record in by_key.values() if record.completion.withdrawn)
     for record in by_key.values():
         if record.completion.withdrawn:
@@ -179,6 +182,31 @@ def _merge_record(by_key: dict[str, LmsRecord], record: LmsRecord) -> None:
         known.last_expiry = known.last_expiry or record.last_expiry
     known.origin = known.origin or record.origin
     known.is_undated = known.is_undated and record.is_undated
+
+
+def _choose_expiries(by_key: dict[str, LmsRecord], rows: list[ReportRow]) -> None:
+    """Give each completion that has both a current and a history row one expiry, whichever of them was read last."""
+    history: dict[str, date] = {}
+    as_current: dict[str, ReportRow] = {}
+    newest: dict[tuple[str, str], ReportRow] = {}
+    for row in rows:
+        completion = row.completion
+        if row.status != "history":
+            newest[row.user_idnumber, row.certification_idnumber] = row
+            as_current |= {completion.key: row} if completion else {}
+        elif completion and row.expires_on:
+            history[completion.key] = row.expires_on
+    for key in history.keys() & as_current.keys() & by_key.keys():
+        record, row, expiry = by_key[key], as_current[key], history[key]
+        if record.fact.entity != "certification":
+            continue
+        if row.expires_on and row.status == "window-open":
+            # The history has the expiry with which the window opened. A later one is only more time to retrain.
+            record.extended_to = row.expires_on if row.expires_on > expiry else None
+            expiry = min(expiry, row.expires_on)
+        elif row.expires_on and row is newest[row.user_idnumber, row.certification_idnumber]:
+            expiry = row.expires_on
+        record.completion, record.last_expiry = msgspec.structs.replace(record.completion, expires_on=expiry), expiry
 
 
 def _follow_edits(start: CertificationDay, replaced: dict[CertificationDay, date]) -> tuple[date, ...]:

@@ -51,6 +51,8 @@ class Provenance(msgspec.Struct, frozen=True, omit_defaults=True, gc=False):
     """The completion's present key: account, certification and time."""
     day: str = ""
     lms_expiry: str = ""
+    ignores_extension: bool = False
+    """Whether the expiry for ESR leaves out any extension. Earlier releases sent them, and those are not taken back."""
     is_undated: bool = False
     """Whether it is known only from a report row that has lost its expiry, and so does not count for compliance."""
     is_mapped: bool = False

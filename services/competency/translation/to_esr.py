@@ -131,14 +131,18 @@ def _decide_competence(
         course=completion.course_idnumber,
     )
     if row is None and sent is not None and sent.achieved_on == outgoing.achieved_on:
-        outgoing = replace(outgoing, expires_on=sent.expires_on, reason=sent.reason)
+        provenance = replace(outgoing.provenance, ignores_extension=sent.provenance.ignores_extension)
+        outgoing = replace(outgoing, expires_on=sent.expires_on, reason=sent.reason, provenance=provenance)
     else:
         rule = row or MappingRow(competence_id=definition.competence_id, certification=base.certification)
-        expiry = catalogue.expiry(rule, definition, record.day, completion.expires_on)
+        extension = _find_sent_extension(record, sent)
+        expiry = catalogue.expiry(rule, definition, record.day, extension or completion.expires_on)
         warnings = find_expiry_warnings(record.day, expiry, definition, rule, catalogue, from_lms=True)
         expires_on = expiry.day.isoformat() if expiry.day else ""
         is_own = not base.provenance.is_copy
         outgoing = replace(outgoing, expires_on=expires_on, reason=expiry.reason, warnings=warnings if is_own else ())
+        marks = {"lms_expiry": extension.isoformat()} if extension else {"ignores_extension": is_own}
+        outgoing = replace(outgoing, provenance=replace(outgoing.provenance, **marks))
     achievements = in_esr.get(version_family(definition), ())
     if sent is not None:  # ESR's record may be the one that we sent
         return check_esr_copy(outgoing, sent, achievements, context.day)
@@ -150,6 +154,15 @@ def _decide_competence(
         return replace(outgoing, verdict="not_for_esr", why="other_record", reason="another record is the current one")
     code, reason = find_reason_not_to_send(record.day, achievements, catalogue)
     return replace(outgoing, verdict="held_by_esr", why=code, reason=reason) if code else outgoing
+
+
+def _find_sent_extension(record: LmsRecord, sent: Decision | None) -> date | None:
+    """Return the extended expiry that an earlier release sent. It stays, so that an upgrade leaves ESR alone."""
+    if sent is None or sent.provenance.ignores_extension or record.extended_to is None:
+        return None
+    reported = sent.provenance.lms_expiry
+    is_extended = sent.achieved_on == record.day.isoformat() and reported > str(record.last_expiry)
+    return min(date.fromisoformat(reported), record.extended_to) if is_extended else None
 
 
 def check_esr_copy(outgoing: Decision, sent: Decision, in_esr: Sequence[EsrAchievement], today: date) -> Decision:

@@ -218,3 +218,45 @@ def test_written_back_completion_that_is_edited_twice_between_reads_is_still_the
     facts += [row(SECOND, 3, "removed", replaces=FIRST, origin="bridge"), row(FIRST, 4, "removed", origin="bridge")]
     rounds.decide(*facts)
     assert (list(rounds.for_esr.values()), rounds.counted) == ([str(THIRD)], [THIRD])
+
+
+EXPIRY, EXTENDED, SHORTENED = "2027-03-03", "2027-05-01", "2027-02-20"
+
+
+def list_expiries(rounds):
+    return [(item.expires_on, item.provenance.lms_expiry) for item in rounds.active.values()]
+
+
+@pytest.mark.parametrize("order", [(1, 2), (2, 1)])
+@pytest.mark.parametrize(
+    ("status", "current", "expected"),
+    [("window-open", EXTENDED, EXPIRY), ("window-open", SHORTENED, SHORTENED), ("certified", EXTENDED, EXTENDED)],
+)
+def test_expiry_does_not_depend_on_whether_the_current_row_or_the_history_is_read_last(
+    order, status, current, expected
+):
+    rows = [row(FIRST, order[0], status, expires_on=current), row(FIRST, order[1], "history", expires_on=EXPIRY)]
+    for first in rows:
+        rounds = Rounds(first)
+        rounds.decide(*rows)
+        assert list_expiries(rounds) == [(expected, expected)]
+
+
+def test_history_has_the_expiry_of_a_completion_that_is_no_longer_current():
+    gone = replace(row(FIRST, 3), data=row(FIRST, 3, "gone").data | {"completed_at": None})
+    rounds = Rounds(row(FIRST, 1, expires_on=EXPIRY), row(FIRST, 2, "history", expires_on=EXTENDED), gone)
+    assert list_expiries(rounds) == [(EXTENDED, EXTENDED)]
+
+
+def test_extension_that_an_earlier_release_sent_stays_until_the_lms_takes_it_back():
+    history, extended = row(FIRST, 1, "history", expires_on=EXPIRY), row(FIRST, 2, "window-open", expires_on=EXTENDED)
+    rounds = Rounds(extended)
+    rounds.stored = {
+        key: replace(item, provenance=replace(item.provenance, ignores_extension=False))
+        for key, item in rounds.stored.items()
+    }
+    for later in ([], [row(FIRST, 3, "history", expires_on=EXPIRY, relisted="yes")]):
+        rounds.decide(history, extended, *later)
+        assert list_expiries(rounds) == [(EXTENDED, EXTENDED)]
+    rounds.decide(history, row(FIRST, 4, "window-open", expires_on=EXPIRY))
+    assert list_expiries(rounds) == [(EXPIRY, EXPIRY)]
