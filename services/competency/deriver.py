@@ -9,6 +9,8 @@ from dataclasses import dataclass, field
 from datetime import date
 from typing import Final
 
+from msgspec.structs import replace
+
 from services.competency import queue, store
 from services.competency.compliance import store as compliance
 from services.competency.compliance.holdings import Holding, compute_holdings
@@ -110,8 +112,16 @@ class _Changes:
 
 
 def all_decisions(stored: Dictionary[tuple[str, str], StoredDecision]) -> dict[tuple[str, str], Decision]:
-    """Return the decisions, including removed ones."""
-    return {identity: entry.decision for identity, entry in stored.items()}
+    """Return the decisions to derive the next ones from, including removed ones."""
+    return {
+        identity: _as_unseen(entry.decision) if entry.is_withdrawn_from_esr else entry.decision
+        for identity, entry in stored.items()
+    }
+
+
+def _as_unseen(decision: Decision) -> Decision:
+    """Forget that ESR has shown a completion, so that its absence is not taken for someone else's change."""
+    return replace(decision, provenance=replace(decision.provenance, seen_in_esr=False))
 
 
 def active_decisions(stored: Dictionary[tuple[str, str], StoredDecision]) -> dict[tuple[str, str], Decision]:

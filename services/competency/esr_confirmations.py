@@ -20,6 +20,11 @@ def filter_confirmations(received: Iterable[events.Event]) -> list[ConfirmationE
     return [event for event in received if isinstance(event, events.CompletionAnswer | events.ConfirmationOverdue)]
 
 
+def list_withdrawn_people(confirmations: Iterable[ConfirmationEvent]) -> set[tuple[str, str]]:
+    """Return the trust and person ID of each item that withdraws a completion."""
+    return {(event.vpd, event.person_id) for event in confirmations if event.change == "withdrawal"}
+
+
 async def save_confirmations(
     connection: AsyncConnection, confirmations: Sequence[ConfirmationEvent], now: datetime
 ) -> None:

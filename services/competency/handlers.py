@@ -108,12 +108,14 @@ class CompetencyHandlers:
             async with self._work.engine.begin() as connection:
                 await store.upsert_people(connection, people)
                 await compliance.upsert_staff(connection, {key: event.person for key, event in people.items()})
+        if confirmations := esr_confirmations.filter_confirmations(received):
+            async with self._work.engine.begin() as connection:
+                await esr_confirmations.save_confirmations(connection, confirmations, self._work.clock.now())
+            # ESR may have reported the deletion before it confirmed that the bridge asked for it.
+            affected = dict.fromkeys(esr_confirmations.list_withdrawn_people(confirmations), NO_CAUSE) | affected
         async with self._work.unit() as uow:
             mappings = await self.deriver.lock_mappings(uow, {vpd for vpd, _ in affected}) if affected else {}
             await self.deriver.derive_people(uow, mappings, affected)
-            await esr_confirmations.save_confirmations(
-                uow.connection, esr_confirmations.filter_confirmations(received), self._work.clock.now()
-            )
             await self.uploads.on_events(uow, received)
             await self.comparer.on_events(uow, messages, received)
 

@@ -30,6 +30,8 @@ class StoredDecision(msgspec.Struct, frozen=True, gc=False):
 
     decision: Decision
     revision: int
+    is_withdrawn_from_esr: bool = False
+    """Whether the bridge has taken the completion out of ESR and not sent it again, as in a rollback."""
 
 
 async def lock_people(connection: AsyncConnection, keys: Iterable[PersonKey]) -> dict[PersonKey, PersonState]:
@@ -118,9 +120,9 @@ async def load_decisions(
         _DECISIONS, {"vpd": [vpd for vpd, _ in ordered], "person_id": [person_id for _, person_id in ordered]}
     )
     by_person: dict[PersonKey, dict[tuple[str, str], StoredDecision]] = defaultdict(dict)
-    for vpd, person_id, revision, encoded in rows.all():
+    for vpd, person_id, revision, encoded, is_withdrawn in rows.all():
         decision = _DECISION.decode(encoded)
-        by_person[vpd, person_id][decision.identity] = StoredDecision(decision, revision)
+        by_person[vpd, person_id][decision.identity] = StoredDecision(decision, revision, is_withdrawn)
     return by_person
 
 
@@ -208,8 +210,15 @@ _DEFINITIONS: Final = text(
     "AND (d.vpd IS NULL OR (d.file_no, d.line) < (f.file_no, f.line))"
 )
 
+_IS_WITHDRAWN: Final = """CASE WHEN starts_with(d.answer, 'withdrawal ') THEN (
+    SELECT (array_agg(a.reference ORDER BY a.sent_file DESC, a.position DESC)
+            FILTER (WHERE a.change <> 'withdrawal' AND a.state <> 'rejected'))[1]
+        <> ALL(array_agg(a.reference) FILTER (WHERE a.change = 'withdrawal')) IS NOT TRUE
+    FROM competency.answers a WHERE (a.vpd, a.person_id, a.key) = (d.vpd, d.person_id, d.key)) ELSE false END"""
+"""The last record sent must be among those withdrawn, because withdrawing a duplicate leaves the completion in ESR."""
+
 _DECISIONS: Final = text(
-    "SELECT d.vpd, d.person_id, d.revision, CAST(d.decision AS text) "
+    f"SELECT d.vpd, d.person_id, d.revision, CAST(d.decision AS text), {_IS_WITHDRAWN} "
     f"FROM {_KEYS} CROSS JOIN LATERAL ("
     "SELECT * FROM competency.decisions d WHERE (d.vpd, d.person_id) = (t.vpd, t.person_id) OFFSET 0) d"
 )

@@ -203,3 +203,18 @@ async def test_changes_file_is_not_compared(database: str, passwords: Mapping[st
         changes = events.FileCompleted(vpd=VPD, cause=cause, status="complete", records=1, mode="changes", shows=shows)
         await deliver_events(rig, changes)
         assert (await run_comparison(rig))["file"] == ""
+
+
+async def test_deletion_in_esr_is_a_conflict_unless_the_bridge_withdrew_that_record(
+    database: str, passwords: Mapping[str, str]
+) -> None:
+    async with running_rig(database, passwords) as rig:
+        await rig.deliver_records(lms_completion("3"))
+        await rig.deliver_records(element("12000101", "3"))
+        await rig.deliver_records(("competency_element.delete", {"competency_element_id": "12000101"}))
+        duplicate = confirmation(rig, "3", file=SECOND, change="withdrawal", reference="another")
+        withdrawal = confirmation(rig, "3", file=SECOND, change="withdrawal", position=2)
+        for arrived, expected in (([confirmation(rig, "3"), duplicate], ["changed-in-esr"]), ([withdrawal], [])):
+            await deliver_events(rig, *arrived)
+            histories = [item for item in rig.published if isinstance(item, events.TrainingHistoryChanged)]
+            assert [conflict.code for conflict in histories[-1].conflicts] == expected
