@@ -6,8 +6,8 @@ they could duplicate those completions or be outdated by them.
 """
 
 from collections import defaultdict
-from collections.abc import Collection
-from datetime import datetime, timedelta
+from collections.abc import Collection, Mapping, Sequence
+from datetime import date, datetime, timedelta
 from typing import Final
 
 import msgspec
@@ -20,6 +20,7 @@ from services.outbound.learning.pending import IS_AWAITING_HISTORY, IS_READ, loa
 from shared.db.conditions import has_rows
 from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.events import TrainingCopy
+from shared.lms.files.plausible import find_impossible_date
 from shared.lms.writer_port import ListingUnsupportedError, ObservedTraining, SupportsTrainingListing
 
 MAX_WAIT: Final = timedelta(days=1)
@@ -43,20 +44,9 @@ async def read_new_accounts(
         accounts = (await connection.execute(_UNREAD, params)).all()
     if not accounts:
         return
-    listed = await _list_completions(vpd, driver, [row.person_id for row in accounts if not row.has_training])
+    listed = await _list_training(vpd, driver, [row.person_id for row in accounts if not row.has_training])
     async with work.engine.begin() as connection:
-        # A record of unknown origin that matches an achievement may be a copy, which ``competency`` never reports.
-        unknown = {owner for owner, records in listed.items() if any(not record.origin for record in records)}
-        possible_copies = await load_needed_certifications(connection, vpd, unknown)
-        awaited = {
-            owner: [
-                copy
-                for record in records
-                if (copy := TrainingCopy(record.reference, record.completed_on)) not in possible_copies[owner]
-                or record.origin
-            ]
-            for owner, records in listed.items()
-        }
+        awaited = await select_awaited(connection, vpd, listed, work.clock.today())
         await connection.execute(
             _SAVE,
             {
@@ -69,29 +59,63 @@ async def read_new_accounts(
         )
 
 
+async def select_awaited(
+    connection: AsyncConnection, vpd: str, listed: Mapping[str, Sequence[ObservedTraining]], today: date
+) -> dict[str, list[TrainingCopy]]:
+    """Return the completions in each person's listing that ``competency`` is going to report as the LMS's own."""
+    own = {owner: [record for record in records if _may_be_own(record, today)] for owner, records in listed.items()}
+    # A record of unknown origin that matches an achievement may be a copy, which ``competency`` never reports.
+    unknown = {owner for owner, records in own.items() if any(not record.origin for record in records)}
+    possible_copies = await load_needed_certifications(connection, vpd, unknown)
+    return {
+        owner: sorted(
+            {
+                copy
+                for record in records
+                if (copy := TrainingCopy(record.reference, record.completed_on)) not in possible_copies[owner]
+                or record.origin
+            }
+        )
+        for owner, records in own.items()
+    }
+
+
+def find_date_error(record: ObservedTraining, today: date) -> tuple[str, str] | None:
+    """Return the field and reason for which the feed's row of a completion is rejected, or None."""
+    try:
+        expires = date.fromisoformat(record.expires_on) if record.expires_on else None
+        return find_impossible_date(date.fromisoformat(record.completed_on), expires, today)
+    except ValueError:
+        return "completed_at", "is outside the supported range"
+
+
+def _may_be_own(record: ObservedTraining, today: date) -> bool:
+    is_completion = record.kind == "certification" and not record.is_removed
+    return is_completion and record.origin != "bridge" and not find_date_error(record, today)
+
+
 async def list_awaiting_history(connection: AsyncConnection, now: datetime) -> frozenset[tuple[str, str]]:
     """Return the trust and person ID of each account whose completions ``competency`` does not know yet."""
     return frozenset((row.vpd, row.person_id) for row in await connection.execute(_AWAITING, {"now": now}))
 
 
-async def _list_completions(
+async def _list_training(
     vpd: str, driver: SupportsTrainingListing, owners: Collection[str]
 ) -> dict[str, list[ObservedTraining]]:
-    """Return each account's completions that the bridge did not write, by person ID."""
+    """Return each account's training, by person ID."""
     owner_by_idnumber = {make_idnumber(vpd, owner): owner for owner in owners}
-    completions = defaultdict(list)
+    training = defaultdict(list)
     if not owners:
         return {}
     try:
         async for page in driver.list_training(make_idnumber(vpd, ""), list(owner_by_idnumber)):
             for record in page:
-                is_own = record.kind == "certification" and record.origin != "bridge" and not record.is_removed
-                if is_own and record.idnumber in owner_by_idnumber:
-                    completions[owner_by_idnumber[record.idnumber]].append(record)
+                if record.idnumber in owner_by_idnumber:
+                    training[owner_by_idnumber[record.idnumber]].append(record)
     except ListingUnsupportedError as error:
         log.warning("existing training not read before delivery", vpd=vpd, error=str(error))
         return {}
-    return completions
+    return training
 
 
 _UNREAD: Final = text(f"""

@@ -34,9 +34,11 @@ HAS_ACCOUNT: Final = "{row}.seen IS NOT NULL AND (COALESCE({row}.person->>'same_
 IS_READ: Final = "(o.training_read_for IS NOT DISTINCT FROM COALESCE(o.seen->>'lms_id', ''))"
 """SQL condition: the training of account ``o`` was read, and the person has not been linked to another since."""
 
-IS_AWAITING_HISTORY: Final = """({row}.awaited_until IS NOT NULL AND {row}.awaited_until > :now AND NOT COALESCE((
+LACKS_HISTORY: Final = """NOT COALESCE((
     SELECT (h.completions || h.removed) @> {row}.awaited FROM outbound.training_history h
-    WHERE (h.vpd, h.person_id) = ({row}.vpd, {row}.person_id)), false))"""
+    WHERE (h.vpd, h.person_id) = ({row}.vpd, {row}.person_id)), false)"""
+
+IS_AWAITING_HISTORY: Final = f"({{row}}.awaited_until IS NOT NULL AND {{row}}.awaited_until > :now AND {LACKS_HISTORY})"
 """SQL condition: the account has completions that ``competency`` does not know yet, so its deliveries wait."""
 
 

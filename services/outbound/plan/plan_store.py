@@ -45,6 +45,8 @@ class PlanGaps:
     """Whether a rollback of completions was waiting for ESR. They are listed again only afterwards."""
     has_only_evidence: bool = False
     """Whether ESR has training for the LMS, and none of it is a certification."""
+    overdue_history: int = 0
+    """Linked accounts whose completions had not arrived in time. They no longer hold up an approval."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -80,6 +80,7 @@ class Planner:
             preview_accounts(work, trust, site, self._old_trusts),
             preview_training(work, trust, site, self._old_trusts),
             preview_completions(work, trust),
+            gaps.preview_impossible_dates(work, self._vpd),
         ):
             async with read_ahead(source) as pages:
                 async for page in pages:

@@ -119,6 +119,12 @@ def _describe_gaps(gaps: PlanGaps) -> list[str]:
             f"The training in {accounts} has not arrived yet, so training and completions are incomplete. "
             "Plan again after the next read of the LMS's feed."
         )
+    if gaps.overdue_history:
+        accounts = format_count(gaps.overdue_history, "linked account", "linked accounts")
+        notes.append(
+            f"The training in {accounts} has not arrived after a day, so training and completions are incomplete. "
+            "Check the LMS's feed and the failed records before you apply those stages."
+        )
     if gaps.unreadable_history:
         accounts = format_count(gaps.unreadable_history, "existing account", "existing accounts")
         notes.append(

@@ -3,7 +3,9 @@
 from collections.abc import AsyncIterator, Sequence
 
 import pytest
+from sqlalchemy import text
 
+from services.outbound.plan.gaps import find_gaps
 from shared.lms.products.sandbox.writer import SandboxDriver
 from shared.lms.writer_port import ListingUnsupportedError, ObservedTraining
 from tests.service.outbound.bench import VPD, OutboundBench, make_person
@@ -68,15 +70,28 @@ async def test_waiting_ends_after_a_day(bench: BenchFactory) -> None:
             assert list_copies(outbound) == expected
 
 
+async def test_plan_still_counts_a_linked_account_when_waiting_has_ended(bench: BenchFactory) -> None:
+    async with bench(learning=ListingDriver) as outbound:
+        await set_up(outbound)
+        await sync(outbound, achieved(1, LATE))
+        async with outbound.work.engine.begin() as connection:
+            await connection.execute(text("UPDATE outbound.accounts SET matched = 'linked', seen = NULL"))
+        for hours, expected in ((23, (1, 0)), (1, (0, 1))):
+            outbound.advance_clock(hours=hours)
+            gaps = await find_gaps(outbound.work, VPD, outbound.site)
+            assert (gaps.awaiting_history, gaps.overdue_history) == expected
+
+
 @pytest.mark.parametrize(
     "listed",
     [
         (),
+        (ObservedTraining(f"{VPD}-{PERSON}", "certification", "FIRE", "2099-01-01", origin="lms"),),
         (ObservedTraining(f"{VPD}-{PERSON}", "certification", "FIRE", EARLY, origin="bridge"),),
         (ObservedTraining(f"{VPD}-{PERSON}", "certification", "FIRE", EARLY, origin="lms", is_removed=True),),
         (ObservedTraining(f"{VPD}-{PERSON}", "certification", "FIRE", LATE),),
     ],
-    ids=["no listing", "a copy", "removed", "perhaps a copy"],
+    ids=["no listing", "future date", "a copy", "removed", "perhaps a copy"],
 )
 async def test_nothing_waits_for_what_the_feed_will_not_report(
     bench: BenchFactory, monkeypatch: pytest.MonkeyPatch, listed: tuple[ObservedTraining, ...]
