@@ -15,7 +15,7 @@
 // along with this plugin.  If not, see <https://www.gnu.org/licenses/>.
 
 /**
- * Adds the set-up page to the site administration.
+ * Adds the pages for the set-up and for approving resets to the site administration.
  *
  * @package    local_esrbridge
  * @copyright  2026 ESR Bridge contributors
@@ -25,6 +25,9 @@
 defined('MOODLE_INTERNAL') || die();
 
 if ($hassiteconfig) {
-    $url = new moodle_url('/local/esrbridge/setup.php');
-    $ADMIN->add('localplugins', new admin_externalpage('local_esrbridge_setup', new lang_string('setup', 'local_esrbridge'), $url));
+    foreach (['setup' => 'setup', 'resets' => 'waiting'] as $page => $title) {
+        $url = new moodle_url("/local/esrbridge/$page.php");
+        $name = new lang_string($title, 'local_esrbridge');
+        $ADMIN->add('localplugins', new admin_externalpage("local_esrbridge_$page", $name, $url));
+    }
 }

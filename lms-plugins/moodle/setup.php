@@ -22,7 +22,6 @@
  * @license    https://www.gnu.org/copyleft/gpl.html GNU GPL v3 or later
  */
 
-use local_esrbridge\courses;
 use local_esrbridge\setup;
 
 require(__DIR__ . '/../../config.php');
@@ -32,10 +31,7 @@ admin_externalpage_setup('local_esrbridge_setup');
 
 $form = new local_esrbridge\form\setup_form();
 if ($data = $form->get_data()) {
-    foreach ($form::read_months((array) $data) as $courseid => $months) {
-        courses::set_months($courseid, $months);
-    }
-    set_config('renewaldays', (int) $data->renewaldays, 'local_esrbridge');
+    $form::read_settings((array) $data)->save();
     $token = setup::run($data->framework, !empty($data->newtoken));
 }
 

@@ -38,7 +38,17 @@ create table if not exists completion (
     id integer primary key autoincrement, course integer not null, user integer not null, completed integer,
     unique (user, course));
 create index if not exists completion_course on completion (course);
+create table if not exists attempt (
+    id integer primary key autoincrement, course integer not null, user integer not null, name text not null,
+    finished integer not null, is_pass integer not null);
+create index if not exists attempt_user on attempt (user, course);
+create table if not exists mark (
+    course integer not null, user integer not null, name text not null, grade real not null,
+    primary key (course, user, name));
 """
+
+QUIZ: Final = "quiz"
+"""The start of a quiz's name. Other activities are pages, which assess nothing."""
 
 NO_USER: Final = 0
 """The user id of an enrolment method without participants."""
@@ -57,13 +67,15 @@ class Courses:
         activities: int = 1,
         *,
         after: int = 0,
+        quizzes: int = 0,
         any_of: bool = False,
         shortname: str = "",
         tracks_completion: bool = True,
         has_manual_enrolment: bool = True,
     ) -> int:
-        """Add a course whose completion requires its activities and, if set, the date ``after`` to have passed."""
+        """Add a course whose completion requires its activities, its quizzes and, if set, the date ``after``."""
         criteria: Json = {f"activity {number}": 0 for number in range(1, activities + 1)}
+        criteria |= {f"{QUIZ} {number}": 0 for number in range(1, quizzes + 1)}
         criteria |= {"date": after} if after else {}
         with database.transaction(self._state) as db:
             cursor = db.execute(
@@ -78,6 +90,22 @@ class Courses:
                 ),
             )
             return int(cursor.lastrowid or 0)
+
+    def copy(self, course: int) -> int:
+        """Copy a course without its users or its idnumber."""
+        with database.transaction(self._state) as db:
+            cursor = db.execute(
+                "insert into course select null, '', shortname || ' copy', criteria, aggregation, tracks_completion, "
+                "has_manual_enrolment from course where id = ?",
+                (course,),
+            )
+            return int(cursor.lastrowid or 0)
+
+    def edit(self, course: int, **values: object) -> None:
+        """Change columns of a course."""
+        with database.transaction(self._state) as db:
+            for name, value in values.items():
+                db.execute(f"update course set {name} = ? where id = ?", (value, course))  # noqa: S608
 
     def enrol(self, course: int, user: int = NO_USER, method: str = "manual", *, welcomes: bool = False) -> None:
         """Enrol a user, with or without a welcome message. Without a user, only the enrolment method is added."""
@@ -98,14 +126,26 @@ class Courses:
 
     def complete_activity(self, course: int, user: int, activity: int = 1, *, at: int = 0) -> None:
         """Complete an activity now, or ``at`` a time. It counts immediately for an enrolled user."""
-        name = f"activity {activity}"
         with database.transaction(self._state) as db:
-            row = (course, user, name, at or int(self._clock()))
-            db.execute("insert or ignore into activity values (?, ?, ?, ?)", row)
-            if is_enrolled(db, course, user):
-                db.execute("insert or ignore into criterion select * from activity where course = ? and user = ? "
-                           "and name = ?", (course, user, name))  # fmt: skip
-                _complete_if_ready(db, course, user)
+            _complete_activity(db, course, user, f"activity {activity}", at or int(self._clock()))
+
+    def attempt(self, course: int, user: int, name: str, *, at: int = 0, is_pass: bool = True) -> None:
+        """Finish an attempt at an activity, which need not be a criterion. A quiz keeps the best mark."""
+        at = at or int(self._clock())
+        with database.transaction(self._state) as db:
+            db.execute("insert into attempt values (null, ?, ?, ?, ?, ?)", (course, user, name, at, is_pass))
+            if name.startswith(QUIZ):
+                query = (
+                    "insert into mark values (?, ?, ?, ?) on conflict do update set grade = max(grade, excluded.grade)"
+                )
+                db.execute(query, (course, user, name, 10 * is_pass))
+            if is_pass and name in load_criteria(db, course):
+                _complete_activity(db, course, user, name, at)
+
+    def enter_mark(self, course: int, user: int, name: str, grade: float) -> None:
+        """Enter a mark in the gradebook by hand."""
+        with database.transaction(self._state) as db:
+            db.execute("insert or replace into mark values (?, ?, ?, ?)", (course, user, name, grade))
 
     def set_completion_time(self, course: int, user: int, completed_at: int) -> None:
         """Enter or edit a completion's time, as ``local_recompletion`` does. The criteria keep their own times."""
@@ -162,6 +202,14 @@ def delete_progress(db: sqlite3.Connection, course: int, user: int) -> None:
         db.execute(f"delete from {table} where course = ? and user = ?", (course, user))  # noqa: S608
 
 
+def _complete_activity(db: sqlite3.Connection, course: int, user: int, name: str, at: int) -> None:
+    db.execute("insert or ignore into activity values (?, ?, ?, ?)", (course, user, name, at))
+    if is_enrolled(db, course, user):
+        query = "insert or ignore into criterion select * from activity where course = ? and user = ? and name = ?"
+        db.execute(query, (course, user, name))
+        _complete_if_ready(db, course, user)
+
+
 def _is_complete(db: sqlite3.Connection, course: int, user: int) -> bool:
     query = "select 1 from completion where course = ? and user = ? and completed"
     return db.execute(query, (course, user)).fetchone() is not None
@@ -173,7 +221,8 @@ def is_enrolled(db: sqlite3.Connection, course: int, user: int) -> bool:
     return row is not None
 
 
-def _load_criteria(db: sqlite3.Connection, course: int) -> Json:
+def load_criteria(db: sqlite3.Connection, course: int) -> Json:
+    """Return a course's criteria by name."""
     criteria: Json = json.loads(
         db.execute("select criteria from course where id = ?", (course,)).fetchone()["criteria"]
     )
@@ -182,7 +231,7 @@ def _load_criteria(db: sqlite3.Connection, course: int) -> Json:
 
 def _record_criteria(db: sqlite3.Connection, course: int, user: int, now: int) -> None:
     db.execute("insert or ignore into criterion select * from activity where course = ? and user = ?", (course, user))
-    after = _load_criteria(db, course).get("date", 0)
+    after = load_criteria(db, course).get("date", 0)
     if after and after <= now:
         db.execute("insert or ignore into criterion values (?, ?, 'date', ?)", (course, user, after))
 

@@ -38,9 +38,10 @@ final class callbacks {
         if (!$DB->record_exists(ledger::TABLE, ['userid' => $USER->id, 'courseid' => $COURSE->id])) {
             return;
         }
-        $record = (training_page::load_ledgers($USER->id)[$COURSE->id] ?? null)?->get_newest();
+        $ledger = training_page::load_ledgers($USER->id)[$COURSE->id] ?? null;
+        $record = $ledger?->get_leading();
         if ($record && ($record->origin === 'bridge' || $record->timeexpires)) {
-            $iscurrent = $record->state === ledger::CURRENT;
+            $iscurrent = (bool) $ledger->get_current();
             $sentences = [
                 training_page::describe($record),
                 $iscurrent ? '' : get_string('takeagain', 'local_esrbridge'),
@@ -84,6 +85,7 @@ final class callbacks {
      */
     public static function delete_user(\core\event\user_deleted $event): void {
         global $DB;
+        resets::discard(['userid' => $event->objectid]);
         foreach ([ledger::TABLE, evidence::TABLE, enrolments::TABLE, links::TABLE] as $table) {
             $DB->delete_records($table, ['userid' => $event->objectid]);
         }
@@ -96,6 +98,7 @@ final class callbacks {
      */
     public static function delete_course(\core\event\course_deleted $event): void {
         global $DB;
+        resets::discard(['courseid' => $event->objectid]);
         foreach ([ledger::TABLE, enrolments::TABLE, courses::TABLE] as $table) {
             $DB->delete_records($table, ['courseid' => $event->objectid]);
         }

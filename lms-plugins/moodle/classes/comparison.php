@@ -45,10 +45,11 @@ final class comparison {
         if (!$userids) {
             return [];
         }
-        [$ledgers, $hasremovals] = self::observe($userids);
+        $courses = courses::load();
+        [$ledgers, $hasremovals] = self::observe($userids, $courses);
         if ($hasremovals) {
             sleep(self::REREAD_SECONDS);
-            [$ledgers] = self::observe($userids);
+            [$ledgers] = self::observe($userids, $courses);
         }
         writes::run_atomically(function () use ($ledgers): void {
             foreach (array_merge(...array_map('array_values', $ledgers)) as $ledger) {
@@ -58,6 +59,47 @@ final class comparison {
             }
         });
         return $ledgers;
+    }
+
+    /**
+     * Brings users' ledgers up to date, and returns them in one list.
+     *
+     * @param array $userids
+     * @return ledger[]
+     */
+    public static function list_ledgers(array $userids): array {
+        return array_merge(...array_map('array_values', self::run($userids)));
+    }
+
+    /**
+     * Returns the ids of the users who have a record, or a completion in a course that has an ID number.
+     *
+     * @return array
+     */
+    public static function list_users(): array {
+        global $DB;
+        $sql = "SELECT id
+                  FROM {user}
+                 WHERE deleted = 0 AND id IN (SELECT userid FROM {local_esrbridge_record}
+                                               UNION
+                                              SELECT cc.userid
+                                                FROM {course_completions} cc
+                                                JOIN {course} c ON c.id = cc.course AND c.idnumber <> ''
+                                               WHERE cc.timecompleted > 0)
+              ORDER BY id";
+        return $DB->get_fieldset_sql($sql);
+    }
+
+    /**
+     * Returns the ledgers that users would have with other periods and rules. They are not stored.
+     *
+     * @param array $userids
+     * @param array $courses as courses::load() returns them
+     * @param ledger_rules $rules
+     * @return ledger[]
+     */
+    public static function preview(array $userids, array $courses, ledger_rules $rules): array {
+        return array_merge(...array_map('array_values', self::observe($userids, $courses, $rules)[0]));
     }
 
     /**
@@ -76,6 +118,8 @@ final class comparison {
     /**
      * Marks the completions of a course that have just been deleted as reset. This needs no lock.
      *
+     * Clearing a whole course says nothing about anyone's training in ESR, so run() then puts the bridge's copies back.
+     *
      * @param int $courseid
      * @param int $userid 0 for all users
      */
@@ -83,16 +127,22 @@ final class comparison {
         global $DB;
         $where = "courseid = ? AND state = 'current' AND userid " . ($userid ? '= ?' : '> ?') . "
                   AND completionid NOT IN (SELECT id FROM {course_completions} WHERE course = ? AND timecompleted > 0)";
-        $DB->set_field_select(ledger::TABLE, 'state', ledger::RESET, $where, [$courseid, $userid, $courseid]);
+        $params = [$courseid, $userid, $courseid];
+        if (!$userid) {
+            $DB->set_field_select(ledger::TABLE, 'state', ledger::HISTORY, "$where AND origin = 'bridge'", $params);
+        }
+        $DB->set_field_select(ledger::TABLE, 'state', ledger::RESET, $where, $params);
     }
 
     /**
      * Returns the ledgers as they should be now, and whether a person seems to have removed a completion.
      *
      * @param array $userids
+     * @param array $courses
+     * @param ledger_rules|null $rules
      * @return array
      */
-    private static function observe(array $userids): array {
+    private static function observe(array $userids, array $courses, ?ledger_rules $rules = null): array {
         global $DB;
         self::handle_unlocked_courses($userids);
         $stored = $completions = [];
@@ -110,16 +160,17 @@ final class comparison {
             $completions[$row->userid][$row->course] = $row;
         }
         $archive = recompletion::load_archive($userids);
-        $courses = courses::load();
+        $passes = new passes(array_keys($completions));
         $ledgers = [];
         $hasremovals = false;
         foreach ($userids as $userid) {
             $known = ($stored[$userid] ?? []) + ($completions[$userid] ?? []) + ($archive[$userid] ?? []);
             foreach (array_keys(array_intersect_key($known, $courses)) as $courseid) {
-                $ledger = new ledger($userid, $courses[$courseid], $stored[$userid][$courseid] ?? []);
+                $ledger = new ledger($userid, $courses[$courseid], $stored[$userid][$courseid] ?? [], $rules);
                 $ledgers[$userid][$courseid] = $ledger;
                 $completion = $completions[$userid][$courseid] ?? self::describe_missing($ledger);
                 $hasremovals = $ledger->observe($completion, $archive[$userid][$courseid] ?? []) || $hasremovals;
+                $ledger->observe_passes($passes->list_required($userid, $courseid));
             }
         }
         return [$ledgers, $hasremovals];
@@ -155,9 +206,7 @@ final class comparison {
             $lostids = $DB->get_fieldset_select(ledger::TABLE, 'completionid', "courseid = ? AND $islost", [$courseid]);
             $isolder = 'course = ? AND id < ?';
             if (count($lostids) > 1 && !$DB->record_exists_select('course_completions', $isolder, [$courseid, max($lostids)])) {
-                $where = "courseid = ? AND origin = 'bridge' AND $islost";
-                $DB->set_field_select(ledger::TABLE, 'state', ledger::HISTORY, $where, [$courseid]);
-                $DB->set_field_select(ledger::TABLE, 'state', ledger::RESET, "courseid = ? AND $islost", [$courseid]);
+                self::record_reset($courseid);
             }
         }
     }

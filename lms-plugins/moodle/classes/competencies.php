@@ -49,15 +49,15 @@ final class competencies {
         }
         $last = current(self::load_ratings($ledger->userid, $competency->get('id')));
         $isours = $last && self::is_ours($last);
-        $newest = $ledger->get_newest();
-        if ($newest && !$ledger->get_rules()->has_expired($newest)) {
-            $note = training_page::describe($newest);
-            $isnew = !$last || ($isours ? $last->note !== $note : $last->timecreated * 1000 < $newest->noticedms - 1000);
+        $leading = $ledger->get_leading();
+        if ($leading && !$ledger->get_rules()->has_expired($leading)) {
+            $note = training_page::describe($leading);
+            $isnew = !$last || ($isours ? $last->note !== $note : $last->timecreated * 1000 < $leading->noticedms - 1000);
             if ($isnew && ($hascopies || ($isours && !self::is_valid_note($last)))) {
                 self::rate($ledger->userid, $competency, true, $note);
             }
         } else if ($isours && $last->proficiency && !self::is_valid_note($last)) {
-            $note = $newest ? training_page::describe($newest) : get_string('ratingwithdrawn', 'local_esrbridge');
+            $note = $leading ? training_page::describe($leading) : get_string('ratingwithdrawn', 'local_esrbridge');
             self::rate($ledger->userid, $competency, false, $note);
         }
     }

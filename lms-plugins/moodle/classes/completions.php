@@ -113,17 +113,19 @@ final class completions {
     }
 
     /**
-     * Removes a record. The user's activities stay, unless they are what completed the course.
+     * Removes a record. If it is what the user's work had completed, the course is reset, or Moodle would complete it again.
      *
      * @param ledger $ledger
      * @param \stdClass $record
      * @param string $state
      */
     private static function remove(ledger $ledger, \stdClass $record, string $state): void {
-        $own = array_filter($ledger->get_present(), fn($other) => $other->origin !== 'bridge' && $other->state !== ledger::RESET);
-        $wascurrent = $record->state === ledger::CURRENT;
+        $isearned = $record->origin !== 'bridge' && $record->state !== ledger::RESET;
         $ledger->remove($record, $state);
-        course_progress::apply($ledger, $wascurrent && !$own);
+        if ($isearned && $ledger->timeshown && !$ledger->has_own_work()) {
+            resets::perform($ledger, $record);
+        }
+        course_progress::apply($ledger);
     }
 
     /**
@@ -163,7 +165,7 @@ final class completions {
      */
     private function record_day(ledger $ledger, int $time, int $timelimit): array {
         if ($existing = $ledger->get_present()[clock::day($time)] ?? null) {
-            if ($existing->origin === 'lms' || $existing->timelimit == $timelimit) {
+            if ($existing->origin !== 'bridge' || $existing->timelimit == $timelimit) {
                 return writes::outcome('held');
             }
             $existing->timelimit = $timelimit;
@@ -185,7 +187,7 @@ final class completions {
         if (!$this->ispreview) {
             course_progress::apply($ledger);
         }
-        return writes::outcome($ledger->choose_current() === $record ? 'certified' : 'history') + ['enrols' => $enrols];
+        return writes::outcome($ledger->choose_valid() === $record ? 'certified' : 'history') + ['enrols' => $enrols];
     }
 
     /**

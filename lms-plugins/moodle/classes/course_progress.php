@@ -16,8 +16,6 @@
 
 namespace local_esrbridge;
 
-use core_privacy\local\request\approved_contextlist;
-
 /**
  * Makes a course show what a user's ledger says: complete on a day, or ready to be taken again.
  *
@@ -26,31 +24,34 @@ use core_privacy\local\request\approved_contextlist;
  * @license    https://www.gnu.org/copyleft/gpl.html GNU GPL v3 or later
  */
 final class course_progress {
-    /** @var string[] Activities whose attempts are deleted through their privacy providers. */
-    private const ATTEMPT_MODULES = ['scorm', 'h5pactivity', 'choice', 'feedback'];
-
-    /** @var string[] A lesson's attempts. Its privacy provider would also delete a user's extra time. */
-    private const LESSON_TABLES = ['lesson_attempts', 'lesson_branch', 'lesson_grades', 'lesson_timer'];
-
     /**
-     * Updates the course completion and the rating, and saves the ledger.
+     * Updates the course completion and the rating, and saves the ledger. It takes none of the user's work away.
      *
      * @param ledger $ledger
-     * @param bool $keepsprogress whether the user's activities stay as they are if the course stops being complete
      */
-    public static function apply(ledger $ledger, bool $keepsprogress = false): void {
+    public static function apply(ledger $ledger): void {
+        $own = $ledger->get_own();
+        $isearly = $own?->state === ledger::RESET && $own->timeexpires && !$ledger->get_rules()->is_due($own);
+        if ($isearly && resets::undo_latest($ledger)) {
+            $own->state = ledger::HISTORY; // The days to renew were wrong.
+        }
         $chosen = $ledger->choose_current();
         $current = $ledger->get_current();
+        $isrenewal = $chosen?->earned && $current && $current->origin !== 'bridge';
+        if ($chosen !== $current && $isrenewal && !links::list_managed([$ledger->userid])) {
+            $chosen = $current;
+        }
+        if ($current && $chosen !== $current) {
+            $current->state = ledger::HISTORY;
+        }
         if ($chosen && $chosen !== $current) {
-            if ($current) {
-                $current->state = ledger::HISTORY;
+            if (!$ledger->timeshown && $chosen->origin !== 'bridge') {
+                resets::undo_latest($ledger); // Its expiry or its date was wrong.
             }
             $chosen->state = ledger::CURRENT;
             $chosen->completionid = self::set_time($ledger, $chosen->timecompleted);
-        } else if (!$chosen && $ledger->timeshown && $keepsprogress) {
-            self::set_time($ledger, 0);
         } else if (!$chosen && $ledger->timeshown) {
-            self::reset($ledger);
+            self::set_time($ledger, 0);
         }
         $ledger->save();
         competencies::update($ledger);
@@ -59,7 +60,7 @@ final class course_progress {
     /**
      * Lets Moodle complete the courses that users have taken although transferred training had completed them.
      *
-     * Moodle ignores the criteria of a complete course, so the next reset would delete that work. Callers hold the lock.
+     * Moodle ignores the criteria of a complete course, so that work would never count. Callers hold the lock.
      */
     public static function count_retakes(): void {
         global $CFG, $DB;
@@ -108,71 +109,11 @@ final class course_progress {
     }
 
     /**
-     * Resets the course, so that it has to be taken again. Earlier attempts would otherwise complete it at once.
-     *
-     * @param ledger $ledger
-     */
-    private static function reset(ledger $ledger): void {
-        global $DB;
-        $key = ['userid' => $ledger->userid, 'course' => $ledger->course->id];
-        if (!recompletion::reset($ledger->userid, $ledger->course->id)) {
-            self::delete_attempts($ledger->userid, $ledger->course->id);
-            $where = 'userid = :userid AND coursemoduleid IN (SELECT id FROM {course_modules} WHERE course = :course)';
-            $DB->delete_records_select('course_modules_completion', $where, $key);
-            $DB->delete_records_select('course_modules_viewed', $where, $key);
-            $DB->delete_records('course_completion_crit_compl', $key);
-            $DB->delete_records('course_completions', $key);
-            self::clear_caches($ledger);
-        } else if ($DB->get_field('course_completions', 'timecompleted', $key)) {
-            if ($ledger->get_current()) {
-                return; // The course's recompletion settings exempt this user.
-            }
-            $DB->delete_records('course_completion_crit_compl', $key);
-            self::set_time($ledger, 0);
-        }
-        $ledger->timeshown = 0;
-        foreach ($ledger->get_present() as $record) {
-            $record->state = ledger::RESET;
-        }
-    }
-
-    /**
-     * Deletes a user's attempts and grades in a course. The grade history keeps the grades.
-     *
-     * @param int $userid
-     * @param int $courseid
-     */
-    private static function delete_attempts(int $userid, int $courseid): void {
-        global $CFG, $DB;
-        require_once($CFG->libdir . '/gradelib.php');
-        $user = \core_user::get_user($userid);
-        foreach (get_fast_modinfo($courseid, -1)->get_cms() as $activity) {
-            if ($activity->modname === 'quiz') {
-                require_once($CFG->dirroot . '/mod/quiz/locallib.php');
-                quiz_delete_user_attempts(\mod_quiz\quiz_settings::create($activity->instance), $user);
-            } else if ($activity->modname === 'lesson') {
-                foreach (self::LESSON_TABLES as $table) {
-                    $DB->delete_records($table, ['lessonid' => $activity->instance, 'userid' => $userid]);
-                }
-            } else if (in_array($activity->modname, self::ATTEMPT_MODULES)) {
-                $provider = "mod_$activity->modname\\privacy\\provider";
-                $contexts = new approved_contextlist($user, "mod_$activity->modname", [$activity->context->id]);
-                $provider::delete_data_for_user($contexts);
-            }
-        }
-        foreach (\grade_item::fetch_all(['courseid' => $courseid]) ?: [] as $item) {
-            if ($grade = \grade_grade::fetch(['userid' => $userid, 'itemid' => $item->id])) {
-                $grade->delete('local_esrbridge');
-            }
-        }
-    }
-
-    /**
      * Drops Moodle's cached copies of a user's progress in a course.
      *
      * @param ledger $ledger
      */
-    private static function clear_caches(ledger $ledger): void {
+    public static function clear_caches(ledger $ledger): void {
         foreach (['coursecompletion', 'completion'] as $area) {
             \cache::make('core', $area)->delete("{$ledger->userid}_{$ledger->course->id}");
         }

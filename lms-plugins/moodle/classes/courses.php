@@ -31,7 +31,9 @@ final class courses {
     private static ?array $cache = null;
 
     /**
-     * Returns the courses by id, each with its months in this plugin and its period, which may be empty.
+     * Returns the courses by id, each with its months in this plugin, or null, and its period, which may be empty.
+     *
+     * A course without months has those of the course that last had its ID number, so that they follow a yearly copy.
      *
      * A period in local_recompletion takes precedence, because that plugin resets the course whatever this one says.
      *
@@ -48,9 +50,10 @@ final class courses {
                   ORDER BY c.id";
             self::$cache = $DB->get_records_sql($sql, [SITEID]);
             $recompletiondays = recompletion::load_periods();
+            $remembered = array_column($DB->get_records(self::TABLE, null, 'id'), 'months', 'idnumber');
             foreach (self::$cache as $course) {
-                $course->recompletiondays = $days = $recompletiondays[$course->id] ?? 0;
-                $course->period = $days ? "$days day" : ($course->months ? "$course->months month" : '');
+                $course->recompletiondays = $recompletiondays[$course->id] ?? 0;
+                self::set_period($course, $course->months ?? $remembered[$course->idnumber] ?? null);
             }
         }
         return self::$cache;
@@ -88,38 +91,82 @@ final class courses {
     }
 
     /**
-     * Returns a warning for each new period that would shorten existing completions' validity.
+     * Returns the courses as load() would with other periods.
      *
      * @param array $months the new periods by course id
-     * @return array sentences
+     * @return array
      */
-    public static function warn_of_changes(array $months): array {
-        global $DB;
-        $warnings = [];
-        foreach (array_intersect_key(self::load(), array_filter($months)) as $id => $course) {
-            $isshorter = $months[$id] < $course->months;
-            $where = 'course = ? AND timecompleted > 0 AND timecompleted < ?';
-            $count = $DB->count_records_select('course_completions', $where, [$id, clock::add(time(), "-$months[$id] month")]);
-            if (!$course->recompletiondays && ($isshorter || (!$course->months && $count))) {
-                $values = ['course' => $course->idnumber, 'old' => $course->months, 'new' => $months[$id], 'count' => $count];
-                $warnings[] = get_string($isshorter ? 'warnshorter' : 'warnfirst', 'local_esrbridge', $values);
-            }
+    public static function preview(array $months): array {
+        $courses = array_map(fn($course) => clone $course, self::load());
+        foreach (array_intersect_key($courses, $months) as $id => $course) {
+            self::set_period($course, $months[$id]);
         }
-        return $warnings;
+        return $courses;
     }
 
     /**
-     * Sets how long a course's completions are valid. With 0, those earned in Moodle never expire.
+     * Sets how long a course's completions are valid. With 0, those earned in Moodle never expire; null is undecided.
      *
      * @param int $courseid
-     * @param int $months
+     * @param int|null $months
      */
-    public static function set_months(int $courseid, int $months): void {
+    public static function set_months(int $courseid, ?int $months): void {
         global $DB;
+        $idnumber = $DB->get_field('course', 'idnumber', ['id' => $courseid]);
         $DB->delete_records(self::TABLE, ['courseid' => $courseid]);
-        if ($months) {
-            $DB->insert_record(self::TABLE, ['courseid' => $courseid, 'months' => $months]);
+        $DB->set_field(self::TABLE, 'idnumber', null, ['idnumber' => $idnumber]);
+        if ($months !== null) {
+            $DB->insert_record(self::TABLE, ['courseid' => $courseid, 'months' => $months, 'idnumber' => $idnumber]);
         }
         self::$cache = null;
+    }
+
+    /**
+     * Stores the period of each course whose ID number has changed or moved under that ID number.
+     */
+    public static function remember_periods(): void {
+        global $DB;
+        $stored = $DB->get_records_menu(self::TABLE, null, '', 'courseid, idnumber');
+        self::load(true);
+        foreach (self::by_idnumber() as $course) {
+            if ($course->months !== null && ($stored[$course->id] ?? null) !== $course->idnumber) {
+                self::set_months($course->id, $course->months);
+            }
+        }
+    }
+
+    /**
+     * Returns the ID numbers that were taken from a course with a period, and that no course has now.
+     *
+     * @return array
+     */
+    public static function list_lost_idnumbers(): array {
+        global $DB;
+        $sql = "SELECT p.idnumber
+                  FROM {local_esrbridge_course} p
+                  JOIN {course} c ON c.id = p.courseid AND c.idnumber = ''
+                 WHERE p.idnumber <> '' AND p.idnumber NOT IN (SELECT idnumber FROM {course})";
+        return $DB->get_fieldset_sql($sql);
+    }
+
+    /**
+     * Accepts that the courses that have lost their ID numbers are retired. Each keeps its period.
+     */
+    public static function forget_lost_idnumbers(): void {
+        global $DB;
+        foreach (self::list_lost_idnumbers() as $idnumber) {
+            $DB->set_field(self::TABLE, 'idnumber', null, ['idnumber' => $idnumber]);
+        }
+    }
+
+    /**
+     * Sets a loaded course's months and period.
+     *
+     * @param \stdClass $course
+     * @param int|null $months
+     */
+    private static function set_period(\stdClass $course, ?int $months): void {
+        $course->months = $months;
+        $course->period = $course->recompletiondays ? "$course->recompletiondays day" : ($months ? "$months month" : '');
     }
 }

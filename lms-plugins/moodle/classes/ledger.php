@@ -135,14 +135,72 @@ final class ledger {
     }
 
     /**
-     * Returns the record that the course should show. An older one never outlasts a newer one that is due.
+     * Returns the learner's own newest record, which is any that the bridge did not copy from ESR.
+     *
+     * @return \stdClass|null
+     */
+    public function get_own(): ?\stdClass {
+        return current(array_filter($this->get_present(), fn($record) => $record->origin !== 'bridge')) ?: null;
+    }
+
+    /**
+     * Returns whether the learner has a record of their own that has not been reset.
+     *
+     * @return bool
+     */
+    public function has_own_work(): bool {
+        return ($this->get_own()->state ?? self::RESET) !== self::RESET;
+    }
+
+    /**
+     * Returns the record that says how long the user is trained: the newest, unless it is a copy that their own outlasts.
+     *
+     * @return \stdClass|null
+     */
+    public function get_leading(): ?\stdClass {
+        [$newest, $own] = [$this->get_newest(), $this->get_own()];
+        if ($newest?->state === self::RESET && $current = $this->get_current()) {
+            return $current;
+        }
+        if (!$own || !$newest->timeexpires) {
+            return $newest;
+        }
+        $outlasts = $own->timeexpires
+            ? $own->timeexpires > $newest->timeexpires
+            : $own->state !== self::RESET && $this->get_rules()->is_due($newest);
+        return $outlasts ? $own : $newest;
+    }
+
+    /**
+     * Returns the record that keeps the course complete, unless it is time to take it again.
+     *
+     * @return \stdClass|null
+     */
+    public function choose_valid(): ?\stdClass {
+        $leading = $this->get_leading();
+        return $leading && $leading->state !== self::RESET && !$this->get_rules()->is_due($leading) ? $leading : null;
+    }
+
+    /**
+     * Returns the learner's own record that is due, and whose work is still in the course. Only a reset takes it away.
+     *
+     * A copy has no work behind it, so it never calls for a reset.
+     *
+     * @return \stdClass|null
+     */
+    public function get_due(): ?\stdClass {
+        $own = array_filter([$this->get_own(), $this->get_current()], fn($record) => $record && $record->origin !== 'bridge');
+        $due = current(array_filter($own, fn($record) => $record->state !== self::RESET && $this->get_rules()->is_due($record)));
+        return $due && $this->timeshown && !$this->choose_valid() ? $due : null;
+    }
+
+    /**
+     * Returns the record that the course should show.
      *
      * @return \stdClass|null
      */
     public function choose_current(): ?\stdClass {
-        $newest = $this->get_newest();
-        $chosen = $newest?->state === self::RESET ? $this->get_current() : $newest;
-        return $chosen && !$this->get_rules()->is_due($chosen) ? $chosen : null;
+        return $this->choose_valid() ?? $this->get_due();
     }
 
     /**
@@ -250,7 +308,8 @@ final class ledger {
             $record->state = self::CURRENT;
             $record->timecompleted = $this->timeshown;
             $record->completionid = $completion->id;
-            $record->earned = $completion->earned;
+            // A renewal is earned although Moodle has no criterion of that time.
+            $record->earned = max($record->earned, $completion->earned);
         }
         foreach ($archived as $time) {
             if (!isset($this->records[clock::day($time)])) {
@@ -259,8 +318,22 @@ final class ledger {
         }
         if ($newest = $this->get_newest()) {
             $this->update_expiry($newest); // Older records keep theirs, or a new period would correct them all in ESR.
+            $this->update_expiry($this->get_leading());
         }
         return $isremoval;
+    }
+
+    /**
+     * Adds the renewal of a learner who has passed again what completed the course. Moodle itself ignores that.
+     *
+     * @param array $passes the time of the latest pass of each activity that must be passed, or 0
+     */
+    public function observe_passes(array $passes): void {
+        $start = $this->timeshown && $this->has_own_work() ? $this->get_rules()->get_halfway_time($this->get_leading()) : 0;
+        $time = max([0, ...$passes]);
+        if ($start && $time > $this->get_newest()->timecompleted && min($passes) >= $start) {
+            $this->records[clock::day($time)] ??= (object) (['earned' => 1] + (array) $this->create_record($time, 'lms'));
+        }
     }
 
     /**

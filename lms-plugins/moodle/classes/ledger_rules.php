@@ -69,6 +69,28 @@ final class ledger_rules {
     }
 
     /**
+     * Returns when half of a record's validity has passed, or 0 for never. An earlier pass is practice, not a renewal.
+     *
+     * @param \stdClass $record
+     * @return int
+     */
+    public function get_halfway_time(\stdClass $record): int {
+        return $record->timeexpires ? intdiv($record->timecompleted + $record->timeexpires, 2) : 0;
+    }
+
+    /**
+     * Returns whether a pass still counts towards the renewal of a record, so that the reset leaves it.
+     *
+     * @param \stdClass $record
+     * @param int $time
+     * @return bool
+     */
+    public function is_recent_pass(\stdClass $record, int $time): bool {
+        $halfway = $this->get_halfway_time($record);
+        return $time >= $halfway && $this->now - $time <= $halfway - $record->timecompleted;
+    }
+
+    /**
      * Returns whether it is time to take the course again after a record.
      *
      * @param \stdClass $record

@@ -71,6 +71,9 @@ final class links {
             } else if ($retracts && $key === $user->personkey && $key === $user->idnumber) {
                 $outcomes[] = writes::refuse('idnumber-is-key');
             } else {
+                if ($retracts && $key === $user->personkey) {
+                    resets::undo_for_users([$userid]); // The account was not the bridge's to manage.
+                }
                 $DB->delete_records(self::TABLE, ['userid' => $userid, 'personkey' => $key]);
                 statuses::update(people::by_id([$userid]));
                 if ($retracts) {
@@ -103,6 +106,50 @@ final class links {
     }
 
     /**
+     * Returns the users whose training the bridge manages. The nightly task changes nobody else's own completions.
+     *
+     * @param array $userids
+     * @return array
+     */
+    public static function list_managed(array $userids): array {
+        global $DB;
+        [$in, $params] = $DB->get_in_or_equal($userids, onemptyitems: 0);
+        return $DB->get_fieldset_select(self::TABLE, 'userid', "managed = 1 AND userid $in", $params);
+    }
+
+    /**
+     * Returns a trust's keys whose training the bridge manages.
+     *
+     * @param string $prefix
+     * @return array
+     */
+    public static function list_managed_keys(string $prefix): array {
+        global $DB;
+        $where = 'managed = 1 AND ' . $DB->sql_like('personkey', '?');
+        return $DB->get_fieldset_select(self::TABLE, 'personkey', $where, [$DB->sql_like_escape($prefix) . '%']);
+    }
+
+    /**
+     * Sets whether the bridge manages the training of the users with these keys, and returns their ids.
+     *
+     * @param array $keys
+     * @param bool $ismanaged
+     * @return array
+     */
+    public static function set_managed(array $keys, bool $ismanaged): array {
+        global $DB;
+        $users = array_intersect_key(array_filter(people::by_key($keys)), array_flip($keys));
+        foreach ($ismanaged ? $users : [] as $user) {
+            if (!$user->islinked && !self::check_user($user) && !self::check_key($user->personkey)) {
+                self::store($user->personkey, $user->id);
+            }
+        }
+        [$in, $params] = $DB->get_in_or_equal($keys, onemptyitems: '');
+        $DB->set_field_select(self::TABLE, 'managed', (int) $ismanaged, "personkey $in", $params);
+        return array_column($users, 'id');
+    }
+
+    /**
      * Sets users' own ID numbers.
      *
      * @param array $rows id and idnumber
@@ -128,7 +175,7 @@ final class links {
      */
     public static function store(string $key, int $userid): int {
         global $DB;
-        $link = ['personkey' => $key, 'userid' => $userid, 'timecreated' => time()];
+        $link = ['personkey' => $key, 'userid' => $userid, 'timecreated' => time(), 'managed' => 0];
         if (!$earlier = $DB->get_record(self::TABLE, ['personkey' => $key])) {
             $DB->insert_record(self::TABLE, $link, false);
             return 0;

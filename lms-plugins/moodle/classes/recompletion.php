@@ -56,25 +56,29 @@ final class recompletion {
     }
 
     /**
-     * Lets it reset a user's course by its own settings.
+     * Returns whether it is enabled in a course.
      *
-     * @param int $userid
      * @param int $courseid
-     * @return bool false if it is not enabled in the course
+     * @return bool
      */
-    public static function reset(int $userid, int $courseid): bool {
+    public static function is_enabled(int $courseid): bool {
         global $CFG;
         if (!self::is_installed()) {
             return false;
         }
         require_once($CFG->dirroot . '/local/recompletion/locallib.php');
+        return !empty(local_recompletion_get_config(get_course($courseid))->recompletiontype);
+    }
+
+    /**
+     * Lets it reset a user's course by its own settings, in a course where it is enabled.
+     *
+     * @param int $userid
+     * @param int $courseid
+     */
+    public static function reset(int $userid, int $courseid): void {
         $course = get_course($courseid);
-        $config = local_recompletion_get_config($course);
-        if (empty($config->recompletiontype)) {
-            return false;
-        }
-        (new \local_recompletion\task\check_recompletion())->reset_user($userid, $course, $config);
-        return true;
+        (new \local_recompletion\task\check_recompletion())->reset_user($userid, $course, local_recompletion_get_config($course));
     }
 
     /**

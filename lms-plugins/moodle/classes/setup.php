@@ -34,6 +34,9 @@ final class setup {
     /** @var int The longest time before the expiry in which a course can be renewed. */
     public const MAX_RENEWAL_DAYS = 180;
 
+    /** @var int The highest limit for a night's resets. */
+    public const MAX_RESET_LIMIT = 1000000;
+
     /** @var string The name of the role, the service, the account and the framework. */
     private const NAME = 'ESR Bridge';
 
@@ -81,6 +84,8 @@ final class setup {
         $protocols = array_filter(explode(',', $CFG->webserviceprotocols ?? ''));
         set_config('webserviceprotocols', implode(',', array_unique([...$protocols, 'rest'])));
         self::save_fields();
+        courses::remember_periods();
+        courses::forget_lost_idnumbers();
         set_config('framework', $frameworkid ?: self::save_framework(), 'local_esrbridge');
         $userid = self::save_account();
         role_assign(self::save_role(), $userid, \context_system::instance());
@@ -110,20 +115,13 @@ final class setup {
     }
 
     /**
-     * Returns what keeps a course from working with the bridge, as sentences.
+     * Returns what keeps each course from working with the bridge, as sentences by course id.
      *
-     * @param \stdClass $course as courses::load() returns it
      * @return array
      */
-    public static function check_course(\stdClass $course): array {
-        global $DB;
-        $problems = array_filter([
-            'problemcompletion' => !$course->enablecompletion,
-            'problemcriteria' => !$DB->record_exists('course_completion_criteria', ['course' => $course->id]),
-            'problemenrolment' => !(new enrolments([]))->get_instance($course->id),
-            'problemperiod' => !$course->period,
-        ]);
-        return array_map(fn($name) => get_string($name, 'local_esrbridge'), array_keys($problems));
+    public static function describe_problems(): array {
+        $describe = fn($code) => get_string('problem' . str_replace('-', '', $code), 'local_esrbridge');
+        return array_map(fn($codes) => array_map($describe, $codes), health::check_courses());
     }
 
     /**

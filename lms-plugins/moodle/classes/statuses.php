@@ -126,10 +126,10 @@ final class statuses {
      * @return \Generator
      */
     private static function describe_ledger(ledger $ledger, bool $isenrolled): \Generator {
-        $leading = $ledger->get_current() ?? $ledger->get_newest();
+        $leading = $ledger->get_leading();
         $isvalid = $isenrolled && $leading && !$ledger->get_rules()->has_expired($leading);
         if ($isvalid) {
-            $status = $leading->state === ledger::CURRENT ? 'certified' : 'window-open';
+            $status = $ledger->get_current() ? 'certified' : 'window-open';
             yield self::describe_record($status, $leading) + ['timereset' => $ledger->get_rules()->get_reset_time($leading)];
         } else if ($isenrolled) {
             yield ['status' => $leading ? 'expired' : 'assigned'];

@@ -91,23 +91,54 @@ final class training_page {
             $cancorrect = has_capability('local/esrbridge:correct', $context);
             foreach ($ledger->get_present() as $record) {
                 $correcturl = new \moodle_url('/local/esrbridge/correct.php', ['id' => $record->id]);
+                $reseturl = new \moodle_url('/local/esrbridge/reset.php', ['record' => $record->id]);
                 $completions[] = self::export_dates($record) + [
                     'name' => format_string($ledger->course->fullname, true, ['context' => $context, 'escape' => false]),
                     'url' => (new \moodle_url('/course/view.php', ['id' => $courseid]))->out(false),
                     'origin' => get_string('origin' . ($record->origin ?: 'unknown'), 'local_esrbridge'),
                     'status' => get_string(self::name_status($ledger, $record), 'local_esrbridge'),
                     'correcturl' => $cancorrect ? $correcturl->out(false) : '',
+                    'reseturl' => $cancorrect && $record === $ledger->get_due() ? $reseturl->out(false) : '',
                 ];
             }
         }
         $items = $DB->get_records(evidence::TABLE, ['userid' => $userid], 'timecompleted DESC');
         $evidence = array_values(array_map(fn($item) => self::export_dates($item) + ['name' => $item->name], $items));
+        $archives = self::export_archives($userid, $ledgers);
         return [
+            'archives' => $archives,
+            'hasarchives' => (bool) $archives,
             'completions' => $completions,
             'hascompletions' => (bool) $completions,
             'evidence' => $evidence,
             'hasevidence' => (bool) $evidence,
         ];
+    }
+
+    /**
+     * Describes the work that resets have archived, newest first.
+     *
+     * @param int $userid
+     * @param array $ledgers
+     * @return array
+     */
+    private static function export_archives(int $userid, array $ledgers): array {
+        global $DB;
+        $archives = [];
+        foreach ($DB->get_records(resets::TABLE, ['userid' => $userid, 'state' => resets::DONE], 'id DESC') as $reset) {
+            $context = \context_course::instance($reset->courseid);
+            $ledger = $ledgers[$reset->courseid] ?? null;
+            $canundo = $ledger && !$ledger->get_current() && has_capability('local/esrbridge:correct', $context);
+            $work = new work($userid, $reset->courseid);
+            $archives[] = [
+                'name' => $context->get_context_name(false, false, false),
+                'completed' => $reset->timecompleted ? clock::display($reset->timecompleted) : '',
+                'archived' => clock::display($reset->timecreated),
+                'lines' => $work->describe(resets::read_content($reset), has_capability('moodle/grade:viewhidden', $context)),
+                'undourl' => $canundo ? (new \moodle_url('/local/esrbridge/reset.php', ['undo' => $reset->id]))->out(false) : '',
+            ];
+        }
+        return $archives;
     }
 
     /**
@@ -119,9 +150,10 @@ final class training_page {
      */
     private static function name_status(ledger $ledger, \stdClass $record): string {
         return match (true) {
-            $record !== $ledger->get_newest() && $record->state !== ledger::CURRENT => 'statusearlier',
+            $record->timecompleted < $ledger->get_leading()->timecompleted => 'statusearlier',
+            $record !== $ledger->get_leading() && $record->origin === 'bridge' => 'statusoutlasted',
             ledger::get_site_rules()->has_expired($record) => 'statusexpired',
-            $record->state === ledger::CURRENT => 'statuscomplete',
+            $record === $ledger->choose_valid() && $ledger->get_current() => 'statuscomplete',
             default => 'statusdue',
         };
     }

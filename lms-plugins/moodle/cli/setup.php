@@ -30,7 +30,10 @@ define('CLI_SCRIPT', true);
 require(__DIR__ . '/../../../config.php');
 require_once($CFG->libdir . '/clilib.php');
 
-$defaults = ['months' => '', 'renewal-days' => null, 'framework' => '0', 'new-token' => false, 'confirm' => false, 'help' => false];
+$defaults = [
+    'months' => '', 'renewal-days' => null, 'reset-limit' => null, 'framework' => '0', 'new-token' => false, 'confirm' => false,
+    'help' => false,
+];
 [$options, $unknown] = cli_get_params($defaults, ['h' => 'help']);
 if ($unknown) {
     cli_error(get_string('cliunknowoption', 'admin', implode(' ', $unknown)));
@@ -56,32 +59,38 @@ foreach (array_filter(explode(',', $options['months']), 'strlen') as $item) {
     }
     $months[$course->id] = (int) $parts[2];
 }
-if ($options['renewal-days'] !== null && !$iswithin($options['renewal-days'], setup::MAX_RENEWAL_DAYS)) {
-    cli_error('--renewal-days: ' . get_string('numberinvalid', 'local_esrbridge', setup::MAX_RENEWAL_DAYS));
+foreach (['renewal-days' => setup::MAX_RENEWAL_DAYS, 'reset-limit' => setup::MAX_RESET_LIMIT] as $name => $max) {
+    if ($options[$name] !== null && !$iswithin($options[$name], $max)) {
+        cli_error("--$name: " . get_string('numberinvalid', 'local_esrbridge', $max));
+    }
 }
 $frameworkid = $iswithin($options['framework'], PHP_INT_MAX) ? (int) $options['framework'] : -1;
 if ($frameworkid && !core_competency\competency_framework::record_exists($frameworkid)) {
     cli_error(get_string('cliframework', 'local_esrbridge'));
 }
-if (!$options['confirm'] && $warnings = courses::warn_of_changes($months)) {
-    cli_error(implode("\n", [...$warnings, get_string('cliconfirm', 'local_esrbridge')]));
+$settings = new local_esrbridge\expiry_settings(
+    $months,
+    (int) ($options['renewal-days'] ?? courses::get_renewal_days()),
+    (int) ($options['reset-limit'] ?? get_config('local_esrbridge', 'resetlimit'))
+);
+if ($warnings = implode("\n", $settings->list_warnings())) {
+    $options['confirm'] ? cli_writeln("$warnings\n") : cli_error("$warnings\n" . get_string('cliconfirm', 'local_esrbridge'));
 }
 
 core\session\manager::set_user(get_admin());
-foreach ($months as $courseid => $count) {
-    courses::set_months($courseid, $count);
-}
-set_config('renewaldays', $options['renewal-days'] ?? courses::get_renewal_days(), 'local_esrbridge');
+$settings->save();
 $token = setup::run($frameworkid, (bool) $options['new-token']);
 
 cli_writeln(get_string('setupdone', 'local_esrbridge') . "\n");
+$problems = setup::describe_problems();
 foreach (courses::load() as $course) {
     $period = match (true) {
         $course->recompletiondays > 0 => [get_string('periodrecompletion', 'local_esrbridge', $course->recompletiondays)],
         $course->months > 0 => [get_string('cliperiod', 'local_esrbridge', $course->months)],
+        $course->months === 0 => [get_string('noexpiry', 'local_esrbridge') . '.'],
         default => [],
     };
-    cli_writeln("$course->idnumber: " . implode(' ', [...$period, ...setup::check_course($course)]));
+    cli_writeln("$course->idnumber: " . implode(' ', [...$period, ...$problems[$course->id]]));
 }
 cli_writeln(courses::load() ? '' : get_string('nocourses', 'local_esrbridge') . "\n");
 cli_writeln(get_string('settingsintro', 'local_esrbridge') . "\n\n" . setup::format_settings() . "\n");

@@ -154,4 +154,32 @@ $functions = [
         'type' => 'read',
         'capabilities' => 'local/esrbridge:exchange',
     ],
+    'local_esrbridge_list_managed' => [
+        'classname' => local_esrbridge\external\expiry::class,
+        'methodname' => 'list_managed',
+        'description' => 'Returns the keys of the accounts whose training the bridge manages.',
+        'type' => 'read',
+        'capabilities' => 'local/esrbridge:exchange',
+    ],
+    'local_esrbridge_set_managed' => [
+        'classname' => local_esrbridge\external\expiry::class,
+        'methodname' => 'set_managed',
+        'description' => 'Starts or stops the resets in accounts.',
+        'type' => 'write',
+        'capabilities' => 'local/esrbridge:exchange',
+    ],
+    'local_esrbridge_preview_resets' => [
+        'classname' => local_esrbridge\external\expiry::class,
+        'methodname' => 'preview_resets',
+        'description' => 'Returns the completions that would be reset in accounts.',
+        'type' => 'read',
+        'capabilities' => 'local/esrbridge:exchange',
+    ],
+    'local_esrbridge_undo_resets' => [
+        'classname' => local_esrbridge\external\expiry::class,
+        'methodname' => 'undo_resets',
+        'description' => 'Puts back the work that resets have archived.',
+        'type' => 'write',
+        'capabilities' => 'local/esrbridge:exchange',
+    ],
 ];

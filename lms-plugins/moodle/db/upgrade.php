@@ -31,26 +31,61 @@
 function xmldb_local_esrbridge_upgrade(int $oldversion): bool {
     global $DB;
     if ($oldversion < 2026122600) {
-        $manager = $DB->get_manager();
-        $file = new xmldb_file(__DIR__ . '/install.xml');
-        $file->loadXMLStructure();
-        foreach ($file->getStructure()->getTables() as $table) {
-            if (!$manager->table_exists($table)) {
-                $manager->create_table($table);
-            }
-        }
-
+        local_esrbridge_upgrade_tables();
         // Release 1.0 declared a service, which Moodle would now delete with its tokens. It becomes the site's own.
         $DB->set_field('external_services', 'component', null, ['component' => 'local_esrbridge']);
-
         // With this function, the driver moodle-rest can check that confidential profile fields are hidden.
-        $table = 'external_services_functions';
-        $getserviceids = fn($name) => $DB->get_fieldset($table, 'externalserviceid', ['functionname' => $name]);
-        foreach (array_diff($getserviceids('local_esrbridge_ask'), $getserviceids('local_esrbridge_get_site')) as $id) {
-            $DB->insert_record($table, ['externalserviceid' => $id, 'functionname' => 'local_esrbridge_get_site']);
-        }
-
+        local_esrbridge_upgrade_services('ask', ['get_site']);
         upgrade_plugin_savepoint(true, 2026122600, 'local', 'esrbridge');
     }
+    if ($oldversion < 2026122900) {
+        local_esrbridge_upgrade_tables();
+        local_esrbridge_upgrade_services('get_changes', ['list_managed', 'set_managed', 'preview_resets', 'undo_resets']);
+        foreach ($DB->get_records_select_menu('course', "idnumber <> ''", null, '', 'id, idnumber') as $id => $idnumber) {
+            $DB->set_field('local_esrbridge_course', 'idnumber', $idnumber, ['courseid' => $id]);
+        }
+        // Until the bridge names the accounts that it manages, they are those that it has written training to.
+        $haswritten = "userid IN (SELECT userid FROM {local_esrbridge_record} WHERE origin = 'bridge' AND state <> 'withdrawn')
+                       OR userid IN (SELECT userid FROM {local_esrbridge_evidence})";
+        $DB->set_field_select('local_esrbridge_link', 'managed', 1, $haswritten);
+        upgrade_plugin_savepoint(true, 2026122900, 'local', 'esrbridge');
+    }
     return true;
+}
+
+/**
+ * Adds the tables and fields of install.xml that the site lacks.
+ */
+function local_esrbridge_upgrade_tables(): void {
+    global $DB;
+    $manager = $DB->get_manager();
+    $file = new xmldb_file(__DIR__ . '/install.xml');
+    $file->loadXMLStructure();
+    foreach ($file->getStructure()->getTables() as $table) {
+        if (!$manager->table_exists($table)) {
+            $manager->create_table($table);
+        }
+        foreach ($table->getFields() as $field) {
+            if (!$manager->field_exists($table, $field)) {
+                $manager->add_field($table, $field);
+            }
+        }
+    }
+}
+
+/**
+ * Adds functions of the plugin to each service that has another.
+ *
+ * @param string $existing
+ * @param array $names
+ */
+function local_esrbridge_upgrade_services(string $existing, array $names): void {
+    global $DB;
+    $table = 'external_services_functions';
+    $getserviceids = fn($name) => $DB->get_fieldset($table, 'externalserviceid', ['functionname' => "local_esrbridge_$name"]);
+    foreach ($names as $name) {
+        foreach (array_diff($getserviceids($existing), $getserviceids($name)) as $id) {
+            $DB->insert_record($table, ['externalserviceid' => $id, 'functionname' => "local_esrbridge_$name"]);
+        }
+    }
 }

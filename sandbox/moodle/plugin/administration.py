@@ -1,8 +1,9 @@
 """What people and cron do with the plugin: its set-up, its pages and its nightly task."""
 
 import sqlite3
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager
+from dataclasses import replace
 from pathlib import Path
 from typing import Final
 from zoneinfo import ZoneInfo
@@ -11,8 +12,8 @@ from sandbox import database, plugin_feed
 from sandbox.moodle import access, courses
 from sandbox.moodle.access import Caller
 from sandbox.moodle.competencies import add_framework
-from sandbox.moodle.plugin import api, competencies
-from sandbox.moodle.plugin.comparison import apply_ledger, compare_users
+from sandbox.moodle.plugin import api, competencies, health, resets, work
+from sandbox.moodle.plugin.comparison import apply_ledger, compare_users, list_ledgers, record_course_reset
 from sandbox.moodle.plugin.context import EXCHANGE, Context
 from sandbox.moodle.plugin.ledger import CURRENT, REMOVED, RESET, Record
 from sandbox.moodle.plugin.training import remove_record
@@ -54,24 +55,72 @@ class Plugin:
             )
             db.execute("update field set visible = 0 where shortname in ('ninumber', 'dob')")
             db.execute("delete from meta where name = 'completion-off'")
+            db.execute(f"delete {health.LOST_IDNUMBERS}")
             query = (
                 "update plugin_settings set framework = iif(?1, ?1, framework), renewal_days = ?2 returning framework"
             )
             return int(db.execute(query, (framework, renewal_days)).fetchone()[0])
+
+    def uninstall(self) -> None:
+        """Empty the plugin's tables."""
+        with database.transaction(self._state) as db:
+            tables = db.execute("select name from sqlite_schema where type = 'table' and name like 'plugin%'")
+            for (table,) in tables.fetchall():
+                db.execute(f"delete from {table}")  # noqa: S608
 
     def turn_completion_off(self) -> None:
         """Turn completion tracking off for the site. Only the site check notices."""
         with database.transaction(self._state) as db:
             db.execute("insert or ignore into meta values ('completion-off', '')")
 
-    def set_months(self, course: int, months: int) -> None:
-        """Set how long a course's completions are valid."""
+    def break_task(self, fault: str) -> None:
+        """Make the site report one of ``health.TASK_FAULTS``."""
         with database.transaction(self._state) as db:
-            db.execute("insert or replace into plugin_course values (?, ?)", (course, months))
+            db.execute("insert or ignore into meta values (?, '')", (fault,))
+
+    def set_months(self, course: int, months: int | None) -> None:
+        """Set how long a course's completions are valid. 0 is for no limit, and None is undecided."""
+        with database.transaction(self._state) as db:
+            _set_months(db, course, months)
+
+    def count_newly_due(self, months: Mapping[int, int], renewal_days: int) -> int:
+        """Return the number that the set-up shows: the completions that other settings would make due tonight."""
+        with self._open_context() as context:
+            proposed = replace(context, renewal_days=renewal_days, proposed_months=months)
+            users = _list_users(context.db)
+            return len(resets.list_upcoming(proposed, users).keys() - resets.list_upcoming(context, users).keys())
+
+    def approve_resets(self) -> int:
+        """Approve the resets that wait, and return their number."""
+        with database.transaction(self._state) as db:
+            return db.execute("update plugin_reset set state = 'approved' where state = 'waiting'").rowcount
+
+    def put_work_back(self, course: int, user: int) -> bool:
+        """Undo a course's latest reset as a manager. Return False if the course is complete."""
+        with self._open_context() as context:
+            is_done = work.undo_latest_reset(compare_users(context, [user])[user][course], by_hand=True)
+            compare_users(context, [user])
+            return is_done
+
+    def reset_by_hand(self, course: int, user: int) -> None:
+        """Reset a course that is due as a manager, whoever manages the account."""
+        with self._open_context() as context:
+            ledger = compare_users(context, [user])[user][course]
+            if record := ledger.get_due():
+                work.reset_course(ledger, record)
+                apply_ledger(ledger)
+
+    def reset_whole_course(self, course: int) -> None:
+        """Delete everybody's completion data with Moodle's own course reset, whose event the plugin observes."""
+        with database.transaction(self._state) as db:
+            for (user,) in db.execute('select id from "user"').fetchall():
+                courses.delete_progress(db, course, user)
+            record_course_reset(db, course)
 
     def run_nightly_task(self) -> None:
         """Count retakes of transferred training, reset the courses whose training is due, and let ratings lapse."""
         with self._open_context() as context:
+            _remember_periods(context)
             retakes = context.db.execute(
                 "select distinct course, user, r.completed from plugin_record r join criterion c using (course, user) "
                 "join completion using (course, user, completed) where state = 'current' and origin = 'bridge' "
@@ -79,13 +128,10 @@ class Plugin:
             )
             for retake in retakes.fetchall():
                 courses.complete_again(context.db, *retake)
-            users = context.db.execute(
-                'select id from "user" where not deleted and id in (select user from plugin_record union '
-                "select user from completion join plugin_course using (course) where completed > 0 and months > 0)"
-            )
-            for (user,) in users.fetchall():
-                for ledger in compare_users(context, [user])[user].values():
-                    apply_ledger(ledger)
+            ledgers = list_ledgers(context, _list_users(context.db))
+            for ledger in ledgers:
+                apply_ledger(ledger)
+            resets.run_resets(context, ledgers)
             competencies.lapse_notes(context)
 
     def view_training(self, user: int, course: int) -> dict[str, Record]:
@@ -134,8 +180,29 @@ class Plugin:
         return self._last_tick
 
 
+def _list_users(db: sqlite3.Connection) -> list[int]:
+    rows = db.execute(
+        'select id from "user" where not deleted and id in (select user from plugin_record union '
+        "select user from completion where completed > 0)"
+    )
+    return [user for (user,) in rows]
+
+
+def _set_months(db: sqlite3.Connection, course: int, months: int | None) -> None:
+    db.execute("insert or replace into plugin_period_idnumber select idnumber, id from course where id = ?", (course,))
+    db.execute("delete from plugin_course where course = ?", (course,))
+    if months is not None:
+        db.execute("insert into plugin_course values (?, ?)", (course, months))
+
+
+def _remember_periods(context: Context) -> None:
+    for course in context.courses_by_idnumber.values():
+        if course.months is not None:
+            _set_months(context.db, course.id, course.months)
+
+
 def delete_user_data(db: sqlite3.Connection, user: int) -> None:
     """Delete a deleted user's data. The next read of the feed reports their courses as gone."""
-    for table in ("plugin_record", "plugin_evidence", "plugin_enrolment"):
+    for table in ("plugin_record", "plugin_evidence", "plugin_enrolment", "plugin_reset"):
         db.execute(f"delete from {table} where user = ?", (user,))  # noqa: S608
     db.execute("delete from plugin_link where userid = ?", (user,))

@@ -10,10 +10,11 @@ from sandbox.moodle import params
 from sandbox.moodle.access import ALL_DETAILS, CREATE, UPDATE, Caller
 from sandbox.moodle.errors import access_refused, no_permission, no_record
 from sandbox.moodle.params import ListParam, Node, ScalarParam, StructParam, Tree
-from sandbox.moodle.plugin import accounts, feed, links, listing, training
+from sandbox.moodle.plugin import accounts, feed, links, listing, resets, training
 from sandbox.moodle.plugin.context import EXCHANGE
 
-_KINDS: Final = {"id": "int", "kind": "alpha", "create": "bool", "retract": "bool", "suspended": "bool"}
+_FLAGS: Final = ("create", "retract", "suspended", "managed", "planned")
+_KINDS: Final = {"id": "int", "kind": "alpha"} | dict.fromkeys(_FLAGS, "bool")
 _TEXTS: Final = ListParam(ScalarParam("raw"))
 
 
@@ -67,12 +68,16 @@ _BY_SHORT_NAME: Final = {
     "withdraw_evidence": Function(training.withdraw_evidence, _values(rows=_rows("user", "reference"))),
     "list_training": Function(listing.list_training, _values("prefix", "cursor", keys=_TEXTS), writes=False),
     "get_changes": Function(feed.get_changes, _values("prefix", "cursor"), writes=False),
+    "list_managed": _lookup(links.list_managed, _values("prefix")),
+    "set_managed": Function(links.set_managed, _values("managed", "planned", rows=_rows("user"))),
+    "preview_resets": Function(resets.preview_resets, _values(rows=_rows("user")), writes=False),
+    "undo_resets": Function(resets.undo_resets, _values("prefix", "cursor")),
 }
 FUNCTIONS: Final = {f"local_esrbridge_{name}": function for name, function in _BY_SHORT_NAME.items()}
 
 
 def is_installed(db: sqlite3.Connection) -> bool:
-    """Whether the site has release 2.0 of the plugin."""
+    """Whether the site has the plugin's typed functions."""
     return db.execute("select 1 from plugin_settings").fetchone() is not None
 
 

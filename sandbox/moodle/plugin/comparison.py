@@ -1,11 +1,12 @@
 """Compares users' completions with their ledgers, and makes a course show what its ledger says."""
 
+import sqlite3
 from collections import defaultdict
 from collections.abc import Iterable
 from typing import Final
 
 from sandbox.moodle import courses
-from sandbox.moodle.plugin import competencies
+from sandbox.moodle.plugin import competencies, work
 from sandbox.moodle.plugin.context import Context
 from sandbox.moodle.plugin.ledger import CURRENT, HISTORY, RESET, Ledger
 
@@ -32,27 +33,13 @@ def compare_users(context: Context, users: Iterable[int]) -> dict[int, dict[int,
     return {user: _compare_user(context, user) for user in ledgers}
 
 
-def apply_ledger(ledger: Ledger, *, keeps_progress: bool = False) -> None:
-    """Update the course completion and the rating, without any e-mail, and save the ledger."""
-    db, chosen, current = ledger.context.db, ledger.choose_current(), ledger.current
-    if chosen and chosen is not current:
-        if current:
-            current.state = HISTORY
-        chosen.state, ledger.shown = CURRENT, chosen.completed
-        chosen.completion_id = courses.save_completion(db, ledger.course.id, ledger.user, chosen.completed)
-    elif not chosen and ledger.shown:
-        ledger.shown = 0
-        if keeps_progress:
-            courses.save_completion(db, ledger.course.id, ledger.user, None)
-        else:
-            courses.delete_progress(db, ledger.course.id, ledger.user)
-            for record in ledger.present.values():
-                record.state = RESET
-    ledger.save()
-    competencies.update_rating(ledger)
+def list_ledgers(context: Context, users: Iterable[int]) -> list[Ledger]:
+    """Bring ledgers up to date, and return them in one list."""
+    return [ledger for ledgers in compare_users(context, users).values() for ledger in ledgers.values()]
 
 
-def _compare_user(context: Context, user: int) -> dict[int, Ledger]:
+def observe_user(context: Context, user: int) -> dict[int, Ledger]:
+    """Return a user's ledgers as they should be now, by course, without storing them."""
     db, stored, archived = context.db, defaultdict(list), defaultdict(list)
     for row in db.execute("select * from plugin_record where user = ? order by course, day", (user,)):
         stored[row["course"]].append(row)
@@ -63,6 +50,45 @@ def _compare_user(context: Context, user: int) -> dict[int, Ledger]:
     for course in sorted({*stored, *archived, *completions} & context.courses.keys()):
         ledger = ledgers[course] = Ledger(context, user, context.courses[course], stored[course])
         ledger.observe(completions.get(course), archived[course])
+        if ledger.has_own_work:
+            ledger.observe_passes(list(work.list_latest_passes(context, user, course).values()))
+    return ledgers
+
+
+def apply_ledger(ledger: Ledger) -> None:
+    """Update the course completion and the rating, without any e-mail, and save the ledger. It takes no work away."""
+    own = ledger.own
+    if own and own.state == RESET and own.expires and not ledger.is_due(own) and work.undo_latest_reset(ledger):
+        own.state = HISTORY  # the days to renew were wrong
+    db, chosen, current = ledger.context.db, ledger.choose_current(), ledger.current
+    is_renewal = chosen and chosen.is_earned and current and current.origin != "bridge"
+    if chosen is not current and is_renewal and not ledger.context.is_managed(ledger.user):
+        chosen = current
+    if current and chosen is not current:
+        current.state = HISTORY
+    if chosen and chosen is not current:
+        if chosen.origin != "bridge":
+            work.undo_latest_reset(ledger)
+        chosen.state, ledger.shown = CURRENT, chosen.completed
+        chosen.completion_id = courses.save_completion(db, ledger.course.id, ledger.user, chosen.completed)
+    elif not chosen and ledger.shown:
+        ledger.shown = 0
+        courses.save_completion(db, ledger.course.id, ledger.user, None)
+    ledger.save()
+    competencies.update_rating(ledger)
+
+
+def record_course_reset(db: sqlite3.Connection, course: int) -> None:
+    """Note that a whole course has lost its completions. The next comparison puts the bridge's copies back."""
+    db.executemany(
+        "update plugin_record set state = iif(origin = 'bridge', ?, ?) where rowid = ?",
+        [(HISTORY, RESET, row["rowid"]) for row in db.execute(_SELECT_LOST.format("course"), (course,)).fetchall()],
+    )
+
+
+def _compare_user(context: Context, user: int) -> dict[int, Ledger]:
+    ledgers = observe_user(context, user)
+    for ledger in ledgers.values():
         if not ledger.shown and (chosen := ledger.choose_current()) and chosen.origin == "bridge":
             apply_ledger(ledger)
         else:
@@ -76,7 +102,4 @@ def _handle_unlocked_course(context: Context, course: int) -> None:
     last_id = max(row["completion_id"] for row in lost)
     has_older = context.db.execute("select 1 from completion where course = ? and id < ?", (course, last_id)).fetchone()
     if len(lost) > 1 and not has_older:
-        context.db.executemany(
-            "update plugin_record set state = iif(origin = 'bridge', ?, ?) where rowid = ?",
-            [(HISTORY, RESET, row["rowid"]) for row in lost],
-        )
+        record_course_reset(context.db, course)

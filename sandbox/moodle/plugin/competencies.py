@@ -19,16 +19,16 @@ _WITHDRAWN_NOTE: Final = "The training was withdrawn."
 
 def update_rating(ledger: Ledger) -> None:
     """Rate the user as their ledger says, if the bridge has ever written to it or rated them."""
-    context, newest = ledger.context, ledger.newest
+    context, leading = ledger.context, ledger.leading
     has_copies = any(record.origin == "bridge" for record in ledger.records.values())
     if not (competency := _get_competency(ledger, creates=has_copies)):
         return
     last = next(iter(_load_ratings(context, ledger.user, competency)), None)
     is_ours = last is not None and bool(last["url"] == _URL or _parse_note(last))
     may_change = last is not None and is_ours and not _is_valid_note(context, last)
-    note = _describe(ledger, newest) if newest else _WITHDRAWN_NOTE
-    if newest and not ledger.has_expired(newest):
-        is_new = not last or (last["note"] != note if is_ours else last["created"] < newest.noticed / 1e6 - 1)
+    note = _describe(ledger, leading) if leading else _WITHDRAWN_NOTE
+    if leading and not ledger.has_expired(leading):
+        is_new = not last or (last["note"] != note if is_ours else last["created"] < leading.noticed / 1e6 - 1)
         if is_new and (has_copies or may_change):
             _rate(context, ledger.user, competency, note, is_proficient=True)
     elif last and may_change and last["current_grade"] in list_proficient_grades(competency):

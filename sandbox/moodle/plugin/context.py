@@ -1,8 +1,8 @@
 """The plugin's tables, and what its functions share during a call."""
 
 import sqlite3
-from collections.abc import Callable
-from dataclasses import dataclass
+from collections.abc import Callable, Mapping
+from dataclasses import dataclass, field
 from datetime import date, timedelta
 from functools import cached_property, lru_cache
 from typing import Final, NamedTuple
@@ -16,6 +16,12 @@ _OWN_TABLES: Final = """
 create table if not exists plugin_settings (
     installed integer not null, framework integer not null, renewal_days integer not null);
 create table if not exists plugin_course (course integer primary key, months integer not null);
+create table if not exists plugin_period_idnumber (idnumber text primary key, course integer not null unique);
+create table if not exists plugin_managed (link integer primary key);
+create table if not exists plugin_reset (
+    id integer primary key autoincrement, user integer not null, course integer not null, completed integer not null,
+    state text not null, created integer not null, content text not null);
+create index if not exists plugin_reset_user on plugin_reset (user, course);
 create table if not exists plugin_record (
     user integer not null, course integer not null, completed integer not null, origin text not null,
     noticed integer not null, esr_expires integer not null, expires integer not null, state text not null,
@@ -38,14 +44,14 @@ _GUEST_AND_ADMINISTRATOR: Final = (1, 2)
 
 
 class Course(NamedTuple):
-    """A course that has an idnumber. With 0 months, completions earned in Moodle never expire."""
+    """A course that has an idnumber. With 0 months or none, completions earned in Moodle never expire."""
 
     id: int
     idnumber: str
     name: str
     tracks_completion: bool
     has_manual_enrolment: bool
-    months: int
+    months: int | None
 
 
 @dataclass(frozen=True)
@@ -60,15 +66,18 @@ class Context:
     installed: int
     framework: int
     renewal_days: int
+    proposed_months: Mapping[int, int] = field(default_factory=dict)
+    """Periods by course that the set-up has not stored yet."""
 
     @cached_property
     def courses(self) -> dict[int, Course]:
-        """The courses that have an idnumber, by id."""
+        """The courses that have an idnumber, by id. A period follows its idnumber to a course that has none."""
         rows = self.db.execute(
-            "select id, idnumber, shortname, tracks_completion, has_manual_enrolment, coalesce(months, 0) "
-            "from course left join plugin_course on course = id where idnumber <> '' order by id"
+            "select id, idnumber, shortname, tracks_completion, has_manual_enrolment, coalesce(months, (select months "
+            "from plugin_period_idnumber p join plugin_course using (course) where p.idnumber = c.idnumber)) "
+            "from course c left join plugin_course on course = id where idnumber <> '' order by id"
         )
-        return {row["id"]: Course(*row) for row in rows}
+        return {row["id"]: Course._make((*row[:-1], self.proposed_months.get(row["id"], row[-1]))) for row in rows}
 
     @cached_property
     def courses_by_idnumber(self) -> dict[str, Course]:
@@ -89,6 +98,11 @@ class Context:
         """Return the user with a key, or the code for why there is none."""
         users = plugin_feed.find_users(self.db, key)
         return users[0] if len(users) == 1 else "idnumber-ambiguous" if users else "unknown-account"
+
+    def is_managed(self, user: int) -> bool:
+        """Whether the bridge manages a user's training, so that their courses are reset."""
+        query = "select 1 from plugin_managed join plugin_link l on l.id = link where l.userid = ?"
+        return self.db.execute(query, (user,)).fetchone() is not None
 
     def is_built_in(self, user: sqlite3.Row) -> bool:
         """Whether a user is the guest, the first administrator or the service account."""

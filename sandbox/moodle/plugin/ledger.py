@@ -2,7 +2,7 @@
 
 import sqlite3
 from collections.abc import Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Final
 
 from sandbox.moodle.plugin.context import Context, Course
@@ -65,11 +65,46 @@ class Ledger:
         """The record that the course shows."""
         return next((record for record in self.records.values() if record.state == CURRENT), None)
 
+    @property
+    def own(self) -> Record | None:
+        """The learner's own newest record, which is any that the bridge did not copy from ESR."""
+        return next((record for record in self.present.values() if record.origin != "bridge"), None)
+
+    @property
+    def has_own_work(self) -> bool:
+        """Whether the learner has a record of their own that has not been reset."""
+        return self.own is not None and self.own.state != RESET
+
+    @property
+    def leading(self) -> Record | None:
+        """The record that decides validity: the newest, unless it is a copy that the learner's own outlasts."""
+        newest, own = self.newest, self.own
+        if newest and newest.state == RESET and self.current:
+            return self.current
+        if not (own and newest and newest.expires):
+            return newest
+        outlasts = own.expires > newest.expires if own.expires else own.state != RESET and self.is_due(newest)
+        return own if outlasts else newest
+
+    def choose_valid(self) -> Record | None:
+        """Return the record that keeps the course complete, unless it is time to take it again."""
+        leading = self.leading
+        return leading if leading and leading.state != RESET and not self.is_due(leading) else None
+
+    def get_due(self) -> Record | None:
+        """Return the learner's own record that is due, and whose work is still in the course."""
+        own = [record for record in (self.own, self.current) if record and record.origin != "bridge"]
+        due = next((record for record in own if record.state != RESET and self.is_due(record)), None)
+        return due if self.shown and not self.choose_valid() else None
+
     def choose_current(self) -> Record | None:
-        """Return the record that the course should show. An older one never outlasts a newer one that is due."""
-        newest = self.newest
-        chosen = self.current if newest and newest.state == RESET else newest
-        return chosen if chosen and not self.is_due(chosen) else None
+        """Return the record that the course should show."""
+        return self.choose_valid() or self.get_due()
+
+    def is_recent_pass(self, record: Record, time: int) -> bool:
+        """Whether a pass still counts towards the renewal of a record, so that the reset leaves it."""
+        halfway = _get_halfway_time(record)
+        return time >= halfway and self.context.caller.now - time <= halfway - record.completed
 
     def has_expired(self, record: Record) -> bool:
         """Whether a record's last valid day has passed."""
@@ -132,12 +167,20 @@ class Ledger:
                 origin = record.origin if record and record.state == REMOVED else self._guess_origin(self.shown)
                 record = self.add(self.create_record(self.shown, origin, record.esr_expires if record else 0))
             record.state, record.completed = CURRENT, self.shown
-            record.completion_id, record.is_earned = completion["id"], completion["is_earned"]
+            record.completion_id, record.is_earned = completion["id"], record.is_earned or completion["is_earned"]
         for completed in archived:
             if self._to_day(completed) not in self.records:
                 self.add(self.create_record(completed, self._guess_origin(completed))).state = RESET
         if newest := self.newest:
             self.update_expiry(newest)  # older records keep theirs, or a new period would correct them all in ESR
+            self.update_expiry(self.leading or newest)
+
+    def observe_passes(self, passes: Sequence[int]) -> None:
+        """Add a renewal if the latest pass of every quiz that is needed was in the second half of the validity."""
+        leading, newest, time = self.leading, self.newest, max(passes, default=0)
+        start = _get_halfway_time(leading) if leading and self.shown and self.has_own_work else 0
+        if start and newest and time > newest.completed and min(passes) >= start:
+            self.records.setdefault(self._to_day(time), replace(self.create_record(time, "lms"), is_earned=True))
 
     def save(self) -> None:
         """Store the records that have changed."""
@@ -169,3 +212,7 @@ class Ledger:
     def _guess_origin(self, completed: int) -> str:
         """The bridge writes midnight, so an earlier installation may have written a completion at that time."""
         return "" if completed < self.context.installed and completed == self.context.add_period(completed) else "lms"
+
+
+def _get_halfway_time(record: Record) -> int:
+    return record.expires and (record.completed + record.expires) // 2

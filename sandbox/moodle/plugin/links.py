@@ -6,6 +6,7 @@ from typing import Final
 
 from sandbox.moodle.accounts import MAX_LENGTHS, save_user
 from sandbox.moodle.plugin.context import Context, build_outcome, refuse
+from sandbox.moodle.plugin.resets import approve_planned, undo_for_users
 from sandbox.moodle.plugin.statuses import retract_training, update_statuses
 from shared.common.json_types import Json
 
@@ -31,6 +32,27 @@ def link_accounts(context: Context, rows: list[Json]) -> list[Json]:
 def unlink_accounts(context: Context, rows: list[Json], retract: bool) -> list[Json]:
     """Remove links, and retract the accounts' training if asked to."""
     return [_unlink_account(context, row["user"], row["id"], retracts=retract) for row in rows]
+
+
+def list_managed(context: Context, prefix: str) -> list[str]:
+    """Return a trust's keys whose training the bridge manages."""
+    query = "select key from plugin_link join plugin_managed on link = id where instr(key, ?) = 1"
+    return [key for (key,) in context.db.execute(query, (prefix,))]
+
+
+def set_managed(context: Context, rows: list[Json], managed: bool, planned: bool) -> list[Json]:
+    """Start or stop the resets in accounts."""
+    keys = [row["user"] for row in rows]
+    users = [user for user in map(context.find_user, keys) if not isinstance(user, str)]
+    links = "select id from plugin_link where key = ?"
+    if managed:
+        for user in users:
+            link_by_idnumber(context, [user], user["key"])
+        context.db.executemany(f"insert or ignore into plugin_managed {links}", zip(keys))
+        approve_planned(context, [user["id"] for user in users if planned])
+    else:
+        context.db.executemany(f"delete from plugin_managed where link in ({links})", zip(keys))  # noqa: S608
+    return [build_outcome("updated") for _ in rows]
 
 
 def set_idnumbers(context: Context, rows: list[Json]) -> list[Json]:
@@ -65,6 +87,8 @@ def _unlink_account(context: Context, key: str, user_id: int, *, retracts: bool)
         return build_outcome("absent")
     if retracts and key == user["key"] == user["idnumber"]:
         return refuse("idnumber-is-key")
+    if retracts and key == user["key"]:
+        undo_for_users(context, [user_id])
     context.db.execute("delete from plugin_link where userid = ? and key = ?", (user_id, key))
     _update_statuses_of(context, [user_id])
     if retracts:

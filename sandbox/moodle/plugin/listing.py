@@ -9,12 +9,12 @@ from typing import Final
 from zoneinfo import ZoneInfo
 
 from sandbox.moodle import access
-from sandbox.moodle.plugin import comparison
+from sandbox.moodle.plugin import comparison, health
 from sandbox.moodle.plugin.context import EXCHANGE, Context
 from sandbox.moodle.plugin.ledger import REMOVED, WITHDRAWN
 from shared.common.json_types import Json
 
-PROTOCOL: Final = 2
+PROTOCOL: Final = 3
 MAX_ACCOUNTS_PER_PAGE: Final = 1000
 MIN_RECORDS_PER_PAGE: Final = 4000
 """A page of training ends with the batch of users that takes it past this size."""
@@ -35,6 +35,8 @@ def get_site(context: Context) -> Json:
             {"shortname": field["shortname"], "datatype": field["datatype"], "hidden": not field["visible"]}
             for field in context.db.execute("select * from field order by place")
         ],
+        "courses": [] if lacks else [course.idnumber for course in context.courses.values()],
+        "problems": [] if lacks else list(health.list_problems(context)),
     }
 
 

@@ -6,7 +6,7 @@ from collections.abc import Iterator, Sequence
 from sandbox import plugin_feed
 from sandbox.moodle.plugin.comparison import compare_users
 from sandbox.moodle.plugin.context import Context
-from sandbox.moodle.plugin.ledger import CURRENT, Ledger, Record
+from sandbox.moodle.plugin.ledger import Ledger, Record
 from shared.common.json_types import Json
 
 
@@ -50,10 +50,10 @@ def _list_statuses(context: Context, user: sqlite3.Row, ledgers: dict[int, Ledge
 
 
 def _describe_ledger(ledger: Ledger, *, has_status: bool) -> Iterator[Json]:
-    leading = ledger.current or ledger.newest
+    leading = ledger.leading
     valid = leading if has_status and leading and not ledger.has_expired(leading) else None
     if valid:
-        status = "certified" if valid.state == CURRENT else "window-open"
+        status = "certified" if ledger.current else "window-open"
         yield _describe_record(status, valid) | {"opens": ledger.get_reset_time(valid)}
     elif has_status:
         yield plugin_feed.NO_DATES | {"status": "expired" if leading else "assigned", "noticed": 0}

@@ -8,7 +8,8 @@ from sandbox.moodle.courses import is_enrolled
 from sandbox.moodle.plugin import competencies
 from sandbox.moodle.plugin.comparison import apply_ledger, compare_users
 from sandbox.moodle.plugin.context import Context, build_outcome, refuse
-from sandbox.moodle.plugin.ledger import CURRENT, RESET, WITHDRAWN, Ledger, Record
+from sandbox.moodle.plugin.ledger import RESET, WITHDRAWN, Ledger, Record
+from sandbox.moodle.plugin.work import reset_course
 from sandbox.site_calendar import is_day
 from shared.common.json_types import Json
 
@@ -27,11 +28,12 @@ def withdraw_completions(context: Context, rows: list[Json]) -> list[Json]:
 
 
 def remove_record(ledger: Ledger, record: Record, state: str) -> None:
-    """Remove a record. The user's activities stay, unless they are what completed the course."""
-    has_own = any(other.origin != "bridge" and other.state != RESET for other in ledger.present.values())
-    was_current = record.state == CURRENT
+    """Remove a record. If it is what the user's work had completed, the course is reset."""
+    is_earned = record.origin != "bridge" and record.state != RESET
     ledger.remove(record, state)
-    apply_ledger(ledger, keeps_progress=was_current and not has_own)
+    if is_earned and ledger.shown and not ledger.has_own_work:
+        reset_course(ledger, record)
+    apply_ledger(ledger)
 
 
 def add_evidence(context: Context, rows: list[Json]) -> list[Json]:
@@ -102,11 +104,11 @@ def _record_day(ledger: Ledger, row: Json, *, enrolled: set[tuple[int, int]], is
             db.execute("insert into enrolment values (?, ?, 'manual')", key)
             db.execute("insert or ignore into plugin_enrolment (course, user) values (?, ?)", key)
         apply_ledger(ledger)
-    return build_outcome("certified" if ledger.choose_current() is record else "history") | {"enrols": enrols}
+    return build_outcome("certified" if ledger.choose_valid() is record else "history") | {"enrols": enrols}
 
 
 def _change_expiry(ledger: Ledger, record: Record, esr_expires: int) -> bool:
-    if record.origin == "lms" or record.esr_expires == esr_expires:
+    if record.origin != "bridge" or record.esr_expires == esr_expires:
         return False
     record.esr_expires = esr_expires
     ledger.update_expiry(record)

@@ -43,6 +43,28 @@ final class ledger_test extends \PHPUnit\Framework\TestCase {
         return cases::load('moodle_ledger', 'choose_current');
     }
 
+    /** @dataProvider renewal_cases */
+    public function test_renewal(array $case): void {
+        $ledger = self::create_ledger($case);
+        $ledger->observe_passes(array_map(cases::parse_time(...), $case['passes']));
+        $this->assertSame($case['expected'], array_keys($ledger->get_present()));
+    }
+
+    public static function renewal_cases(): array {
+        return cases::load('moodle_ledger', 'renewal');
+    }
+
+    /** @dataProvider recent_pass_cases */
+    public function test_recent_pass(array $case): void {
+        $ledger = self::create_ledger($case);
+        $isrecent = $ledger->get_rules()->is_recent_pass(current($ledger->records), cases::parse_time($case['pass']));
+        $this->assertSame($case['expected'], $isrecent);
+    }
+
+    public static function recent_pass_cases(): array {
+        return cases::load('moodle_ledger', 'recent_pass');
+    }
+
     /**
      * Expects each day's state, origin, expiry and the day that it replaces.
      *
@@ -97,6 +119,8 @@ final class ledger_test extends \PHPUnit\Framework\TestCase {
         ], $case['records']);
         $course = (object) ['id' => 1, 'period' => $case['months'] ? "{$case['months']} month" : ''];
         $rules = new ledger_rules(cases::parse_time($case['now']), $case['renewal_days'], cases::parse_time($case['installed']));
-        return new ledger(1, $course, $rows, $rules);
+        $ledger = new ledger(1, $course, $rows, $rules);
+        $ledger->timeshown = cases::parse_time($case['shown']);
+        return $ledger;
     }
 }

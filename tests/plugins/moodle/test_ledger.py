@@ -28,6 +28,7 @@ def ledger(case):
             renewal_days=case["renewal_days"],
         )
         ledger = Ledger(context, 1, Course(1, "FIRE", "Fire safety", True, True, case["months"]))
+        ledger.shown = parse_time(case["shown"])
         db.execute("create table criterion (course, user, done)")
         for values in case["records"]:
             record = Record(
@@ -62,6 +63,18 @@ def test_reset(case, ledger):
 def test_choose_current(case, ledger):
     chosen = ledger.choose_current()
     assert format_time(chosen.completed if chosen else 0) == case["expected"]
+
+
+@for_each_case("moodle_ledger", "renewal")
+def test_renewal(case, ledger):
+    ledger.observe_passes([parse_time(time) for time in case["passes"]])
+    assert list(ledger.present) == case["expected"]
+
+
+@for_each_case("moodle_ledger", "recent_pass")
+def test_recent_pass(case, ledger):
+    (record,) = ledger.records.values()
+    assert ledger.is_recent_pass(record, parse_time(case["pass"])) == case["expected"]
 
 
 @for_each_case("moodle_ledger", "observe")

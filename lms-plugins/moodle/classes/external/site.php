@@ -19,6 +19,8 @@ namespace local_esrbridge\external;
 use core_external\external_function_parameters;
 use core_external\external_single_structure;
 use local_esrbridge\clock;
+use local_esrbridge\courses;
+use local_esrbridge\health;
 use local_esrbridge\profile_fields;
 
 /**
@@ -30,7 +32,7 @@ use local_esrbridge\profile_fields;
  */
 final class site extends base {
     /** @var int Raised when a function is added or changed. */
-    private const PROTOCOL = 2;
+    private const PROTOCOL = 3;
 
     /** @var string[] What the driver moodle-plugin needs, besides what this function does. */
     private const CAPABILITIES = ['local/esrbridge:exchange', 'moodle/user:create', 'moodle/user:update'];
@@ -61,6 +63,8 @@ final class site extends base {
             'maxvariables' => (int) ini_get('max_input_vars'),
             'lacks' => [...$missing, ...(empty($CFG->enablecompletion) ? ['completion-off'] : [])],
             'fields' => (new profile_fields())->describe(),
+            'courses' => $missing ? [] : array_column(courses::load(), 'idnumber'),
+            'problems' => $missing ? [] : health::list_problems(),
         ];
     }
 
@@ -74,6 +78,8 @@ final class site extends base {
             'protocol', 'timezone', 'maxvariables',
             'lacks' => self::texts('A capability that the caller lacks, or completion-off'),
             'fields' => self::rows(['shortname', 'datatype', 'hidden']),
+            'courses' => self::texts('ID number of a course'),
+            'problems' => self::rows(['code', 'course', 'used', 'count']),
         ]));
     }
 }

@@ -17,6 +17,7 @@
 namespace local_esrbridge\form;
 
 use local_esrbridge\courses;
+use local_esrbridge\expiry_settings;
 use local_esrbridge\setup;
 
 defined('MOODLE_INTERNAL') || die();
@@ -44,19 +45,23 @@ final class setup_form extends \moodleform {
         $form->addHelpButton('framework', 'frameworkchoice', 'local_esrbridge');
         $this->add_number('renewaldays', get_string('renewaldays', 'local_esrbridge'), courses::get_renewal_days());
         $form->addHelpButton('renewaldays', 'renewaldays', 'local_esrbridge');
+        $limit = (int) get_config('local_esrbridge', 'resetlimit');
+        $this->add_number('resetlimit', get_string('resetlimit', 'local_esrbridge'), $limit ?: null);
+        $form->addHelpButton('resetlimit', 'resetlimit', 'local_esrbridge');
         if (setup::is_done()) {
             $form->addElement('advcheckbox', 'newtoken', get_string('newtoken', 'local_esrbridge'));
         }
         $form->addElement('header', 'periods', get_string('periods', 'local_esrbridge'));
         $intro = get_string(courses::load() ? 'periodsintro' : 'nocourses', 'local_esrbridge');
         $form->addElement('html', \html_writer::tag('p', $intro));
+        $problems = setup::describe_problems();
         foreach (courses::load() as $course) {
             $label = format_string($course->fullname) . ' (' . s($course->idnumber) . ')';
-            $notes = setup::check_course($course);
+            $notes = $problems[$course->id];
             if ($course->recompletiondays) {
                 array_unshift($notes, get_string('periodrecompletion', 'local_esrbridge', $course->recompletiondays));
             } else {
-                $this->add_number("months$course->id", $label, (int) $course->months);
+                $this->add_number("months$course->id", $label, $course->months);
             }
             if ($notes) {
                 $form->addElement('static', "notes$course->id", $course->recompletiondays ? $label : '', implode('<br>', $notes));
@@ -67,7 +72,7 @@ final class setup_form extends \moodleform {
     }
 
     /**
-     * Checks that the numbers are whole and in range, and that shorter periods are confirmed.
+     * Checks that the numbers are whole and in range, and that earlier resets are confirmed.
      *
      * @param mixed $data
      * @param mixed $files
@@ -75,38 +80,41 @@ final class setup_form extends \moodleform {
      */
     public function validation(mixed $data, mixed $files): array {
         $errors = [];
+        $maximums = ['renewaldays' => setup::MAX_RENEWAL_DAYS, 'resetlimit' => setup::MAX_RESET_LIMIT, 'months' => setup::MAX_MONTHS];
         foreach ($data as $name => $value) {
-            $max = $name === 'renewaldays' ? setup::MAX_RENEWAL_DAYS : (str_starts_with($name, 'months') ? setup::MAX_MONTHS : 0);
+            $max = $maximums[rtrim($name, '0..9')] ?? 0;
             if ($max && $value !== '' && (!ctype_digit((string) $value) || $value > $max)) {
                 $errors[$name] = get_string('numberinvalid', 'local_esrbridge', $max);
             }
         }
-        if (!$errors && empty($data['confirm']) && $warnings = courses::warn_of_changes(self::read_months($data))) {
+        if (!$errors && empty($data['confirm']) && $warnings = self::read_settings($data)->list_warnings()) {
             $errors['confirm'] = implode('<br>', array_map('s', $warnings));
         }
         return $errors;
     }
 
     /**
-     * Returns the submitted periods by course id.
+     * Returns the submitted settings.
      *
      * @param array $data
-     * @return array
+     * @return expiry_settings
      */
-    public static function read_months(array $data): array {
-        return array_map(fn($course) => (int) ($data["months$course->id"] ?? $course->months), courses::load());
+    public static function read_settings(array $data): expiry_settings {
+        $values = array_map(fn($course) => $data["months$course->id"] ?? $course->months ?? '', courses::load());
+        $months = array_map(fn($value) => $value === '' ? null : (int) $value, $values);
+        return new expiry_settings($months, (int) $data['renewaldays'], (int) ($data['resetlimit'] ?? 0));
     }
 
     /**
-     * Adds a field for a whole number, in which empty means 0.
+     * Adds a field for a whole number, which may be left empty.
      *
      * @param string $name
      * @param string $label
-     * @param int $value
+     * @param int|null $value
      */
-    private function add_number(string $name, string $label, int $value): void {
+    private function add_number(string $name, string $label, ?int $value): void {
         $this->_form->addElement('text', $name, $label, ['size' => 4, 'inputmode' => 'numeric']);
         $this->_form->setType($name, PARAM_RAW_TRIMMED);
-        $this->_form->setDefault($name, $value ?: '');
+        $this->_form->setDefault($name, $value ?? '');
     }
 }

@@ -23,6 +23,8 @@ use core_privacy\local\request\contextlist;
 use core_privacy\local\request\transform;
 use core_privacy\local\request\userlist;
 use core_privacy\local\request\writer;
+use local_esrbridge\resets;
+use local_esrbridge\work;
 
 /**
  * Describes, exports and deletes the plugin's data, all of which belongs to the user's context.
@@ -42,6 +44,7 @@ final class provider implements
         'status' => ['userid', 'personkey', 'courseid', 'timecompleted', 'timeexpires', 'origin'],
         'link' => ['userid', 'personkey'],
         'enrolment' => ['userid', 'courseid'],
+        'reset' => ['userid', 'courseid', 'timecompleted', 'content'],
     ];
 
     /**
@@ -91,7 +94,15 @@ final class provider implements
     public static function export_user_data(approved_contextlist $contextlist): void {
         foreach (self::filter_own_contexts($contextlist) as $context) {
             $data = (object) self::load_data($context->instanceid);
-            writer::with_context($context)->export_data([get_string('pluginname', 'local_esrbridge')], $data);
+            $path = [get_string('pluginname', 'local_esrbridge')];
+            foreach ($data->reset ?? [] as $reset) {
+                $content = resets::read_content($reset);
+                $reset->content = array_map('array_values', work::list_rows($content) + work::read_answers($content));
+                foreach (work::list_files($content) as $file) {
+                    writer::with_context($context)->export_file([...$path, (string) $reset->id], $file);
+                }
+            }
+            writer::with_context($context)->export_data($path, $data);
         }
     }
 
@@ -102,7 +113,11 @@ final class provider implements
      */
     public static function delete_data_for_all_users_in_context(\context $context): void {
         global $DB;
-        foreach ($context instanceof \context_user ? array_keys(self::TABLES) : [] as $table) {
+        if (!$context instanceof \context_user) {
+            return;
+        }
+        resets::discard(['userid' => $context->instanceid]);
+        foreach (array_keys(self::TABLES) as $table) {
             $DB->delete_records("local_esrbridge_$table", ['userid' => $context->instanceid]);
         }
     }

@@ -20,11 +20,15 @@ use local_esrbridge\comparison;
 use local_esrbridge\competencies;
 use local_esrbridge\course_progress;
 use local_esrbridge\courses;
+use local_esrbridge\ledger;
+use local_esrbridge\links;
+use local_esrbridge\reset_queue;
+use local_esrbridge\resets;
 use local_esrbridge\setup;
 use local_esrbridge\writes;
 
 /**
- * Resets the courses whose training is due, and lets ratings lapse. It does not depend on the bridge.
+ * Resets the managed accounts' courses whose training is due, and lets ratings lapse. It works while the bridge is down.
  *
  * @package    local_esrbridge
  * @copyright  2026 ESR Bridge contributors
@@ -36,6 +40,9 @@ final class expire_training extends \core\task\scheduled_task {
 
     /** @var int The task has time to wait for the bridge. */
     private const LOCK_WAIT_SECONDS = 600;
+
+    /** @var int The courses that could not be updated in this run. */
+    private int $failures = 0;
 
     /**
      * Returns the task's name.
@@ -50,50 +57,71 @@ final class expire_training extends \core\task\scheduled_task {
      * Runs the task. One user's failure does not stop the others, but fails the task.
      */
     public function execute(): void {
-        global $DB;
         if (!setup::is_done()) {
             return;
         }
-        courses::load(true);
+        $this->failures = 0;
+        writes::run_locked(courses::remember_periods(...), self::LOCK_WAIT_SECONDS);
         writes::run_locked(course_progress::count_retakes(...), self::LOCK_WAIT_SECONDS);
-        $sql = "SELECT id
-                  FROM {user}
-                 WHERE deleted = 0 AND id IN (SELECT userid FROM {local_esrbridge_record}
-                                               UNION
-                                              SELECT cc.userid
-                                                FROM {course_completions} cc
-                                                JOIN {local_esrbridge_course} p ON p.courseid = cc.course
-                                               WHERE cc.timecompleted > 0)
-              ORDER BY id";
-        $failures = 0;
-        foreach (array_chunk($DB->get_fieldset_sql($sql), self::USERS_PER_BATCH) as $userids) {
-            $failures += writes::run_locked(fn() => self::update_users($userids), self::LOCK_WAIT_SECONDS);
+        $due = [];
+        foreach (array_chunk(comparison::list_users(), self::USERS_PER_BATCH) as $userids) {
+            $due += writes::run_locked(fn() => $this->update_users($userids), self::LOCK_WAIT_SECONDS);
+        }
+        $admitted = writes::run_locked(fn() => reset_queue::admit($due), self::LOCK_WAIT_SECONDS);
+        foreach (array_chunk(array_unique(array_column($admitted, 'userid')), self::USERS_PER_BATCH) as $userids) {
+            writes::run_locked(fn() => $this->reset_users($userids, $admitted), self::LOCK_WAIT_SECONDS);
         }
         competencies::lapse_notes();
-        if ($failures) {
-            throw new \moodle_exception('taskfailed', 'local_esrbridge', '', $failures);
+        if ($this->failures) {
+            throw new \moodle_exception('taskfailed', 'local_esrbridge', '', $this->failures);
         }
     }
 
     /**
-     * Updates the users' courses, and returns the number of failures.
+     * Updates the users' courses, and returns the resets that are due in managed accounts.
      *
      * @param array $userids
-     * @return int
+     * @return array
      */
-    private static function update_users(array $userids): int {
-        $failures = 0;
-        foreach (comparison::run($userids) as $ledgers) {
-            foreach ($ledgers as $ledger) {
-                try {
-                    $ledger = $ledger->choose_current() === $ledger->get_current() ? $ledger : comparison::confirm($ledger);
-                    writes::run_atomically(fn() => course_progress::apply($ledger));
-                } catch (\Throwable $error) {
-                    mtrace("User $ledger->userid, course {$ledger->course->id}: " . get_class($error) . " in {$error->getFile()}");
-                    $failures++;
-                }
+    private function update_users(array $userids): array {
+        $ledgers = comparison::list_ledgers($userids);
+        foreach ($ledgers as $ledger) {
+            $isright = $ledger->choose_current() === $ledger->get_current();
+            $this->write($isright ? $ledger : comparison::confirm($ledger), course_progress::apply(...));
+        }
+        $managed = links::list_managed($userids);
+        return reset_queue::list_due(array_filter($ledgers, fn($ledger) => in_array($ledger->userid, $managed)));
+    }
+
+    /**
+     * Does the users' admitted resets that are still due. The lock was free since they were listed.
+     *
+     * @param array $userids
+     * @param array $admitted
+     */
+    private function reset_users(array $userids, array $admitted): void {
+        foreach (comparison::list_ledgers(links::list_managed($userids)) as $ledger) {
+            if (array_intersect_key(reset_queue::list_due([$ledger]), $admitted)) {
+                $this->write($ledger, function (ledger $ledger): void {
+                    resets::perform($ledger, $ledger->get_due());
+                    course_progress::apply($ledger);
+                });
             }
         }
-        return $failures;
+    }
+
+    /**
+     * Passes a ledger to a function in a transaction, and counts a failure.
+     *
+     * @param ledger $ledger
+     * @param callable $function
+     */
+    private function write(ledger $ledger, callable $function): void {
+        try {
+            writes::run_atomically(fn() => $function($ledger));
+        } catch (\Throwable $error) {
+            mtrace("User $ledger->userid, course {$ledger->course->id}: " . get_class($error) . " in {$error->getFile()}");
+            $this->failures++;
+        }
     }
 }

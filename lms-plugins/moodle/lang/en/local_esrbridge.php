@@ -24,6 +24,10 @@
 
 defined('MOODLE_INTERNAL') || die();
 
+$string['archived'] = 'Archived';
+$string['archives'] = 'Earlier work';
+$string['archivesintro'] = 'This work was taken out of the course so that the course could be taken again. It has not been deleted.';
+$string['cliapprove'] = 'To approve exactly these, run this again with --approve={$a}';
 $string['cliconfirm'] = 'Nothing was changed. If this is right, add --confirm.';
 $string['clicourse'] = 'No course has the ID number "{$a}". Set it in the course settings first. Nothing was changed.';
 $string['cliframework'] = '--framework: no competency framework has this id. It is in the address of the framework\'s page. Nothing was changed.';
@@ -31,28 +35,36 @@ $string['clihelp'] = 'Sets this site up for ESR Bridge. It can be run again at a
 
 Options:
   --months=FIRE:24,IG:12  How long each course\'s completions are valid, by course ID number; 0 for no limit.
-                          Older completions are reset the next night, which deletes their attempts.
-  --confirm               Accept periods that are shorter than before, or that reset existing completions.
+  --confirm               Accept shorter periods, and settings under which more completions are due.
   --renewal-days=30       Reset a course this many days before it expires. The default is 0.
+  --reset-limit=50        More resets than this in one night wait for approval. The default, 0, is automatic.
   --framework=4           Keep ratings in this existing competency framework.
   --new-token             Replace the token. The old one stops working.
   -h, --help              Show this text.';
 $string['climonths'] = '--months: "{$a->item}" must be a course ID number, a colon, and a number from 0 to {$a->max}. Nothing was changed.';
 $string['cliperiod'] = 'Months valid: {$a}.';
 $string['clirepeated'] = '{$a} is given twice. Nothing was changed.';
+$string['cliresetshelp'] = 'Lists the course resets that wait for approval.
+
+Options:
+  --approve=CHECKSUM  Approve the list that was shown with this checksum.
+  -h, --help          Show this text.';
+$string['cliwaiting'] = '{$a->course}: the user with id {$a->userid}, completed on {$a->day}';
 $string['completed'] = 'Completed';
 $string['completedinesr'] = 'Completed on {$a}, and transferred from ESR.';
 $string['completedon'] = 'Completed on {$a}.';
-$string['confirm'] = 'I have checked the periods, and accept that completions are reset';
+$string['confirm'] = 'I have read the numbers, and accept that these completions are due';
 $string['correct'] = 'Correct a completion';
 $string['correctcopy'] = 'This training came from ESR, so correct it there. A change here does not reach ESR, and ESR Bridge reports the difference.';
 $string['correctlink'] = 'correct';
-$string['correctown'] = 'ESR Bridge sends the change to ESR. If no valid completion remains, the course is reset and its attempts are deleted.';
+$string['correctown'] = 'ESR Bridge sends the change to ESR. If the only completion is removed, the course is reset and the work is archived.';
 $string['datefuture'] = 'The date must not be in the future.';
-$string['esrbridge:correct'] = 'Correct or remove course completions';
+$string['esrbridge:correct'] = 'Correct or remove course completions, reset courses and put work back';
 $string['esrbridge:exchange'] = 'Exchange accounts and training with ESR Bridge';
 $string['esrbridge:viewtraining'] = 'View the training of other users';
+$string['eventapproved'] = 'Course resets approved';
 $string['eventcorrected'] = 'Completion corrected';
+$string['eventreset'] = 'Work archived or put back';
 $string['evidence'] = 'Other training in ESR';
 $string['evidenceintro'] = 'This training completes no course here: it had expired, is not accepted, or has no matching course.';
 $string['expiredon'] = 'Expired on {$a}.';
@@ -78,9 +90,10 @@ $string['originlms'] = 'This site';
 $string['originunknown'] = 'Not known';
 $string['periodrecompletion'] = 'Course recompletion sets its period: {$a} days.';
 $string['periods'] = 'Months for which a completion is valid';
-$string['periodsintro'] = 'The night after a completion expires, the course is reset so that it can be taken again. That deletes the attempts and grades, also for completions that are already older than the period. Training from ESR never lasts longer than ESR says.';
+$string['periodsintro'] = 'The night after a completion expires, the course is reset so that it can be taken again. The work on its completion conditions is archived. This happens only in accounts whose training ESR Bridge manages. Enter 0 for a course that never expires. Training from ESR never lasts longer than ESR says.';
 $string['pluginname'] = 'ESR Bridge';
 $string['privacy:metadata:bridge'] = 'Accounts and course completions are sent to the organisation\'s ESR Bridge, which sends completions to the NHS Electronic Staff Record.';
+$string['privacy:metadata:content'] = 'The attempts, answers, grades and progress';
 $string['privacy:metadata:courseid'] = 'The course';
 $string['privacy:metadata:enrolment'] = 'Enrolments that were made for transferred training';
 $string['privacy:metadata:evidence'] = 'Training from ESR that completes no course';
@@ -90,18 +103,30 @@ $string['privacy:metadata:origin'] = 'Whether the completion came from ESR';
 $string['privacy:metadata:personkey'] = 'The number of the trust and of the person in ESR';
 $string['privacy:metadata:profile'] = 'Names, user name, e-mail address, last access and profile fields, to match accounts to people';
 $string['privacy:metadata:record'] = 'Current and earlier course completions';
+$string['privacy:metadata:reset'] = 'Work that was taken out of a course so that it could be taken again';
 $string['privacy:metadata:status'] = 'What was last reported to ESR Bridge';
 $string['privacy:metadata:timecompleted'] = 'When the training was completed';
 $string['privacy:metadata:timeexpires'] = 'When the training expires';
 $string['privacy:metadata:userid'] = 'The user';
-$string['problemcompletion'] = 'Completion tracking is off. Turn it on in the course settings.';
-$string['problemcriteria'] = 'It has no completion conditions, so nobody can complete it here. Add them under "Course completion".';
-$string['problemenrolment'] = 'Manual enrolment is off, so only people who are already enrolled get their training from ESR.';
-$string['problemperiod'] = 'It has no period, so a completion earned here never expires.';
+$string['problemcompletionoff'] = 'Completion tracking is off. Turn it on in the course settings.';
+$string['problemcriteriamissing'] = 'It has no completion conditions, so nobody can complete it here. Add them under "Course completion".';
+$string['problemenrolmentoff'] = 'Manual enrolment is off, so only people who are already enrolled get their training from ESR.';
+$string['problemidnumbershared'] = 'An older course has the same ID number, so this one is ignored.';
+$string['problemperiodmissing'] = 'It has no period, so a completion earned here never expires. If that is right, give it 0 months.';
 $string['ratingwithdrawn'] = 'The training was withdrawn.';
 $string['remove'] = 'Remove it: the training did not take place';
 $string['renewaldays'] = 'Days to renew before the expiry';
 $string['renewaldays_help'] = 'Moodle records no new completion while a course is complete. With a number here, courses are reset that many days before they expire, so that people can renew in time. The training stays valid until it expires.';
+$string['resetgone'] = 'This has changed since the page was opened. Open the training record again.';
+$string['resetlimit'] = 'Resets in one night without approval';
+$string['resetlimit_help'] = 'If more resets than this fall due in one night, they wait for approval. If it is empty, the limit is 2% of the completions in the accounts that ESR Bridge manages, and at least 10.';
+$string['resetlink'] = 'reset now';
+$string['resetrecord'] = 'Reset a course';
+$string['resetrecordconfirm'] = 'The work on the completion conditions will be archived, so that the course can be taken again. It can be put back.';
+$string['resetrecordrefused'] = 'This course is not due any more, so nothing was changed.';
+$string['resetundo'] = 'Put work back';
+$string['resetundoconfirm'] = 'The attempts, grades and completion will return to the course. Anything done in those activities since is archived in their place. The expiry stays the same, and the course is not reset again until a manager does that.';
+$string['resetundorefused'] = 'The course is complete again, so the earlier work stays archived.';
 $string['scale'] = 'Not valid,Valid';
 $string['settingsintro'] = 'Add this to the trust\'s section of bridge.yaml:';
 $string['setup'] = 'ESR Bridge set-up';
@@ -112,12 +137,15 @@ $string['statuscomplete'] = 'Complete';
 $string['statusdue'] = 'Due for renewal';
 $string['statusearlier'] = 'Earlier completion';
 $string['statusexpired'] = 'Expired: due now';
+$string['statusoutlasted'] = 'Not used: the completion on this site lasts longer';
 $string['takeagain'] = 'Please take this course again.';
 $string['taskexpire'] = 'Reset courses whose training has expired';
 $string['taskfailed'] = '{$a} courses could not be updated. The task log names them.';
 $string['tokenkept'] = 'The existing token still works. If it is lost, run the set-up again and replace it (--new-token).';
 $string['tokennew'] = 'Save this token in the file that token_file names. It is not shown again:';
 $string['training'] = 'Training record';
+$string['undolink'] = 'put back';
+$string['uninstallrefused'] = 'The plugin holds archived work from {$a} course resets, which uninstalling would delete. Nothing was uninstalled. To delete the work, set $CFG->local_esrbridge_deletework = true in config.php.';
 $string['usernamesubject'] = '{$a->sitename}: your user name has changed';
 $string['usernametext'] = 'Hello {$a->firstname},
 
@@ -125,5 +153,16 @@ Your user name for {$a->sitename} is now: {$a->username}
 
 Your password has not changed. You can sign in at {$a->link}';
 $string['validuntil'] = 'Valid until {$a}.';
-$string['warnfirst'] = '{$a->course}: with {$a->new} months, {$a->count} existing completions have expired. They will be reset tonight, which deletes their attempts.';
-$string['warnshorter'] = '{$a->course}: the period falls from {$a->old} to {$a->new} months. ESR will get the earlier expiries, and {$a->count} completions will be reset tonight, which deletes their attempts.';
+$string['waiting'] = 'ESR Bridge resets to approve';
+$string['waitingapprove'] = 'Approve these {$a} resets';
+$string['waitingapproved'] = 'Resets approved: {$a}. The nightly task will do them.';
+$string['waitingchanged'] = 'These are not the resets that wait now, so nothing was approved. Look at the list again.';
+$string['waitingintro'] = 'Resets that wait, because unusually many fell due in one night: {$a}. If a period or the days to renew are wrong, correct them in the set-up, and these resets are dropped the next night.';
+$string['waitingnone'] = 'No resets wait for approval.';
+$string['warndue'] = '{$a->course}: completions that become due: {$a->count}. In accounts that ESR Bridge manages now: {$a->managed}.';
+$string['warnresets'] = 'In managed accounts, those courses are reset tonight and the work is archived. More than {$a} resets wait for approval first. Other accounts are left alone until their training stage is approved.';
+$string['warnshorter'] = '{$a->course}: the period falls from {$a->old} to {$a->new} months. ESR will get the earlier expiries.';
+$string['work'] = 'Work';
+$string['workattempts'] = '{$a->name}, attempts: {$a->count}';
+$string['workgrade'] = '{$a->name}, grade: {$a->grade}';
+$string['workprogress'] = '{$a->name}, progress';

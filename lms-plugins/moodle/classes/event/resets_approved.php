@@ -1,0 +1,62 @@
+<?php
+// This file is part of the ESR Bridge plugin for Moodle.
+//
+// This plugin is free software: you can redistribute it and/or modify
+// it under the terms of the GNU General Public License as published by
+// the Free Software Foundation, either version 3 of the License, or
+// (at your option) any later version.
+//
+// This plugin is distributed in the hope that it will be useful,
+// but WITHOUT ANY WARRANTY; without even the implied warranty of
+// MERCHANTABILITY or FITNESS FOR A PARTICULAR PURPOSE.  See the
+// GNU General Public License for more details.
+//
+// You should have received a copy of the GNU General Public License
+// along with this plugin.  If not, see <https://www.gnu.org/licenses/>.
+
+namespace local_esrbridge\event;
+
+/**
+ * An administrator approved the resets that were waiting.
+ *
+ * @package    local_esrbridge
+ * @copyright  2026 ESR Bridge contributors
+ * @license    https://www.gnu.org/copyleft/gpl.html GNU GPL v3 or later
+ */
+final class resets_approved extends \core\event\base {
+    /**
+     * Returns the event's name.
+     *
+     * @return string
+     */
+    public static function get_name(): string {
+        return get_string('eventapproved', 'local_esrbridge');
+    }
+
+    /**
+     * Describes the event for the log.
+     *
+     * @return string
+     */
+    public function get_description(): string {
+        return "The user with id '$this->userid' approved {$this->other['count']} course resets.";
+    }
+
+    /**
+     * Says that the event's other data holds no ids to map in a restore.
+     *
+     * @return bool
+     */
+    public static function get_other_mapping(): bool {
+        return false;
+    }
+
+    /**
+     * Sets the event's type.
+     */
+    protected function init(): void {
+        $this->data['crud'] = 'u';
+        $this->data['edulevel'] = self::LEVEL_OTHER;
+        $this->context = \context_system::instance();
+    }
+}

@@ -1,0 +1,252 @@
+<?php
+// This file is part of the ESR Bridge plugin for Moodle.
+//
+// This plugin is free software: you can redistribute it and/or modify
+// it under the terms of the GNU General Public License as published by
+// the Free Software Foundation, either version 3 of the License, or
+// (at your option) any later version.
+//
+// This plugin is distributed in the hope that it will be useful,
+// but WITHOUT ANY WARRANTY; without even the implied warranty of
+// MERCHANTABILITY or FITNESS FOR A PARTICULAR PURPOSE.  See the
+// GNU General Public License for more details.
+//
+// You should have received a copy of the GNU General Public License
+// along with this plugin.  If not, see <https://www.gnu.org/licenses/>.
+
+namespace local_esrbridge;
+
+/**
+ * Resets a user's course so that it can be taken again, archives the work that this takes out, and puts it back.
+ *
+ * Callers hold the lock.
+ *
+ * @package    local_esrbridge
+ * @copyright  2026 ESR Bridge contributors
+ * @license    https://www.gnu.org/copyleft/gpl.html GNU GPL v3 or later
+ */
+final class resets {
+    /** @var string The table of resets. Each belongs to the record with its time of completion. */
+    public const TABLE = 'local_esrbridge_reset';
+
+    /** @var string It needs approval. */
+    public const WAITING = 'waiting';
+
+    /** @var string The nightly task will do it. */
+    public const APPROVED = 'approved';
+
+    /** @var string It has been done, and holds the work. */
+    public const DONE = 'done';
+
+    /** @var string A manager has put the work back, so only a manager resets that record again. */
+    public const KEPT = 'kept';
+
+    /**
+     * Resets a course. Earlier attempts would complete it again at once, so they go too.
+     *
+     * @param ledger $ledger
+     * @param \stdClass $record the record that the work had earned
+     */
+    public static function perform(ledger $ledger, \stdClass $record): void {
+        global $DB;
+        [$userid, $courseid] = [$ledger->userid, $ledger->course->id];
+        $work = new work($userid, $courseid);
+        $content = recompletion::is_enabled($courseid)
+            ? self::take_by_recompletion($ledger, $work)
+            : self::take_criteria($ledger, $record, $work);
+        course_progress::clear_caches($ledger);
+        if ($DB->get_field('course_completions', 'timecompleted', ['userid' => $userid, 'course' => $courseid])) {
+            return; // The course's recompletion settings exempt this user.
+        }
+        $DB->delete_records_select(self::TABLE, "userid = ? AND courseid = ? AND state <> 'done'", [$userid, $courseid]);
+        self::add($ledger, $record->timecompleted, self::DONE, $content);
+        $ledger->timeshown = 0;
+        foreach ($ledger->get_present() as $other) {
+            if ($other->origin !== 'bridge') {
+                $other->state = ledger::RESET;
+            } else if ($other->state === ledger::CURRENT) {
+                $other->state = ledger::HISTORY;
+            }
+        }
+    }
+
+    /**
+     * Adds a reset.
+     *
+     * @param ledger $ledger
+     * @param int $timecompleted 0 for work that completed nothing
+     * @param string $state
+     * @param array $content
+     */
+    public static function add(ledger $ledger, int $timecompleted, string $state, array $content = []): void {
+        global $DB;
+        $DB->insert_record(self::TABLE, [
+            'userid' => $ledger->userid, 'courseid' => $ledger->course->id, 'timecompleted' => $timecompleted, 'state' => $state,
+            'timecreated' => time(), 'content' => json_encode($content, JSON_THROW_ON_ERROR),
+        ], false);
+    }
+
+    /**
+     * Returns the work that a reset holds.
+     *
+     * @param \stdClass $reset
+     * @return array
+     */
+    public static function read_content(\stdClass $reset): array {
+        return json_decode($reset->content, true, flags: JSON_THROW_ON_ERROR);
+    }
+
+    /**
+     * Resets a course that is due because a manager asks for it, whoever manages the account.
+     *
+     * @param int $userid
+     * @param int $courseid
+     * @return bool false if it is not due
+     */
+    public static function perform_by_hand(int $userid, int $courseid): bool {
+        $ledger = comparison::run([$userid])[$userid][$courseid] ?? null;
+        if ($record = $ledger?->get_due()) {
+            writes::run_atomically(function () use ($ledger, $record): void {
+                self::perform($ledger, $record);
+                course_progress::apply($ledger);
+                event\reset_changed::create_for($ledger, 'reset')->trigger();
+            });
+        }
+        return (bool) $record;
+    }
+
+    /**
+     * Puts work back because a manager asks for it. Whatever the user has done since is archived in its place.
+     *
+     * @param int $id
+     * @return bool false if the course is complete again, or the work is back already
+     */
+    public static function undo_by_hand(int $id): bool {
+        global $DB;
+        $reset = $DB->get_record(self::TABLE, ['id' => $id, 'state' => self::DONE]);
+        $ledger = $reset ? comparison::run([$reset->userid])[$reset->userid][$reset->courseid] ?? null : null;
+        if (!$ledger || $ledger->timeshown) {
+            return false;
+        }
+        writes::run_atomically(function () use ($ledger, $reset): void {
+            self::put_back($ledger, $reset, true);
+            self::add($ledger, $reset->timecompleted, self::KEPT);
+            event\reset_changed::create_for($ledger, 'undone')->trigger();
+        });
+        comparison::run([$reset->userid]);
+        return true;
+    }
+
+    /**
+     * Puts back the work of a course's latest reset, unless the user has begun again or the training was removed.
+     *
+     * @param ledger $ledger
+     * @return bool whether it was put back
+     */
+    public static function undo_latest(ledger $ledger): bool {
+        global $DB;
+        $key = ['userid' => $ledger->userid, 'courseid' => $ledger->course->id, 'state' => self::DONE];
+        $reset = $ledger->timeshown ? false : current($DB->get_records(self::TABLE, $key, 'id DESC', '*', 0, 1));
+        $isitsday = fn($record) => in_array(clock::day($reset->timecompleted), [
+            clock::day($record->timecompleted), clock::day($record->timereplaced),
+        ]);
+        return $reset && $reset->timecompleted && $ledger->get_own() && $isitsday($ledger->get_own())
+            && self::put_back($ledger, $reset, false);
+    }
+
+    /**
+     * Puts back what can be of users' work, and returns the number of courses.
+     *
+     * @param array $userids
+     * @return int
+     */
+    public static function undo_for_users(array $userids): int {
+        $count = 0;
+        foreach (comparison::list_ledgers($userids) as $ledger) {
+            $count += writes::run_atomically(fn() => self::undo_latest($ledger));
+        }
+        comparison::run($count ? $userids : []);
+        return $count;
+    }
+
+    /**
+     * Deletes resets for good, with the work that they hold.
+     *
+     * @param array $conditions values of columns
+     */
+    public static function discard(array $conditions): void {
+        global $DB;
+        foreach ($DB->get_fieldset(self::TABLE, 'id', $conditions) as $id) {
+            work::discard(self::read_content($DB->get_record(self::TABLE, ['id' => $id])));
+        }
+        $DB->delete_records(self::TABLE, $conditions);
+    }
+
+    /**
+     * Takes out the work on the course's criteria. An activity that was passed again lately stays, as completed then.
+     *
+     * @param ledger $ledger
+     * @param \stdClass $record
+     * @param work $work
+     * @return array the rows that were taken out or changed
+     */
+    private static function take_criteria(ledger $ledger, \stdClass $record, work $work): array {
+        global $DB;
+        $isrecent = fn($time) => ledger::is_present($record) && $ledger->get_rules()->is_recent_pass($record, $time)
+            && ledger::is_present($ledger->records[clock::day($time)] ?? $record);
+        $recent = array_filter((new passes([$ledger->userid]))->list_latest($ledger->userid, $ledger->course->id), $isrecent);
+        $content = $work->read($work->list_criteria(array_keys($recent)));
+        $work->replace($content, []);
+        foreach ($recent as $cmid => $time) {
+            $content += $work->read_again(["cm$cmid" => ['course_modules_completion' => []]]);
+            $key = ['userid' => $ledger->userid, 'coursemoduleid' => $cmid];
+            $DB->set_field('course_modules_completion', 'timemodified', $time, $key);
+        }
+        return $content;
+    }
+
+    /**
+     * Lets local_recompletion reset the course by the site's settings there.
+     *
+     * @param ledger $ledger
+     * @param work $work
+     * @return array the rows that it deleted
+     */
+    private static function take_by_recompletion(ledger $ledger, work $work): array {
+        $content = $work->read($work->list_parts());
+        recompletion::reset($ledger->userid, $ledger->course->id);
+        foreach ($work->read_again($content) as $part => $tables) {
+            foreach ($tables as $table => $rows) {
+                if ($rows && !array_diff_key($content[$part][$table], $rows)) {
+                    unset($content[$part][$table]);
+                }
+            }
+        }
+        return array_filter($content, 'array_filter');
+    }
+
+    /**
+     * Puts a reset's work back, and deletes the reset.
+     *
+     * @param ledger $ledger
+     * @param \stdClass $reset
+     * @param bool $swaps whether to archive newer work, rather than give up
+     * @return bool whether it was put back
+     */
+    private static function put_back(ledger $ledger, \stdClass $reset, bool $swaps): bool {
+        global $DB;
+        $work = new work($ledger->userid, $ledger->course->id);
+        $content = self::read_content($reset);
+        $newer = $work->read_again($content);
+        if (work::has_progress($newer, $reset->timecreated)) {
+            if (!$swaps) {
+                return false;
+            }
+            self::add($ledger, 0, self::DONE, $newer);
+        }
+        $work->replace($newer, $content);
+        $DB->delete_records(self::TABLE, ['id' => $reset->id]);
+        course_progress::clear_caches($ledger);
+        return true;
+    }
+}

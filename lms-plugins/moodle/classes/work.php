@@ -1,0 +1,315 @@
+<?php
+// This file is part of the ESR Bridge plugin for Moodle.
+//
+// This plugin is free software: you can redistribute it and/or modify
+// it under the terms of the GNU General Public License as published by
+// the Free Software Foundation, either version 3 of the License, or
+// (at your option) any later version.
+//
+// This plugin is distributed in the hope that it will be useful,
+// but WITHOUT ANY WARRANTY; without even the implied warranty of
+// MERCHANTABILITY or FITNESS FOR A PARTICULAR PURPOSE.  See the
+// GNU General Public License for more details.
+//
+// You should have received a copy of the GNU General Public License
+// along with this plugin.  If not, see <https://www.gnu.org/licenses/>.
+
+namespace local_esrbridge;
+
+/**
+ * A user's work in a course, as rows of Moodle's tables that can be taken out and put back with their ids.
+ *
+ * The rows are grouped by part and table. A part is "course", "cm<course module id>" or "item<grade item id>".
+ * Files and a quiz attempt's answers stay where they are: nothing shows them while the row that refers to them is away.
+ *
+ * @package    local_esrbridge
+ * @copyright  2026 ESR Bridge contributors
+ * @license    https://www.gnu.org/copyleft/gpl.html GNU GPL v3 or later
+ */
+final class work {
+    /** @var array The tables of each kind of activity, with the condition for one user's rows. Attempts come first. */
+    private const TABLES = [
+        'quiz' => ['quiz_attempts' => 'quiz = :id AND userid = :userid', 'quiz_grades' => 'quiz = :id AND userid = :userid'],
+        'scorm' => [
+            'scorm_attempt' => 'scormid = :id AND userid = :userid',
+            'scorm_scoes_value' => 'attemptid IN (SELECT id FROM {scorm_attempt} WHERE scormid = :id AND userid = :userid)',
+        ],
+        'lesson' => [
+            'lesson_timer' => 'lessonid = :id AND userid = :userid',
+            'lesson_grades' => 'lessonid = :id AND userid = :userid',
+            'lesson_attempts' => 'lessonid = :id AND userid = :userid',
+            'lesson_branch' => 'lessonid = :id AND userid = :userid',
+        ],
+        'h5pactivity' => [
+            'h5pactivity_attempts' => 'h5pactivityid = :id AND userid = :userid',
+            'h5pactivity_attempts_results' =>
+                'attemptid IN (SELECT id FROM {h5pactivity_attempts} WHERE h5pactivityid = :id AND userid = :userid)',
+            'xapi_states' => "component = 'mod_h5pactivity' AND itemid = :contextid AND userid = :userid",
+        ],
+        'choice' => ['choice_answers' => 'choiceid = :id AND userid = :userid'],
+        'feedback' => [
+            'feedback_completed' => 'feedback = :id AND userid = :userid',
+            'feedback_value' => 'completed IN (SELECT id FROM {feedback_completed} WHERE feedback = :id AND userid = :userid)',
+        ],
+    ];
+
+    /** @var array The component and the pattern for the areas of the files that belong to a table's rows. */
+    private const FILES = [
+        'grade_grades' => ['grade', 'feedback'],
+        'lesson_attempts' => ['mod_lesson', 'essay%'],
+        'question_attempt_steps' => ['question', 'response%'],
+    ];
+
+    /** @var \cm_info[] The course's activities by part. */
+    private array $activities = [];
+
+    /** @var \grade_item[] The course's grade items by part, without the totals, which Moodle calculates. */
+    private array $items = [];
+
+    /**
+     * Loads the course's structure.
+     *
+     * @param int $userid
+     * @param int $courseid
+     */
+    public function __construct(
+        /** @var int The user's id. */
+        private readonly int $userid,
+        /** @var int The course's id. */
+        private readonly int $courseid
+    ) {
+        global $CFG;
+        require_once($CFG->libdir . '/completionlib.php');
+        require_once($CFG->libdir . '/gradelib.php');
+        foreach (get_fast_modinfo($courseid, -1)->get_cms() as $activity) {
+            $this->activities["cm$activity->id"] = $activity;
+        }
+        foreach (\grade_item::fetch_all(['courseid' => $courseid]) ?: [] as $item) {
+            if (!$item->is_aggregate_item()) {
+                $this->items["item$item->id"] = $item;
+            }
+        }
+    }
+
+    /**
+     * Returns all parts.
+     *
+     * @return array
+     */
+    public function list_parts(): array {
+        return ['course', ...array_keys($this->activities), ...array_keys($this->items)];
+    }
+
+    /**
+     * Returns the parts that complete the course. If its total grade is a criterion, so is every grade in that.
+     *
+     * @param array $exceptions the ids of course modules to leave out, unless their old grades would complete the course
+     * @return array
+     */
+    public function list_criteria(array $exceptions): array {
+        global $DB;
+        $criteria = $DB->get_records('course_completion_criteria', ['course' => $this->courseid]);
+        $needsgrade = in_array(COMPLETION_CRITERIA_TYPE_GRADE, array_column($criteria, 'criteriatype'));
+        $isgrade = fn($item) => $needsgrade && in_array($item->gradetype, [GRADE_TYPE_VALUE, GRADE_TYPE_SCALE]);
+        $parts = ['course', ...array_keys(array_filter($this->items, fn($item) => !$item->itemmodule && $isgrade($item)))];
+        foreach ($this->activities as $part => $activity) {
+            $isown = fn($item) => $item->itemmodule === $activity->modname && $item->iteminstance == $activity->instance;
+            $items = array_filter($this->items, $isown);
+            $iscriterion = in_array($activity->id, array_column($criteria, 'moduleinstance')) || array_filter($items, $isgrade);
+            if ($iscriterion && ($needsgrade || !in_array($activity->id, $exceptions))) {
+                array_push($parts, $part, ...array_keys($items));
+            }
+        }
+        return $parts;
+    }
+
+    /**
+     * Returns the rows of parts, by part, table and id.
+     *
+     * @param array $parts
+     * @return array
+     */
+    public function read(array $parts): array {
+        global $DB;
+        $content = [];
+        foreach ($parts as $part) {
+            foreach ($this->list_conditions($part) as $table => [$where, $params]) {
+                $content[$part][$table] = array_map(fn($row) => (array) $row, $DB->get_records_select($table, $where, $params));
+            }
+        }
+        return $content;
+    }
+
+    /**
+     * Returns the rows that are now in the parts and tables of earlier content.
+     *
+     * @param array $content
+     * @return array
+     */
+    public function read_again(array $content): array {
+        $current = $this->read(array_keys($content));
+        foreach ($current as $part => $tables) {
+            $current[$part] = array_intersect_key($tables, $content[$part]);
+        }
+        return $current;
+    }
+
+    /**
+     * Deletes rows and inserts others, without events or e-mails, and recalculates the user's total grades.
+     *
+     * @param array $old
+     * @param array $new rows of parts that have been deleted since are discarded
+     */
+    public function replace(array $old, array $new): void {
+        global $DB;
+        foreach (self::list_rows($old) as $table => $rows) {
+            $DB->delete_records_list($table, 'id', array_keys($rows));
+        }
+        $orphans = array_diff_key($new, array_flip($this->list_parts()));
+        self::discard($orphans);
+        foreach (self::list_rows(array_diff_key($new, $orphans)) as $table => $rows) {
+            foreach ($rows as $row) {
+                // The user may have been merged into another since.
+                $DB->import_record($table, (isset($row['userid']) ? ['userid' => $this->userid] : []) + $row);
+            }
+        }
+        foreach (array_intersect_key($this->items, $old + $new) as $item) {
+            grade_regrade_final_grades($this->courseid, $this->userid, $item);
+        }
+    }
+
+    /**
+     * Describes content for people: each activity's number of attempts, and each grade. No answers are shown.
+     *
+     * @param array $content
+     * @param bool $showshidden whether to show grades that are hidden from the user
+     * @return array sentences
+     */
+    public function describe(array $content, bool $showshidden): array {
+        $lines = [];
+        foreach (array_intersect_key($this->activities, $content) as $part => $activity) {
+            $count = count($content[$part][array_key_first(self::TABLES[$activity->modname] ?? [])] ?? []);
+            $values = ['name' => $activity->get_formatted_name(['escape' => false]), 'count' => $count];
+            if (array_filter($content[$part])) {
+                $lines[] = get_string($count ? 'workattempts' : 'workprogress', 'local_esrbridge', $values);
+            }
+        }
+        foreach (array_intersect_key($this->items, $content) as $part => $item) {
+            foreach ($content[$part]['grade_grades'] as $row) {
+                $grade = new \grade_grade($row, false);
+                if ($grade->finalgrade !== null && ($showshidden || !$grade->is_hidden())) {
+                    [$name, $text] = [$item->get_name(false, false), grade_format_gradevalue($grade->finalgrade, $item)];
+                    $lines[] = get_string('workgrade', 'local_esrbridge', ['name' => $name, 'grade' => $text]);
+                }
+            }
+        }
+        return $lines;
+    }
+
+    /**
+     * Returns whether content has anything that was done after a time. Opening a page or the gradebook also adds rows.
+     *
+     * @param array $content
+     * @param int $time
+     * @return bool
+     */
+    public static function has_progress(array $content, int $time): bool {
+        foreach (self::list_rows($content) as $table => $rows) {
+            $isprogress = fn($row) => match ($table) {
+                'course_modules_viewed', 'course_completions' => false,
+                'course_completion_crit_compl' => $row['timecompleted'] > $time,
+                'course_modules_completion' => $row['completionstate'] && $row['timemodified'] > $time,
+                'grade_grades' => $row['finalgrade'] !== null || !empty($row['feedback']),
+                default => true,
+            };
+            if (array_filter($rows, $isprogress)) {
+                return true;
+            }
+        }
+        return false;
+    }
+
+    /**
+     * Returns the rows of all parts, by table and id.
+     *
+     * @param array $content
+     * @return array
+     */
+    public static function list_rows(array $content): array {
+        return array_filter(array_replace_recursive([], ...array_values($content)));
+    }
+
+    /**
+     * Returns a summary of the answers in the content's quiz attempts, as the rows of one more table.
+     *
+     * @param array $content
+     * @return array
+     */
+    public static function read_answers(array $content): array {
+        global $DB;
+        $usageids = array_column(self::list_rows($content)['quiz_attempts'] ?? [], 'uniqueid');
+        $columns = 'id, questionusageid, slot, questionsummary, responsesummary';
+        $rows = $DB->get_records_list('question_attempts', 'questionusageid', $usageids, 'id', $columns);
+        return array_filter(['question_attempts' => $rows]);
+    }
+
+    /**
+     * Yields the files that belong to the content's rows, or to the answers in its quiz attempts.
+     *
+     * @param array $content
+     * @return \Generator
+     */
+    public static function list_files(array $content): \Generator {
+        global $DB;
+        $tables = self::list_rows($content);
+        $questionids = array_keys(self::read_answers($content)['question_attempts'] ?? []);
+        $tables['question_attempt_steps'] = $DB->get_records_list('question_attempt_steps', 'questionattemptid', $questionids);
+        foreach (array_intersect_key(self::FILES, array_filter($tables)) as $table => [$component, $areas]) {
+            [$in, $ids] = $DB->get_in_or_equal(array_keys($tables[$table]));
+            $where = 'component = ? AND ' . $DB->sql_like('filearea', '?') . " AND itemid $in";
+            foreach ($DB->get_records_select('files', $where, [$component, $areas, ...$ids]) as $file) {
+                yield get_file_storage()->get_file_instance($file);
+            }
+        }
+    }
+
+    /**
+     * Deletes the quiz answers and files of rows that will never be put back.
+     *
+     * @param array $content
+     */
+    public static function discard(array $content): void {
+        global $CFG;
+        require_once($CFG->libdir . '/questionlib.php');
+        foreach (self::list_files($content) as $file) {
+            $file->delete();
+        }
+        foreach (self::list_rows($content)['quiz_attempts'] ?? [] as $attempt) {
+            \question_engine::delete_questions_usage_by_activity($attempt['uniqueid']);
+        }
+    }
+
+    /**
+     * Returns the condition and parameters for the user's rows in each table of a part.
+     *
+     * @param string $part
+     * @return array
+     */
+    private function list_conditions(string $part): array {
+        $params = ['userid' => $this->userid, 'courseid' => $this->courseid];
+        $conditions = [];
+        if ($activity = $this->activities[$part] ?? null) {
+            $params += ['id' => $activity->instance, 'cmid' => $activity->id, 'contextid' => $activity->context->id];
+            $progress = ['course_modules_completion', 'course_modules_viewed'];
+            $conditions = array_fill_keys($progress, 'coursemoduleid = :cmid AND userid = :userid');
+            $conditions += self::TABLES[$activity->modname] ?? [];
+        } else if ($item = $this->items[$part] ?? null) {
+            $params += ['id' => $item->id];
+            $conditions = ['grade_grades' => 'itemid = :id AND userid = :userid'];
+        } else if ($part === 'course') {
+            $progress = ['course_completions', 'course_completion_crit_compl'];
+            $conditions = array_fill_keys($progress, 'course = :courseid AND userid = :userid');
+        }
+        return array_map(fn($where) => [$where, $params], $conditions);
+    }
+}
