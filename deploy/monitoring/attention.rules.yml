@@ -410,6 +410,28 @@ groups:
           summary: "Trust {{ $labels.vpd }}: values that ESR cleared and the LMS still has: {{ $value }}"
           description: "Clear the value in the LMS, then acknowledge this issue."
           runbook_url: docs/runbook.md#valuesnotcleared
+      - alert: LmsUnhealthy
+        expr: >-
+          max by (vpd, code) (esrbridge_attention{what="lms-unhealthy"}
+          unless on (vpd, what, code) esrbridge_attention_acknowledged) > 0
+        for: 1h
+        labels:
+          severity: warning
+        annotations:
+          summary: "Trust {{ $labels.vpd }}: the plugin reports a problem in the LMS ({{ $labels.code }})"
+          description: "Run `esrbridge doctor`, and follow its advice."
+          runbook_url: docs/runbook.md#lmsunhealthy
+      - alert: CannotSignIn
+        expr: >-
+          max by (vpd) (esrbridge_attention{what="cannot-sign-in"}
+          unless on (vpd, what, code) esrbridge_attention_acknowledged) > 0
+        for: 1h
+        labels:
+          severity: warning
+        annotations:
+          summary: "Trust {{ $labels.vpd }}: accounts whose owners cannot sign in: {{ $value }}"
+          description: "Add an address in ESR, or set a password in the LMS and acknowledge this issue."
+          runbook_url: docs/runbook.md#cannotsignin
       - alert: UpcomingSuspensionsOverLimit
         expr: >-
           max by (vpd) (esrbridge_attention{what="upcoming-suspensions"}

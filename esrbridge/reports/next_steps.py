@@ -20,6 +20,8 @@ COMMAND_BY_ISSUE_KIND: Final[Mapping[IssueKind, tuple[str, str]]] = {
     IssueKind.ESR_WITHDRAWALS: ("withdrawals held", "outbound"),
     IssueKind.LMS_WITHDRAWALS: ("withdrawals held", "outbound"),
     IssueKind.VALUES_NOT_CLEARED: ("accounts waiting", "outbound"),
+    IssueKind.CANNOT_SIGN_IN: ("accounts waiting", "outbound"),
+    IssueKind.LMS_UNHEALTHY: ("doctor", "console"),
     IssueKind.MATCHES: ("accounts matches", "outbound"),
     IssueKind.REPAIRS: ("reconciliation show", "outbound"),
     IssueKind.LMS_DIFFERS: ("reconcile", "outbound"),
@@ -42,7 +44,11 @@ COMMAND_BY_ISSUE_KIND: Final[Mapping[IssueKind, tuple[str, str]]] = {
 }
 """The command and the service that handles it. The report itself shows other kinds of issue."""
 
-_OPTIONS: Final = {IssueKind.FULL_FILE_NEEDED: " --why REASON", IssueKind.PLACEMENTS: " --state unlinked"}
+_OPTIONS: Final = {
+    IssueKind.FULL_FILE_NEEDED: " --why REASON",
+    IssueKind.PLACEMENTS: " --state unlinked",
+    IssueKind.CANNOT_SIGN_IN: " --warnings",
+}
 
 FILE_STATUSES_BY_ISSUE_KIND: Final[Mapping[str, tuple[str, ...]]] = {
     IssueKind.FILE_HELD: ("held",),

@@ -14,11 +14,12 @@ from services.outbound.learning import guard as lms_guard
 from services.outbound.lms import connection_state
 from services.outbound.plan.stages import build_stage_condition
 from services.outbound.reconciliation import status as reconciliation
-from services.outbound.schema import COMPLETION_CASES, REFUSED_LEARNING
+from services.outbound.schema import CANNOT_SIGN_IN, COMPLETION_CASES, REFUSED_LEARNING
 from services.outbound.to_esr import withdrawal_guard as esr_guard
+from shared.codes import AccountCode
 from shared.common.clock import LONDON
 from shared.config import TrustConfig
-from shared.contracts.issues import GRACE_PERIOD, Issue, IssueKind
+from shared.contracts.issues import GRACE_PERIOD, Issue, IssueKind, merge_issues
 from shared.errors import LmsBusyError
 from shared.esr.specification.layout import SEQUENCE_SPAN
 
@@ -37,6 +38,11 @@ async def find_issues(connection: AsyncConnection, trusts: Sequence[TrustConfig]
         vpd: site.circuit.code for vpd, site in sites.items() if site.circuit.code not in ("", LmsBusyError.code)
     }
     issues = [Issue(vpd, IssueKind.LMS_WAITS, 1, code) for vpd, code in unavailable.items()]
+    issues += merge_issues(
+        Issue(vpd, IssueKind.LMS_UNHEALTHY, problem.count, problem.code)
+        for vpd, site in sites.items()
+        for problem in site.problems
+    )
     for vpd in await list_trusts_with_questions(connection, [trust.vpd for trust in trusts]):
         questions = await count_pending_decisions(connection, vpd)
         issues.append(Issue(vpd, IssueKind.SUSPENSIONS, questions["suspensions"]))
@@ -85,6 +91,9 @@ GROUP BY c.vpd, c.code
 UNION ALL
 SELECT vpd, '{IssueKind.VALUES_NOT_CLEARED}', '', count(*) FROM outbound.accounts, jsonb_object_keys(uncleared)
 WHERE vpd = ANY(CAST(:vpds AS text[])) AND uncleared <> '{{}}' GROUP BY vpd
+UNION ALL
+SELECT vpd, '{IssueKind.CANNOT_SIGN_IN}', '{AccountCode.A105}', count(*) FROM outbound.accounts
+WHERE vpd = ANY(CAST(:vpds AS text[])) AND {CANNOT_SIGN_IN} GROUP BY vpd
 UNION ALL {esr_guard.LIMIT.issues_query}
 UNION ALL {lms_guard.LIMIT.issues_query}
 UNION ALL {reconciliation.ISSUES_QUERY}

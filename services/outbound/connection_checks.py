@@ -1,18 +1,19 @@
 """Tests a trust's LMS and directory. Nothing is changed, and no stored state is used."""
 
 import tempfile
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from functools import partial
 from pathlib import Path
 from typing import Final
 
 from services.outbound.accounts.directory import make_directory
 from services.outbound.lms.drivers import DriverFactory
+from services.outbound.lms.health import describe_plugins
 from shared.common.clock import Clock
 from shared.config import TrustConfig
 from shared.contracts.connections import ConnectionCheck
 from shared.lms.driver_state import DriverStateStorage, StateEntries
-from shared.lms.writer_port import Account, Channel, PluginDescriber
+from shared.lms.writer_port import Account, PluginDescription
 from shared.platform.connection_checks import (
     LMS_REMEDY,
     Probe,
@@ -70,19 +71,20 @@ async def _check_lms(
             if findings:
                 return [report_failure("lms", item.code, item.sentence, LMS_REMEDY) for item in findings]
             summary = f"{', '.join(sorted(trust.lms.drivers))} {trust.lms.url}".strip()
-            return [report_success("lms", summary), *await _describe_plugins(drivers.channels)]
+            plugins = await describe_plugins(drivers.channels, trust)
+            return [report_success("lms", summary), *(check for item in plugins for check in _report_plugin(item))]
         finally:
             await drivers.close()
 
 
-async def _describe_plugins(channels: Sequence[Channel]) -> list[ConnectionCheck]:
-    plugins = [await channel.describe_plugin() for channel in channels if isinstance(channel, PluginDescriber)]
-    return [
-        report_warning("lms.plugin", f"{plugin.version}, {plugin.limits}", "Install the plugin from this release.")
-        if plugin.limits
-        else report_success("lms.plugin", plugin.version)
-        for plugin in plugins
-    ]
+def _report_plugin(plugin: PluginDescription) -> Iterator[ConnectionCheck]:
+    if plugin.limits:
+        remedy = "Install the plugin from this release."
+        yield report_warning("lms.plugin", f"{plugin.version}, {plugin.limits}", remedy)
+    else:
+        yield report_success("lms.plugin", plugin.version)
+    for problem in plugin.problems:
+        yield report_failure("lms.health", problem.code, problem.sentence, "docs/lms-codes.md lists the code.")
 
 
 async def _check_directory(trust: TrustConfig) -> str:

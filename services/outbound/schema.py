@@ -40,6 +40,9 @@ USES_ADDRESS: Final = (
 )
 """SQL condition: the person counts as a user of their e-mail address. Leavers and duplicate records do not."""
 
+CANNOT_SIGN_IN: Final = "strpos(warnings, 'A105') > 0 AND seen->>'suspended' = 'false'"
+"""SQL condition: the owner of an open account was sent no password, because it has no working address."""
+
 HAS_LEAVING_DATE: Final = (
     "(person->>'termination_date' <> '' OR person->'leaving' IS NOT NULL) AND NOT CAST(seen->>'suspended' AS boolean)"
 )
@@ -102,6 +105,7 @@ ACCOUNTS: Final = Table(
     Index("accounts_jobs", "jobs", postgresql_using="gin"),
     Index("accounts_same_as", "vpd", text("(person->>'same_as')"), postgresql_where=text("person->>'same_as' <> ''")),
     Index("accounts_address", "vpd", text("lower(btrim(person->>'email'))"), postgresql_where=text(USES_ADDRESS)),
+    Index("accounts_cannot_sign_in", "vpd", postgresql_where=text(CANNOT_SIGN_IN)),
     Index("accounts_refused", "vpd", "refused", postgresql_where=text("refused <> ''")),
     Index("accounts_jobs_refused", "vpd", "jobs_refused", postgresql_where=text("jobs_refused <> ''")),
 )
@@ -392,6 +396,7 @@ SITES: Final = Table(
     ),
     Column("news_at", DateTime(timezone=True), comment="when it is asked for news next"),
     Column("looked_on", Date, comment="business day on which missing accounts were looked for"),
+    Column("problems", JSONB, nullable=False, server_default="[]", comment="the plugin's last report on its site"),
 )
 """The state of each trust's LMS, shared by all processes. Timestamps use the database's clock."""
 

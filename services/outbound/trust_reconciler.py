@@ -17,6 +17,7 @@ from services.outbound.accounts.pending import WorkQuery
 from services.outbound.accounts.sync import AccountSync
 from services.outbound.jobs.sync import JobSync
 from services.outbound.learning.driver_change import apply_driver_change
+from services.outbound.learning.resets import send_managed_accounts
 from services.outbound.learning.sync import TrainingSync
 from services.outbound.lms import refusals
 from services.outbound.lms.circuit import Circuit
@@ -24,6 +25,7 @@ from services.outbound.lms.connection_state import LmsConnectionState
 from services.outbound.lms.credentials import CredentialFingerprint, hash_credentials, verify_credentials
 from services.outbound.lms.deferred_results import DeferredResultHandler
 from services.outbound.lms.drivers import LmsDrivers
+from services.outbound.lms.health import describe_plugins
 from services.outbound.mergers.handover import AccountHandover
 from services.outbound.mergers.leavers import keep_accounts_open
 from services.outbound.mergers.partners import NO_MERGER, MergerPartners
@@ -63,6 +65,8 @@ class LmsSession:
     """Whether the site's set-up was checked and nothing has failed since."""
     idle_until: float = 0.0
     """When to check for work although none is due. Zero, meaning at once, until a check finds none."""
+    health_due_at: float = 0.0
+    """When to ask the plugin about the site's health again."""
 
 
 class TrustReconciler:
@@ -184,13 +188,20 @@ class TrustReconciler:
             done += await check_for_missing(self._work, self.trust.vpd, session.site.accounts)
             async with self._work.engine.begin() as connection:
                 await refusals.retry_sample(connection, self.trust.vpd, session.site)
-            state.checked_on, session.idle_until = today, 0.0
+            state.checked_on, session.idle_until, session.health_due_at = today, 0.0, 0.0
+        if monotonic() >= session.health_due_at:
+            plugins = await describe_plugins(session.site.channels, self.trust)
+            state.problems = tuple(problem for plugin in plugins for problem in plugin.problems)
+            session.health_due_at = monotonic() + IDLE_INTERVAL_SECONDS
         if due or done or monotonic() >= session.idle_until:
             session.idle_until = 0.0
             done += await self._run_parts(session, check=check and not done)
             session.idle_until = 0.0 if done else monotonic() + IDLE_INTERVAL_SECONDS
         elif check:  # what it queues will be due
-            done = await session.planner.run_next() or await session.checker.run_next(is_dry_run=False)
+            if done := await session.planner.run_next():
+                session.idle_until = 0.0  # an approval can start resets although nothing is pending
+            else:
+                done = await session.checker.run_next(is_dry_run=False)
         state.circuit = state.circuit.after_success()
         return done
 
@@ -210,6 +221,8 @@ class TrustReconciler:
                 busy = error
         if not done and session.training is not None:
             done = await session.training.run()
+        if not done:
+            await send_managed_accounts(self._work, self.trust, session.site.learning)
         if check and not done:
             done = await session.planner.run_next()
         if busy is not None and not done:

@@ -275,6 +275,18 @@ class IssueKind(StrEnum):
         "Check that the services that have not finished are running. In a folder, the next run finishes it.",
         "runbook.md#erasureunfinished",
     )
+    LMS_UNHEALTHY = (
+        "lms-unhealthy",
+        "the plugin reports a problem in the LMS, such as a stopped task or resets that need approval",
+        "Run `esrbridge doctor`, and follow its advice.",
+        "runbook.md#lmsunhealthy",
+    )
+    CANNOT_SIGN_IN = (
+        "cannot-sign-in",
+        "an account has no working e-mail address, so its owner has no password",
+        "Add an address in ESR, or set a password in the LMS and acknowledge this issue.",
+        "runbook.md#cannotsignin",
+    )
 
 
 URGENT_KINDS: Final = (

@@ -50,6 +50,7 @@ KIND_LABELS: Final[Mapping[str, str]] = {
     "certification": "Certifications",
     "evidence": "Evidence",
     "assignment": "Assignments to certifications",
+    "reset": "Courses reset for renewal",
     "withdrawal": "Withdrawals",
     "refused": "Would be refused",
     "email": "E-mails from the LMS",

@@ -270,6 +270,8 @@ class PluginDescription:
     version: str
     limits: str = ""
     problems: Sequence[SiteProblem] = ()
+    certifications: frozenset[str] | None = None
+    """The idnumbers of the site's certifications, if the plugin lists them here."""
 
 
 @runtime_checkable

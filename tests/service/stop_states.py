@@ -37,6 +37,8 @@ STOP_STATES = {
     "account: job assignment refused": "jobs-refused",  # retried daily
     "account: organisation or position refused": "jobs-refused",  # retried daily
     "account: a cleared value stays in the LMS": "values-not-cleared",
+    "account: its owner was sent no password": "cannot-sign-in",
+    "LMS: its plugin reports a problem, or resets wait for approval": "lms-unhealthy",
     "training: `parked_person`, `parked_competence`": "retried",  # when what it needs arrives
     "training: `evidence`, `unmapped`, with no mapping at all": "nothing-mapped",
     "training: `evidence`, `unmapped`, `not_for_esr`, `not_staff`": "policy",  # the trust's mappings

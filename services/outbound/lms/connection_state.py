@@ -17,7 +17,7 @@ from services.outbound.lms.circuit import Circuit
 from services.outbound.plan.schema import OPEN_PLAN
 from services.outbound.schema import OPEN_RUN
 from shared.db.conditions import any_of, has_rows
-from shared.lms.writer_port import Finding
+from shared.lms.writer_port import Finding, SiteProblem
 
 
 @dataclass(slots=True)
@@ -38,6 +38,8 @@ class LmsConnectionState:
     checked_on: date | None = None
     has_open_run: bool = False
     """Whether a reconciliation or a plan has been requested and has not finished."""
+    problems: tuple[SiteProblem, ...] = ()
+    """What the plugin last reported about the site's health."""
 
 
 async def load(connection: AsyncConnection, vpds: Sequence[str]) -> dict[str, LmsConnectionState]:
@@ -69,6 +71,7 @@ def _to_state(row: Row[*tuple[Any, ...]]) -> LmsConnectionState:
         now + row.news,
         row.looked_on,
         row.has_open_run,
+        msgspec.convert(row.problems, tuple[SiteProblem, ...]),
     )
 
 
@@ -87,6 +90,7 @@ async def save(connection: AsyncConnection, vpd: str, state: LmsConnectionState)
         "code": state.circuit.code,
         "failures": state.circuit.failures,
         "findings": msgspec.json.encode(state.findings).decode(),
+        "problems": msgspec.json.encode(state.problems).decode(),
         "tried_with": state.credentials_hash,
         "calls": None if calls is None else calls - now_monotonic,
         "news": state.next_results_poll - now_monotonic,
@@ -109,7 +113,7 @@ _LOAD: Final = text(f"""
 SELECT vpd, kept_by, COALESCE(kept_until > clock_timestamp(), false) AS kept, code, failures, findings, tried_with,
     CAST(extract(epoch FROM waits_until - clock_timestamp()) AS float8) AS waits,
     CAST(extract(epoch FROM calls_until - clock_timestamp()) AS float8) AS calls,
-    CAST(COALESCE(extract(epoch FROM news_at - clock_timestamp()), 0) AS float8) AS news, looked_on,
+    CAST(COALESCE(extract(epoch FROM news_at - clock_timestamp()), 0) AS float8) AS news, looked_on, problems,
     COALESCE((SELECT true FROM outbound.reconciliations r WHERE r.vpd = s.vpd AND {OPEN_RUN} LIMIT 1),
         (SELECT true FROM outbound.plans p WHERE p.vpd = s.vpd AND {OPEN_PLAN} LIMIT 1), false)
         AS has_open_run
@@ -138,7 +142,8 @@ _SAVE: Final = text("""
 UPDATE outbound.sites SET waits_until = clock_timestamp() + make_interval(secs => CAST(:waits AS float8)),
     code = :code, failures = :failures, findings = CAST(:findings AS jsonb), tried_with = :tried_with,
     calls_until = clock_timestamp() + make_interval(secs => CAST(:calls AS float8)),
-    news_at = clock_timestamp() + make_interval(secs => CAST(:news AS float8)), looked_on = :looked_on
+    news_at = clock_timestamp() + make_interval(secs => CAST(:news AS float8)), looked_on = :looked_on,
+    problems = CAST(:problems AS jsonb)
 WHERE vpd = :vpd AND kept_by = :keeper
 """)
 

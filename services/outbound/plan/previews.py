@@ -11,7 +11,7 @@ from services.outbound.accounts.login_messages import get_message_driver
 from services.outbound.accounts.pending import AccountRow
 from services.outbound.accounts.reader import AccountReader
 from services.outbound.accounts.steps import build_linked_account
-from services.outbound.desired_state import desired_hierarchy_item
+from services.outbound.desired_state import desired_hierarchy_item, make_idnumber
 from services.outbound.jobs import pending as due_jobs
 from services.outbound.jobs.existing import find_adoptable_jobs
 from services.outbound.jobs.sync import list_desired_jobs
@@ -30,6 +30,7 @@ from shared.config import TrustConfig
 from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.events import TrainingCopy
 from shared.lms.linking_port import CompletionPreview, ExistingJob, SupportsCompletionPreview
+from shared.lms.reset_port import SupportsResets
 from shared.lms.writer_port import Jobs, ListingUnsupportedError
 
 PAGE_SIZE: Final = 500
@@ -80,11 +81,13 @@ async def preview_accounts(
 async def preview_training(
     work: UnitOfWorkFactory, trust: TrustConfig, site: LmsDrivers, old_trusts: Sequence[str] = ()
 ) -> AsyncGenerator[list[PlannedChange], None]:
-    """Yield pages of the training that would be written or withdrawn once the accounts exist."""
+    """Yield pages of the training that would be written, withdrawn or reset once the accounts exist."""
     async with read_ahead(_load_training_pages(work, trust, site, old_trusts)) as pages:  # while the LMS answers
         async for page in pages:
             items = list(page.withdrawals)
-            for row, preview in zip(page.wanted, await _preview_completions(trust, site, page), strict=True):
+            previews = list(zip(page.wanted, await _preview_completions(trust, site, page), strict=True))
+            items += await _preview_resets(trust, site.learning, page, previews)
+            for row, preview in previews:
                 is_duplicate = row.has_certification_in_lms(page.lms_completions[row.person_id])
                 is_duplicate |= any(copy.is_copy_of(row.content) for copy in page.inherited[row.person_id])
                 items += ((row.person_id, item) for item in _describe_delivery(row, preview, is_duplicate=is_duplicate))
@@ -199,6 +202,32 @@ async def _preview_completions(
             previews = await driver.preview_completions(certifications)
     remaining = iter(previews)
     return [next(remaining) if row.delivery.kind == "certification" else None for row in rows]
+
+
+async def _preview_resets(
+    trust: TrustConfig,
+    driver: object,
+    page: _TrainingPage,
+    previews: Sequence[tuple[DeliveryRow, CompletionPreview | None]],
+) -> list[tuple[str, Item]]:
+    """Return the courses that the LMS would reset, except those that training from ESR is about to complete."""
+    if not isinstance(driver, SupportsResets):
+        return []
+    owners = {
+        forecast.handover.old_key if forecast.handover else make_idnumber(trust.vpd, owner): owner
+        for owner, forecast in page.forecasts.items()
+        if forecast.account
+    }
+    completed = {
+        (row.person_id, row.content["certification"])
+        for row, preview in previews
+        if preview and preview.outcome == "certified"
+    }
+    return [
+        (owners[reset.idnumber], Item("reset", reset.certification, reset.completed_on))
+        for reset in await driver.preview_resets(list(owners))
+        if reset.idnumber in owners and (owners[reset.idnumber], reset.certification) not in completed
+    ]
 
 
 def _describe_delivery(row: DeliveryRow, preview: CompletionPreview | None, *, is_duplicate: bool) -> Iterator[Item]:

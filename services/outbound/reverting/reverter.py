@@ -27,6 +27,7 @@ from services.outbound.reverting.training import revert_training
 from shared.config import TrustConfig
 from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.lms.linking_port import AccountLink
+from shared.lms.reset_port import SupportsResets
 from shared.lms.writer_port import Account
 
 RETRY_SECONDS: Final = 60.0
@@ -126,8 +127,11 @@ class Reverter:
     async def _roll_back(self, stage: Cause, limit: int) -> int:
         async with self._work.reading() as connection:
             remaining = await earlier_store.list_people(connection, self._vpd, stage, limit)
+        driver: object = self._site.learning
         if not remaining and stage == "accounts":
             await self._handover.give_back(None)  # also those whose handover was interrupted
+        elif not remaining and isinstance(driver, SupportsResets):
+            await driver.undo_resets(make_idnumber(self._vpd, ""))  # now that no copy completes those courses
         async with self._work.engine.begin() as connection:
             if not remaining:
                 await state_store.finish_rollback(connection, self._vpd, stage)

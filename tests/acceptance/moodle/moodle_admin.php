@@ -10,7 +10,11 @@ foreach (['course/lib', 'course/modlib', 'user/lib', 'user/profile/lib', 'user/p
 use local_esrbridge\clock;
 use local_esrbridge\comparison;
 use local_esrbridge\completions;
+use local_esrbridge\resets;
+use local_esrbridge\work;
 use local_esrbridge\writes;
+
+require(__DIR__ . '/moodle_work.php');
 
 core\session\manager::set_user(get_admin());
 $input = json_decode(stream_get_contents(STDIN), true);
@@ -60,7 +64,18 @@ switch ($argv[2]) {
     case 'purge_caches':
         cache_helper::purge_all();
         break;
+    case 'uninstall':
+        require_once("$CFG->libdir/adminlib.php");
+        uninstall_plugin('local', 'esrbridge');
+        break;
+    case 'install':
+        require_once("$CFG->libdir/upgradelib.php");
+        upgrade_noncore(false);
+        break;
     case 'set_up':
+        // Stories run the nightly task when they need it, and their clock jumps, so cron is made to look alive.
+        set_config('lastcronstart', time() + 20 * YEARSECS, 'tool_task');
+        $DB->set_field('task_scheduled', 'nextruntime', time() + 20 * YEARSECS);
         $token = local_esrbridge\setup::run(0, true);
         echo json_encode(['token' => $token, 'url' => $CFG->wwwroot, 'framework' => (int) get_config('local_esrbridge', 'framework')]);
         break;
@@ -162,6 +177,56 @@ switch ($argv[2]) {
         break;
     case 'run_task':
         (new local_esrbridge\task\expire_training())->execute();
+        break;
+    case 'run_completion_task':
+        (new core\task\completion_regular_task())->execute();
+        break;
+    case 'add_assessed_course':
+        add_assessed_course($input['idnumber'], $input['quizzes']);
+        break;
+    case 'attempt':
+        finish_attempt($user, $course, $input['name'], $input['time'], $input['passes']);
+        break;
+    case 'enter_mark':
+        grade_item::fetch(['courseid' => $course->id, 'itemtype' => 'manual'])->update_final_grade($user->id, 7, 'gradebook');
+        break;
+    case 'list_work':
+        echo json_encode(list_work());
+        break;
+    case 'list_archived_work':
+        $tables = [];
+        foreach ($DB->get_records(resets::TABLE) as $reset) {
+            foreach (work::list_rows(resets::read_content($reset)) as $table => $rows) {
+                $tables[] = [$table, array_values($rows)];
+            }
+        }
+        echo json_encode($tables);
+        break;
+    case 'put_work_back':
+        $id = $DB->get_field(resets::TABLE, 'MAX(id)', ['userid' => $user->id, 'courseid' => $course->id, 'state' => 'done']);
+        writes::run_locked(fn() => resets::undo_by_hand($id)) || throw new coding_exception('the course is complete');
+        break;
+    case 'reset_by_hand':
+        writes::run_locked(fn() => resets::perform_by_hand($user->id, $course->id));
+        break;
+    case 'reset_whole_course':
+        reset_course_userdata((object) ['id' => $course->id, 'reset_completion' => 1]);
+        break;
+    case 'copy_course':
+        require_once("$CFG->dirroot/course/externallib.php");
+        $copy = core_course_external::duplicate_course($course->id, "$course->fullname copy", "$course->shortname copy", 1);
+        $DB->set_field('course', 'idnumber', '', ['id' => $course->id]);
+        $DB->set_field('course', 'idnumber', $course->idnumber, ['id' => $copy['id']]);
+        break;
+    case 'break_site':
+        match ($input['fault']) {
+            'idnumber-missing' => $DB->set_field('course', 'idnumber', '', ['id' => $course->id]),
+            'criteria-missing' => $DB->delete_records('course_completion_criteria', ['course' => $course->id]),
+            'period-missing' => local_esrbridge\courses::set_months($course->id, null),
+            'enrolment-off' => enrol_get_plugin('manual')->update_status(get_manual_instance($course), ENROL_INSTANCE_DISABLED),
+            'task-disabled' => $DB->set_field('task_scheduled', 'disabled', 1, ['component' => 'local_esrbridge']),
+            'cron-stopped' => set_config('lastcronstart', time() - 2 * DAYSECS, 'tool_task'),
+        };
         break;
     default:
         throw new coding_exception("unknown action $argv[2]");

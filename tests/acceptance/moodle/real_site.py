@@ -6,7 +6,9 @@ Actions go through Moodle's own PHP functions (``moodle_admin.php``).
 
 import json
 import os
+import re
 import shlex
+import subprocess
 import time
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
@@ -15,7 +17,7 @@ from pathlib import Path
 from typing import Any
 
 from shared.common.clock import FixedClock
-from tests.acceptance.moodle.site_interface import MoodleSite, build_lms_settings
+from tests.acceptance.moodle.site_interface import MoodleSite, build_lms_settings, to_work_rows
 from tests.acceptance.real_product import RealProduct, run_command
 from tests.acceptance.site_interface import SiteEvidence, SiteRecord, to_account, to_day, to_timestamp
 
@@ -55,10 +57,8 @@ class RealSite(RealProduct, MoodleSite):
     def __init__(self, variables: Mapping[str, str], folder: Path) -> None:
         self._command = [*shlex.split(variables["PHP"]), str(ADMIN_SCRIPT), variables["FOLDER"]]
         RealProduct.__init__(self, variables["DATABASE_URL"], f"{PREFIX}MAIL_FOLDER")
-        set_up = json.loads(self.act("set_up"))
-        self.framework = set_up["framework"]
-        (folder / "moodle-token").write_text(set_up["token"], encoding="ascii")
-        self.lms_settings = build_lms_settings(set_up["url"], str(folder / "moodle-token"))
+        self._token_file = folder / "moodle-token"
+        self._set_up()
         MoodleSite.__init__(self)
 
     def act(self, action: str, **values: Any) -> str:
@@ -118,11 +118,55 @@ class RealSite(RealProduct, MoodleSite):
     def set_period(self, course, months, renewal_days=0):
         self.act("set_period", course=course, months=months, days=renewal_days)
 
+    def run_set_up(self, months, renewal_days=0, *, confirms=False):
+        periods = ",".join(f"{course}:{count}" for course, count in months.items())
+        options = [f"--months={periods}", f"--renewal-days={renewal_days}", *["--confirm"] * confirms]
+        output = self._run_script("setup.php", *options)
+        return sum(map(int, re.findall(r"completions that become due: (\d+)", output)))
+
+    def uninstall(self):
+        self.act("uninstall")
+
+    def install(self):
+        self.act("install")
+        self._set_up()
+
+    def enter_mark(self, idnumber, course):
+        self.act("enter_mark", user=idnumber, course=course)
+
+    def list_work(self):
+        return to_work_rows(json.loads(self.act("list_work")))
+
+    def list_archived_work(self):
+        return to_work_rows(json.loads(self.act("list_archived_work")))
+
+    def approve_resets(self):
+        (option,) = re.findall(r"--approve=\w+", self._run_script("resets.php"))
+        assert "Resets approved" in self._run_script("resets.php", option)
+
+    def put_work_back(self, idnumber, course):
+        self.act("put_work_back", user=idnumber, course=course)
+
+    def reset_by_hand(self, idnumber, course):
+        self.act("reset_by_hand", user=idnumber, course=course)
+
+    def reset_whole_course(self, course):
+        self.act("reset_whole_course", course=course)
+
+    def copy_course(self, course):
+        self.act("copy_course", course=course)
+
+    def break_site(self, fault, course):
+        self.act("break_site", fault=fault, course=course)
+
     def add_competency(self, idnumber):
         self.act("add_competency", idnumber=idnumber)
 
     def run_cron(self):
         self.act("run_task")
+
+    def run_moodle_cron(self):
+        self.act("run_completion_task")
 
     def record(self, idnumber, course):
         rows = self.select(
@@ -162,6 +206,25 @@ class RealSite(RealProduct, MoodleSite):
 
     def _add_course(self, idnumber, months):
         self.act("add_course", idnumber=idnumber, months=months)
+
+    def _set_up(self):
+        set_up = json.loads(self.act("set_up"))
+        self.framework = set_up["framework"]
+        self._token_file.write_text(set_up["token"], encoding="ascii")
+        self._token_file.chmod(0o600)
+        self.lms_settings = build_lms_settings(set_up["url"], str(self._token_file))
+
+    def _run_script(self, name, *options):
+        """Run one of the plugin's commands, and return what it prints whether or not it succeeds."""
+        *php, _, folder = self._command
+        command = [*php, f"{folder}/local/esrbridge/cli/{name}", *options]
+        return subprocess.run(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, check=False).stdout
+
+    def _add_assessed_course(self, idnumber, quizzes):
+        self.act("add_assessed_course", idnumber=idnumber, quizzes=quizzes)
+
+    def _attempt(self, idnumber, course, name, at, is_pass):
+        self.act("attempt", user=idnumber, course=course, name=name, time=at, passes=is_pass)
 
     def _add_accounts(self, users):
         return json.loads(self.act("add_accounts", users=users))

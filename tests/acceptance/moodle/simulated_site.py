@@ -1,6 +1,7 @@
 """The simulated Moodle with the plugin, served on loopback."""
 
 import hashlib
+import json
 import sqlite3
 from collections.abc import Iterator
 from contextlib import contextmanager
@@ -13,11 +14,12 @@ from sandbox.moodle import fields
 from sandbox.moodle.accounts import save_user
 from sandbox.moodle.http import create_app
 from sandbox.moodle.plugin.competencies import list_proficient_grades
+from sandbox.moodle.plugin.health import TASK_FAULTS
 from sandbox.moodle.plugin.listing import read_fields
 from sandbox.moodle.ratings import find_competency
 from sandbox.moodle.site import TOKEN, SandboxMoodle
 from shared.common.clock import LONDON, Clock, SystemClock
-from tests.acceptance.moodle.site_interface import MoodleSite, build_lms_settings
+from tests.acceptance.moodle.site_interface import MoodleSite, build_lms_settings, to_work_rows
 from tests.acceptance.site_interface import (
     Person,
     SiteEmail,
@@ -30,6 +32,12 @@ from tests.acceptance.site_interface import (
 from tests.support.serving import serve_app
 
 CHECKED_TABLES = ("user", "field_value", "enrolment", "completion", "rating", "evidence", "plugin_evidence")
+
+COURSE_FAULTS = {
+    "idnumber-missing": {"idnumber": ""},
+    "criteria-missing": {"criteria": "{}"},
+    "enrolment-off": {"has_manual_enrolment": False},
+}
 
 _USERS = "select *, 0 as totarasync from user where not deleted"
 
@@ -104,11 +112,65 @@ class SimulatedSite(MoodleSite):
         self.moodle.plugin.set_months(self._find_course(course), months)
         self.moodle.plugin.set_up(framework=self.framework, renewal_days=renewal_days)
 
+    def run_set_up(self, months, renewal_days=0, *, confirms=False):
+        periods = {self._find_course(course): count for course, count in months.items()}
+        due = self.moodle.plugin.count_newly_due(periods, renewal_days)
+        if confirms or not due:
+            for course, count in periods.items():
+                self.moodle.plugin.set_months(course, count)
+            self.moodle.plugin.set_up(framework=self.framework, renewal_days=renewal_days)
+        return due
+
+    def uninstall(self):
+        self.moodle.plugin.uninstall()
+
+    def install(self):
+        self.moodle.plugin.set_up(framework=self.framework)
+
+    def enter_mark(self, idnumber, course):
+        self.moodle.courses.enter_mark(*self._require_pair(idnumber, course), "observation", 7)
+
+    def list_work(self):
+        tables = ("attempt", "mark", "activity", "criterion", "completion")
+        return to_work_rows((table, self._select(f"select * from {table}")) for table in tables)
+
+    def list_archived_work(self):
+        contents = [json.loads(row["content"]) for row in self._select("select content from plugin_reset")]
+        return to_work_rows((part.split(":")[0], rows) for content in contents for part, rows in content.items())
+
+    def approve_resets(self):
+        assert self.moodle.plugin.approve_resets()
+
+    def put_work_back(self, idnumber, course):
+        assert self.moodle.plugin.put_work_back(*self._require_pair(idnumber, course))
+
+    def reset_by_hand(self, idnumber, course):
+        self.moodle.plugin.reset_by_hand(*self._require_pair(idnumber, course))
+
+    def reset_whole_course(self, course):
+        self.moodle.plugin.reset_whole_course(self._find_course(course))
+
+    def copy_course(self, course):
+        original = self._find_course(course)
+        self.moodle.courses.edit(original, idnumber="")
+        self.moodle.courses.edit(self.moodle.courses.copy(original), idnumber=course)
+
+    def break_site(self, fault, course):
+        if fault in TASK_FAULTS:
+            self.moodle.plugin.break_task(fault)
+        elif fault == "period-missing":
+            self.moodle.plugin.set_months(self._find_course(course), None)
+        else:
+            self.moodle.courses.edit(self._find_course(course), **COURSE_FAULTS[fault])
+
     def add_competency(self, idnumber):
         self.moodle.competencies.add(self.framework, idnumber)
 
     def run_cron(self):
         self.moodle.plugin.run_nightly_task()
+
+    def run_moodle_cron(self):
+        self.moodle.courses.run_cron()
 
     def record(self, idnumber, course):
         pair = self._find_course(course), self._find_user(idnumber)
@@ -145,6 +207,12 @@ class SimulatedSite(MoodleSite):
 
     def _add_course(self, idnumber, months):
         self.moodle.plugin.set_months(self.moodle.courses.add(idnumber, shortname=f"{idnumber} training"), months)
+
+    def _add_assessed_course(self, idnumber, quizzes):
+        self.moodle.courses.add(idnumber, 0, quizzes=quizzes, shortname=f"{idnumber} training")
+
+    def _attempt(self, idnumber, course, name, at, is_pass):
+        self.moodle.courses.attempt(*self._require_pair(idnumber, course), name, at=at, is_pass=is_pass)
 
     def _add_accounts(self, users):
         ids = []

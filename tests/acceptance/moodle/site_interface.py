@@ -1,9 +1,9 @@
 """What a story can do on a Moodle site. It acts as a learner or an administrator, and reads the site's own database."""
 
 from abc import ABC, abstractmethod
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from datetime import date, datetime
-from typing import Any, Literal
+from typing import Any, Literal, NamedTuple
 
 from tests.acceptance.site_interface import (
     COLUMNS,
@@ -16,6 +16,26 @@ from tests.acceptance.site_interface import (
     to_timestamp,
     to_user,
 )
+
+
+class WorkRow(NamedTuple):
+    """A row of a table. A course completion has only its id, because the plugin's ledger keeps its earlier dates."""
+
+    table: str
+    values: str
+
+
+def list_values(row: Mapping[str, Any]) -> list[tuple[str, Any]]:
+    """Leave out a mark's share of the total, which Moodle calculates."""
+    return sorted(item for item in dict(row).items() if not item[0].startswith("aggregation"))
+
+
+def to_work_rows(tables: Iterable[tuple[str, Iterable[Mapping[str, Any]]]]) -> set[WorkRow]:
+    return {
+        WorkRow(table, str(row["id"] if table in ("completion", "course_completions") else list_values(row)))
+        for table, rows in tables
+        for row in rows
+    }
 
 
 class MoodleSite(ABC):
@@ -38,6 +58,15 @@ class MoodleSite(ABC):
         """Add a course with one activity as its criterion, a welcome message, and a period unless ``years`` is 0."""
         self._courses.append((idnumber, years))
         self._add_course(idnumber, years * 12)
+
+    def add_assessed_course(self, idnumber: str, quizzes: int = 1) -> None:
+        """Add a course without a period. "quiz 1" and so on are its criteria; "survey" and "practice" are not."""
+        self._add_assessed_course(idnumber, quizzes)
+
+    def attempt(self, idnumber: Person, course: str, name: str, day: date, *, is_pass: bool = True) -> None:
+        """Let a learner finish an attempt at noon. They are enrolled if need be."""
+        self.assign(idnumber, course)
+        self._attempt(idnumber, course, name, to_timestamp(day), is_pass)
 
     def add_account(self, idnumber: str, *values: str, **details: Any) -> int:
         """Add an account with the fields of ``NewAccount``, and return its user id."""
@@ -127,12 +156,63 @@ class MoodleSite(ABC):
         """Change a course's period, and the site's days to renew before the expiry."""
 
     @abstractmethod
+    def run_set_up(self, months: Mapping[str, int], renewal_days: int = 0, *, confirms: bool = False) -> int:
+        """Run the set-up, and return how many completions it says become due. Unconfirmed, it then changes nothing."""
+
+    @abstractmethod
+    def uninstall(self) -> None: ...
+
+    @abstractmethod
+    def install(self) -> None:
+        """Install the plugin again, and run its set-up without periods."""
+
+    @abstractmethod
+    def enter_mark(self, idnumber: Person, course: str) -> None:
+        """Enter a mark by hand, for a grade item that is no criterion."""
+
+    @abstractmethod
+    def list_work(self) -> set[WorkRow]:
+        """Return every row of learners' attempts, answers, marks and progress in Moodle's own tables."""
+
+    @abstractmethod
+    def list_archived_work(self) -> set[WorkRow]:
+        """Return the rows that the plugin's resets hold."""
+
+    @abstractmethod
+    def approve_resets(self) -> None:
+        """Approve the resets that wait."""
+
+    @abstractmethod
+    def put_work_back(self, idnumber: Person, course: str) -> None:
+        """Undo a person's latest reset as a manager."""
+
+    @abstractmethod
+    def reset_by_hand(self, idnumber: Person, course: str) -> None:
+        """Reset a course that is due as a manager."""
+
+    @abstractmethod
+    def reset_whole_course(self, course: str) -> None:
+        """Run Moodle's own course reset, which deletes everybody's completion data."""
+
+    @abstractmethod
+    def copy_course(self, course: str) -> None:
+        """Copy a course without its users, and move its ID number to the copy."""
+
+    @abstractmethod
+    def break_site(self, fault: str, course: str) -> None:
+        """Cause the problem that has this code."""
+
+    @abstractmethod
     def add_competency(self, idnumber: str) -> None:
         """Add a competency to the framework, as the driver ``moodle-rest`` needs it."""
 
     @abstractmethod
     def run_cron(self) -> None:
         """Run the plugin's nightly task."""
+
+    @abstractmethod
+    def run_moodle_cron(self) -> None:
+        """Run Moodle's own completion task."""
 
     @abstractmethod
     def record(self, idnumber: Person, course: str) -> SiteRecord | None:
@@ -160,6 +240,12 @@ class MoodleSite(ABC):
 
     @abstractmethod
     def _add_course(self, idnumber: str, months: int) -> None: ...
+
+    @abstractmethod
+    def _add_assessed_course(self, idnumber: str, quizzes: int) -> None: ...
+
+    @abstractmethod
+    def _attempt(self, idnumber: Person, course: str, name: str, at: int, is_pass: bool) -> None: ...
 
     @abstractmethod
     def _add_accounts(self, users: Sequence[Mapping[str, Any]]) -> list[int]: ...

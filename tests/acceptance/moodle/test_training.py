@@ -80,7 +80,7 @@ def test_expiry_follows_esr_when_it_is_brought_forward_or_put_back(trust):
     assert trust.lms.record(account(person), "FIRE").expires_on == trust.ago(-200)
 
 
-def test_older_completion_without_an_expiry_does_not_outlast_newer_training(trust):
+def test_own_completion_without_an_expiry_returns_when_a_copy_expires(trust):
     trust.lms.add_certification("OPEN", years=0)
     trust.settings["mappings"] = [{"competence_id": RESUSCITATION, "certification": "OPEN"}]
     person = complete_and_confirm(trust, trust.ago(900), "OPEN")
@@ -90,7 +90,7 @@ def test_older_completion_without_an_expiry_does_not_outlast_newer_training(trus
 
     skip_to(trust, trust.ago(-40))
 
-    assert show(trust, person, "OPEN") == (None, False)
+    assert trust.lms.certified_on(account(person), "OPEN") == trust.ago(900)
 
 
 def test_training_that_is_due_for_renewal_is_still_valid_beside_an_older_completion(trust):
@@ -99,6 +99,7 @@ def test_training_that_is_due_for_renewal_is_still_valid_beside_an_older_complet
 
     trust.esr.add(person, FIRE, day)
     trust.run_nights()
+    trust.lms.run_cron()
 
     assert (show(trust, person), trust.lms.evidence(account(person))) == ((None, True), [])
     assert day in trust.lms.completions(account(person), "FIRE")

@@ -39,6 +39,8 @@ class PluginClient:
 
     def __init__(self, call: MoodleClient) -> None:
         self._call = call
+        self.protocol = 0
+        """The plugin's protocol version, once ``fetch_site`` has been called."""
 
     async def close(self) -> None:
         """Close connections."""
@@ -48,6 +50,7 @@ class PluginClient:
         """Describe the site. Later calls are as long as its PHP allows."""
         site = await self.request("get_site", Site)
         self._call.variables = min(site.maxvariables, MAX_VARIABLES)
+        self.protocol = site.protocol
         return site
 
     async def request(self, function: str, result_type: type[ResultT], **params: object) -> ResultT:

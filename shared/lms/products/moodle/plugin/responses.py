@@ -17,6 +17,15 @@ class SiteField(msgspec.Struct, frozen=True):
     hidden: bool
 
 
+class Problem(msgspec.Struct, frozen=True):
+    """Something that is wrong with the site or a course."""
+
+    code: str
+    course: str
+    used: bool
+    count: int
+
+
 class Site(msgspec.Struct, frozen=True):
     """What the site check needs to know."""
 
@@ -25,6 +34,8 @@ class Site(msgspec.Struct, frozen=True):
     maxvariables: int
     lacks: list[str]
     fields: list[SiteField]
+    courses: list[str] | None = None
+    problems: list[Problem] = []
 
 
 class Course(msgspec.Struct, frozen=True):
@@ -121,6 +132,14 @@ class Status(msgspec.Struct, frozen=True, gc=False):
     replaces: str
     origin: str
     relisted: bool
+
+
+class Reset(msgspec.Struct, frozen=True, gc=False):
+    """A completion that is due to be reset, in the order of ``DueReset``'s fields."""
+
+    user: str
+    course: str
+    completed: str
 
 
 class Page(msgspec.Struct, Generic[ItemT], frozen=True):

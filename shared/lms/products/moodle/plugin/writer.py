@@ -4,13 +4,17 @@ from collections.abc import AsyncIterator, Sequence
 from itertools import groupby
 from typing import Final, Literal, cast
 
+import msgspec
+
 from shared.errors import LmsMisconfiguredError
 from shared.lms.account_settings import FieldMapping
 from shared.lms.linking_port import CompletionPreview
 from shared.lms.products.moodle.plugin.accounts import PluginAccounts
 from shared.lms.products.moodle.plugin.checks import check_site
 from shared.lms.products.moodle.plugin.client import PluginClient
-from shared.lms.products.moodle.plugin.responses import Page, Training
+from shared.lms.products.moodle.plugin.health import RESETS_PROTOCOL_VERSION, describe_site
+from shared.lms.products.moodle.plugin.responses import Page, Reset, Training
+from shared.lms.reset_port import DueReset
 from shared.lms.writer_port import (
     Certification,
     Evidence,
@@ -25,7 +29,7 @@ MAX_COMPLETIONS_PER_CALL: Final = 250
 
 
 class MoodlePluginWriter(PluginAccounts):
-    """Adds the site check, ``Learning``, withdrawal, previews and the listing of training to the account operations.
+    """Adds the site check, ``Learning``, withdrawal, previews, resets and the listing of training.
 
     ``fields`` are the profile fields that the trust fills, and ``zone`` is the site's configured time zone.
     """
@@ -45,8 +49,8 @@ class MoodlePluginWriter(PluginAccounts):
             return [Finding(error.finding, error.sentence)]
 
     async def describe_plugin(self) -> PluginDescription:
-        """Ask the plugin for its protocol version. One that is too old fails ``check``."""
-        return PluginDescription(f"plugin protocol {(await self._plugin.fetch_site()).protocol}")
+        """Ask the plugin for its protocol version and the site's health."""
+        return describe_site(await self._plugin.fetch_site())
 
     async def close(self) -> None:
         """Close connections."""
@@ -77,6 +81,31 @@ class MoodlePluginWriter(PluginAccounts):
         rows = [_to_row(item) for item in certifications]
         return await self._send_rows("withdraw_completions", rows, MAX_COMPLETIONS_PER_CALL)
 
+    async def preview_resets(self, idnumbers: Sequence[str]) -> list[DueReset]:
+        """Return the resets that the next night would do in these accounts if they were managed."""
+        batches = self._plugin.split([[{"user": key}] for key in idnumbers]) if await self._has_resets() else ()
+        return [
+            DueReset(*msgspec.structs.astuple(reset))
+            for rows in batches
+            for reset in await self._plugin.request("preview_resets", list[Reset], rows=rows)
+        ]
+
+    async def set_managed_accounts(self, prefix: str, idnumbers: frozenset[str], *, is_planned: bool) -> None:
+        """Send the difference from the site's own list, which a restore may have changed."""
+        if not await self._has_resets():
+            return
+        listed = frozenset(await self._plugin.request("list_managed", list[str], prefix=prefix))
+        for keys, is_managed in ((listed - idnumbers, False), (idnumbers - listed, True)):
+            rows = [{"user": key} for key in sorted(keys)]
+            await self._plugin.send_rows("set_managed", rows, managed=is_managed, planned=is_planned)
+
+    async def undo_resets(self, prefix: str) -> None:
+        """Stop managing the accounts, and put back their work wherever the learner has not begun again."""
+        if await self._has_resets():
+            await self.set_managed_accounts(prefix, frozenset(), is_planned=False)
+            async for _ in self._plugin.fetch_pages("undo_resets", Page[object], prefix=prefix):
+                pass
+
     async def add_evidence(self, evidence: Sequence[Evidence]) -> list[OperationResult]:
         """Add items to people's training pages. An existing reference is updated rather than duplicated."""
         rows = [
@@ -103,6 +132,9 @@ class MoodlePluginWriter(PluginAccounts):
         for keys in list(self._plugin.split([[key] for key in sorted(set(idnumbers))])) or [[]]:
             async for page in self._plugin.fetch_pages("list_training", Page[Training], prefix=prefix, keys=keys):
                 yield [record.to_observed() for record in page.items]
+
+    async def _has_resets(self) -> bool:
+        return (self._plugin.protocol or (await self._plugin.fetch_site()).protocol) >= RESETS_PROTOCOL_VERSION
 
 
 _Previewed = Literal["certified", "history", "held", "refused"]

@@ -1,0 +1,54 @@
+"""Describes the plugin's report on its site's health. No I/O."""
+
+from typing import Final
+
+from shared.lms.products.moodle.plugin.responses import Problem, Site
+from shared.lms.writer_port import PluginDescription, SiteProblem
+
+RESETS_PROTOCOL_VERSION: Final = 3
+"""From this version on, the plugin archives work, and resets only the accounts that the bridge names."""
+
+_TASKS: Final = "Site administration, Server, Scheduled tasks"
+
+_SENTENCES: Final = {
+    "cron-stopped": "Moodle's cron has not run for a day, so expired courses stay complete. Start it again.",
+    "task-disabled": f"The plugin's nightly task or Moodle's completion task is disabled. Enable it ({_TASKS}).",
+    "task-failing": f"The plugin's nightly task or Moodle's completion task fails or is late. See its log ({_TASKS}).",
+    "function-missing": "The token's service lacks some of the plugin's functions. Run the plugin's set-up again.",
+    "resets-waiting": (
+        "Unusually many course resets fell due in one night, and {count} wait. Check and approve them in Moodle "
+        "(Site administration, Plugins, Local plugins, ESR Bridge resets to approve)."
+    ),
+    "idnumber-missing": (
+        "The course that had the ID number '{course}' has lost it. Give it back, or run the plugin's set-up again if "
+        "the course is retired."
+    ),
+    "idnumber-shared": "Several courses have the ID number '{course}', and only the oldest counts. Change the others'.",
+    "completion-off": "The course '{course}' does not track completion. Turn that on in its settings.",
+    "criteria-missing": "The course '{course}' has no completion conditions, so nobody can complete it. Add them.",
+    "enrolment-off": "The course '{course}' has no manual enrolment, so the bridge cannot enrol people. Enable it.",
+    "period-missing": (
+        "The course '{course}' has no period, so its completions never expire. Give it one in the plugin's set-up, or "
+        "0 months if that is right."
+    ),
+}
+
+_OLD_PLUGIN: Final = SiteProblem(
+    "plugin-old",
+    "This release of the plugin deletes learners' work when it resets a course, also in plan mode. Install the plugin "
+    "from this release.",
+)
+
+
+def describe_site(site: Site) -> PluginDescription:
+    """Return the plugin's version and the site's problems."""
+    problems = [_OLD_PLUGIN] if site.protocol < RESETS_PROTOCOL_VERSION else list(map(_describe_problem, site.problems))
+    courses = None if site.courses is None else frozenset(site.courses)
+    return PluginDescription(f"plugin protocol {site.protocol}", problems=problems, certifications=courses)
+
+
+def _describe_problem(problem: Problem) -> SiteProblem:
+    """A course with a period or training from ESR is meant for the bridge, whichever mappings the caller knows of."""
+    template = _SENTENCES.get(problem.code, "A newer plugin reports this problem. See its manual.")
+    sentence = template.format(course=problem.course, count=problem.count)
+    return SiteProblem(problem.code, sentence, "" if problem.used else problem.course, problem.count)
