@@ -99,7 +99,8 @@ class TotaraPlugin:
             return PluginDescription(version, f"which cannot {', or '.join(limits)}")
         report = await self._plugin.request("health", {"capabilities": list(self._capabilities)})
         problems = health.describe_problems((item["code"], item["subject"]) for item in report["problems"])
-        return PluginDescription(version, problems=problems)
+        listed = (await self._plugin.request("certifications"))["items"]
+        return PluginDescription(version, "", problems, frozenset(item["idnumber"] for item in listed))
 
     async def close(self) -> None:
         """Close connections."""
