@@ -49,7 +49,7 @@ if (data_submitted() && confirm_sesskey()) {
     $isdone = writes::run_locked(
         fn() => $action === 'undo' ? resets::undo_by_hand($row->id) : resets::perform_by_hand($row->userid, $row->courseid)
     );
-    $message = $isdone ? get_string('changessaved') : get_string("reset{$action}refused", 'local_esrbridge');
+    $message = get_string("reset$action" . ($isdone ? 'done' : 'refused'), 'local_esrbridge');
     redirect($returnurl, $message, null, $isdone ? core\notification::SUCCESS : core\notification::ERROR);
 }
 

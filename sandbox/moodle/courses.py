@@ -107,6 +107,13 @@ class Courses:
             for name, value in values.items():
                 db.execute(f"update course set {name} = ? where id = ?", (value, course))  # noqa: S608
 
+    def add_question(self, course: int, quiz: str) -> None:
+        """Change a quiz. Its value among the criteria counts the questions added."""
+        with database.transaction(self._state) as db:
+            criteria = load_criteria(db, course)
+            criteria[quiz] += 1
+            db.execute("update course set criteria = ? where id = ?", (json.dumps(criteria), course))
+
     def enrol(self, course: int, user: int = NO_USER, method: str = "manual", *, welcomes: bool = False) -> None:
         """Enrol a user, with or without a welcome message. Without a user, only the enrolment method is added."""
         with database.transaction(self._state) as db:

@@ -16,7 +16,6 @@ from services.outbound.plan.stages import build_stage_condition
 from services.outbound.reconciliation import status as reconciliation
 from services.outbound.schema import CANNOT_SIGN_IN, COMPLETION_CASES, REFUSED_LEARNING
 from services.outbound.to_esr import withdrawal_guard as esr_guard
-from shared.codes import AccountCode
 from shared.common.clock import LONDON
 from shared.config import TrustConfig
 from shared.contracts.issues import GRACE_PERIOD, Issue, IssueKind, merge_issues
@@ -92,8 +91,8 @@ UNION ALL
 SELECT vpd, '{IssueKind.VALUES_NOT_CLEARED}', '', count(*) FROM outbound.accounts, jsonb_object_keys(uncleared)
 WHERE vpd = ANY(CAST(:vpds AS text[])) AND uncleared <> '{{}}' GROUP BY vpd
 UNION ALL
-SELECT vpd, '{IssueKind.CANNOT_SIGN_IN}', '{AccountCode.A105}', count(*) FROM outbound.accounts
-WHERE vpd = ANY(CAST(:vpds AS text[])) AND {CANNOT_SIGN_IN} GROUP BY vpd
+SELECT vpd, '{IssueKind.CANNOT_SIGN_IN}', substring(warnings FROM 'A10[457]'), count(*) FROM outbound.accounts
+WHERE vpd = ANY(CAST(:vpds AS text[])) AND {CANNOT_SIGN_IN} GROUP BY 1, 3
 UNION ALL {esr_guard.LIMIT.issues_query}
 UNION ALL {lms_guard.LIMIT.issues_query}
 UNION ALL {reconciliation.ISSUES_QUERY}

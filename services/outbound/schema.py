@@ -40,8 +40,11 @@ USES_ADDRESS: Final = (
 )
 """SQL condition: the person counts as a user of their e-mail address. Leavers and duplicate records do not."""
 
-CANNOT_SIGN_IN: Final = "strpos(warnings, 'A105') > 0 AND seen->>'suspended' = 'false'"
-"""SQL condition: the owner of an open account was sent no password, because it has no working address."""
+CANNOT_SIGN_IN: Final = (
+    "warnings ~ 'A10[457]' AND seen->>'auth' = 'manual' AND seen->>'suspended' = 'false' "
+    "AND strpos(seen->>'email', '@no-mail.invalid') > 0"
+)
+"""SQL condition: the owner of an open account got no password: its address is missing, invalid or shared."""
 
 HAS_LEAVING_DATE: Final = (
     "(person->>'termination_date' <> '' OR person->'leaving' IS NOT NULL) AND NOT CAST(seen->>'suspended' AS boolean)"

@@ -277,7 +277,7 @@ class IssueKind(StrEnum):
     )
     LMS_UNHEALTHY = (
         "lms-unhealthy",
-        "the plugin reports a problem in the LMS, such as a stopped task or resets that need approval",
+        "the plugin reports a problem in the LMS",
         "Run `esrbridge doctor`, and follow its advice.",
         "runbook.md#lmsunhealthy",
     )

@@ -33,5 +33,5 @@ class SupportsResets(Protocol):
         ...
 
     async def undo_resets(self, prefix: str) -> None:
-        """Stop managing the accounts, and put back their work wherever the learner has not begun again."""
+        """Stop managing the accounts, and put back their work wherever that is possible."""
         ...

@@ -45,6 +45,7 @@ final class callbacks {
             $sentences = [
                 training_page::describe($record),
                 $iscurrent ? '' : get_string('takeagain', 'local_esrbridge'),
+                $ledger->get_due() ? get_string('askforreset', 'local_esrbridge') : '',
                 \html_writer::link(new \moodle_url('/local/esrbridge/index.php'), get_string('mytraining', 'local_esrbridge')),
             ];
             $isvalid = $iscurrent && !ledger::get_site_rules()->has_expired($record);
@@ -92,14 +93,14 @@ final class callbacks {
     }
 
     /**
-     * Deletes a deleted course's data.
+     * Deletes a deleted course's data. Its period stays, for the copy that gets its ID number.
      *
      * @param \core\event\course_deleted $event
      */
     public static function delete_course(\core\event\course_deleted $event): void {
         global $DB;
         resets::discard(['courseid' => $event->objectid]);
-        foreach ([ledger::TABLE, enrolments::TABLE, courses::TABLE] as $table) {
+        foreach ([ledger::TABLE, enrolments::TABLE] as $table) {
             $DB->delete_records($table, ['courseid' => $event->objectid]);
         }
     }

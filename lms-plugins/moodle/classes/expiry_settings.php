@@ -42,7 +42,7 @@ final class expiry_settings {
     }
 
     /**
-     * Returns a sentence for each shorter period, and for each course with completions that would newly be due tonight.
+     * Returns a sentence for each shorter or removed period, and for each course in which more would be due tonight.
      *
      * @return array
      */
@@ -69,6 +69,9 @@ final class expiry_settings {
             ];
             if (!$course->recompletiondays && $course->months && $course->months < $before[$id]->months) {
                 $warnings[] = get_string('warnshorter', 'local_esrbridge', $values);
+            }
+            if ($before[$id]->period && $course->months === null && !$course->period) {
+                $warnings[] = get_string('warnremoved', 'local_esrbridge', $values);
             }
             if ($resets) {
                 $warnings[] = get_string('warndue', 'local_esrbridge', $values);

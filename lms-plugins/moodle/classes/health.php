@@ -66,14 +66,56 @@ final class health {
         $withcriteria = array_flip($DB->get_fieldset_select('course_completion_criteria', 'DISTINCT course', ''));
         $enabled = ['enrol' => 'manual', 'status' => ENROL_INSTANCE_ENABLED];
         $enrollable = enrol_is_enabled('manual') ? array_flip($DB->get_fieldset('enrol', 'courseid', $enabled)) : [];
+        $recurring = array_flip(self::list_recurring_courses());
         $byidnumber = courses::by_idnumber();
         return array_map(fn($course) => array_keys(array_filter([
             'completion-off' => !$course->enablecompletion,
             'criteria-missing' => !isset($withcriteria[$course->id]),
+            'criteria-recur' => $course->period && isset($recurring[$course->id]),
             'enrolment-off' => !isset($enrollable[$course->id]),
             'period-missing' => !$course->period && $course->months === null,
             'idnumber-shared' => $byidnumber[$course->idnumber] !== $course,
         ])), courses::load());
+    }
+
+    /**
+     * Returns the ids of the courses that Moodle can complete again after a reset, although the learner does nothing.
+     *
+     * Time alone may meet their criteria, or an activity whose work is not archived may report its old result again.
+     *
+     * @return array
+     */
+    private static function list_recurring_courses(): array {
+        global $CFG, $DB;
+        require_once($CFG->libdir . '/completionlib.php');
+        $timed = COMPLETION_CRITERIA_TYPE_DATE . ', ' . COMPLETION_CRITERIA_TYPE_DURATION;
+        $bytime = "criteriatype IN ($timed)
+                   AND (course NOT IN (SELECT course FROM {course_completion_criteria} WHERE criteriatype NOT IN ($timed))
+                        OR course IN (SELECT course FROM {course_completion_aggr_methd}
+                                       WHERE criteriatype IS NULL AND method = ?))";
+        [$isother, $modules] = $DB->get_in_or_equal([...array_keys(work::TABLES), ...passes::UNASSESSED], equal: false);
+        $sql = "SELECT c.course
+                  FROM {course_completion_criteria} c
+                  JOIN {course_modules} cm ON cm.id = c.moduleinstance
+                 WHERE cm.completion = ? AND (cm.completionview = 0 OR cm.completiongradeitemnumber IS NOT NULL)
+                       AND c.module $isother
+                 UNION
+                SELECT c.course
+                  FROM {course_completion_criteria} c
+                  JOIN {grade_items} g ON g.courseid = c.course
+                 WHERE c.criteriatype = ? AND g.itemmodule $isother
+                 UNION
+                SELECT c.course
+                  FROM {course_completion_criteria} c
+                  JOIN {course_modules} cm ON cm.id = c.moduleinstance
+                  JOIN {assign} a ON a.id = cm.instance AND a.teamsubmission = 1
+                 WHERE c.module = 'assign'";
+        $params = [COMPLETION_TRACKING_AUTOMATIC, ...$modules, COMPLETION_CRITERIA_TYPE_GRADE, ...$modules];
+        $bywork = $DB->get_fieldset_sql($sql, $params);
+        return [
+            ...$DB->get_fieldset_select('course_completion_criteria', 'course', $bytime, [COMPLETION_AGGREGATION_ANY]),
+            ...array_filter($bywork, fn($courseid) => !recompletion::is_enabled($courseid)),
+        ];
     }
 
     /**

@@ -27,7 +27,7 @@ namespace local_esrbridge;
  */
 final class passes {
     /** @var string[] Activities that assess nothing, so that a renewal does not need them again. */
-    private const UNASSESSED = ['book', 'choice', 'feedback', 'folder', 'imscp', 'label', 'page', 'resource', 'url'];
+    public const UNASSESSED = ['book', 'choice', 'feedback', 'folder', 'imscp', 'label', 'page', 'resource', 'url'];
 
     /** @var array For each kind of activity m with its grade item g: the attempts a, their time, and what makes a pass. */
     private const ATTEMPTS = [

@@ -98,6 +98,10 @@ final class reset_queue {
             $DB->delete_records_list(resets::TABLE, 'id', $ids);
         }
         $new = array_diff_key($due, $queued);
+        // Moodle completes some courses again by itself, and resetting the same record again needs no decision.
+        $repeats = array_filter($new, fn($row) => $DB->record_exists(resets::TABLE, $row + ['state' => resets::DONE]));
+        $new = array_diff_key($new, $repeats);
+        self::insert($repeats, resets::APPROVED);
         self::insert($new, count($new) > self::get_limit() ? resets::WAITING : resets::APPROVED);
         return array_intersect_key($due, self::select("state = 'approved'"));
     }

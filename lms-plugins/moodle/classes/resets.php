@@ -59,7 +59,11 @@ final class resets {
             return; // The course's recompletion settings exempt this user.
         }
         $DB->delete_records_select(self::TABLE, "userid = ? AND courseid = ? AND state <> 'done'", [$userid, $courseid]);
-        self::add($ledger, $record->timecompleted, self::DONE, $content);
+        // A course that Moodle completes again by itself, such as from other courses, is reset nightly. Once is archived.
+        $key = ['userid' => $userid, 'courseid' => $courseid, 'timecompleted' => $record->timecompleted];
+        if (work::list_rows(array_diff_key($content, ['course' => 0])) || !$DB->record_exists(self::TABLE, $key)) {
+            self::add($ledger, $record->timecompleted, self::DONE, $content);
+        }
         $ledger->timeshown = 0;
         foreach ($ledger->get_present() as $other) {
             if ($other->origin !== 'bridge') {
@@ -116,20 +120,20 @@ final class resets {
     }
 
     /**
-     * Puts work back because a manager asks for it. Whatever the user has done since is archived in its place.
+     * Puts work back because a manager asks for it.
      *
      * @param int $id
-     * @return bool false if the course is complete again, or the work is back already
+     * @return bool false if the course is complete again or has changed, or the work is back already
      */
     public static function undo_by_hand(int $id): bool {
         global $DB;
         $reset = $DB->get_record(self::TABLE, ['id' => $id, 'state' => self::DONE]);
         $ledger = $reset ? comparison::run([$reset->userid])[$reset->userid][$reset->courseid] ?? null : null;
-        if (!$ledger || $ledger->timeshown) {
+        if (!$ledger || !self::can_put_back($ledger, $reset)) {
             return false;
         }
         writes::run_atomically(function () use ($ledger, $reset): void {
-            self::put_back($ledger, $reset, true);
+            self::put_back($ledger, $reset);
             self::add($ledger, $reset->timecompleted, self::KEPT);
             event\reset_changed::create_for($ledger, 'undone')->trigger();
         });
@@ -138,7 +142,7 @@ final class resets {
     }
 
     /**
-     * Puts back the work of a course's latest reset, unless the user has begun again or the training was removed.
+     * Puts back the work of a course's latest reset, unless it cannot be or the training was removed.
      *
      * @param ledger $ledger
      * @return bool whether it was put back
@@ -150,8 +154,23 @@ final class resets {
         $isitsday = fn($record) => in_array(clock::day($reset->timecompleted), [
             clock::day($record->timecompleted), clock::day($record->timereplaced),
         ]);
-        return $reset && $reset->timecompleted && $ledger->get_own() && $isitsday($ledger->get_own())
-            && self::put_back($ledger, $reset, false);
+        $isown = $reset && $reset->timecompleted && $ledger->get_own() && $isitsday($ledger->get_own());
+        if (!$isown || !self::can_put_back($ledger, $reset)) {
+            return false;
+        }
+        self::put_back($ledger, $reset);
+        return true;
+    }
+
+    /**
+     * Returns whether a reset's work can return: the course is not complete, and its activities are what they were.
+     *
+     * @param ledger $ledger
+     * @param \stdClass $reset
+     * @return bool
+     */
+    public static function can_put_back(ledger $ledger, \stdClass $reset): bool {
+        return !$ledger->timeshown && (new work($ledger->userid, $ledger->course->id))->fits(self::read_content($reset));
     }
 
     /**
@@ -226,27 +245,21 @@ final class resets {
     }
 
     /**
-     * Puts a reset's work back, and deletes the reset.
+     * Puts a reset's work back, and deletes the reset. Whatever the user has done since is archived in its place.
      *
      * @param ledger $ledger
      * @param \stdClass $reset
-     * @param bool $swaps whether to archive newer work, rather than give up
-     * @return bool whether it was put back
      */
-    private static function put_back(ledger $ledger, \stdClass $reset, bool $swaps): bool {
+    private static function put_back(ledger $ledger, \stdClass $reset): void {
         global $DB;
         $work = new work($ledger->userid, $ledger->course->id);
         $content = self::read_content($reset);
         $newer = $work->read_again($content);
         if (work::has_progress($newer, $reset->timecreated)) {
-            if (!$swaps) {
-                return false;
-            }
             self::add($ledger, 0, self::DONE, $newer);
         }
         $work->replace($newer, $content);
         $DB->delete_records(self::TABLE, ['id' => $reset->id]);
         course_progress::clear_caches($ledger);
-        return true;
     }
 }

@@ -128,13 +128,15 @@ final class training_page {
         foreach ($DB->get_records(resets::TABLE, ['userid' => $userid, 'state' => resets::DONE], 'id DESC') as $reset) {
             $context = \context_course::instance($reset->courseid);
             $ledger = $ledgers[$reset->courseid] ?? null;
-            $canundo = $ledger && !$ledger->get_current() && has_capability('local/esrbridge:correct', $context);
-            $work = new work($userid, $reset->courseid);
+            $mayundo = $ledger && !$ledger->get_current() && has_capability('local/esrbridge:correct', $context);
+            [$work, $content] = [new work($userid, $reset->courseid), resets::read_content($reset)];
+            $canundo = $mayundo && $work->fits($content);
             $archives[] = [
                 'name' => $context->get_context_name(false, false, false),
                 'completed' => $reset->timecompleted ? clock::display($reset->timecompleted) : '',
                 'archived' => clock::display($reset->timecreated),
-                'lines' => $work->describe(resets::read_content($reset), has_capability('moodle/grade:viewhidden', $context)),
+                'lines' => $work->describe($content, has_capability('moodle/grade:viewhidden', $context)),
+                'haschanged' => $mayundo && !$canundo,
                 'undourl' => $canundo ? (new \moodle_url('/local/esrbridge/reset.php', ['undo' => $reset->id]))->out(false) : '',
             ];
         }

@@ -27,8 +27,14 @@ namespace local_esrbridge;
  * @license    https://www.gnu.org/copyleft/gpl.html GNU GPL v3 or later
  */
 final class work {
+    /** @var string The user's submissions to an assignment. */
+    private const SUBMISSIONS = '(SELECT id FROM {assign_submission} WHERE assignment = :id AND userid = :userid)';
+
+    /** @var string Their markings. */
+    private const MARKINGS = '(SELECT id FROM {assign_grades} WHERE assignment = :id AND userid = :userid)';
+
     /** @var array The tables of each kind of activity, with the condition for one user's rows. Attempts come first. */
-    private const TABLES = [
+    public const TABLES = [
         'quiz' => ['quiz_attempts' => 'quiz = :id AND userid = :userid', 'quiz_grades' => 'quiz = :id AND userid = :userid'],
         'scorm' => [
             'scorm_attempt' => 'scormid = :id AND userid = :userid',
@@ -46,6 +52,18 @@ final class work {
                 'attemptid IN (SELECT id FROM {h5pactivity_attempts} WHERE h5pactivityid = :id AND userid = :userid)',
             'xapi_states' => "component = 'mod_h5pactivity' AND itemid = :contextid AND userid = :userid",
         ],
+        'assign' => [
+            'assign_submission' => 'assignment = :id AND userid = :userid',
+            'assign_grades' => 'assignment = :id AND userid = :userid',
+            'assign_user_flags' => 'assignment = :id AND userid = :userid',
+            'assignsubmission_file' => 'submission IN ' . self::SUBMISSIONS,
+            'assignsubmission_onlinetext' => 'submission IN ' . self::SUBMISSIONS,
+            'assignfeedback_comments' => 'grade IN ' . self::MARKINGS,
+            'assignfeedback_file' => 'grade IN ' . self::MARKINGS,
+            'assignfeedback_editpdf_cmnt' => 'gradeid IN ' . self::MARKINGS,
+            'assignfeedback_editpdf_annot' => 'gradeid IN ' . self::MARKINGS,
+            'assignfeedback_editpdf_rot' => 'gradeid IN ' . self::MARKINGS,
+        ],
         'choice' => ['choice_answers' => 'choiceid = :id AND userid = :userid'],
         'feedback' => [
             'feedback_completed' => 'feedback = :id AND userid = :userid',
@@ -53,11 +71,24 @@ final class work {
         ],
     ];
 
-    /** @var array The component and the pattern for the areas of the files that belong to a table's rows. */
+    /** @var array The column of each table that refers to an activity's content, and the table of that. */
+    private const REFERENCES = [
+        'scorm_scoes_value' => ['scoid', 'scorm_scoes'],
+        'lesson_attempts' => ['pageid', 'lesson_pages'],
+        'lesson_branch' => ['pageid', 'lesson_pages'],
+        'choice_answers' => ['optionid', 'choice_options'],
+        'feedback_value' => ['item', 'feedback_item'],
+    ];
+
+    /** @var array The files that belong to a table's rows: the pattern for their areas, by component. */
     private const FILES = [
-        'grade_grades' => ['grade', 'feedback'],
-        'lesson_attempts' => ['mod_lesson', 'essay%'],
-        'question_attempt_steps' => ['question', 'response%'],
+        'grade_grades' => ['grade' => 'feedback'],
+        'lesson_attempts' => ['mod_lesson' => 'essay%'],
+        'question_attempt_steps' => ['question' => 'response%'],
+        'assign_submission' => ['assignsubmission_file' => '%', 'assignsubmission_onlinetext' => '%'],
+        'assign_grades' => [
+            'assignfeedback_file' => 'feedback_files', 'assignfeedback_comments' => 'feedback', 'assignfeedback_editpdf' => '%',
+        ],
     ];
 
     /** @var \cm_info[] The course's activities by part. */
@@ -155,19 +186,44 @@ final class work {
     }
 
     /**
+     * Returns whether earlier content still fits the course. Moodle lets teachers rebuild an activity without attempts.
+     *
+     * @param array $content
+     * @return bool
+     */
+    public function fits(array $content): bool {
+        global $DB;
+        $tables = self::list_rows($content);
+        if (array_diff(array_keys(array_filter($content, 'array_filter')), $this->list_parts())) {
+            return false;
+        }
+        foreach (array_intersect_key(self::REFERENCES, $tables) as $table => [$column, $target]) {
+            $ids = array_unique(array_column($tables[$table], $column));
+            if (count($DB->get_records_list($target, 'id', $ids, '', 'id')) < count($ids)) {
+                return false;
+            }
+        }
+        foreach ($tables['quiz_attempts'] ?? [] as $attempt) {
+            $asked = $DB->get_records_menu('question_attempts', ['questionusageid' => $attempt['uniqueid']], '', 'slot, maxmark');
+            if ($asked != $DB->get_records_menu('quiz_slots', ['quizid' => $attempt['quiz']], '', 'slot, maxmark')) {
+                return false;
+            }
+        }
+        return true;
+    }
+
+    /**
      * Deletes rows and inserts others, without events or e-mails, and recalculates the user's total grades.
      *
      * @param array $old
-     * @param array $new rows of parts that have been deleted since are discarded
+     * @param array $new
      */
     public function replace(array $old, array $new): void {
         global $DB;
         foreach (self::list_rows($old) as $table => $rows) {
             $DB->delete_records_list($table, 'id', array_keys($rows));
         }
-        $orphans = array_diff_key($new, array_flip($this->list_parts()));
-        self::discard($orphans);
-        foreach (self::list_rows(array_diff_key($new, $orphans)) as $table => $rows) {
+        foreach (self::list_rows($new) as $table => $rows) {
             foreach ($rows as $row) {
                 // The user may have been merged into another since.
                 $DB->import_record($table, (isset($row['userid']) ? ['userid' => $this->userid] : []) + $row);
@@ -190,8 +246,9 @@ final class work {
         foreach (array_intersect_key($this->activities, $content) as $part => $activity) {
             $count = count($content[$part][array_key_first(self::TABLES[$activity->modname] ?? [])] ?? []);
             $values = ['name' => $activity->get_formatted_name(['escape' => false]), 'count' => $count];
+            $string = in_array($activity->modname, ['choice', 'feedback']) ? 'workresponses' : 'workattempts';
             if (array_filter($content[$part])) {
-                $lines[] = get_string($count ? 'workattempts' : 'workprogress', 'local_esrbridge', $values);
+                $lines[] = get_string($count ? $string : 'workprogress', 'local_esrbridge', $values);
             }
         }
         foreach (array_intersect_key($this->items, $content) as $part => $item) {
@@ -207,7 +264,7 @@ final class work {
     }
 
     /**
-     * Returns whether content has anything that was done after a time. Opening a page or the gradebook also adds rows.
+     * Returns whether content has anything that was done after a time. Opening the gradebook also adds rows.
      *
      * @param array $content
      * @param int $time
@@ -264,11 +321,12 @@ final class work {
         $tables = self::list_rows($content);
         $questionids = array_keys(self::read_answers($content)['question_attempts'] ?? []);
         $tables['question_attempt_steps'] = $DB->get_records_list('question_attempt_steps', 'questionattemptid', $questionids);
-        foreach (array_intersect_key(self::FILES, array_filter($tables)) as $table => [$component, $areas]) {
+        foreach (array_intersect_key(self::FILES, array_filter($tables)) as $table => $areas) {
             [$in, $ids] = $DB->get_in_or_equal(array_keys($tables[$table]));
             $where = 'component = ? AND ' . $DB->sql_like('filearea', '?') . " AND itemid $in";
-            foreach ($DB->get_records_select('files', $where, [$component, $areas, ...$ids]) as $file) {
-                yield get_file_storage()->get_file_instance($file);
+            foreach ($areas as $component => $pattern) {
+                $files = $DB->get_records_select('files', $where, [$component, $pattern, ...$ids]);
+                yield from array_map(get_file_storage()->get_file_instance(...), $files);
             }
         }
     }
@@ -296,13 +354,14 @@ final class work {
      * @return array
      */
     private function list_conditions(string $part): array {
+        global $DB;
         $params = ['userid' => $this->userid, 'courseid' => $this->courseid];
         $conditions = [];
         if ($activity = $this->activities[$part] ?? null) {
             $params += ['id' => $activity->instance, 'cmid' => $activity->id, 'contextid' => $activity->context->id];
             $progress = ['course_modules_completion', 'course_modules_viewed'];
             $conditions = array_fill_keys($progress, 'coursemoduleid = :cmid AND userid = :userid');
-            $conditions += self::TABLES[$activity->modname] ?? [];
+            $conditions += array_intersect_key(self::TABLES[$activity->modname] ?? [], $DB->get_tables());
         } else if ($item = $this->items[$part] ?? null) {
             $params += ['id' => $item->id];
             $conditions = ['grade_grades' => 'itemid = :id AND userid = :userid'];

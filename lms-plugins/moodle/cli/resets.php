@@ -51,7 +51,8 @@ if ($options['approve'] !== null) {
 $waiting = reset_queue::list_waiting();
 foreach ($waiting as $reset) {
     $course = courses::load()[$reset->courseid]->idnumber ?? $reset->courseid;
-    $values = ['course' => $course, 'userid' => $reset->userid, 'day' => clock::day($reset->timecompleted)];
+    $name = fullname(core_user::get_user($reset->userid));
+    $values = ['course' => $course, 'name' => $name, 'userid' => $reset->userid, 'day' => clock::day($reset->timecompleted)];
     cli_writeln(get_string('cliwaiting', 'local_esrbridge', $values));
 }
 cli_writeln(get_string($waiting ? 'waitingintro' : 'waitingnone', 'local_esrbridge', count($waiting)));

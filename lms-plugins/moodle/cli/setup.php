@@ -57,6 +57,9 @@ foreach (array_filter(explode(',', $options['months']), 'strlen') as $item) {
     if (isset($months[$course->id])) {
         cli_error(get_string('clirepeated', 'local_esrbridge', $course->idnumber));
     }
+    if ($course->recompletiondays) {
+        cli_writeln(get_string('clirecompletion', 'local_esrbridge', $course->idnumber));
+    }
     $months[$course->id] = (int) $parts[2];
 }
 foreach (['renewal-days' => setup::MAX_RENEWAL_DAYS, 'reset-limit' => setup::MAX_RESET_LIMIT] as $name => $max) {

@@ -20,7 +20,7 @@ create table if not exists plugin_period_idnumber (idnumber text primary key, co
 create table if not exists plugin_managed (link integer primary key);
 create table if not exists plugin_reset (
     id integer primary key autoincrement, user integer not null, course integer not null, completed integer not null,
-    state text not null, created integer not null, content text not null);
+    state text not null, created integer not null, content text not null, criteria text not null);
 create index if not exists plugin_reset_user on plugin_reset (user, course);
 create table if not exists plugin_record (
     user integer not null, course integer not null, completed integer not null, origin text not null,

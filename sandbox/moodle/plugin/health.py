@@ -30,6 +30,7 @@ def list_problems(context: Context) -> Iterator[Json]:
         faults = {
             "completion-off": not course.tracks_completion,
             "criteria-missing": not load_criteria(db, course.id),
+            "criteria-recur": bool(course.months) and list(load_criteria(db, course.id)) == ["date"],
             "enrolment-off": not course.has_manual_enrolment,
             "period-missing": course.months is None,
             "idnumber-shared": context.courses_by_idnumber[course.idnumber] != course,

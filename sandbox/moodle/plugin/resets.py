@@ -40,8 +40,9 @@ def run_resets(context: Context, ledgers: Iterable[Ledger]) -> None:
         "join plugin_managed on link = l.id where state = 'current'"
     ).fetchone()
     new = due.keys() - queued.keys()
+    first_times = new - _select(context, work.DONE).keys()
     for key in new:
-        is_over_limit = len(new) > max(MIN_LIMIT, int(completions * LIMIT_SHARE))
+        is_over_limit = key in first_times and len(first_times) > max(MIN_LIMIT, int(completions * LIMIT_SHARE))
         work.add_reset(due[key], key[2], work.WAITING if is_over_limit else work.APPROVED)
     for key in _select(context, work.APPROVED):
         if record := due[key].get_due():
@@ -66,7 +67,7 @@ def preview_resets(context: Context, rows: list[Json]) -> list[Json]:
 
 
 def undo_resets(context: Context, prefix: str, cursor: str) -> Json:
-    """Put back the work of a trust's users, where they have not begun again."""
+    """Put back the work of a trust's users, where that is possible."""
     query = (
         "select id from plugin_user where not deleted and instr(key, ?) = 1 and id in (select user from plugin_reset)"
     )

@@ -48,15 +48,17 @@ def reset_course(ledger: Ledger, record: Record) -> None:
 def add_reset(ledger: Ledger, completed: int, state: str, content: Json | None = None) -> None:
     """Add a reset. ``completed`` is 0 for work that completed nothing."""
     row = (ledger.user, ledger.course.id, completed, state, ledger.context.caller.now, json.dumps(content or {}))
-    ledger.context.db.execute("insert into plugin_reset values (null, ?, ?, ?, ?, ?, ?)", row)
+    ledger.context.db.execute(
+        "insert into plugin_reset select null, ?, ?, ?, ?, ?, ?, criteria from course where id = ?2", row
+    )
 
 
 def undo_latest_reset(ledger: Ledger, *, by_hand: bool = False) -> bool:
-    """Put work back unless the course is complete. Newer work prevents it, or by hand is archived in its place."""
+    """Put work back unless the course is complete or has changed. Newer work is archived in its place."""
     db, to_day, own = ledger.context.db, ledger.context.calendar.to_day, ledger.own
     query = "select * from plugin_reset where user = ? and course = ? and state = 'done' order by id desc"
     reset = db.execute(query, (ledger.user, ledger.course.id)).fetchone()
-    if not reset or ledger.shown:
+    if not reset or ledger.shown or json.loads(reset["criteria"]) != load_criteria(db, ledger.course.id):
         return False
     content = json.loads(reset["content"])
     newer = _read_rows(ledger, [part.split(":") for part in content])
@@ -67,7 +69,7 @@ def undo_latest_reset(ledger: Ledger, *, by_hand: bool = False) -> bool:
         if part != "completion:"
     )
     is_its_record = own and reset["completed"] and to_day(reset["completed"]) in (to_day(own.completed), own.replaces)
-    if not by_hand and (has_progress or not is_its_record):
+    if not (by_hand or is_its_record):
         return False
     if has_progress:
         add_reset(ledger, 0, DONE, newer)

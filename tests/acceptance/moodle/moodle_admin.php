@@ -190,6 +190,11 @@ switch ($argv[2]) {
     case 'enter_mark':
         grade_item::fetch(['courseid' => $course->id, 'itemtype' => 'manual'])->update_final_grade($user->id, 7, 'gradebook');
         break;
+    case 'add_question':
+        $quiz = $DB->get_record('quiz', ['course' => $course->id, 'name' => 'quiz 1'], '*', MUST_EXIST);
+        $quiz->cmid = get_coursemodule_from_instance('quiz', $quiz->id)->id;
+        add_question($quiz);
+        break;
     case 'list_work':
         echo json_encode(list_work());
         break;
@@ -222,6 +227,8 @@ switch ($argv[2]) {
         match ($input['fault']) {
             'idnumber-missing' => $DB->set_field('course', 'idnumber', '', ['id' => $course->id]),
             'criteria-missing' => $DB->delete_records('course_completion_criteria', ['course' => $course->id]),
+            'criteria-recur' =>
+                $DB->set_field('course_completion_criteria', 'criteriatype', COMPLETION_CRITERIA_TYPE_DATE, ['course' => $course->id]),
             'period-missing' => local_esrbridge\courses::set_months($course->id, null),
             'enrolment-off' => enrol_get_plugin('manual')->update_status(get_manual_instance($course), ENROL_INSTANCE_DISABLED),
             'task-disabled' => $DB->set_field('task_scheduled', 'disabled', 1, ['component' => 'local_esrbridge']),

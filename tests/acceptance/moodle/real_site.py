@@ -134,6 +134,9 @@ class RealSite(RealProduct, MoodleSite):
     def enter_mark(self, idnumber, course):
         self.act("enter_mark", user=idnumber, course=course)
 
+    def add_question(self, course):
+        self.act("add_question", course=course)
+
     def list_work(self):
         return to_work_rows(json.loads(self.act("list_work")))
 

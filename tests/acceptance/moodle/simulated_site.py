@@ -36,6 +36,7 @@ CHECKED_TABLES = ("user", "field_value", "enrolment", "completion", "rating", "e
 COURSE_FAULTS = {
     "idnumber-missing": {"idnumber": ""},
     "criteria-missing": {"criteria": "{}"},
+    "criteria-recur": {"criteria": '{"date": 1}'},
     "enrolment-off": {"has_manual_enrolment": False},
 }
 
@@ -129,6 +130,9 @@ class SimulatedSite(MoodleSite):
 
     def enter_mark(self, idnumber, course):
         self.moodle.courses.enter_mark(*self._require_pair(idnumber, course), "observation", 7)
+
+    def add_question(self, course):
+        self.moodle.courses.add_question(self._find_course(course), "quiz 1")
 
     def list_work(self):
         tables = ("attempt", "mark", "activity", "criterion", "completion")

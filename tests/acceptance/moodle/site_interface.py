@@ -171,6 +171,10 @@ class MoodleSite(ABC):
         """Enter a mark by hand, for a grade item that is no criterion."""
 
     @abstractmethod
+    def add_question(self, course: str) -> None:
+        """Add a question to "quiz 1", which Moodle allows only while it has no attempts."""
+
+    @abstractmethod
     def list_work(self) -> set[WorkRow]:
         """Return every row of learners' attempts, answers, marks and progress in Moodle's own tables."""
 

@@ -5,7 +5,15 @@ import pytest
 from tests.acceptance.established import edit_person
 from tests.acceptance.moodle.test_resets import list_issues
 
-FAULTS = ("idnumber-missing", "criteria-missing", "period-missing", "enrolment-off", "task-disabled", "cron-stopped")
+FAULTS = (
+    "idnumber-missing",
+    "criteria-missing",
+    "criteria-recur",
+    "period-missing",
+    "enrolment-off",
+    "task-disabled",
+    "cron-stopped",
+)
 
 
 def list_failures(trust):
@@ -30,11 +38,12 @@ def test_broken_site_needs_attention_and_accounts_still_arrive(trust, fault):
     assert trust.lms.account(trust.account(starter))
 
 
-def test_account_whose_owner_cannot_sign_in_needs_attention_until_it_has_an_address(trust):
+@pytest.mark.parametrize(("address", "code"), [("", "A105"), ("fern@localhost", "A104")])
+def test_account_whose_owner_cannot_sign_in_needs_attention_until_it_has_an_address(trust, address, code):
     person = trust.employ()
-    edit_person(trust, person, office_email="", contact_email="")
+    edit_person(trust, person, office_email=address, contact_email="")
     trust.run_nights()
-    assert (trust.report["exit"], list_issues(trust)) == (1, {("cannot-sign-in", "A105"): 1})
+    assert (trust.report["exit"], list_issues(trust)) == (1, {("cannot-sign-in", code): 1})
 
     edit_person(trust, person, office_email="at.last@trust.example")
     trust.run_nights()

@@ -198,6 +198,20 @@ def test_manager_puts_work_back_and_newer_work_is_archived_in_its_place(trust):
     assert trust.lms.list_archived_work() >= newer - answers(newer)
 
 
+def test_work_stays_archived_when_its_quiz_has_changed(trust):
+    add_course(trust)
+    _, user = add_learner(trust, EXPIRED)
+    trust.run_nights()
+    trust.lms.run_cron()
+    archived = trust.lms.list_archived_work()
+
+    trust.lms.add_question(COURSE)
+    trust.lms.run_set_up({COURSE: 36})
+    trust.lms.run_cron()
+
+    assert (show(trust, user), trust.lms.list_archived_work()) == ([trust.ago(EXPIRED)], archived)
+
+
 def test_period_follows_the_idnumber_to_a_copy_of_the_course(trust):
     add_course(trust)
     person = trust.employ()
@@ -268,6 +282,6 @@ def test_no_row_of_work_is_lost_from_install_to_rollback(trust):
     assert show(trust, idle, retaker, starter, learners[3][1]) == [
         trust.ago(EXPIRED),
         trust.ago(-14),
-        None,  # has begun again, so the earlier work stays archived
+        trust.ago(600),  # the failed attempt since is archived instead
         trust.ago(500),
     ]

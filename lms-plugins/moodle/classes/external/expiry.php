@@ -150,7 +150,7 @@ final class expiry extends base {
     }
 
     /**
-     * Puts back the work of a page of a trust's users, where they have not begun again.
+     * Puts back the work of a page of a trust's users, where that is possible.
      *
      * @param string $prefix
      * @param string $cursor

@@ -14,7 +14,10 @@ def upgrade() -> None:
     comment = "the plugin's last report on its site"
     problems = sa.Column("problems", JSONB, nullable=False, server_default="[]", comment=comment)
     op.add_column("sites", problems, schema="outbound")
-    condition = sa.text("strpos(warnings, 'A105') > 0 AND seen->>'suspended' = 'false'")
+    condition = sa.text(
+        "warnings ~ 'A10[457]' AND seen->>'auth' = 'manual' AND seen->>'suspended' = 'false' "
+        "AND strpos(seen->>'email', '@no-mail.invalid') > 0"
+    )
     op.create_index("accounts_cannot_sign_in", "accounts", ["vpd"], schema="outbound", postgresql_where=condition)
 
 

@@ -26,6 +26,10 @@ _SENTENCES: Final = {
     "idnumber-shared": "Several courses have the ID number '{course}', and only the oldest counts. Change the others'.",
     "completion-off": "The course '{course}' does not track completion. Turn that on in its settings.",
     "criteria-missing": "The course '{course}' has no completion conditions, so nobody can complete it. Add them.",
+    "criteria-recur": (
+        "After a reset, Moodle can complete the course '{course}' again although the learner does nothing. Base its "
+        "completion on activities that the plugin archives (see docs/lms-moodle.md)."
+    ),
     "enrolment-off": "The course '{course}' has no manual enrolment, so the bridge cannot enrol people. Enable it.",
     "period-missing": (
         "The course '{course}' has no period, so its completions never expire. Give it one in the plugin's set-up, or "

@@ -100,7 +100,7 @@ class MoodlePluginWriter(PluginAccounts):
             await self._plugin.send_rows("set_managed", rows, managed=is_managed, planned=is_planned)
 
     async def undo_resets(self, prefix: str) -> None:
-        """Stop managing the accounts, and put back their work wherever the learner has not begun again."""
+        """Stop managing the accounts, and put back their work wherever that is possible."""
         if await self._has_resets():
             await self.set_managed_accounts(prefix, frozenset(), is_planned=False)
             async for _ in self._plugin.fetch_pages("undo_resets", Page[object], prefix=prefix):
