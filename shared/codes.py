@@ -119,7 +119,10 @@ class LmsCode(Code):
     L110 = (
         "L110",
         "the date is not plausible",
-        "Check the year and correct the date, then replay the record.",
+        (
+            "Check the year and correct the date, then replay the record. If the bridge read it from the LMS, correct "
+            "it there and discard the record."
+        ),
     )
     L201 = (
         "L201",

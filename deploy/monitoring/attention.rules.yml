@@ -421,6 +421,17 @@ groups:
           summary: "Trust {{ $labels.vpd }}: the plugin reports a problem in the LMS ({{ $labels.code }})"
           description: "Run `esrbridge doctor`, and follow its advice."
           runbook_url: docs/runbook.md#lmsunhealthy
+      - alert: CertificationMissing
+        expr: >-
+          max by (vpd) (esrbridge_attention{what="certification-missing"}
+          unless on (vpd, what, code) esrbridge_attention_acknowledged) > 0
+        for: 1h
+        labels:
+          severity: warning
+        annotations:
+          summary: "Trust {{ $labels.vpd }}: mapped certifications that the LMS does not have: {{ $value }}"
+          description: "Correct its ID number in the LMS, or the mapping."
+          runbook_url: docs/runbook.md#certificationmissing
       - alert: CannotSignIn
         expr: >-
           max by (vpd) (esrbridge_attention{what="cannot-sign-in"}

@@ -37,6 +37,7 @@ COMMAND_BY_ISSUE_KIND: Final[Mapping[IssueKind, tuple[str, str]]] = {
     IssueKind.FULL_FILE_NEEDED: ("files request", "ingest"),
     IssueKind.COMPLETIONS_PARKED: ("files list", "ingest"),
     IssueKind.NOTHING_MAPPED: ("mappings proposal", "competency"),
+    IssueKind.CERTIFICATION_MISSING: ("mappings check", "competency"),
     IssueKind.MAPPING_DRAFT: ("mappings preview", "competency"),
     IssueKind.MISSING_IN_ESR: ("completions differences", "competency"),
     IssueKind.RESTRICTION: ("people restriction show", "people"),

@@ -13,11 +13,12 @@ from shared.config import TrustConfig
 from shared.contracts.issues import Issue, IssueKind
 
 
-async def find_issues(connection: AsyncConnection, trusts: Sequence[TrustConfig], _: datetime) -> list[Issue]:
+async def find_issues(connection: AsyncConnection, trusts: Sequence[TrustConfig], now: datetime) -> list[Issue]:
     """Return the issues for the given trusts."""
     parameters = {
         "vpd": [trust.vpd for trust in trusts],
         "configured": [trust.vpd for trust in trusts if trust.mappings],
+        "day": now.date().isoformat(),
         "not_shown": NOT_SHOWN_WARNING,
     }
     rows = await connection.execute(_ISSUES, parameters)
@@ -25,6 +26,7 @@ async def find_issues(connection: AsyncConnection, trusts: Sequence[TrustConfig]
 
 
 # A trust that only syncs people needs no mappings, so report missing ones only once training has arrived.
+# A missing certification is what `mappings check` reports as ME06.
 _ISSUES: Final = text(f"""
 SELECT v.vpd, '{IssueKind.MAPPING_DRAFT}' AS what, 1 AS number, v.at AS since
 FROM competency.mapping_versions v WHERE v.vpd = ANY(CAST(:vpd AS text[])) AND v.state = 'draft'
@@ -40,6 +42,15 @@ WHERE CASE WHEN COALESCE(s.version, {BRIDGE_YAML}) = {BRIDGE_YAML} THEN t.vpd <>
     ELSE COALESCE(jsonb_array_length(v.content -> 'mappings'), 0) = 0 END
     AND (SELECT true FROM competency.decisions d
         WHERE d.vpd = t.vpd AND d.verdict IN ('evidence', 'unmapped') LIMIT 1)
+UNION ALL
+SELECT s.vpd, '{IssueKind.CERTIFICATION_MISSING}', count(DISTINCT m ->> 'certification'), NULL
+FROM competency.mapping_state s JOIN competency.listings l USING (vpd)
+LEFT JOIN competency.mapping_versions v ON (v.vpd, v.version) = (s.vpd, s.version),
+    jsonb_array_elements(COALESCE(v.content, s.configured) -> 'mappings') m
+WHERE s.vpd = ANY(CAST(:vpd AS text[])) AND COALESCE(m ->> 'until' >= :day, true)
+    AND NOT l.certifications @> jsonb_build_array(jsonb_build_object('idnumber', m -> 'certification'))
+    AND (m ->> 'direction' IS DISTINCT FROM 'to-esr' OR l.certifications @? '$[*] ? (@.renewal != "")')
+GROUP BY s.vpd
 UNION ALL
 SELECT t.vpd, '{IssueKind.MISSING_IN_ESR}', count(*), NULL
 FROM unnest(CAST(:vpd AS text[])) AS t(vpd) CROSS JOIN LATERAL (

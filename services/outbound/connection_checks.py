@@ -2,6 +2,7 @@
 
 import tempfile
 from collections.abc import Iterator, Sequence
+from contextlib import suppress
 from functools import partial
 from pathlib import Path
 from typing import Final
@@ -12,6 +13,7 @@ from services.outbound.lms.health import describe_plugins
 from shared.common.clock import Clock
 from shared.config import TrustConfig
 from shared.contracts.connections import ConnectionCheck
+from shared.errors import BridgeError
 from shared.lms.driver_state import DriverStateStorage, StateEntries
 from shared.lms.writer_port import Account, PluginDescription
 from shared.platform.connection_checks import (
@@ -25,6 +27,9 @@ from shared.platform.connection_checks import (
 
 _NOBODY: Final = "00000000"
 """An employee number that ESR does not issue."""
+
+_MAX_NAMED: Final = 10
+_HEALTH_REMEDY: Final = "Correct this in the LMS. docs/lms-codes.md, under Health, leads to the code."
 
 
 class _EmptyRecords:
@@ -68,23 +73,39 @@ async def _check_lms(
         drivers = await create_drivers(trust, files if is_in_files else Path(scratch), clock, _EmptyRecords())
         try:
             findings = dict.fromkeys([finding for channel in drivers.channels for finding in await channel.check()])
-            if findings:
-                return [report_failure("lms", item.code, item.sentence, LMS_REMEDY) for item in findings]
             summary = f"{', '.join(sorted(trust.lms.drivers))} {trust.lms.url}".strip()
-            plugins = await describe_plugins(drivers.channels, trust)
-            return [report_success("lms", summary), *(check for item in plugins for check in _report_plugin(item))]
+            failures = [report_failure("lms", item.code, item.sentence, LMS_REMEDY) for item in findings]
+            checks = failures or [report_success("lms", summary)]
+            # Despite a finding, the plugin may be able to name every missing capability at once.
+            with suppress(*([BridgeError] if findings else [])):
+                for plugin in await describe_plugins(drivers.channels):
+                    checks += _report_plugin(plugin, {mapping.certification for mapping in trust.mappings})
+            return checks
         finally:
             await drivers.close()
 
 
-def _report_plugin(plugin: PluginDescription) -> Iterator[ConnectionCheck]:
+def _report_plugin(plugin: PluginDescription, mapped: set[str]) -> Iterator[ConnectionCheck]:
+    """``mapped`` is from bridge.yaml. An applied version of the mappings is stored state, and may name others."""
     if plugin.limits:
         remedy = "Install the plugin from this release."
         yield report_warning("lms.plugin", f"{plugin.version}, {plugin.limits}", remedy)
     else:
         yield report_success("lms.plugin", plugin.version)
     for problem in plugin.problems:
-        yield report_failure("lms.health", problem.code, problem.sentence, "docs/lms-codes.md lists the code.")
+        if problem.certification in {"", *mapped}:
+            yield report_failure("lms.health", problem.code, problem.sentence, _HEALTH_REMEDY)
+    for name in sorted(mapped - plugin.certifications) if plugin.certifications is not None else ():
+        detail = f"bridge.yaml maps '{name}', but nothing in the LMS has that ID number."
+        remedy = "Correct the LMS or the mapping. If an applied version has replaced these mappings, delete them."
+        yield report_failure("lms.health", "certification-missing", detail, remedy)
+    others = [
+        f"{item.certification} ({item.code})" for item in plugin.problems if item.certification not in {"", *mapped}
+    ]
+    if others:
+        more = f" and {len(others) - _MAX_NAMED} more" if len(others) > _MAX_NAMED else ""
+        detail = f"These would not work if they were mapped: {', '.join(others[:_MAX_NAMED])}{more}"
+        yield report_warning("lms.unmapped", detail, "`esrbridge mappings show` has the mappings that are active.")
 
 
 async def _check_directory(trust: TrustConfig) -> str:

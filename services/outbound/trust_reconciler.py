@@ -25,7 +25,7 @@ from services.outbound.lms.connection_state import LmsConnectionState
 from services.outbound.lms.credentials import CredentialFingerprint, hash_credentials, verify_credentials
 from services.outbound.lms.deferred_results import DeferredResultHandler
 from services.outbound.lms.drivers import LmsDrivers
-from services.outbound.lms.health import describe_plugins
+from services.outbound.lms.health import list_problems
 from services.outbound.mergers.handover import AccountHandover
 from services.outbound.mergers.leavers import keep_accounts_open
 from services.outbound.mergers.partners import NO_MERGER, MergerPartners
@@ -190,8 +190,7 @@ class TrustReconciler:
                 await refusals.retry_sample(connection, self.trust.vpd, session.site)
             state.checked_on, session.idle_until, session.health_due_at = today, 0.0, 0.0
         if monotonic() >= session.health_due_at:
-            plugins = await describe_plugins(session.site.channels, self.trust)
-            state.problems = tuple(problem for plugin in plugins for problem in plugin.problems)
+            state.problems = await list_problems(self._work, self.trust, session.site.channels)
             session.health_due_at = monotonic() + IDLE_INTERVAL_SECONDS
         if due or done or monotonic() >= session.idle_until:
             session.idle_until = 0.0

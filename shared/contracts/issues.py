@@ -281,6 +281,12 @@ class IssueKind(StrEnum):
         "Run `esrbridge doctor`, and follow its advice.",
         "runbook.md#lmsunhealthy",
     )
+    CERTIFICATION_MISSING = (
+        "certification-missing",
+        "a mapping names a certification or course that the LMS does not have",
+        "Correct its ID number in the LMS, or the mapping.",
+        "runbook.md#certificationmissing",
+    )
     CANNOT_SIGN_IN = (
         "cannot-sign-in",
         "an account has no working e-mail address, so its owner has no password",

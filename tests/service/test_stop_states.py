@@ -180,6 +180,7 @@ EXAMPLES = {
 # These are held by running services, not in a trust's tables.
 TESTED_WITH_SERVICES = {
     "account: to be suspended on a coming day that would be held": "tests/service/outbound/accounts/test_upcoming.py",
+    "training: mapped to a certification that the LMS lacks": "tests/acceptance/moodle/test_health.py",
     "account: its owner was sent no password": "tests/acceptance/moodle/test_health.py",
     "LMS: its plugin reports a problem, or resets wait for approval": "tests/acceptance/moodle/test_health.py",
     "completion: its file not written in time": "tests/service/test_metrics.py",

@@ -4,6 +4,7 @@ import pytest
 
 from tests.acceptance.established import edit_person
 from tests.acceptance.moodle.test_resets import list_issues
+from tests.acceptance.trust import FIRE, SAFEGUARDING
 
 FAULTS = (
     "idnumber-missing",
@@ -32,10 +33,30 @@ def test_broken_site_needs_attention_and_accounts_still_arrive(trust, fault):
     starter = trust.employ()
     trust.run_nights()
 
-    codes = {fault, "certification-missing"} if fault == "idnumber-missing" else {fault}
-    assert list_failures(trust) == codes
-    assert (trust.report["exit"], set(list_issues(trust))) == (1, {("lms-unhealthy", code) for code in codes})
+    missing = {"certification-missing"} if fault == "idnumber-missing" else set()
+    assert list_failures(trust) == {fault, *missing}
+    assert set(list_issues(trust)) == {("lms-unhealthy", fault), *((kind, "") for kind in missing)}
+    assert trust.report["exit"] == 1
     assert trust.lms.account(trust.account(starter))
+
+
+def test_status_follows_the_applied_mappings_rather_than_bridge_yaml(trust):
+    trust.lms.add_assessed_course("NO-PERIOD")
+    trust.esr.add(trust.employ(), SAFEGUARDING, trust.ago(10))
+    trust.settings["mappings"] = [{"competence_id": FIRE, "certification": "REPLACED"}]
+    trust.run_nights()
+    assert list_issues(trust) == {("certification-missing", ""): 1}
+
+    trust.lms.break_site("enrolment-off", "NO-PERIOD")
+    applied = {FIRE: "FIRE", SAFEGUARDING: "NO-PERIOD"}
+    trust.apply_mappings(mappings=[{"competence_id": key, "certification": name} for key, name in applied.items()])
+    trust.run_nights(2)
+    assert ("certification-missing", "") not in list_issues(trust)
+    assert {code for kind, code in list_issues(trust) if kind == "lms-unhealthy"} == {"enrolment-off", "period-missing"}
+
+    trust.lms.break_site("idnumber-missing", "FIRE")
+    trust.run_nights()
+    assert list_issues(trust)["certification-missing", ""] == 1
 
 
 @pytest.mark.parametrize(("address", "code"), [("", "A105"), ("fern@localhost", "A104")])

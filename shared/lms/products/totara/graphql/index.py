@@ -202,7 +202,8 @@ def extract_user_page(data: Mapping[str, Any] | None, code: str) -> Mapping[str,
     """Return a page of users. Raises LmsMisconfiguredError if the site withholds the requested data."""
     if data is None or code:
         if code in ("schema-differs", "refused", "not-found"):
-            raise LmsMisconfiguredError("Totara does not allow the service account to list users", "users-hidden")
+            sentence = "Totara does not let the service account list users. Its role needs moodle/user:viewalldetails"
+            raise LmsMisconfiguredError(sentence, "users-hidden")
         raise LmsUnavailableError(f"Totara did not return its user list ({code or 'no data'})")
     page = data.get("core_user_users")
     if not isinstance(page, dict) or has_missing_fields(page, PAGE_OF_USERS):
