@@ -44,7 +44,7 @@ CANNOT_SIGN_IN: Final = (
     "warnings ~ 'A10[457]' AND seen->>'auth' = 'manual' AND seen->>'suspended' = 'false' "
     "AND strpos(seen->>'email', '@no-mail.invalid') > 0"
 )
-"""SQL condition: the owner of an open account got no password: its address is missing, invalid or shared."""
+"""SQL condition: an open account can be sent no password, as its address is missing, invalid or shared."""
 
 HAS_LEAVING_DATE: Final = (
     "(person->>'termination_date' <> '' OR person->'leaving' IS NOT NULL) AND NOT CAST(seen->>'suspended' AS boolean)"

@@ -289,7 +289,7 @@ class IssueKind(StrEnum):
     )
     CANNOT_SIGN_IN = (
         "cannot-sign-in",
-        "an account has no working e-mail address, so its owner has no password",
+        "an account has no working e-mail address, so no password can be sent to its owner",
         "Add an address in ESR, or set a password in the LMS and acknowledge this issue.",
         "runbook.md#cannotsignin",
     )

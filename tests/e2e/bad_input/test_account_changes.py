@@ -78,7 +78,7 @@ async def test_addresses_and_user_names_can_be_rearranged(tmp_path, open_site):
             assert read_addresses() == wanted | {8: "8"}
 
             # The two halves of a swap arrive on different nights. In between, two people share an address.
-            assert await nights.run(with_addresses({1: "8"}), runs) == {}
+            assert await nights.run(with_addresses({1: "8"}), runs) == {"cannot-sign-in": 1}
             assert {user["username"]: user["email"] for user in list_users()}.items() >= {
                 ("p5@trust.example", "p5@trust.example"),
                 ("p8@trust.example", f"{VPD}-8@no-mail.invalid"),
@@ -87,9 +87,12 @@ async def test_addresses_and_user_names_can_be_rearranged(tmp_path, open_site):
             assert read_addresses() == wanted | {1: "8", 8: "5"}
 
 
+ADDRESS = "ann@trust.example"
+
+
 def managed_employee(**details):
     manager = {"supervisor_person_id": "2", "supervisor_assignment_id": "40000002"}
-    return [feed.person(1, middle_names="Ann", **details), feed.assignment(1, **manager)]
+    return [feed.person(1, middle_names="Ann", office_email=ADDRESS, **details), feed.assignment(1, **manager)]
 
 
 async def take_back_termination(trust, list_users, runs):
@@ -97,7 +100,7 @@ async def take_back_termination(trust, list_users, runs):
     nights = Nights(trust, list_users)
     await nights.run([*managed_employee(), *employee(2)], runs)
     await nights.run(managed_employee(system_person_type="EX_EMP", actual_termination_date="2026-03-02"), runs)
-    return nights, await nights.run([feed.person(1), feed.assignment(1)], runs)
+    return nights, await nights.run([feed.person(1, office_email=ADDRESS), feed.assignment(1)], runs)
 
 
 JOBS = {"jobs": True, "hierarchies": True}
