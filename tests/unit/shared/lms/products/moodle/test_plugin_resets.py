@@ -23,10 +23,14 @@ def site(tmp_path):
     return site
 
 
-def get_state_next_morning(site):
-    site.plugin.run_nightly_task()
+def get_state(site):
     (record,) = site.plugin.view_training(LEARNER_ID, FIRE_COURSE).values()
     return record.state
+
+
+def get_state_next_morning(site):
+    site.plugin.run_nightly_task()
+    return get_state(site)
 
 
 async def test_only_a_change_in_the_managed_accounts_is_sent(site):
@@ -46,7 +50,7 @@ async def test_another_trust_on_the_site_neither_stops_nor_undoes_resets(site):
         await writer.set_managed_accounts("998-", frozenset(), is_planned=False)
         assert get_state_next_morning(site) == "reset"
         await writer.undo_resets("998-")
-    assert get_state_next_morning(site) == "reset"
+    assert get_state(site) == "reset"
 
 
 async def test_return_to_plan_mode_drops_approved_resets(site):
