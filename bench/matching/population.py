@@ -45,12 +45,24 @@ FAULTS: Final = {
 }
 """The chance of each fault in an account that has the value concerned."""
 
+RELATIVES: Final = {"partners": 0.03, "parents and children": 0.015, "twins": 0.005}
+"""The share of people who have such a relative among earlier staff. Relatives have the same last name."""
+
+_ALIKE_FIRST_NAMES: Final = 0.3
+"""The chance that a relative's first name is a near miss or starts alike. A child then has the parent's."""
+_HOUSEHOLD_ADDRESSES: Final = 0.5
+"""The chance that relatives share a home address."""
+_HOME_ADDRESSES_IN_ESR: Final = 0.03
+"""The share of staff who have no work address. Where a household shares one, it is ten times as high."""
+_OUTSIDERS: Final = 0.004
+"""Accounts in use by relatives whom ESR does not send, such as volunteers, as a share of the staff."""
 _WEAK_IDENTIFIERS: Final = ("address at a former domain", "names only")
 _WITHOUT_ACCOUNT: Final = 0.08
+_WITHOUT_ADDRESS_OR_ACCOUNT: Final = 0.5
+"""The same share among people without a work address, who are often new."""
 _LEAVERS: Final = 0.05
 _FORMER_STAFF: Final = 0.17
 """Accounts of people whom ESR no longer sends, as a share of the staff."""
-_TWINS: Final = 0.005
 _NAMESAKES: Final = 0.01
 """Planted, in addition to those that the name frequencies produce."""
 _REISSUED_LOGINS: Final = 0.3
@@ -76,6 +88,7 @@ class _Human:
     community: int
     login: str
     last_day: date
+    relatives_number: str = ""
 
 
 def invent_population(size: int, seed: int, untidiness: float = 1.0) -> Population:
@@ -95,39 +108,65 @@ class _Inventor:
         self._ni_numbers = iter(rng.sample(range(10**6), 2 * size))
         self._kinds: dict[str, str] = {}
         self._humans: list[_Human] = []
+        self._household_addresses: dict[str, str] = {}
+        """By person ID."""
+        self._used_addresses: set[str] = set()
 
     def invent(self) -> Population:
         rng, population = self._rng, self._population
-        for _ in range(round(self._size * _FORMER_STAFF)):
-            self._add_account(self._add_human(TODAY - timedelta(days=rng.randrange(400, 3650))), "")
-            population.mix["accounts of former staff"] += 1
-        for _ in range(self._size):
-            has_left = rng.random() < _LEAVERS
-            human = self._add_human(TODAY - timedelta(days=rng.randrange(1, 365) * has_left))
+        former = [
+            self._add_human(TODAY - timedelta(days=rng.randrange(400, 3650)))
+            for _ in range(round(self._size * _FORMER_STAFF))
+        ]
+        staff = [
+            self._add_human(TODAY - timedelta(days=rng.randrange(1, 365) * (rng.random() < _LEAVERS)))
+            for _ in range(self._size)
+        ]
+        outsiders = [self._add_human(TODAY, is_relative=True) for _ in range(round(self._size * _OUTSIDERS))]
+        population.mix |= {"accounts of former staff": len(former), "accounts of relatives outside ESR": len(outsiders)}
+        for human in former:
+            self._add_account(human, "")
+        for human in outsiders:
+            self._add_account(human, "", kind=rng.choice(("birth date", "names only")))
+        for human in staff:
             key = f"999-{human.person.person_id}"
-            if rng.random() < _WITHOUT_ACCOUNT:
+            person = human.person
+            if rng.random() < _HOME_ADDRESSES_IN_ESR * (10 if person.person_id in self._household_addresses else 1):
+                person = msgspec.structs.replace(person, email=self._get_home_address(person), has_home_email=True)
+                population.mix["people with only a home address"] += 1
+            if rng.random() < (_WITHOUT_ADDRESS_OR_ACCOUNT if person.has_home_email else _WITHOUT_ACCOUNT):
                 population.mix["people without an account"] += 1
             else:
-                human = self._add_own_accounts(human, key)
-            population.claimants.append(Claimant(key, human.person, human.login.replace(".", "")))
+                person = self._add_own_accounts(replace(human, person=person), key)
+            population.claimants.append(Claimant(key, person, human.login.replace(".", "")))
         rng.shuffle(population.accounts)
         return population
 
-    def _add_human(self, last_day: date) -> _Human:
+    def _get_home_address(self, person: Person) -> str:
+        return self._household_addresses.get(person.person_id, f"home{person.person_id}@home.example")
+
+    def _add_human(self, last_day: date, *, is_relative: bool = False) -> _Human:
         rng, number = self._rng, len(self._humans)
-        community = self._names.draw_community()
+        person_id, community = str(9_000_000 + number), self._names.draw_community()
         first, last = self._names.draw_first_name(community), self._names.draw_last_name(community)
         born = date(1960, 1, 1) + timedelta(days=rng.randrange(45 * 365))
         ni_number = f"QQ{next(self._ni_numbers):06}{rng.choice('ABCD')}"
-        chance = rng.random()
-        if self._humans and chance < _TWINS:
-            twin = rng.choice(self._humans).person
-            first = rng.choice((first, twin.first_name + "a", twin.first_name[0] + first[1:]))
-            first += "ne" * (first == twin.first_name)
-            last, born = twin.last_name, date.fromisoformat(twin.birth_date)
-            ni_number = f"QQ{(int(twin.ni_number[2:8]) + 1) % 10**6:06}A"
-            self._population.mix["twins"] += 1
-        elif self._humans and chance < _TWINS + _NAMESAKES:
+        chance, relatives_number = rng.random(), ""
+        if self._humans and (is_relative or chance < sum(RELATIVES.values())):
+            (kind,) = rng.choices(list(RELATIVES), list(RELATIVES.values()))
+            relative = rng.choice(self._humans).person
+            self._population.mix[kind] += 1
+            first, last = self._name_relative(kind, first, relative.first_name), relative.last_name
+            relatives_number, relatives_birth = relative.employee_number, date.fromisoformat(relative.birth_date)
+            if kind == "twins":
+                born, ni_number = relatives_birth, f"QQ{(int(relative.ni_number[2:8]) + 1) % 10**6:06}A"
+            elif kind == "parents and children":
+                born = relatives_birth + timedelta(rng.randrange(7300, 12800) * (1 if relatives_birth < born else -1))
+            if rng.random() < _HOUSEHOLD_ADDRESSES:
+                address = self._get_home_address(relative)
+                self._household_addresses |= {person_id: address, relative.person_id: address}
+                self._population.mix["relatives who share a home address"] += 1
+        elif self._humans and chance > 1 - _NAMESAKES:
             namesake = rng.choice(self._humans).person
             first, last = namesake.first_name, namesake.last_name
             self._population.mix["planted namesakes"] += 1
@@ -144,18 +183,27 @@ class _Inventor:
             login += str(self._logins[login]) * (self._logins[login] > 1)
         employee_number = str(20_000_000 + number * 37 + rng.randrange(37))
         person = Person(
-            str(9_000_000 + number), "employee" if last_day == TODAY else "leaver", employee_number=employee_number,
+            person_id, "employee" if last_day == TODAY else "leaver", employee_number=employee_number,
             assignment_number=employee_number + rng.choice(("", "-2", "-3")), first_name=first, last_name=last,
             email=f"{login}@trust.example", birth_date=born.isoformat(), ni_number=ni_number,
             hire_date=hired.isoformat(), termination_date="" if last_day == TODAY else last_day.isoformat(),
         )  # fmt: skip
-        human = _Human(person, community, login, last_day)
+        human = _Human(person, community, login, last_day, relatives_number)
         self._humans.append(human)
         if is_reusable:
             self._former_by_login[login] = human
         return human
 
-    def _add_own_accounts(self, human: _Human, key: str) -> _Human:
+    def _name_relative(self, kind: str, drawn: str, theirs: str) -> str:
+        """Return a first name. Only a parent and a child can have the same."""
+        if self._rng.random() < _ALIKE_FIRST_NAMES:
+            self._population.mix["relatives with alike first names"] += 1
+            if kind == "parents and children":
+                return theirs
+            drawn = self._rng.choice((f"{theirs}a", f"{theirs}ine", theirs[:3] + drawn[1:], f"{theirs} {drawn}"))
+        return drawn + "ne" * (drawn == theirs and kind != "parents and children")
+
+    def _add_own_accounts(self, human: _Human, key: str) -> Person:
         """Add a person's accounts, and return the person as ESR has them."""
         in_esr = in_lms = human.person
         change = msgspec.structs.replace
@@ -178,25 +226,29 @@ class _Inventor:
             self._population.untraceable.add(lms_id)
         if self._has_fault("stale second account"):
             self._add_account(replace(human, last_day=human.last_day - timedelta(days=900)), key, is_stale=True)
-        return replace(human, person=in_esr)
+        return in_esr
 
-    def _add_account(self, human: _Human, key: str, *, is_stale: bool = False) -> str:
+    def _add_account(self, human: _Human, key: str, *, is_stale: bool = False, kind: str = "") -> str:
         rng, person = self._rng, human.person
         lms_id = str(len(self._population.accounts) + 3)
         weights = [
             share * (self._untidiness if name in _WEAK_IDENTIFIERS else 1) for name, share in IDENTIFIERS.items()
         ]
-        kind = self._kinds[lms_id] = rng.choices(list(IDENTIFIERS), weights)[0]
+        weights[list(IDENTIFIERS).index("work e-mail address")] *= not person.has_home_email
+        kind = self._kinds[lms_id] = kind or rng.choices(list(IDENTIFIERS), weights)[0]
         self._population.mix[kind] += 1
         has_number = "number" in kind and not kind.startswith("NI")
         number = person.employee_number
         if has_number and self._has_fault("a colleague's employee number"):
-            number = rng.choice(self._humans).person.employee_number
-        email = f"user{lms_id}@home.example"
+            number = human.relatives_number or rng.choice(self._humans).person.employee_number
+        email = self._get_home_address(person)
         if kind == "work e-mail address" or (has_number and rng.random() < 0.6):
             email = rng.choice((person.email, person.email.title()))
         elif kind == "address at a former domain":
             email = f"{human.login}@former-trust.example"
+        if email.lower().endswith("@home.example") and email.lower() in self._used_addresses:
+            email = f"user{lms_id}@home.example"  # an LMS allows an address only once
+        self._used_addresses.add(email.lower())
         usernames = {"employee number as user name": number, "directory name": human.login.replace(".", "")}
         idnumbers = {"employee number as idnumber": number, "assignment number as idnumber": f"{number}-2"}
         fields = self._invent_fields(person, kind, has_number=has_number)

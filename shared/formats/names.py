@@ -17,9 +17,9 @@ abigail abbie abby gail|alexander sandy xander|alexandra lexi sandra|amanda mand
 |lawrence laurence larry|margaret maggie meg peggy|michael mike mick|mohammed muhammad mohammad mohamed mo
 |nicholas nick|nicola nicky nikki|oliver ollie|patricia trish tricia|patrick paddy|rebecca becky becca
 |richard rick dick|robert bob bobby robbie|stephen steven steve|susan suzanne sue susie|theresa teresa tess terri
-|thomas tom tommy|victoria vicky vicki tori|william bill billy liam
+|peter pete|philip phillip phil|thomas tom tommy|victoria vicky vicki tori|william bill billy liam
 """
-"""Forms of one first name that are not simply its first letters, in groups separated by ``|``."""
+"""Forms of one first name that ``is_short_form`` cannot work out, in groups separated by ``|``."""
 
 _WORD_SEPARATORS: Final = re.compile(r"[\s,/()\-\u2010-\u2015]+")
 _NOT_NAMES: Final = frozenset({"dr", "mr", "mrs", "ms", "miss", "mx", "prof", "rev", "nee", "old", "duplicate"})
@@ -29,6 +29,7 @@ _PLAIN_LETTERS: Final = str.maketrans(
 _MIN_TYPO_LETTERS: Final = 3
 _LONG_NAME_LETTERS: Final = 9
 _MIN_PART_LETTERS: Final = 3
+_MIN_DROPPED_LETTERS: Final = 3
 _CACHED_NAMES: Final = 32_768
 
 
@@ -60,6 +61,14 @@ def split_name(name: str) -> tuple[str, ...]:
 def list_forms(first_name: str) -> frozenset[str]:
     """Return a normalised first name and its known short and long forms."""
     return _FORMS_BY_NAME.get(first_name) or frozenset((first_name,))
+
+
+@lru_cache(maxsize=_CACHED_NAMES)
+def is_short_form(ours: str, theirs: str) -> bool:
+    """Whether either normalised first name is the other, its initial or its short form. Paul is not one of Paula."""
+    shorter, longer = (ours, theirs) if len(ours) < len(theirs) else (theirs, ours)
+    is_much_shorter = len(shorter) == 1 or len(longer) - len(shorter) >= _MIN_DROPPED_LETTERS
+    return shorter in list_forms(longer) or (is_much_shorter and longer.startswith(shorter))
 
 
 def is_typing_error(ours: str, theirs: str) -> bool:

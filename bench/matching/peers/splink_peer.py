@@ -14,8 +14,9 @@ import splink.comparison_library as comparisons
 from splink import DuckDBAPI, Linker, SettingsCreator, block_on
 
 from bench.matching.population import SETTINGS, Population
-from services.outbound.accounts.match_evidence import Details, describe_accounts, describe_person
+from services.outbound.accounts.match_evidence import describe_accounts
 from services.outbound.accounts.matching import Match
+from shared.identity import Details, describe_person
 
 Predictions = dict[str, list[tuple[float, str]]]
 """Each person's match probabilities and LMS IDs, best first."""
@@ -28,7 +29,7 @@ def predict_matches(population: Population) -> Predictions:
     """Train a model on the population and score its pairs."""
     people = {item.key: describe_person(item.person, item.directory_name) for item in population.claimants}
     known_numbers = frozenset(number for details in people.values() for number in details.numbers)
-    described = describe_accounts(population.accounts, SETTINGS, known_numbers)
+    described = describe_accounts(population.accounts, SETTINGS, known_numbers, {})
     accounts = {account.lms_id: details for account, details in zip(population.accounts, described, strict=True)}
     database = DuckDBAPI()
     tables = [
@@ -127,7 +128,7 @@ def _to_row(key: str, details: Details, *, is_person: bool) -> dict[str, Any]:
         "unique_id": key,
         "first_name": first_name,
         "last_name": last_name,
-        "other_first_name": min(details.known_as - {first_name}, default="") if is_person else "",
+        "other_first_name": min(set(details.given_names) - {first_name}, default="") if is_person else "",
         "previous_last_name": "".join(details.previous_last_name),
         "birth_date": details.birth_date.isoformat() if details.birth_date else None,
         "number": min(details.employee_numbers, default=None),

@@ -9,9 +9,9 @@ import msgspec
 from sqlalchemy import text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
-from services.outbound.accounts.match_evidence import Evidence
 from services.outbound.accounts.matching import Match
 from services.outbound.desired_state_store import REDELIVER
+from shared.identity import Evidence
 from shared.lms.writer_port import Candidate
 
 SECOND_ACCOUNT: Final = "second-account"

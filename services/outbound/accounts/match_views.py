@@ -7,10 +7,10 @@ from sqlalchemy import text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.outbound.accounts import match_store, unmatched_store
-from services.outbound.accounts.match_evidence import Evidence
 from services.outbound.accounts.match_store import StoredMatch
 from shared.common.json_types import Json
 from shared.formats.names import normalise_name
+from shared.identity import Evidence
 from shared.lms.writer_port import Candidate
 
 _HIDDEN: Final = "***"

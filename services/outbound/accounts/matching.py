@@ -14,17 +14,26 @@ from types import MappingProxyType
 from typing import Final, Literal
 
 from services.outbound.accounts.match_evidence import (
-    Details,
-    Evidence,
     FormerPeople,
     IndexKey,
     compare,
     describe_accounts,
-    describe_person,
     is_comparable,
+    list_index_keys,
 )
 from shared.events import Person
 from shared.formats.names import normalise_name
+from shared.identity import (
+    FIRST_NAMES,
+    LAST_NAMES,
+    LOGINS,
+    NAME_FORM,
+    PERMANENT_IDENTIFIERS,
+    Details,
+    Evidence,
+    describe_person,
+    list_contradictions,
+)
 from shared.lms.account_settings import LinkSettings
 from shared.lms.writer_port import AccountSearchCriteria, Candidate
 
@@ -68,12 +77,8 @@ _NOBODY: Final[FormerPeople] = MappingProxyType({})
 _BRIDGE_IDNUMBER: Final = re.compile(r"[0-9]{3,4}-\S+")
 """Matches idnumbers assigned by the bridge (``<vpd>-<person ID>``)."""
 
-_PERMANENT_IDENTIFIERS: Final = frozenset({"employee_number", "ni_number"})
-_LASTING_DETAILS: Final = _PERMANENT_IDENTIFIERS | {"birth_date"}
-_LOGINS: Final = frozenset({"email", "directory_name"})
-"""Identifiers that may be given to a namesake later."""
-_LAST_NAMES: Final = frozenset({"last_name", "previous_last_name"})
-_NAMES: Final = _LAST_NAMES | {"first_name"}
+_LASTING_DETAILS: Final = PERMANENT_IDENTIFIERS | {"birth_date"}
+_NAMES: Final = LAST_NAMES | FIRST_NAMES
 _REQUIRED_BY_MODE: Final = {
     "ni_number": {"ni_number", "birth_date"},
     "employee_number": {"employee_number"},
@@ -211,9 +216,9 @@ def _list_claims(
     described = describe_accounts(accounts, settings, known_numbers, former)
     index: dict[IndexKey, list[int]] = defaultdict(list)
     for position, details in enumerate(described):
-        for key in details.list_index_keys():
+        for key in list_index_keys(details):
             index[key].append(position)
-    for key, count in Counter(key for details in people for key in set(details.list_index_keys())).items():
+    for key, count in Counter(key for details in people for key in set(list_index_keys(details))).items():
         if key in index:
             del index[key][max(_MAX_CANDIDATES, _MAX_PAIRS_PER_KEY // count) :]
     rare_names = _find_rare_names(people)
@@ -221,7 +226,7 @@ def _list_claims(
     for claimant, ours in zip(claimants, people, strict=True):
         if claimant.person.same_as:
             continue  # the primary record has the account
-        for position in {position for key in ours.list_index_keys() for position in index.get(key, ())}:
+        for position in {position for key in list_index_keys(ours) for position in index.get(key, ())}:
             account, theirs = accounts[position], described[position]
             if account.lms_id in claimant.excluded or not is_comparable(ours, theirs):
                 continue
@@ -290,40 +295,41 @@ def _find_rare_names(people: Sequence[Details]) -> set[tuple[str, str]]:
 def _is_plausible(evidence: Evidence) -> bool:
     """Whether the account could be the person's."""
     agrees, differs = set(evidence.agrees), set(evidence.differs)
-    if agrees & (_PERMANENT_IDENTIFIERS | _LOGINS):
+    if agrees & (PERMANENT_IDENTIFIERS | LOGINS | {"home_email"}):
         return True
     if "birth_date" in differs or ("ni_number" in differs and "birth_date" not in agrees):
         return False  # a namesake
     if differs & _NAMES:  # a changed name, unless it is a twin or a stranger with the same birthday
-        return not differs & _PERMANENT_IDENTIFIERS
+        return not differs & PERMANENT_IDENTIFIERS
     return bool(agrees) or set(evidence.similar) >= {"first_name", "last_name"}
 
 
 def _weigh(key: str, account: Candidate, evidence: Evidence, is_rare: bool, *, has_other_number: bool) -> _Claim:
-    agrees, similar, differs = set(evidence.agrees), set(evidence.similar), set(evidence.differs)
-    permanent = len(agrees & _PERMANENT_IDENTIFIERS)
-    identifiers = permanent + bool(agrees & _LOGINS)
-    has_birth_date = "birth_date" in agrees
-    has_first_name, has_last_name = "first_name" in agrees | similar, bool(_LAST_NAMES & (agrees | similar))
-    has_exact_names = "first_name" in agrees and bool(_LAST_NAMES & agrees)
-    contradictions = differs | (similar - _NAMES)
-    if permanent or has_birth_date:
-        contradictions.discard("last_login")  # a returner's old account
-    # People change one name. Twins share a birth date, so that cannot outweigh a different first name.
-    if has_first_name and identifiers + has_birth_date > 1:
-        contradictions.discard("last_name")
-    elif has_last_name and identifiers > 1:
-        contradictions.discard("first_name")
-    is_sufficient = (
-        (identifiers > 0 and (has_first_name or has_last_name) and (permanent > 0 or bool(agrees & _NAMES)))
-        or (has_birth_date and "first_name" in agrees and has_last_name)
-        or ("email_local_part" in agrees and has_exact_names and is_rare)
+    agrees = set(evidence.agrees)
+    resembles = agrees.union(evidence.similar)
+    has_first_name, has_last_name = bool(FIRST_NAMES & resembles), bool(LAST_NAMES & resembles)
+    is_supported = (evidence.identifiers > 0 and (has_first_name or has_last_name)) or (
+        "birth_date" in agrees and has_first_name and has_last_name
     )
-    is_supported = (identifiers > 0 and (has_first_name or has_last_name)) or (
-        has_birth_date and has_first_name and has_last_name
-    )
-    return _Claim(
-        key, account, evidence, bool(contradictions) or has_other_number, is_supported, is_sufficient, is_rare
+    is_contradicted = has_other_number or bool(list_contradictions(evidence))
+    return _Claim(key, account, evidence, is_contradicted, is_supported, is_sufficient(evidence, is_rare), is_rare)
+
+
+def is_sufficient(evidence: Evidence, has_rare_name: bool) -> bool:
+    """Whether the evidence would put a link beyond doubt if nothing contradicted it.
+
+    A home address never does, because it belongs to a household. Sam may be Samuel or Samantha, so a form of the first
+    name needs an identifier that cannot be a household's.
+    """
+    agrees = set(evidence.agrees)
+    resembles = agrees.union(evidence.similar)
+    has_first_name = "first_name" in agrees
+    return bool(
+        (agrees & PERMANENT_IDENTIFIERS and resembles & _NAMES)
+        or ("directory_name" in agrees and agrees & (_NAMES - {NAME_FORM}))
+        or ("email" in agrees and agrees & _NAMES and NAME_FORM not in agrees)
+        or ("birth_date" in agrees and has_first_name and resembles & LAST_NAMES)
+        or ("email_local_part" in agrees and has_first_name and agrees & LAST_NAMES and has_rare_name)
     )
 
 
@@ -332,10 +338,20 @@ def _drop_outweighed(claims: list[_Claim], holder: str | None) -> list[_Claim]:
     if holder is not None:
         return [claim for claim in claims if claim.key == holder or claim.is_confident]
     if any(claim.is_confident for claim in claims):
-        return [claim for claim in claims if claim.is_confident or (claim.is_supported and not claim.is_contradicted)]
-    if any(claim.is_supported and not _NAMES.intersection(claim.evidence.differs) for claim in claims):
+        return [claim for claim in claims if claim.is_confident or _is_rival(claim)]
+    if any(claim.is_supported and _has_both_names(claim.evidence) for claim in claims):
         return [claim for claim in claims if claim.is_supported]
     return claims
+
+
+def _is_rival(claim: _Claim) -> bool:
+    """Whether a claim stands beside a confident one. The account may have the number of a parent of the same name."""
+    has_only_other_number = claim.evidence.differs == ("employee_number",) and "email" in claim.evidence.agrees
+    return claim.is_supported and (not claim.is_contradicted or has_only_other_number)
+
+
+def _has_both_names(evidence: Evidence) -> bool:
+    return _NAMES.isdisjoint(evidence.differs) and "first_name" not in evidence.similar
 
 
 def _decide(
@@ -380,7 +396,8 @@ def _may_be_duplicate(other: _Claim, best: _Claim) -> bool:
     if other.is_contradicted:
         return False  # a namesake, who may have had the same address
     # Only the names agree. If the person is known to use the better match, a common name is no reason to ask.
-    return other.is_supported or best.has_rare_name or not best.account.last_login
+    is_in_use = bool(best.account.last_login) and "last_login" not in best.evidence.differs
+    return other.is_supported or best.has_rare_name or not is_in_use
 
 
 def _is_stale(account: Candidate, other: Candidate) -> bool:
@@ -398,7 +415,7 @@ def _may_link(evidence: Evidence, settings: LinkSettings) -> bool:
     if settings.by in ("auto", "nothing"):
         return settings.by == "auto"
     agrees = set(evidence.agrees)
-    return _REQUIRED_BY_MODE[settings.by] <= agrees and bool(_LAST_NAMES & agrees)
+    return _REQUIRED_BY_MODE[settings.by] <= agrees and bool(LAST_NAMES & agrees)
 
 
 def _explain_doubt(claim: _Claim, settings: LinkSettings) -> MatchReason:
@@ -410,6 +427,6 @@ def _explain_doubt(claim: _Claim, settings: LinkSettings) -> MatchReason:
         return "ni-number-missing"
     if settings.by == "ni_number" and not _may_link(claim.evidence, settings):
         return "ni-number-agrees-alone"
-    if _NAMES.intersection(claim.evidence.differs) or (claim.is_confident and "last_name" in unequal):
+    if "first_name" in unequal or "last_name" in (unequal if claim.is_confident else claim.evidence.differs):
         return "name-differs"
     return "details-differ" if claim.is_contradicted else "likely-account"

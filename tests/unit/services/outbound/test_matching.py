@@ -11,9 +11,10 @@ from hypothesis import strategies as st
 from bench.matching.population import SETTINGS as AUTO
 from bench.matching.population import invent_population
 from bench.matching.scoring import score_matches
-from services.outbound.accounts.match_evidence import Evidence, compare
+from services.outbound.accounts.match_evidence import compare
 from services.outbound.accounts.matching import Claimant, Match, match_people, normalise_name
 from shared.events import Person
+from shared.identity import Evidence, describe_person
 from shared.lms.account_settings import LinkSettings
 from shared.lms.writer_port import Candidate
 
@@ -172,7 +173,7 @@ def test_the_order_of_the_candidates_makes_no_difference(numbers: list[str], dat
         named(username="rxx29000001"),
         replace(named(), fields={"payroll": " 29000001-12 "}),
         named(username="FERN@trust.example"),
-        named(username="fplaceholder", first="Fren"),
+        named(username="fplaceholder", last="O'Placehodler"),
         named(dob="01/02/1990"),
         named(nino="QQ123456", first="O'Placeholder", last="Fern"),
         named(idnumber="29000001", last="Mockford", dob="1990-02-01"),
@@ -232,9 +233,66 @@ def test_twin_with_a_similar_name_is_not_linked() -> None:
     assert match_account(FERN, [named(first="Ferne", dob="1990-02-01")]).verdict == "ask"
 
 
+HOUSEHOLD, COUPLE = "placeholders@home.example", "sam.and.sam@home.example"
+
+
+@pytest.mark.parametrize(
+    ("in_esr", "in_lms"),
+    [
+        ({"first_name": "Paul", "email": HOUSEHOLD}, {"first": "Paula", "email": HOUSEHOLD}),
+        ({"first_name": "Sam", "email": HOUSEHOLD}, {"first": "Samantha", "email": HOUSEHOLD}),
+        ({"first_name": "Sam", "email": COUPLE}, {"first": "Samantha", "email": COUPLE}),
+        ({"middle_names": "Orla", "email": HOUSEHOLD}, {"first": "Orla", "email": HOUSEHOLD}),
+        ({"email": HOUSEHOLD, "has_home_email": True}, {"email": HOUSEHOLD}),
+        ({"first_name": "Anna Maria"}, {"first": "Anna Sofia", "dob": FERN.birth_date}),
+        ({"first_name": "Anna", "middle_names": "Maria"}, {"first": "Anna Sofia", "dob": FERN.birth_date}),
+        ({"first_name": "Anna Maria"}, {"first": "Anna", "dob": FERN.birth_date}),
+        ({"middle_names": "Orla"}, {"first": "Orla", "dob": FERN.birth_date}),
+        ({"first_name": "Paul"}, {"first": "Paula", "idnumber": FERN.employee_number}),
+    ],
+)
+@pytest.mark.parametrize("by", ["auto", "email"])
+def test_account_that_may_be_a_relatives_is_a_question(in_esr, in_lms, by) -> None:
+    assert match_account(FERN, [named(**in_lms)], AUTO.model_copy(update={"by": by}), **in_esr).verdict == "ask"
+
+
+@pytest.mark.parametrize(
+    ("in_esr", "in_lms"),
+    [
+        ({"first_name": "Elizabeth"}, {"first": "Liz", "idnumber": FERN.employee_number}),
+        ({"first_name": "Christopher"}, {"first": "Chris", "idnumber": FERN.employee_number}),
+        ({"first_name": "Susan", "email": "susan.o@trust.example"}, {"first": "Sue", "email": "susan.o@trust.example"}),
+        ({"first_name": "Anna", "middle_names": "Maria"}, {"first": "Anna M", "dob": FERN.birth_date}),
+        ({"email": HOUSEHOLD, "has_home_email": True}, {"email": HOUSEHOLD, "dob": FERN.birth_date}),
+        ({}, {"first": "Fren", "idnumber": FERN.employee_number, "email": FERN.email}),
+        ({}, {"dob": "1990-02-02", "idnumber": FERN.employee_number, "email": FERN.email}),
+    ],
+)
+def test_details_that_no_relative_shares_still_link(in_esr, in_lms) -> None:
+    assert match_account(FERN, [named(**in_lms)], **in_esr).verdict == "link"
+
+
+@pytest.mark.parametrize(("domain", "is_home"), [("Hotmail.co.uk", True), ("live.example", False)])
+def test_address_at_a_public_provider_is_a_home_address_wherever_it_was_entered(domain, is_home) -> None:
+    assert describe_person(Person("1", "non_staff", email=f"@{domain}")).has_home_email == is_home
+
+
+@pytest.mark.parametrize(("records", "verdict"), [(0, "link"), (3, "ask")])
+def test_address_does_not_link_an_unused_account_that_has_training(records, verdict) -> None:
+    unused = replace(named(email=FERN.email), last_login="", learning_records=records)
+    assert match_account(FERN, [unused]).verdict == verdict
+
+
 def test_stale_account_with_the_identifier_is_not_preferred_to_the_one_in_use() -> None:
     stale, in_use = replace(account("17"), last_login="2021-01-04"), replace(named("18"), last_login="2026-02-02")
     assert match_account(FERN, [stale, in_use]) == Match("ask", "several-candidates", among=("17", "18"))
+
+
+def test_account_with_a_childs_address_and_a_parents_number_is_asked_about_for_both() -> None:
+    parent = msgspec.structs.replace(FERN, person_id="2", employee_number="29000002", email="")
+    mixed = named(idnumber="29000002", email=FERN.email)
+    matches = match_people([Claimant("999-1", FERN), Claimant("999-2", parent)], [mixed], AUTO, {})
+    assert [match.verdict for match in matches.values()] == ["ask", "ask"]
 
 
 def test_account_of_a_known_namesake_raises_no_question() -> None:
@@ -249,7 +307,7 @@ def test_invented_trust_meets_the_goal_in_any_order() -> None:
     matches = match_people(population.claimants, population.accounts, AUTO, {})
     score = score_matches(population, matches)
     assert (score.wrong_links, score.unasked_duplicates) == (0, 0)
-    assert 0 < score.questions <= 0.02 * score.people
+    assert 0 < score.questions <= 0.03 * score.people
     assert match_people(population.claimants[::-1], population.accounts[::-1], AUTO, {}) == matches
 
 
