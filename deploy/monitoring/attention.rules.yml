@@ -212,6 +212,28 @@ groups:
           summary: "Trust {{ $labels.vpd }}: people whose erasure has not finished: {{ $value }}"
           description: "Check that the services that have not finished are running. In a folder, the next run finishes it."
           runbook_url: docs/runbook.md#erasureunfinished
+      - alert: ErasuresHeld
+        expr: >-
+          max by (vpd) (esrbridge_attention{what="erasures-held"}
+          unless on (vpd, what, code) esrbridge_attention_acknowledged) > 0
+        for: 1h
+        labels:
+          severity: warning
+        annotations:
+          summary: "Trust {{ $labels.vpd }}: people past their retention period who were too many to erase: {{ $value }}"
+          description: "Check their leaving dates and the periods. Then erase them by command, or raise retention.max_erasures."
+          runbook_url: docs/runbook.md#erasuresheld
+      - alert: ErasureRecord
+        expr: >-
+          max by (vpd, code) (esrbridge_attention{what="erasure-record"}
+          unless on (vpd, what, code) esrbridge_attention_acknowledged) > 0
+        for: 1h
+        labels:
+          severity: warning
+        annotations:
+          summary: "Trust {{ $labels.vpd }}: the record of erasures could not be applied ({{ $labels.code }})"
+          description: "Follow the runbook's advice for the code."
+          runbook_url: docs/runbook.md#erasurerecord
       - alert: RestrictionNotApplied
         expr: >-
           max by (vpd) (esrbridge_attention{what="restriction"}
@@ -253,7 +275,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "Trust {{ $labels.vpd }}: discarded files, or people who moved into scope, that need a full file: {{ $value }}"
+          summary: "Trust {{ $labels.vpd }}: discarded files or people that need a full file: {{ $value }}"
           description: "Request a full file from ESR."
           runbook_url: docs/runbook.md#fullfileneeded
       - alert: JobsRefused

@@ -1,11 +1,12 @@
-"""``esrbridge people erase`` and ``esrbridge people retention``."""
+"""``esrbridge people erase``, ``esrbridge people readmit`` and ``esrbridge people retention``."""
 
 import shlex
+from http import HTTPStatus
 from typing import TYPE_CHECKING, Annotated, Final
 
 import typer
 
-from esrbridge.commands.options import JsonOption, Now, Trust, create_target, exit_on_error, print_json, run_async
+from esrbridge.commands.options import JsonOption, Now, Trust, Why, create_target, exit_on_error, print_json, run_async
 from esrbridge.exit_codes import ATTENTION, SUCCESS
 from esrbridge.targets.address import is_url
 from shared.errors import ConfigurationError
@@ -17,6 +18,11 @@ if TYPE_CHECKING:
 Target = Annotated[str, typer.Argument(help="A one-shot folder, or the URL of the console.")]
 
 _POLL_SECONDS: Final = 0.5
+_INTERRUPTED: Final = 130
+_RECORD_LINES: Final = {
+    "restored": "Erased before the database was restored, and not erased again yet",
+    "rejected": "Listed by a rejected record of erasures, and not erased",
+}
 _RETENTION_LINES: Final = (
     ("Leavers", "leavers_days", "leavers"),
     ("Withdrawn applicants", "withdrawn_applicants_days", "withdrawn_applicants"),
@@ -41,24 +47,38 @@ def erase(
     """Erase a former employee, applicant or non-staff person from every service. Without --yes, only preview it.
 
     Nothing is withdrawn from ESR or the LMS. The exit code is 1 if a preview finds that the person cannot be erased
-    yet, or a service has not finished. It is 2 if --yes is refused.
+    yet, or a service is down or has not finished. It is 2 if --yes is refused.
     """
     from shared.contracts import erasure as contract
+    from shared.network.service_client import ServiceError
 
     with exit_on_error():
         if yes and not why.strip():
             raise ConfigurationError("--yes needs a reason. Add --why, without the person's name")
     destination = create_target(target, trust, now)
 
-    async def preview(session: "Session") -> "ErasureReport":
-        return await session.call(contract.PREVIEW_ERASURE, who=destination.who, person_id=person)
-
-    async def confirm(session: "Session") -> "ErasureReport":
-        report = await session.call(contract.ERASE_PERSON, who=destination.who, why=why, person_id=person, force=force)
+    async def request(session: "Session") -> "ErasureReport | str":
+        call, vpd, who = session.client.call, session.vpd, destination.who
+        try:
+            if not yes:
+                return await call(contract.PREVIEW_ERASURE.at(vpd), who=who, person_id=person)
+            report = await call(contract.ERASE_PERSON.at(vpd), who=who, why=why, person_id=person, force=force)
+        except ServiceError as error:
+            if error.status == HTTPStatus.SERVICE_UNAVAILABLE and isinstance(error.detail, str):
+                return error.detail
+            raise session.convert_error(error) from None
         await session.wait_until_idle()
         return await _wait_for_services(session, report, wait if destination.is_remote else 0)
 
-    report = run_async(destination.run_actions(confirm) if yes else destination.run_reads(preview))
+    try:
+        report = run_async((destination.run_actions if yes else destination.run_reads)(request))
+    except KeyboardInterrupt:
+        advice = "The erasure may have begun. Run the same command again to finish it or see the result."
+        typer.echo(f"\nInterrupted. {advice if yes else 'Nothing was changed.'}", err=True)
+        raise typer.Exit(_INTERRUPTED) from None
+    if isinstance(report, str):
+        typer.echo(report, err=True)
+        raise typer.Exit(ATTENTION)
     if json_:
         print_json(report.to_json())
     else:
@@ -105,6 +125,24 @@ def _describe_erasure(report: "ErasureReport", *, is_confirmed: bool) -> list[st
     return [*lines, "Nothing was changed. To erase the person, add --yes and --why."]
 
 
+def readmit(
+    target: Target,
+    person: Annotated[str, typer.Argument(help="Person ID.")],
+    why: Why,
+    trust: Trust = "",
+    now: Now = None,
+) -> None:
+    """Accept records under an erased person's ID again, if they were not recognised or were erased in error.
+
+    Whoever the records describe gets the erased person's LMS account and training. Afterwards, replay the failed record
+    or request a full file.
+    """
+    from shared.contracts import erasure as contract
+
+    destination = create_target(target, trust, now)
+    print_json(run_async(destination.act(contract.READMIT_PERSON, who=destination.who, why=why, person_id=person)))
+
+
 def _days_option(name: str) -> typer.models.OptionInfo:
     option: typer.models.OptionInfo = typer.Option(
         name, min=1, max=36_500, help="Try this period instead of the setting."
@@ -123,9 +161,9 @@ def retention(
     json_: JsonOption = False,
     now: Now = None,
 ) -> None:
-    """Show what the trust's retention periods, or the given ones, would remove now. Nothing is changed.
+    """Show what the trust's retention periods, or the given ones, would remove now and within 30 days.
 
-    The exit code is 1 if an earlier erasure has not finished.
+    Nothing is changed. The exit code is 1 if an earlier erasure has not finished, or has to be applied again.
     """
     from shared.contracts import erasure as contract
 
@@ -145,7 +183,7 @@ def retention(
     else:
         lines = [*_describe_retention(report), *_describe_unfinished(report.unfinished, target, limit)]
         typer.echo("\n".join([*lines, "Nothing was changed."]))
-    raise typer.Exit(ATTENTION if report.unfinished else SUCCESS)
+    raise typer.Exit(ATTENTION if report.unfinished or "restored" in report.recorded.values() else SUCCESS)
 
 
 def _describe_retention(report: "RetentionReport") -> list[str]:
@@ -160,6 +198,14 @@ def _describe_retention(report: "RetentionReport") -> list[str]:
     if report.counts["postponed"]:
         lines.append(f"Postponed: {report.counts['postponed']}")
         lines += [f"  {person_id}: {reason}" for person_id, reason in report.postponed.items()]
+    if report.held:
+        lines.append(f"Held: {report.held} are too many for one night (retention.max_erasures), so none is erased")
+    if report.coming_count:
+        lines.append(f"Due within 30 days: {report.coming_count}")
+        lines += [f"  {person_id}: {day}" for person_id, day in report.coming.items()]
+    for state, label in _RECORD_LINES.items():
+        if person_ids := [person_id for person_id, value in report.recorded.items() if value == state]:
+            lines.append(f"{label}: {', '.join(person_ids)}")
     return lines
 
 

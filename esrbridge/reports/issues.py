@@ -17,7 +17,6 @@ from services.people import attention as people
 from shared.config import TrustConfig
 from shared.contracts.issues import Issue
 from shared.db.conditions import ALWAYS
-from shared.platform.erasure import register
 
 CHECKS: Final = {
     ingest.find_issues: ALWAYS,
@@ -26,7 +25,7 @@ CHECKS: Final = {
     outbound.find_issues: ALWAYS,
     confirmations.find_issues: HAS_UNSETTLED,
     console.list_issues: ALWAYS,
-    erasures.find_issues: register.has_tasks(),
+    erasures.find_issues: erasures.CONDITION,
 }
 """Each check, with the SQL condition under which it can find anything."""
 

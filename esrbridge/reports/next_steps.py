@@ -42,6 +42,8 @@ COMMAND_BY_ISSUE_KIND: Final[Mapping[IssueKind, tuple[str, str]]] = {
     IssueKind.MISSING_IN_ESR: ("completions differences", "competency"),
     IssueKind.RESTRICTION: ("people restriction show", "people"),
     IssueKind.ERASURE_UNFINISHED: ("people retention", "console"),
+    IssueKind.ERASURES_HELD: ("people retention", "console"),
+    IssueKind.ERASURE_RECORD: ("people retention", "console"),
 }
 """The command and the service that handles it. The report itself shows other kinds of issue."""
 

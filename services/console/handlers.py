@@ -40,7 +40,10 @@ class ConsoleHandlers:
         letters = [message if message.message_id else _with_derived_id(message) for message in messages]
         async with self._work.unit() as uow:
             await store_letters(
-                uow.connection, await screen_letters(uow.connection, letters), self._work.clock.now(), self._schemas
+                uow.connection,
+                await screen_letters(uow.connection, letters, self._work.clock.today()),
+                self._work.clock.now(),
+                self._schemas,
             )
             for letter in letters:
                 if letter.code.startswith("BROKER_") and letter.file and letter.line:

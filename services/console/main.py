@@ -10,6 +10,7 @@ from services.console import attention, handlers, store
 from services.console.audit_store import AuditStore
 from services.console.dead_letters.age import AgeMonitor
 from services.console.dead_letters.validation import RecordValidator
+from services.console.erasure import restored
 from services.console.erasure.action import erase_people
 from services.console.erasure.requests import ErasureRequests
 from services.console.erasure.retention import Retention, retention_step
@@ -27,6 +28,7 @@ from shared.messaging.topology import QUEUES
 from shared.network.service_client import ServiceClient
 from shared.platform.erasure.eraser import JOB as ERASE_JOB
 from shared.platform.erasure.eraser import Eraser
+from shared.platform.erasure.history import HAS_RESTORED
 from shared.platform.scheduler.runner import JOB as NIGHTS_JOB
 from shared.platform.scheduler.runner import Scheduler
 from shared.platform.scheduler.tasks import ScheduledTask
@@ -53,9 +55,10 @@ def build(context: Context) -> Component:
     runner = BulkRunner(context.work, planner)
     vpds = [trust.vpd for trust in context.config.trusts]
     watch = AgeMonitor(context.work, vpds, limits)
-    eraser = Eraser(context.work, (), erase_people)
+    eraser = Eraser(context.work, (), partial(erase_people, context.clock))
     erasures = ErasureRequests(context.work, client, is_embedded=context.embedded)
     retention = Retention(context.work, context.config, client, erasures)
+    restored_erasures = restored.RestoredErasures(context.work, client, erasures, vpds, is_embedded=context.embedded)
     scheduler = Scheduler(
         context.work, context.config.trusts, [ScheduledTask(retention_step, retention.apply)], METADATA
     )
@@ -102,6 +105,7 @@ def build(context: Context) -> Component:
             ),
             BackgroundTask("dead-letter-age", watch.run, seldom=True, when=store.HAS_OPEN_LETTERS),
             BackgroundTask("describe", console.backfill, seldom=True, when=store.HAS_UNDESCRIBED),
+            BackgroundTask(restored.JOB, restored_erasures.run, seldom=True, when=HAS_RESTORED),
             BackgroundTask(ERASE_JOB, eraser.run, when=eraser.has_tasks),
             BackgroundTask(
                 NIGHTS_JOB,

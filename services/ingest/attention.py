@@ -73,6 +73,12 @@ FROM ingest.files f WHERE f.{_IN_TRUSTS} AND f.status = 'discarded' AND f.stream
         AND r.as_at AT TIME ZONE 'Europe/London' > CAST(:now AS timestamptz) - interval '{FULL_FILE_DUE_AFTER}')
 GROUP BY f.vpd
 UNION ALL
+SELECT h.vpd, '{IssueKind.FULL_FILE_NEEDED}', 'returned-after-erasure', count(*), NULL, NULL
+FROM settings.erasures h WHERE h.{_IN_TRUSTS} AND h.returned_in IS NOT NULL AND NOT EXISTS (
+    SELECT FROM ingest.files f WHERE (f.vpd, f.stream) = (h.vpd, '{FEED_STREAM}') AND f.number > h.returned_in
+        AND f.mode = 'full' AND f.status = 'complete')
+GROUP BY h.vpd
+UNION ALL
 SELECT f.vpd, '{IssueKind.COMPLETIONS_PARKED}', '', sum(CAST(f.fates ->> '{Fate.PARKED_PERSON_UNKNOWN.value}' AS
     integer)),
     min(f.received_at), max(f.received_at)

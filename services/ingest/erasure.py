@@ -29,7 +29,7 @@ async def screen_lines(
         results = await screen_all(connection, items, work.clock.today())
     return [
         replace(line, ignored=line.ignored or ERASED_OUTCOME) if fields is None else replace(line, fields=dict(fields))
-        for line, fields in zip(lines, results, strict=True)
+        for line, (fields, _) in zip(lines, results, strict=True)
     ]
 
 

@@ -6,7 +6,7 @@ from collections.abc import Mapping
 from functools import partial
 from typing import TYPE_CHECKING, Final
 
-from services.ingest import attention, erasure, metrics, scheduled_tasks, store
+from services.ingest import attention, erasure, erasure_record, metrics, scheduled_tasks, store
 from services.ingest.arrival import archive_recovery, inbox_scanner, reingest, unread
 from services.ingest.arrival.archive import Archive, ArchivePurger
 from services.ingest.arrival.archive_recovery import ArchiveRecovery
@@ -87,7 +87,8 @@ def build(context: Context) -> Component:
     admission = AdmissionController(work, sources, policies, archive.path, requests.on_window_gap, bundles=bundles)
     splitter = FileSplitter(work, context.broker, sources, archive.path, context.claim_seconds)
     accountant = FileAccountant(work)
-    eraser = Eraser(work, PERSONAL_DATA)
+    recorder = erasure_record.ErasureRecorder(work, [trust.vpd for trust in trusts], (context.archive, context.files))
+    eraser = Eraser(work, PERSONAL_DATA, recorder.erase_people)
     grace_seconds = 0.0 if context.embedded else DOWNSTREAM_GRACE_SECONDS  # an embedded run ends as soon as it is idle
     confirmation_writer = ConfirmationWriter(work, profiles, context.files, archive.path, grace_seconds)
     should_wait = unread.UnreadFiles(work, (collector.has_unread, scanner.has_unread)).should_wait
@@ -138,6 +139,13 @@ def build(context: Context) -> Component:
                 when=scheduler.get_condition,
             ),
             BackgroundTask(REPUBLISH_JOB, republisher.run, when=republisher.get_condition),
+            BackgroundTask(
+                erasure_record.JOB,
+                reingester.precede(recorder.run),
+                lambda: recorder.waiting,
+                seldom=True,
+                when=recorder.get_condition,
+            ),
             BackgroundTask(ERASE_JOB, eraser.run, when=eraser.has_tasks),
         ),
         nights=scheduler,

@@ -7,6 +7,7 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.outbound.accounts import erased_suspensions
 from services.outbound.locks import SYNC_LOCK
+from shared.contracts.erasure import AWAITS_SUSPENSION
 from shared.db import locks
 from shared.db.unit_of_work import UnitOfWork
 from shared.platform.erasure.eraser import DeleteRows, ErasurePostponedError
@@ -21,12 +22,12 @@ async def inspect(connection: AsyncConnection, subject: DataSubject) -> Findings
         if row.is_active and row.holds_for_others:
             findings.refusals[row.person_id] = "their LMS account is in use for a job at another trust on the same site"
         elif row.is_active or row.awaits_suspension:
-            findings.waits[row.person_id] = "their LMS account has not been suspended yet"
+            findings.waits[row.person_id] = AWAITS_SUSPENSION
     for row in await connection.execute(_COMPLETIONS, params):
         if row.is_written:
             findings.refusals[row.person_id] = "a completion of theirs is in a file that has not been delivered to ESR"
         else:
-            findings.waits[row.person_id] = "a completion of theirs is still on its way to ESR"
+            findings.waits.setdefault(row.person_id, "a completion of theirs is still on its way to ESR")
     return findings
 
 

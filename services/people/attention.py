@@ -8,6 +8,7 @@ from sqlalchemy import select, text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.people.duplicates.pairs import IS_IMPLIED
+from services.people.erasure.restored import LISTED
 from services.people.restriction_store import parse_settings
 from services.people.schema import RESTRICTIONS
 from shared.config import TrustConfig
@@ -38,4 +39,7 @@ WHERE vpd = ANY(CAST(:vpd AS text[])) GROUP BY vpd, reason
 UNION ALL
 SELECT vpd, '{IssueKind.FULL_FILE_NEEDED}', 'moved-into-scope', count(*) FROM people.people
 WHERE vpd = ANY(CAST(:vpd AS text[])) AND state = 'out_of_scope' AND needs_details GROUP BY vpd
+UNION ALL
+SELECT vpd, '{IssueKind.ERASURE_RECORD}', 'restored', count(*) FROM ({LISTED}) listed
+WHERE state = 'restored' GROUP BY vpd
 """)  # noqa: S608 - made of constants

@@ -53,7 +53,7 @@ def build(context: Context) -> Component:
 
         router = make_router(context.reader, people.commands, projector, indexes)
         router = add_starter_routes(router, context.reader, projector, context.clock)
-        add_erasure_routes(router, context.reader, context.clock)
+        add_erasure_routes(router, context.reader, context.work.engine, context.clock)
         return add_export_route(router, NAME, context.reader, PERSONAL_DATA)
 
     return Component(

@@ -83,11 +83,12 @@ async def save_people(connection: AsyncConnection, rows: Sequence[PersonRow]) ->
 async def record_endings(
     connection: AsyncConnection, changes: Mapping[PersonKey, tuple[Person, Person]], day: date
 ) -> None:
-    """Store the day on which people became inactive, given each before and after. Retention periods count from it."""
+    """Store the day on which people became inactive or got another last day, given each before and after."""
     ended = {
-        key: before.state
+        key: before.state if before.state != after.state else None
         for key, (before, after) in sorted(changes.items())
-        if before.state != after.state and after.state in ("unknown", "out_of_scope", "leaver")
+        if (before.state, before.termination_date) != (after.state, after.termination_date)
+        and after.state in ("unknown", "out_of_scope", "leaver")
     }
     if ended:
         await connection.execute(_RECORD_ENDINGS, key_columns(ended) | {"before": list(ended.values()), "day": day})
@@ -210,7 +211,8 @@ _RECORD_ENDINGS: Final = text(
     "INSERT INTO people.people AS held (vpd, person_id, state, revision, person, file_no, ended_on, ended_as) "
     "SELECT t.vpd, t.person_id, '', 0, '{}', 0, CAST(:day AS date), t.before FROM unnest(CAST(:vpd AS text[]), "
     "CAST(:person_id AS text[]), CAST(:before AS text[])) AS t(vpd, person_id, before) "
-    "ON CONFLICT (vpd, person_id) DO UPDATE SET ended_on = excluded.ended_on, ended_as = excluded.ended_as"
+    "ON CONFLICT (vpd, person_id) DO UPDATE SET ended_on = excluded.ended_on, "
+    "ended_as = COALESCE(excluded.ended_as, held.ended_as)"
 )
 """As in ``_SAVE``, the rows already exist."""
 _QUEUED: Final = text(

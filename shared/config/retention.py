@@ -9,9 +9,14 @@ class RetentionSettings(BaseModel):
     model_config = ConfigDict(extra="forbid", frozen=True, defer_build=True)
 
     leavers_days: int | None = Field(default=None, ge=30, le=36_500)
-    """Days after their last day until a leaver, or a non-staff person whose record has ended, is erased."""
+    """Days after their last day until a leaver, or a non-staff person whose record has ended, is erased.
+
+    It is never sooner than 30 days after the bridge learnt of that day.
+    """
     withdrawn_applicants_days: int | None = Field(default=None, ge=7, le=36_500)
     """Days after ESR withdrew an applicant until they are erased."""
+    max_erasures: int = Field(default=10, ge=1)
+    """If more people than this, and more than 2 % of those stored, are due on one night, nobody is erased."""
     dead_letters_days: int | None = Field(default=None, ge=7, le=36_500)
     """Days after a dead letter was resolved or discarded until it is deleted, with its edits. Open ones are kept."""
     audit_days: int | None = Field(default=None, ge=365, le=36_500)

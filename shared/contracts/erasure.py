@@ -12,6 +12,9 @@ MAX_PEOPLE: Final = 200
 """People in one request to a service."""
 ERASE_ACTION: Final = "people: erase"
 FORCED_ERASE_ACTION: Final = "people: erase by force"
+NOTICE_DAYS: Final = 30
+"""Retention erases nobody sooner after the bridge learnt of their leaving, whose date may have been mistyped."""
+AWAITS_SUSPENSION: Final = "their LMS account has not been suspended yet"
 
 PersonId = Annotated[str, Field(min_length=1, max_length=60, pattern=r"^[^\x00]+$")]
 Days = Annotated[int, Field(ge=1, le=36_500)]
@@ -45,13 +48,16 @@ class PersonRecords(ResponseModel):
     """All of one person's records in a trust.
 
     ``file_numbers`` has the newest file of each, by person ID. ``numbers`` are their employee, applicant and assignment
-    numbers, by which their dead letters are found. ``ended_on`` is the day from which a retention period counts.
+    numbers, by which their dead letters are found. ``ended_on`` is the day from which a retention period counts,
+    and ``learnt_on`` the day on which the bridge learnt of it. ``identities`` has check digits by person ID.
     """
 
     file_numbers: dict[str, int]
     numbers: list[str]
     status: Literal["active", "leaver", "withdrawn applicant", "other"]
     ended_on: date | None
+    learnt_on: date | None = None
+    identities: dict[str, str] = Field(default_factory=dict)
 
 
 class ExpiredQuery(RequestModel):
@@ -67,6 +73,23 @@ class ExpiredPeople(ResponseModel):
 
     people: list[PersonRecords]
     next: str
+    stored: int = 0
+    """The number of the trust's records, on the first page."""
+
+
+class RestoredQuery(RequestModel):
+    """Selects stored people whom the record of erasures lists, except those who have been back since."""
+
+    after: Identifier = ""
+
+
+class RestoredPeople(ResponseModel):
+    """A page of people to erase again. For all whom a record lists, the day and ``restored`` or ``rejected``."""
+
+    people: list[PersonRecords]
+    next: str
+    erased_on: dict[str, date]
+    states: dict[str, str]
 
 
 class PreviewRequest(PersonQuery):
@@ -81,8 +104,12 @@ class EraseRequest(Reason, PersonQuery):
     force: bool = False
 
 
+class ReadmitRequest(Reason, PersonQuery):
+    """A request to accept records under an erased person's ID again."""
+
+
 class ErasureProgress(ResponseModel):
-    """The day on which a person was erased, if they were, and the services that have not finished."""
+    """The services that have not finished an erasure, and the day on which it finished or, until then, began."""
 
     erased_on: date | None
     unfinished: list[str]
@@ -114,6 +141,8 @@ class RetentionReport(ResponseModel):
     """What the retention step would remove now.
 
     ``person_ids`` and ``postponed`` are samples. ``unfinished`` lists the services that each earlier erasure waits for.
+    ``coming`` is a sample of the ``coming_count`` people due within 30 days, with their days. ``held`` is the number of
+    people who are not erased because they are too many. ``recorded`` is as ``RestoredPeople.states``.
     """
 
     days: dict[str, int | None]
@@ -121,11 +150,16 @@ class RetentionReport(ResponseModel):
     person_ids: list[str]
     postponed: dict[str, str]
     unfinished: dict[str, list[str]]
+    coming: dict[str, date] = Field(default_factory=dict)
+    coming_count: int = 0
+    held: int = 0
+    recorded: dict[str, str] = Field(default_factory=dict)
 
 
 CHECK_ERASURE: Final = Operation("", "GET", f"{TRUST}/erasure/check", PeopleQuery, ServiceCheck, slow=True)
 GET_RECORDS: Final = Operation("people", "GET", f"{TRUST}/erasure/records", PersonQuery, PersonRecords)
 LIST_EXPIRED: Final = Operation("people", "GET", f"{TRUST}/erasure/expired", ExpiredQuery, ExpiredPeople, slow=True)
+LIST_RESTORED: Final = Operation("people", "GET", f"{TRUST}/erasure/restored", RestoredQuery, RestoredPeople, slow=True)
 PREVIEW_ERASURE: Final = Operation(
     "console",
     "POST",
@@ -141,6 +175,14 @@ ERASE_PERSON: Final = Operation(
     EraseRequest,
     ErasureReport,
     Audit(ERASE_ACTION, people=("person_id",), stored_by_handler=True),
+)
+READMIT_PERSON: Final = Operation(
+    "console",
+    "POST",
+    f"{TRUST}/erasure/readmit",
+    ReadmitRequest,
+    ErasureProgress,
+    Audit("people: readmit", people=("person_id",)),
 )
 GET_PROGRESS: Final = Operation("console", "GET", f"{TRUST}/erasure", PersonQuery, ErasureProgress)
 PREVIEW_RETENTION: Final = Operation("console", "GET", f"{TRUST}/retention", RetentionQuery, RetentionReport, slow=True)

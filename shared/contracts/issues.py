@@ -175,7 +175,7 @@ class IssueKind(StrEnum):
     )
     FULL_FILE_NEEDED = (
         "full-file-needed",
-        "a full file is needed, to replace a discarded file or for people who have moved into scope",
+        "a full file is needed, to replace a discarded file or for people who moved into scope or were erased",
         "Request a full file from ESR.",
         "runbook.md#fullfileneeded",
     )
@@ -274,6 +274,18 @@ class IssueKind(StrEnum):
         "an erasure from an earlier day has not finished, so some of the person's data is still stored",
         "Check that the services that have not finished are running. In a folder, the next run finishes it.",
         "runbook.md#erasureunfinished",
+    )
+    ERASURES_HELD = (
+        "erasures-held",
+        "unusually many people are past their retention period, so none of them has been erased",
+        "Check their leaving dates and the periods. Then erase them by command, or raise retention.max_erasures.",
+        "runbook.md#erasuresheld",
+    )
+    ERASURE_RECORD = (
+        "erasure-record",
+        "the record of erasures could not be applied, so erased people may be stored again",
+        "Follow the runbook's advice for the code.",
+        "runbook.md#erasurerecord",
     )
     LMS_UNHEALTHY = (
         "lms-unhealthy",

@@ -2,7 +2,21 @@
 
 from typing import Final
 
-from sqlalchemy import BigInteger, Column, Date, DateTime, Identity, Index, MetaData, Table, Text, text
+from sqlalchemy import (
+    BigInteger,
+    Boolean,
+    Column,
+    Date,
+    DateTime,
+    Identity,
+    Index,
+    MetaData,
+    Table,
+    Text,
+    false,
+    func,
+    text,
+)
 from sqlalchemy.dialects.postgresql import JSONB
 
 SCHEMA: Final = "settings"
@@ -53,6 +67,7 @@ ERASED_PEOPLE: Final = Table(
     Column("person_id", Text, primary_key=True),
     Column("erased_on", Date, nullable=False),
     Column("file_no", BigInteger, nullable=False, comment="the newest file that had data about the person"),
+    Column("identity", Text, nullable=False, server_default="", comment="check digits; may be empty"),
     Index("erased_people_folded", "vpd", text("lower(person_id)")),
 )
 """People whose records are ignored until they come back; see ``shared.platform.erasure``."""
@@ -66,3 +81,17 @@ ERASURE_TASKS: Final = Table(
     Column("repeat_at", DateTime(timezone=True), comment="null until the first pass is done"),
 )
 """The erasures that each service has not finished."""
+
+ERASURES: Final = Table(
+    "erasures",
+    METADATA,
+    Column("vpd", Text, primary_key=True),
+    Column("digest", Text, primary_key=True, comment="of the person ID"),
+    Column("state", Text, nullable=False, comment="erased, returned, restored or rejected"),
+    Column("erased_on", Date, nullable=False, comment="the day of the request"),
+    Column("finished_on", Date),
+    Column("returned_in", BigInteger, comment="the ESR file that showed that the person is back"),
+    Column("changed_at", DateTime(timezone=True), nullable=False, server_default=func.now()),
+    Column("is_recorded", Boolean, nullable=False, server_default=false(), comment="outside the database"),
+)
+"""Everyone who was ever erased; see ``shared.platform.erasure.history``."""

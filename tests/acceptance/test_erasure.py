@@ -22,14 +22,19 @@ def list_issues(trust):
     return [issue["what"] for issue in trust.report["trusts"][trust.vpd]["needs_somebody"]]
 
 
+def list_causes(trust):
+    return [(issue["what"], issue["code"]) for issue in trust.report["trusts"][trust.vpd]["needs_somebody"]]
+
+
 @pytest.mark.own_bridge
 def test_leaver_is_erased_stays_erased_and_gets_their_account_back_when_rehired(trust):
     trust.settings["accounts"] = {"jobs": True}
-    person, _ = trust.employ(), trust.employ()
+    person, colleague = trust.employ(), trust.employ()
     trust.esr.edit_person(person, **IDENTITY)
     trust.esr.add(person, FIRE, trust.ago(200))
     trust.run_nights()
     trust.lms.complete(account(person), "RESUS", completed := trust.clock.today())
+    trust.lms.complete(account(colleague), "RESUS", completed)  # so that ESR confirms both in one file
     details = trust.esr.details(person)
     born = details["date_of_birth"]
     values = [*IDENTITY.values(), details["ni_number"], details["employee_number"], born]
@@ -70,9 +75,51 @@ def test_leaver_is_erased_stays_erased_and_gets_their_account_back_when_rehired(
     trust.run("once", "--json", code=None)
 
     back = trust.lms.account(account(person))
-    assert (back.id, back.suspended, list_issues(trust)) == (user.id, False, [])
+    assert (back.id, back.suspended) == (user.id, False)
+    assert list_causes(trust) == [("full-file-needed", "returned-after-erasure")]
     assert trust.lms.certified_on(user.id, "SGA") == rehired
     assert (trust.received_by_esr(), trust.esr.days(person, RESUSCITATION)) == (sent, [completed])
+
+    trust.run("files request", "--why", "a rehire")
+    trust.run_nights(2)
+
+    assert (list_issues(trust), trust.received_by_esr()) == ([], sent)
+    assert {FIRE, RESUSCITATION, SAFEGUARDING} == {key for owner, key in trust.compliance() if owner == person}
+
+
+@pytest.mark.own_bridge
+def test_someone_else_under_an_erased_persons_id_does_not_get_the_account(trust):
+    student = {"reference": "S1", "kind": "student", "first_name": "Zelda", "last_name": "Quillfeather"}
+    student |= {"start": trust.ago(100), "end": "", "email": "zq@student.example"}
+    newcomer = student | {"first_name": "Yusuf", "last_name": "Vantongeren", "email": "yv@student.example"}
+    trust.write_register([student])
+    employee = trust.employ()
+    trust.run_nights()
+    trust.lms.complete(account("N-S1"), "FIRE", completed := trust.clock.today())
+    trust.write_register([student | {"end": completed}])
+    trust.esr.terminate(employee, completed)
+    trust.run_nights()
+    for person in ("N-S1", employee):
+        trust.run("people erase", person, *ERASE)
+    accounts = trust.lms.accounts()
+
+    trust.write_register([newcomer | {"reference": "s1"}])
+    trust.esr.rehire(employee)
+    trust.esr.edit_person(employee, first_name="Xanthe", date_of_birth="19990909", ni_number="QQ999123C")
+    trust.run_nights()
+
+    assert trust.lms.accounts() == accounts
+    assert ("dead-letters", "") in list_causes(trust)
+    assert trust.report["trusts"][trust.vpd]["dead_letters"] == {"L202": 2}
+
+    trust.write_register([student, newcomer | {"reference": "S2"}])
+    trust.run("people readmit", employee, "--why", "HR confirms that it is the same person")
+    trust.run("files request", "--why", "a rehire")
+    trust.run_nights(2)
+
+    assert [trust.lms.account(account(key)).suspended for key in ("N-S1", "N-S2", employee)] == [False] * 3
+    assert [trust.lms.certified_on(account(key), "FIRE") for key in ("N-S1", "N-S2")] == [completed, None]
+    assert list_issues(trust) == ["dead-letters"]
 
 
 @pytest.mark.own_bridge

@@ -9,7 +9,7 @@ import pytest
 from esrbridge.local_client import create_local_client
 from shared.contracts import console, dead_letters, erasure, people
 from shared.messaging.topology import EVENTS, RECORDS
-from shared.network.service_client import RefusedError
+from shared.network.service_client import RefusedError, ServiceClient, ServiceError
 from shared.platform.service.attention import collect_service_issues
 from tests.e2e import feed, story
 from tests.e2e.trusts import (
@@ -67,9 +67,9 @@ class Trust:
         self.bridge, self.url, self.clock, self.client = bridge, url, clock, create_local_client(bridge)
         self.day, self.sequence = date(2026, 3, 1), 0
 
-    async def deliver(self, records, *, full=False):
+    async def deliver(self, records, *, full=False, days_late=0):
         self.day, self.sequence = self.day + timedelta(days=1), self.sequence + 1
-        self.clock.set(datetime.combine(self.day, datetime.min.time(), UTC) + timedelta(hours=6))
+        self.clock.set(datetime.combine(self.day, datetime.min.time(), UTC) + timedelta(days_late, hours=6))
         content = feed.feed(VPD, self.day, self.sequence, records, full=full).replace(b"20010203", b"20250231")
         story.put(self.bridge.folder, VPD, feed.name(VPD, self.day, self.sequence, full=full), content)
         await self.bridge.until_idle()
@@ -156,6 +156,7 @@ async def test_erasure_reaches_everything_and_nothing_brings_the_person_back(tru
     assert await trust.count_unfinished_erasures() == [2]
     await bridge.until_idle()
     assert await trust.count_unfinished_erasures() == []
+    assert (await client.call(erasure.GET_PROGRESS.at(VPD), person_id=str(MANAGER))).erased_on == date(2026, 3, 3)
     assert await search_tables(trust.url, VALUES) == {}
     assert not (await client.call(people.FIND_PEOPLE.at(VPD), text="Quillfeather")).people
 
@@ -191,9 +192,21 @@ async def test_erasure_reaches_everything_and_nothing_brings_the_person_back(tru
     assert {str(RECENT), "N-v-1"} <= set(await trust.query(active))
 
 
-async def test_an_interrupted_erasure_can_be_requested_again(trust):
+async def test_an_interrupted_erasure_can_be_requested_again(trust, monkeypatch):
     assert await search_tables(trust.url, VALUES)
-    await trust.erase(MANAGER)
+    call, down = ServiceClient.call, {"outbound"}
+
+    async def call_unless_down(client, operation, *args, **fields):
+        if operation.service in down:
+            raise ServiceError("no response", operation.service)
+        return await call(client, operation, *args, **fields)
+
+    monkeypatch.setattr(ServiceClient, "call", call_unless_down)
+    with pytest.raises(ServiceError, match="503"):
+        await trust.erase(MANAGER)
+    down = {"competency"}  # which cannot object
+    assert "competency" in (await trust.erase(MANAGER)).unfinished
+    down = set()
     await next(job for job in trust.bridge.components["people"].jobs if job.name == "erase").run()
 
     assert (await trust.erase(MANAGER)).unfinished
@@ -204,6 +217,7 @@ async def test_an_interrupted_erasure_can_be_requested_again(trust):
 
 
 PERIODS = {"leavers_days": 62, "withdrawn_applicants_days": 7, "dead_letters_days": 7, "audit_days": 365}
+APRIL = date(2026, 4, 1)
 
 
 @pytest.mark.parametrize("trust", [{"retention": PERIODS}], indirect=True)
@@ -218,8 +232,11 @@ async def test_retention_removes_what_its_preview_counts(trust):
         'INSERT INTO console.deeds (vpd, at, who, deed, subject, "column", why) '
         f"SELECT vpd, '2001-01-01', 'old', '', '', '', '' FROM unnest(ARRAY['{VPD}', '992', '']) AS vpd"
     )
-    assert await trust.list_people() == everyone  # the period's last day
-    trust.clock.set(datetime(2026, 3, 11, 6, tzinfo=UTC))
+    # The leavers' period ends today, but the bridge has only just learnt of them.
+    assert await trust.list_people() == everyone
+    coming = (await client.call(erasure.PREVIEW_RETENTION.at(VPD))).coming
+    assert coming == {str(APPLICANT): date(2026, 3, 11)} | dict.fromkeys((str(MANAGER), str(FAILED), "N-V-1"), APRIL)
+    trust.clock.set(datetime(2026, 4, 1, 6, tzinfo=UTC))
 
     preview = await client.call(erasure.PREVIEW_RETENTION.at(VPD))
     shorter = await client.call(erasure.PREVIEW_RETENTION.at(VPD), leavers_days=5)
@@ -229,7 +246,7 @@ async def test_retention_removes_what_its_preview_counts(trust):
     expected = {"leavers": 2, "withdrawn_applicants": 1, "postponed": 1, "dead_letters": 1, "audit_entries": 1}
     assert preview.counts == expected | {"dead_letters": 2}  # one goes with its person
     assert (preview.postponed, shorter.counts["leavers"]) == ({str(FAILED): "they have an open dead letter"}, 3)
-    [result] = await trust.query("SELECT result FROM console.scheduled_steps WHERE day = '2026-03-11'")
+    [result] = await trust.query("SELECT result FROM console.scheduled_steps WHERE day = '2026-04-01'")
     assert json.loads(result) == expected
     assert await trust.list_people() == set(map(str, (STAYS, OLD_RECORD, RECENT, FAILED)))
     assert await search_tables(trust.url, [*VALUES, "Vantongeren", "A5551234"]) == {}
@@ -243,3 +260,20 @@ async def test_retention_removes_what_its_preview_counts(trust):
     for change in ("DELETE FROM console.deeds", "UPDATE console.deeds SET who = 'x', why = '[erased]'"):
         with pytest.raises(asyncpg.PostgresError, match="added to only"):
             await trust.query(f"{change} WHERE deed = 'people: erase' AND ({allow}) = 'on'")
+
+
+@pytest.mark.parametrize("trust", [{"retention": {"leavers_days": 2190, "max_erasures": 1}}], indirect=True)
+async def test_mistyped_leaving_years_wait_30_days_and_then_stop_because_they_are_too_many(trust):
+    async def list_held():
+        issues = (await trust.client.call(console.GET_ATTENTION.at(VPD))).needs_somebody
+        return [issue.number for issue in issues if issue.what == "erasures-held"]
+
+    everyone, mistyped = (
+        await trust.list_people(),
+        LEFT | {"actual_termination_date": "2006-02-27", "hire_date": "2001-01-01"},
+    )
+    await trust.deliver([feed.person(key, **mistyped) for key in (RECENT, FAILED)], days_late=40)  # leavers since March
+    for days, held in ((29, []), (1, [2])):
+        trust.clock.set(trust.clock.now() + timedelta(days=days))
+        await trust.bridge.until_idle()
+        assert (await trust.list_people(), await list_held()) == (everyone, held)

@@ -28,6 +28,10 @@ STOP_STATES = {
     "person: under a changed restriction": "restriction",
     "person: erasure requested today, or only its second pass is left": "retried",
     "person: erasure unfinished since an earlier day": "erasure-unfinished",
+    "person: past their retention period, among unusually many": "erasures-held",
+    "person: erased since a restored backup, and not erased again yet": "erasure-record",
+    "person: in a record of erasures that is damaged or foreign": "erasure-record",
+    "person: back after their erasure, without their history": "full-file-needed",
     "account: waiting for a day": "accounts-missing",  # retried meanwhile
     "account: LMS unavailable or misconfigured": "lms-waits",  # after an hour, if it is unavailable; retried meanwhile
     "account: perhaps exists already": "matches",

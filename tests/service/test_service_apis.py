@@ -344,6 +344,7 @@ BODIES = {
     "/refuse": {"who": "an operator", "why": "a test", "expected": 1},
     "/people/file": {"who": "an operator", "why": "a test", "person_id": "1"},
     "/erasure": {"who": "an operator", "why": "a test", "person_id": "1"},
+    "/erasure/readmit": {"who": "an operator", "why": "a test", "person_id": "1"},
     "/erasure/preview": {"who": "an operator", "person_id": "1"},
     "acknowledge": {"who": "an operator", "why": "a test", "what": "file-late"},
     "/draft": {"who": "an operator", "why": "a test", "content": {}},

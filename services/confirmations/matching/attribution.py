@@ -58,6 +58,7 @@ async def attribute_lines(
     after = min([stored.prefix, *late])
     rows = list(await connection.execute(_ANSWERS, params | {"after": after, "upto": upto, "lines": sorted(lines)}))
     changed: list[tuple[int, Any]] = []
+    may_fall = False
     for row in rows:
         header = _preceding_header(row.line, headers) if row.line <= upto else None
         if header is None:
@@ -66,12 +67,14 @@ async def attribute_lines(
         if row.head != header.line:
             changed.append((row.line, header))
             if row.head:
+                may_fall = True
                 attribution.pairs.add((key[0], row.sent_file, row.reference))
         attribution.pairs.add((key[0], header.sent_file, row.reference))
     if changed:
         attribution.writes.append((_ATTRIBUTE, params | _columns(changed)))
     if stored.complete:
-        attribution.writes.append((_UPDATE_SEEN_COUNTS, params))
+        # Erasure deletes lines that were counted, so a count falls only if lines have moved to another header.
+        attribution.writes.append((_UPDATE_SEEN_COUNTS, params | {"may_fall": may_fall}))
     if upto != stored.prefix:
         attribution.writes.append((_SET_PREFIX, params | {"prefix": upto}))
     attribution.files |= {(key[0], header.sent_file) for header in headers if stored.complete or header.line in lines}
@@ -130,7 +133,10 @@ _ATTRIBUTE: Final = text(
 _SET_PREFIX: Final = text("UPDATE confirmations.cmc_files SET prefix = :prefix WHERE (vpd, file) = (:vpd, :file)")
 
 _UPDATE_SEEN_COUNTS: Final = text(
-    "UPDATE confirmations.file_answers h SET seen_success = s.success, seen_warned = s.warned, seen_failed = s.failed "
+    "UPDATE confirmations.file_answers h SET "
+    "seen_success = greatest(s.success, CASE WHEN NOT :may_fall THEN h.seen_success END), "
+    "seen_warned = greatest(s.warned, CASE WHEN NOT :may_fall THEN h.seen_warned END), "
+    "seen_failed = greatest(s.failed, CASE WHEN NOT :may_fall THEN h.seen_failed END) "
     "FROM (SELECT head, count(*) FILTER (WHERE status = 'SUCCESS') AS success, "
     "count(*) FILTER (WHERE status = 'SUCCESS' AND kind = 'WARNING') AS warned, "
     "count(*) FILTER (WHERE status <> 'SUCCESS') AS failed FROM confirmations.answers "

@@ -29,6 +29,11 @@ def make_erasure_router(requests: ErasureRequests, retention: Retention) -> APIR
         with _require_all_services():
             return await requests.erase(vpd, body)
 
+    @handle(router, contract.READMIT_PERSON)
+    async def readmit_person(vpd: Vpd, body: contract.ReadmitRequest) -> contract.ErasureProgress:
+        """Accept records under an erased person's ID again. Whoever they describe gets that person's LMS account."""
+        return await requests.readmit(vpd, body.person_id)
+
     @handle(router, contract.GET_PROGRESS)
     async def get_erasure(vpd: Vpd, query: contract.PersonQuery) -> contract.ErasureProgress:
         """Show when a person was erased, and which services have not finished."""
@@ -48,4 +53,6 @@ def _require_all_services() -> Iterator[None]:
     try:
         yield
     except ServiceError as error:
-        raise HTTPException(503, f"{error.service} did not respond, so nothing was erased. Try again later") from None
+        raise HTTPException(
+            503, f"{error.service} did not respond, so nothing was erased. Try again when it is running"
+        ) from None

@@ -1,6 +1,7 @@
 """Finds and deletes dead letters with their edits and notes, and keeps erased people out of new ones."""
 
 from collections.abc import Collection, Iterator, Sequence
+from datetime import date
 from typing import Final
 
 import msgspec
@@ -17,7 +18,7 @@ from shared.db.ledger import OutcomeLedger
 from shared.messaging.message import Message
 from shared.platform.bundles.bundle import BUNDLE_SUFFIX, decode_bundle, encode_bundle, unbundle
 from shared.platform.erasure import register, rules
-from shared.platform.erasure.screening import ERASED_OUTCOME, apply_result
+from shared.platform.erasure.screening import ERASED_OUTCOME, apply_result, judge, read_message
 from shared.platform.subject_access import DataSubject
 
 ERASED_REASON: Final = "[erased]"
@@ -122,7 +123,17 @@ def _unbundle(message: Message) -> list[Message]:
         return []
 
 
-async def screen_letters(connection: AsyncConnection, letters: Sequence[Message]) -> list[Message]:
+async def find_erased_letters(connection: AsyncConnection, subject: DataSubject, today: date) -> list[str]:
+    """Return the IDs of erased people's dead letters, except those that ask whether someone else has their ID now."""
+    items = {row.id: read_message(store.decode_original(row)) for row in await find_letters(connection, subject)}
+    mentioned = [
+        (vpd, key) for vpd, kind, fields, _ in items.values() for key in rules.list_mentioned(vpd, kind, fields)
+    ]
+    tombstones = await register.find(connection, mentioned)
+    return [key for key, item in items.items() if judge(item, tombstones, today) != "contested"]
+
+
+async def screen_letters(connection: AsyncConnection, letters: Sequence[Message], today: date) -> list[Message]:
     """Return the dead letters to store: not those that were deleted before, and without erased people."""
     lines = [((letter.vpd, letter.file), letter.line) for letter in letters]
     outcomes = await _LEDGER.get_outcomes(connection, [line for line in lines if line[1]])
@@ -136,10 +147,12 @@ async def screen_letters(connection: AsyncConnection, letters: Sequence[Message]
         for person_id in rules.list_mentioned(part.vpd, part.type, rules.read_fields(part))
     ]
     erased: dict[str, set[str]] = {letter.vpd: set() for letter in letters}
-    for vpd, person_id in await register.find(connection, mentioned):
+    tombstones = await register.find(connection, mentioned)
+    for vpd, person_id in tombstones:
         erased[vpd].add(person_id)
     return [
         _without_mentions(letter, erased[letter.vpd])
         for letter in letters
         if _screen(letter, erased[letter.vpd]) is not None
+        or judge(read_message(letter), tombstones, today) == "contested"
     ]

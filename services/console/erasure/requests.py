@@ -1,8 +1,8 @@
 """Previews and registers erasures. Each service then does its own part; see ``shared.platform.erasure``."""
 
 import asyncio
-from collections.abc import Sequence
-from datetime import UTC, datetime
+from collections.abc import Mapping, Sequence
+from datetime import UTC, date, datetime
 from typing import Final
 
 from sqlalchemy import insert
@@ -16,8 +16,10 @@ from shared.contracts import erasure as contract
 from shared.contracts.erasure import ErasureProgress, ErasureReport, PersonRecords, ServiceCheck
 from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.errors import DecisionError
-from shared.network.service_client import ServiceClient
+from shared.esr.specification.layout import SEQUENCE_SPAN
+from shared.network.service_client import ServiceClient, ServiceError
 from shared.platform.erasure import register
+from shared.platform.erasure.rules import Tombstone
 from shared.platform.subject_access import DataSubject
 
 STILL_ACTIVE: Final = (
@@ -25,13 +27,18 @@ STILL_ACTIVE: Final = (
     "would bring them back. End their record in ESR or in the non-staff list first"
 )
 ALWAYS_REMAINS: Final = (
-    "The person ID and the day of the erasure, so that their records are ignored until they come back.",
+    "The person ID, the day and a few check digits, to ignore their records and to recognise them if they come back.",
     "Audit entries, under a keyed hash and without the reasons that operators typed, until retention.audit_days.",
     "Their records in ESR and their account and training in the LMS. Nothing is withdrawn; erase them there too.",
-    "Messages that are already on the broker, until a service receives and drops them.",
-    "Backups, until the host deletes them. After restoring one from before today, erase the person again.",
+    "In the LMS plugin, the account's link and change feed, until the account is purged or deleted there.",
+    "Backups, until the host deletes them. If one is restored, the bridge erases the person again from erasures.txt.",
 )
-SERVER_REMAINS: Final = "Deleted rows in PostgreSQL's free space, statistics and log, until it overwrites them."
+SERVER_REMAINS: Final = (
+    "Deleted rows in PostgreSQL's free space, statistics and log, until it overwrites them.",
+    "Messages on the broker until they are received, and in its files until later traffic has replaced them.",
+)
+DECIDING_SERVICES: Final = ("people", "outbound")
+"""Only these can object to an erasure, so it is not registered while one of them is down. The others catch up."""
 
 
 class ErasureRequests:
@@ -57,6 +64,9 @@ class ErasureRequests:
         refusals = sorted({reason for check in checks.values() for reason in check.refusals.values()})
         waits = sorted({reason for check in checks.values() for reason in check.waits.values()})
         remains = [note for check in checks.values() for note in check.remains]
+        remains += [
+            f"Not counted: the rows in {name}, which did not respond." for name in SERVICES if name not in checks
+        ]
         is_active = person.status == "active"
         return person, ErasureReport(
             erased_on=progress.erased_on,
@@ -67,7 +77,7 @@ class ErasureRequests:
             rows=rows,
             refusals=[STILL_ACTIVE] if is_active else refusals,
             waits=[] if is_active else waits,
-            remains=[*remains, *ALWAYS_REMAINS, *(() if self._is_embedded else (SERVER_REMAINS,))],
+            remains=[*remains, *ALWAYS_REMAINS, *(() if self._is_embedded else SERVER_REMAINS)],
         )
 
     async def erase(self, vpd: str, request: contract.EraseRequest) -> ErasureReport:
@@ -87,26 +97,63 @@ class ErasureRequests:
         await self.register(vpd, [person], request.who, action, request.why)
         return report.model_copy(update=dict(await self.get_progress(vpd, report.person_ids[0])))
 
+    async def readmit(self, vpd: str, person_id: str) -> ErasureProgress:
+        """Accept records under an erased person's ID again. Raises DecisionError if it is not erased."""
+        today = self._work.clock.today()
+        async with self._work.engine.begin() as connection:
+            tombstone = (await register.find(connection, [(vpd, person_id)])).get((vpd, person_id))
+            if tombstone is None:
+                raise DecisionError("nobody with that person ID is erased. A non-staff ID is N- and the reference")
+            await register.remove(connection, vpd, [tombstone.person_id], int(f"{today:%Y%m%d}") * SEQUENCE_SPAN)
+        return await self.get_progress(vpd, tombstone.person_id)
+
     async def check_services(self, vpd: str, person_ids: Sequence[str]) -> dict[str, ServiceCheck]:
-        """Ask every other service about these records. Raises ServiceError, because a partial answer is no use."""
-        operation = contract.CHECK_ERASURE.at(vpd)
-        calls = (self._client.call(operation.on(service), person_ids=list(person_ids)) for service in SERVICES)
-        return dict(zip(SERVICES, await asyncio.gather(*calls), strict=True))
+        """Ask the other services about these records. Raises ServiceError if one that could object does not respond."""
+
+        async def check(service: str) -> ServiceCheck | None:
+            try:
+                return await self._client.call(contract.CHECK_ERASURE.at(vpd).on(service), person_ids=list(person_ids))
+            except ServiceError:
+                if service in DECIDING_SERVICES:
+                    raise
+                return None
+
+        results = zip(SERVICES, await asyncio.gather(*map(check, SERVICES)), strict=True)
+        return {service: result for service, result in results if result}
+
+    async def check_people(self, vpd: str, people: Sequence[PersonRecords]) -> list[ServiceCheck]:
+        """Return the services' checks of any number of people."""
+        person_ids, checks = _to_subject(vpd, people).person_ids, list[ServiceCheck]()
+        for start in range(0, len(person_ids), contract.MAX_PEOPLE):
+            checks += (await self.check_services(vpd, person_ids[start : start + contract.MAX_PEOPLE])).values()
+        return checks
 
     async def find_letters(self, vpd: str, person: PersonRecords) -> Sequence[store.AnyRow]:
         """Return a person's dead letters."""
         async with self._work.reading() as connection:
             return await dead_letters.find_letters(connection, _to_subject(vpd, [person]), person.numbers)
 
-    async def register(self, vpd: str, people: Sequence[PersonRecords], who: str, action: str, why: str) -> None:
-        """Register and audit erasures in one transaction.
+    async def register(
+        self,
+        vpd: str,
+        people: Sequence[PersonRecords],
+        who: str,
+        action: str,
+        why: str,
+        days: Mapping[str, date] | None = None,
+    ) -> None:
+        """Register and audit erasures in one transaction. ``days`` has the first day of those that are repeated.
 
         Dead letters are deleted here already, because the staff numbers that find some of them are not stored.
         """
         subject, numbers = _to_subject(vpd, people), {number for person in people for number in person.numbers}
-        file_numbers = {key: number for person in people for key, number in person.file_numbers.items()}
+        tombstones = [
+            Tombstone(key, (days or {}).get(key, self._work.clock.today()), number, person.identities.get(key, ""))
+            for person in people
+            for key, number in person.file_numbers.items()
+        ]
         async with self._work.engine.begin() as connection:
-            await register.add(connection, vpd, file_numbers, self._work.clock.today(), storage=self._is_embedded)
+            await register.add(connection, vpd, tombstones, storage=self._is_embedded)
             letters = await dead_letters.find_letters(connection, subject, numbers)
             await dead_letters.delete_letters(connection, vpd, [row.id for row in letters])
             key = await store.get_or_create_staff_key(connection, vpd)
@@ -121,7 +168,10 @@ class ErasureRequests:
         async with self._work.reading() as connection:
             tombstone = (await register.find(connection, [(vpd, person_id)])).get((vpd, person_id))
             unfinished = (await register.list_unfinished(connection, vpd)).get(person_id, [])
-        return ErasureProgress(erased_on=tombstone.erased_on if tombstone else None, unfinished=unfinished)
+        if tombstone is None:
+            return ErasureProgress(erased_on=None, unfinished=unfinished)
+        finished_on = None if unfinished else tombstone.finished_on
+        return ErasureProgress(erased_on=finished_on or tombstone.erased_on, unfinished=unfinished)
 
 
 def _to_subject(vpd: str, people: Sequence[PersonRecords]) -> DataSubject:

@@ -3,26 +3,27 @@
 from collections import Counter
 from collections.abc import AsyncIterator, Sequence
 from datetime import date, timedelta
-from typing import Final
+from typing import Final, NamedTuple
 
 from sqlalchemy import ColumnElement, Table, delete, func, select, text
 
-from services.console.erasure import dead_letters
+from services.console.erasure import dead_letters, limit
 from services.console.erasure.requests import ErasureRequests
 from services.console.schema import ACTIONS, AUDIT_EVENTS, LETTERS
 from shared.config.bridge import BridgeConfig, TrustConfig
 from shared.config.retention import RetentionSettings
 from shared.contracts import erasure as contract
 from shared.contracts.erasure import PersonRecords, RetentionQuery, RetentionReport
-from shared.db.conditions import one_of
+from shared.db.conditions import check_condition, one_of
 from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.network.service_client import ServiceClient
-from shared.platform.erasure import register
+from shared.platform.erasure import history, register
 from shared.platform.scheduler.schedule import Step
 from shared.platform.scheduler.tasks import StepRun
 
 PERIODS: Final = ("leavers_days", "withdrawn_applicants_days", "dead_letters_days", "audit_days")
 ROWS_PER_TRANSACTION: Final = 2_000
+PEOPLE_PER_PAGE: Final = 100
 ACTOR: Final = "retention"
 
 _COUNT_NAMES: Final = {"leaver": "leavers", "withdrawn applicant": "withdrawn_applicants"}
@@ -32,6 +33,20 @@ _AUDIT_TABLES: Final = (AUDIT_EVENTS, ACTIONS)
 def retention_step(trust: TrustConfig) -> Step | None:
     """Return the schedule of the retention step, which exists only while a period is set."""
     return Step("retention", "02:00") if any(getattr(trust.retention, name) for name in PERIODS) else None
+
+
+def compute_due_day(person: PersonRecords, period_days: int, today: date) -> date:
+    """Return the first day on which retention erases a person. An applicant's period counts from the news already."""
+    day = (person.ended_on or today) + timedelta(days=period_days + 1)
+    if person.status != "leaver":
+        return day
+    return max(day, (person.learnt_on or today) + timedelta(days=contract.NOTICE_DAYS))
+
+
+class _DuePeople(NamedTuple):
+    people: list[PersonRecords]
+    coming: list[tuple[date, str]]
+    hold: limit.Hold
 
 
 class Retention:
@@ -48,8 +63,9 @@ class Retention:
     async def apply(self, run: StepRun) -> dict[str, int]:
         """Run the nightly step. Each page is committed on its own, so an interrupted run continues where it stopped."""
         vpd, settings = run.vpd, self._get_settings(run.vpd)
-        counts = Counter[str]()
-        async for people, postponed in self._iter_expired(vpd, settings):
+        due = await self._find_due(vpd, settings)
+        counts = Counter(due.hold._asdict())
+        async for people, postponed in self._iter_pages(vpd, () if due.hold.held else due.people):
             for status, name in _COUNT_NAMES.items():
                 if chosen := [person for person in people if person.status == status]:
                     why = f"retention.{name}_days is {getattr(settings, f'{name}_days')}"
@@ -71,7 +87,8 @@ class Retention:
         counts = dict.fromkeys((*_COUNT_NAMES.values(), "postponed", "dead_letters", "audit_entries"), 0)
         person_ids: list[str] = []
         reasons: dict[str, str] = {}
-        async for people, postponed in self._iter_expired(vpd, settings):
+        due = await self._find_due(vpd, settings, contract.NOTICE_DAYS)
+        async for people, postponed in self._iter_pages(vpd, due.people):
             for person in people:
                 counts[_COUNT_NAMES[person.status]] += 1
                 person_ids += person.file_numbers
@@ -85,43 +102,63 @@ class Retention:
                 old = select(func.count()).where(self._is_expired_entry(table, vpd, settings.audit_days or 0))
                 counts["audit_entries"] += await connection.scalar(old) or 0
             unfinished = await register.list_unfinished(connection, vpd)
+            has_history = await check_condition(connection, history.HAS_ANY, self._work.clock.now())
+        recorded = (await self._client.call(contract.LIST_RESTORED.at(vpd))).states if has_history else {}
         return RetentionReport(
             days=settings.model_dump(include=set(PERIODS)),
             counts=counts,
             person_ids=person_ids[: query.limit],
             postponed=dict(list(reasons.items())[: query.limit]),
             unfinished=unfinished,
+            coming={person_id: day for day, person_id in due.coming[: query.limit]},
+            coming_count=len(due.coming),
+            held=due.hold.held,
+            recorded=dict(sorted(recorded.items())[: query.limit]),
         )
 
     def _get_settings(self, vpd: str) -> RetentionSettings:
         trust = self._config.trust(vpd)
         return trust.retention if trust else RetentionSettings()
 
-    async def _iter_expired(
-        self, vpd: str, settings: RetentionSettings
-    ) -> AsyncIterator[tuple[list[PersonRecords], dict[str, str]]]:
-        """Yield pages of the people to erase, each with the reasons for postponing others by person ID."""
-        leavers, applicants = self._go_back(settings.leavers_days), self._go_back(settings.withdrawn_applicants_days)
-        after = ""
+    async def _find_due(self, vpd: str, settings: RetentionSettings, days_ahead: int = 0) -> _DuePeople:
+        """Return the people who are due by today or within some days, and whether today's are too many."""
+        today = self._work.clock.today()
+        periods = {"leaver": settings.leavers_days, "withdrawn applicant": settings.withdrawn_applicants_days}
+        leavers, applicants = (today + timedelta(days_ahead - days) if days else None for days in periods.values())
+        due: list[PersonRecords] = []
+        coming: list[tuple[date, str]] = []
+        after, stored = "", 0
         while leavers or applicants:
             page = await self._client.call(
                 contract.LIST_EXPIRED.at(vpd), leavers_before=leavers, applicants_before=applicants, after=after
             )
             async with self._work.reading() as connection:
                 erased = await register.find(connection, [(vpd, min(person.file_numbers)) for person in page.people])
-            people = [person for person in page.people if (vpd, min(person.file_numbers)) not in erased]
-            postponed = await self._find_postponed(vpd, people)
-            yield [person for person in people if min(person.file_numbers) not in postponed], postponed
+            for person in (person for person in page.people if (vpd, min(person.file_numbers)) not in erased):
+                if (day := compute_due_day(person, periods[person.status] or 0, today)) <= today:
+                    due.append(person)
+                else:
+                    coming.append((day, min(person.file_numbers)))
+            stored += page.stored
             if not (after := page.next):
-                return
+                break
+        async with self._work.reading() as connection:
+            before = (await limit.load_holds(connection, [vpd])).get(vpd, limit.Hold())
+        return _DuePeople(due, sorted(coming), limit.decide_hold(len(due), stored, settings.max_erasures, before))
+
+    async def _iter_pages(
+        self, vpd: str, people: Sequence[PersonRecords]
+    ) -> AsyncIterator[tuple[list[PersonRecords], dict[str, str]]]:
+        """Yield pages of the people to erase, each with the reasons for postponing others by person ID."""
+        for start in range(0, len(people), PEOPLE_PER_PAGE):
+            page = people[start : start + PEOPLE_PER_PAGE]
+            postponed = await self._find_postponed(vpd, page)
+            yield [person for person in page if min(person.file_numbers) not in postponed], postponed
 
     async def _find_postponed(self, vpd: str, people: Sequence[PersonRecords]) -> dict[str, str]:
-        person_ids = [person_id for person in people for person_id in person.file_numbers]
         reasons: dict[str, str] = {}
-        for start in range(0, len(person_ids), contract.MAX_PEOPLE):
-            checks = await self._requests.check_services(vpd, person_ids[start : start + contract.MAX_PEOPLE])
-            for check in checks.values():
-                reasons |= check.waits | check.refusals
+        for check in await self._requests.check_people(vpd, people):
+            reasons |= check.waits | check.refusals
         postponed = {}
         for person in people:
             reason = next((reasons[key] for key in person.file_numbers if key in reasons), "")
@@ -131,9 +168,6 @@ class Retention:
             if reason:
                 postponed[min(person.file_numbers)] = reason
         return postponed
-
-    def _go_back(self, days: int | None) -> date | None:
-        return self._work.clock.today() - timedelta(days=days) if days else None
 
     def _is_expired_letter(self, vpd: str, days: int) -> ColumnElement[bool]:
         is_closed = (LETTERS.c.vpd == vpd) & LETTERS.c.state.in_(("resolved", "discarded"))

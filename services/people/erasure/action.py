@@ -49,7 +49,7 @@ async def _cancel_for_active(uow: UnitOfWork, subject: DataSubject, clock: Clock
     people = await records.load_people(uow.connection, subject.vpd, subject.person_ids, clock.today())
     active = [person_id for person_id, person in people.items() if person.status == "active"]
     if active:
-        await register.remove(uow.connection, subject.vpd, active)
+        await register.remove(uow.connection, subject.vpd, active, None)
     for person_id in active:
         entry = build_person_entry(
             service="people",

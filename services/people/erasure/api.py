@@ -2,11 +2,12 @@
 
 from fastapi import APIRouter
 from sqlalchemy import distinct, func, select
-from sqlalchemy.ext.asyncio import AsyncConnection
+from sqlalchemy.ext.asyncio import AsyncConnection, AsyncEngine
 
 from services.people.erasure import records
 from services.people.erasure.action import is_managed_by
 from services.people.schema import FACTS, LINKS
+from services.people.store import count_by_state
 from services.people.subject_access import PERSONAL_DATA
 from shared.common.clock import Clock
 from shared.contracts import erasure as contract
@@ -18,7 +19,7 @@ from shared.platform.service.routing import Vpd, handle
 from shared.platform.subject_access import DataSubject
 
 
-def add_erasure_routes(router: APIRouter, reader: TrustReader, clock: Clock) -> APIRouter:
+def add_erasure_routes(router: APIRouter, reader: TrustReader, engine: AsyncEngine, clock: Clock) -> APIRouter:
     """Add the routes to a router, and return it."""
 
     @handle(router, contract.GET_RECORDS, tags=["erasure"])
@@ -33,7 +34,14 @@ def add_erasure_routes(router: APIRouter, reader: TrustReader, clock: Clock) -> 
         """List the leavers and withdrawn applicants whose records all ended before the given days."""
         async with reader.trust(vpd) as connection:
             people, cursor = await records.list_expired(connection, vpd, query, clock.today())
-        return contract.ExpiredPeople(people=people, next=cursor)
+            stored = 0 if query.after else sum((await count_by_state(connection, vpd)).values())
+        return contract.ExpiredPeople(people=people, next=cursor, stored=stored)
+
+    @handle(router, contract.LIST_RESTORED, tags=["erasure"])
+    async def list_restored(vpd: Vpd, query: contract.RestoredQuery) -> contract.RestoredPeople:
+        """List the stored people whom the record of erasures lists, as happens after a database has been restored."""
+        async with engine.connect() as connection:  # a trust's reader cannot see the shared schema
+            return await records.list_restored(connection, vpd, query.after, clock.today())
 
     return add_erasure_route(router, reader, PERSONAL_DATA, _inspect)
 

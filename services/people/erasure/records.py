@@ -1,21 +1,23 @@
 """Loads people with all of their merged records, for erasure and retention."""
 
-from collections.abc import Collection, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from datetime import date
 from typing import Final
 
 import msgspec
-from sqlalchemy import and_, func, select
+from sqlalchemy import and_, func, select, text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.people.duplicates.pairs import load_duplicate_groups
+from services.people.erasure.restored import LISTED
 from services.people.erasure.status import StoredRecord, classify_person
 from services.people.schema import DELETIONS, FACTS, PEOPLE, SCHEMA
-from shared.contracts.erasure import ExpiredQuery, PersonRecords
+from shared.contracts.erasure import ExpiredQuery, PersonRecords, RestoredPeople
 from shared.db.conditions import one_of
 from shared.db.facts import FactStore
 from shared.events import Person
 from shared.facts import newest
+from shared.platform.erasure.rules import describe_identity
 
 PAGE_SIZE: Final = 100
 """Records examined for one page. With their merged records, they still fit into one request to a service."""
@@ -40,7 +42,20 @@ async def load_people(
     merged = await load_duplicate_groups(connection, [(vpd, person_id) for person_id in person_ids])
     groups = {person_id: merged.get((vpd, person_id), (person_id,)) for person_id in person_ids}
     records = await load_records(connection, vpd, {member for group in groups.values() for member in group})
-    return {person_id: _describe([records[member] for member in group], today) for person_id, group in groups.items()}
+    identities = await _load_identities(connection, vpd, records.keys())
+    return {
+        person_id: _describe([records[member] for member in group], identities, today)
+        for person_id, group in groups.items()
+    }
+
+
+async def _load_identities(connection: AsyncConnection, vpd: str, person_ids: Collection[str]) -> dict[str, str]:
+    """Return the check digits of each record's latest details. A deleted record counts, because its account remains."""
+    query = select(FACTS.c.owner, FACTS.c.data).where(
+        FACTS.c.vpd == vpd, one_of(FACTS.c.owner, person_ids), FACTS.c.entity.in_(("person", "non_staff"))
+    )
+    rows = await connection.execute(query.order_by(FACTS.c.data["effective_start"].astext, FACTS.c.file_no))
+    return {owner: identity for owner, data in rows if (identity := describe_identity(owner, data))}
 
 
 async def load_records(connection: AsyncConnection, vpd: str, person_ids: Collection[str]) -> dict[str, StoredRecord]:
@@ -83,7 +98,23 @@ async def list_expired(
     return expired, person_ids[-1] if len(person_ids) == PAGE_SIZE else ""
 
 
-def _describe(records: Sequence[StoredRecord], today: date) -> PersonRecords:
+async def list_restored(connection: AsyncConnection, vpd: str, after: str, today: date) -> RestoredPeople:
+    """Return a page of the people whose erasure the database has lost, and whose records have ended again."""
+    rows = (await connection.execute(text(LISTED), {"vpd": [vpd]})).all()
+    states, days = {row.person_id: row.state for row in rows}, {row.person_id: row.erased_on for row in rows}
+    restored = {person_id for person_id, state in states.items() if state == "restored"}
+    page = sorted(person_id for person_id in restored if person_id > after)[:PAGE_SIZE]
+    people = [
+        person
+        for person_id, person in (await load_people(connection, vpd, page, today)).items()
+        if person_id == min(person.file_numbers)
+        and person.status != "active"
+        and person.file_numbers.keys() <= restored
+    ]
+    return RestoredPeople(people=people, next=page[-1] if len(page) == PAGE_SIZE else "", erased_on=days, states=states)
+
+
+def _describe(records: Sequence[StoredRecord], identities: Mapping[str, str], today: date) -> PersonRecords:
     status, ended_on = classify_person(records, today)
     # A placement's employee number is the employer's, and may be someone else's in this trust.
     facts = [fact for record in records for fact in record.facts if fact.entity != "non_staff"]
@@ -92,4 +123,6 @@ def _describe(records: Sequence[StoredRecord], today: date) -> PersonRecords:
         numbers=sorted({fact.data[name] for fact in facts for name in _NUMBER_FIELDS if fact.data.get(name)}),
         status=status,
         ended_on=ended_on,
+        learnt_on=max(filter(None, (item.ended_on for item in records)), default=ended_on),
+        identities={item.person.person_id: identities.get(item.person.person_id, "") for item in records},
     )

@@ -71,7 +71,7 @@ class Eraser:
             subject = DataSubject(vpd, tuple(claimed))
             await self._require_published(uow, subject)
             await self._action(uow, subject, lambda people: self._delete_rows(uow, people))
-            await register.finish(uow.connection, self._work.service, vpd, claimed)
+            await register.finish(uow.connection, self._work.service, vpd, claimed, self._work.clock.today())
         log.info("people erased", vpd=vpd, count=len(claimed))
         return len(claimed)
 

@@ -3,8 +3,7 @@
 One transaction therefore hides a person from every service, and one lets them back in.
 """
 
-from collections.abc import Collection, Iterable, Mapping
-from dataclasses import dataclass
+from collections.abc import Collection, Iterable
 from datetime import date, timedelta
 from typing import Final
 
@@ -14,6 +13,8 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 
 from shared.db.conditions import has_rows, one_of
 from shared.db.releases import SERVICES
+from shared.platform.erasure import history
+from shared.platform.erasure.rules import Tombstone
 from shared.settings.schema import ERASED_PEOPLE
 from shared.settings.schema import ERASURE_TASKS as TASKS
 
@@ -28,34 +29,29 @@ PersonKey = tuple[str, str]
 """(trust, person ID)."""
 
 
-@dataclass(frozen=True, slots=True)
-class Tombstone:
-    """All that is stored about an erased person."""
-
-    person_id: str
-    erased_on: date
-    file_no: int
-
-
-async def add(
-    connection: AsyncConnection, vpd: str, file_numbers: Mapping[str, int], day: date, *, storage: bool
-) -> None:
-    """Register people as erased, each with their newest file, and give every service its task."""
-    people = sorted(file_numbers)
-    rows = [{"vpd": vpd, "person_id": key, "erased_on": day, "file_no": file_numbers[key]} for key in people]
+async def add(connection: AsyncConnection, vpd: str, tombstones: Iterable[Tombstone], *, storage: bool) -> None:
+    """Register people as erased, and give every service its task."""
+    by_person = {tombstone.person_id: tombstone for tombstone in tombstones}
+    people, names = sorted(by_person), ("person_id", "erased_on", "file_no", "identity")
+    rows = [{"vpd": vpd} | {name: getattr(by_person[key], name) for name in names} for key in people]
     await connection.execute(insert(ERASED_PEOPLE).on_conflict_do_nothing(), rows)
     services = (*SERVICES, STORAGE) if storage else SERVICES
     await connection.execute(
         insert(TASKS).on_conflict_do_update(constraint=TASKS.primary_key, set_={"repeat_at": None}),
         [{"vpd": vpd, "person_id": key, "service": service} for key in people for service in services],
     )
+    await history.record_erased(connection, vpd, people)
 
 
-async def remove(connection: AsyncConnection, vpd: str, person_ids: Collection[str]) -> None:
-    """Let people back in. An erasure that has not begun is cancelled; one that has is still finished."""
-    await connection.execute(
-        delete(ERASED_PEOPLE).where(ERASED_PEOPLE.c.vpd == vpd, one_of(ERASED_PEOPLE.c.person_id, person_ids))
-    )
+async def remove(connection: AsyncConnection, vpd: str, person_ids: Collection[str], file_no: int | None) -> None:
+    """Let people back in. An erasure that has not begun is cancelled; one that has is still finished.
+
+    ``file_no`` is the file that brings them back, or None if they have lost nothing.
+    """
+    chosen = (ERASED_PEOPLE.c.vpd == vpd, one_of(ERASED_PEOPLE.c.person_id, person_ids))
+    await connection.execute(select(ERASED_PEOPLE).where(*chosen).with_for_update())  # before the history, as in a pass
+    await history.record_return(connection, vpd, person_ids, file_no, is_admitted=True)
+    await connection.execute(delete(ERASED_PEOPLE).where(*chosen))
     is_cancelled = TASKS.c.repeat_at.is_not(None) | _NOT_BEGUN
     await connection.execute(
         delete(TASKS).where(TASKS.c.vpd == vpd, one_of(TASKS.c.person_id, person_ids), is_cancelled)
@@ -74,7 +70,7 @@ async def find(connection: AsyncConnection, keys: Iterable[PersonKey]) -> dict[P
         return {}
     params = {"vpd": [vpd for vpd, _ in distinct], "person_id": [person_id for _, person_id in distinct]}
     rows = await connection.execute(_FIND, params)
-    return {(row.vpd, row.given): Tombstone(row.person_id, row.erased_on, row.file_no) for row in rows}
+    return {(row.vpd, row.given): Tombstone(*row[2:]) for row in rows}
 
 
 def has_tasks(service: str = "") -> str:
@@ -112,12 +108,14 @@ async def claim(connection: AsyncConnection, service: str, vpd: str, person_ids:
     return list(await connection.scalars(query.with_for_update()))
 
 
-async def finish(connection: AsyncConnection, service: str, vpd: str, person_ids: Collection[str]) -> None:
+async def finish(connection: AsyncConnection, service: str, vpd: str, person_ids: Collection[str], day: date) -> None:
     """Record a pass: schedule the second after the first, and delete the task after the second."""
     own = (TASKS.c.vpd == vpd, TASKS.c.service == service, one_of(TASKS.c.person_id, person_ids))
     await connection.execute(delete(TASKS).where(*own, (TASKS.c.repeat_at <= func.now()) | ~_IS_ERASED))
-    is_first = TASKS.c.repeat_at.is_(None)
-    await connection.execute(update(TASKS).where(*own, is_first).values(repeat_at=func.now() + REPEAT_AFTER))
+    first = update(TASKS).where(*own, TASKS.c.repeat_at.is_(None)).values(repeat_at=func.now() + REPEAT_AFTER)
+    await history.record_finished(
+        connection, vpd, list(await connection.scalars(first.returning(TASKS.c.person_id))), day
+    )
 
 
 async def list_unfinished(connection: AsyncConnection, vpd: str) -> dict[str, list[str]]:
@@ -150,8 +148,9 @@ _HAS_ERASURES: Final = text("""
 SELECT EXISTS (SELECT FROM settings.erased_people WHERE vpd = ANY(CAST(:vpds AS text[])))
     OR EXISTS (SELECT FROM settings.erasure_tasks WHERE vpd = ANY(CAST(:vpds AS text[])))
 """)
-_FIND: Final = text("""
-SELECT t.vpd, t.given, e.person_id, e.erased_on, e.file_no
+_FIND: Final = text(f"""
+SELECT t.vpd, t.given, e.person_id, e.erased_on, e.file_no, e.identity, h.returned_in IS NOT NULL, h.finished_on
 FROM unnest(CAST(:vpd AS text[]), CAST(:person_id AS text[])) AS t(vpd, given) CROSS JOIN LATERAL (
     SELECT * FROM settings.erased_people e WHERE e.vpd = t.vpd AND lower(e.person_id) = lower(t.given) LIMIT 1) e
-""")
+LEFT JOIN settings.erasures h ON (h.vpd, h.digest) = (e.vpd, {history.build_digest("e")})
+""")  # noqa: S608 - made of constants

@@ -3,17 +3,22 @@
 The rules read a record's columns as text, because they also apply to records that are invalid.
 """
 
+import hashlib
 import re
 from collections.abc import Container, Mapping
+from dataclasses import dataclass
 from datetime import date
-from typing import Final
+from typing import Final, Literal
 
 import msgspec
 
 from shared.events import NON_STAFF_PREFIX
+from shared.formats.names import normalise_name
 from shared.messaging.message import Message
 
 Fields = Mapping[str, str]
+Verdict = Literal["erased", "announced", "returned", "contested"]
+"""``announced``: ESR has a new assignment, but has not said whose. ``contested``: someone else may have the ID now."""
 
 MANAGER_ID: Final = "supervisor_person_id"
 MANAGER_NUMBER: Final = "supervisor_assignment_number"
@@ -22,6 +27,22 @@ MANAGER_NUMBER: Final = "supervisor_assignment_number"
 _EMPLOYED_TYPES: Final = frozenset({"EMP", "EMP_APL", "CWK"})
 _ENDED_TYPES: Final = frozenset({"EX_EMP", "EX_APL"})
 _ISO_DATE: Final = re.compile(r"\d{4}-\d\d-\d\d")
+_IDENTITY_PARTS: Final = (("first_name", "last_name"), ("first_name", "date_of_birth"), ("ni_number", "date_of_birth"))
+_CHECK_DIGITS: Final = 4
+"""Hexadecimal digits for each pair of details: enough to tell two people apart, and too few to recover a value."""
+_MISSING: Final = "-"
+
+
+@dataclass(frozen=True, slots=True)
+class Tombstone:
+    """All that is stored about an erased person. ``identity`` is from ``describe_identity``, or empty."""
+
+    person_id: str
+    erased_on: date
+    file_no: int
+    identity: str = ""
+    is_announced: bool = False
+    finished_on: date | None = None
 
 
 def read_fields(message: Message) -> dict[str, str]:
@@ -58,6 +79,39 @@ def screen(vpd: str, kind: str, fields: Fields, erased: Container[str]) -> Field
     if MANAGER_NUMBER in fields and fields.get(MANAGER_ID) in erased:
         return _without(fields, MANAGER_NUMBER)
     return fields
+
+
+def judge(kind: str, fields: Fields, file_no: int, tombstone: Tombstone, today: date) -> Verdict:
+    """Decide what a record with an erased person's ID means. Their LMS account goes to whoever is let in under it."""
+    # The details that follow an assignment may have been in ESR since before the erasure.
+    since = date.min if tombstone.is_announced and kind == "person.upsert" else tombstone.erased_on
+    if file_no < max(tombstone.file_no, 1) or not is_returning(kind, fields, since, today):
+        return "erased"
+    if not tombstone.identity:  # a trust may reissue its references, whereas ESR does not reuse a person ID by design
+        return "contested" if kind == "non_staff.upsert" else "returned"
+    if kind == "assignment.upsert":
+        return "announced"
+    return "returned" if _is_same(tombstone.identity, describe_identity(tombstone.person_id, fields)) else "contested"
+
+
+def describe_identity(person_id: str, fields: Fields) -> str:
+    """Return check digits for a person's names, birth date and NI number; empty if the record has none of them."""
+    digits = []
+    for names in _IDENTITY_PARTS:
+        values = [normalise_name(fields.get(name, "")) if "name" in name else fields.get(name, "") for name in names]
+        digest = hashlib.sha256("\n".join([person_id, *values]).lower().encode()).hexdigest()
+        digits.append(digest[:_CHECK_DIGITS] if all(values) else _MISSING)
+    return " ".join(digits) if set(digits) != {_MISSING} else ""
+
+
+def _is_same(known: str, given: str) -> bool:
+    """Relatives share a last name and twins a birth date, so only an NI number makes up for another first name."""
+    if not given:
+        return False
+    names, birth, ni_number = (
+        None if _MISSING in pair else pair[0] == pair[1] for pair in zip(known.split(), given.split(), strict=True)
+    )
+    return bool(ni_number or (names if birth is None else birth))
 
 
 def is_returning(kind: str, fields: Fields, erased_on: date, today: date) -> bool:

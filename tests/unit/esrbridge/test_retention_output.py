@@ -1,9 +1,10 @@
-"""What ``people retention`` prints about erasures that have not finished."""
+"""What ``people erase`` and ``people retention`` print about erasures that have not finished."""
 
 import pytest
 
 from esrbridge.targets.target import Target
 from shared.contracts.erasure import RetentionReport
+from shared.network.service_client import ServiceClient, ServiceError
 from tests.support.cli import run_cli
 
 REPORT = RetentionReport(
@@ -36,3 +37,20 @@ def test_unfinished_erasures_are_listed_with_advice_for_the_target(monkeypatch, 
         advice,
         "Nothing was changed.",
     ]
+
+
+@pytest.mark.parametrize(
+    ("error", "code", "advice"),
+    [
+        (ServiceError("failed", "console", 503, "people did not respond"), 1, "people did not respond"),
+        (KeyboardInterrupt(), 130, "Run the same command again"),
+    ],
+)
+def test_erase_says_how_to_go_on(monkeypatch, error, code, advice):
+    async def fail(*_, **__):
+        raise error
+
+    monkeypatch.setattr(ServiceClient, "call", fail)
+    command = ("people", "erase", "https://console.example", "7", "--trust", "991", "--yes", "--why", "a test")
+
+    assert advice in run_cli(*command, code=code, env={"ESRBRIDGE_API_TOKEN": "a token"}).stderr

@@ -114,6 +114,7 @@ API: Final[Mapping[tuple[str, str], Right]] = MappingProxyType(
         ("POST", "/v1/trusts/{vpd}/people/file"): Right.PERSON,
         ("POST", "/v1/trusts/{vpd}/erasure/preview"): Right.PERSON,
         ("POST", "/v1/trusts/{vpd}/erasure"): Right.ERASE,
+        ("POST", "/v1/trusts/{vpd}/erasure/readmit"): Right.ERASE,
         ("GET", "/v1/trusts/{vpd}/erasure"): Right.PERSON,
         ("GET", "/v1/trusts/{vpd}/retention"): Right.PERSON,
         ("GET", "/v1/trusts/{vpd}/nights"): Right.SEE,

@@ -1,10 +1,14 @@
 """Which records bring an erased person back, and what is left of the others."""
 
-from datetime import date
+from dataclasses import replace
+from datetime import UTC, date, datetime
 
 import pytest
 
+from services.console.erasure.limit import Hold, decide_hold
+from services.ingest import erasure_record
 from shared.platform.erasure import rules
+from shared.platform.erasure.history import Entry
 
 ERASED_ON, TODAY = date(2026, 3, 1), date(2026, 6, 1)
 OLD, NEW = {"effective_start": "2020-01-01", "hire_date": "2020-01-01"}, {"effective_start": "2026-07-01"}
@@ -47,3 +51,72 @@ def test_only_a_current_or_new_engagement_brings_someone_back(kind, fields, expe
 )
 def test_screening_drops_only_the_trusts_own_erased_people(kind, fields, expected):
     assert rules.screen("991", kind, fields, {"7"}) == expected
+
+
+NAMES = {"first_name": "Zoë", "last_name": "Quillfeather"}
+BORN = NAMES | {"date_of_birth": "1971-05-17"}
+IN_ESR = BORN | {"ni_number": "QQ987123C"}
+
+
+@pytest.mark.parametrize(
+    ("known", "given", "expected"),
+    [
+        (NAMES, {"first_name": "ZOE", "last_name": "quillfeather"}, "returned"),
+        (NAMES, BORN, "returned"),
+        (NAMES, NAMES | {"first_name": "Zoey"}, "contested"),
+        (NAMES, NAMES | {"last_name": "Vantongeren"}, "contested"),
+        (BORN, BORN | {"last_name": "Vantongeren"}, "returned"),
+        (BORN, BORN | {"first_name": "Zara"}, "contested"),  # a twin
+        (BORN, BORN | {"date_of_birth": "2001-05-17"}, "contested"),  # a namesake
+        (IN_ESR, IN_ESR | {"first_name": "Zed", "last_name": "Vantongeren"}, "returned"),
+        (IN_ESR, IN_ESR | {"first_name": "Zara", "ni_number": "QQ987124C"}, "contested"),
+        (NAMES, {}, "contested"),
+    ],
+)
+@pytest.mark.parametrize("kind", ["non_staff.upsert", "person.upsert"])
+def test_only_the_same_person_comes_back_under_an_id(kind, known, given, expected):
+    tombstone = rules.Tombstone("7", ERASED_ON, 1, rules.describe_identity("7", known))
+    assert rules.judge(kind, NEW | EMPLOYEE | given, 2, tombstone, TODAY) == expected
+
+
+def test_stored_check_digits_keep_their_meaning():
+    assert rules.describe_identity("7", BORN) == "7d07 68eb -"
+
+
+def test_an_assignment_waits_for_the_persons_details():
+    tombstone, applicant = rules.Tombstone("7", ERASED_ON, 1, rules.describe_identity("7", IN_ESR)), OLD | IN_ESR
+    applicant |= {"system_person_type": "EX_EMP_APL"}
+    assert rules.judge("assignment.upsert", NEW, 2, tombstone, TODAY) == "announced"
+    assert rules.judge("person.upsert", applicant, 3, tombstone, TODAY) == "erased"
+    assert rules.judge("person.upsert", applicant, 3, replace(tombstone, is_announced=True), TODAY) == "returned"
+
+
+@pytest.mark.parametrize(("kind", "expected"), [("non_staff.upsert", "contested"), ("person.upsert", "returned")])
+def test_without_check_digits_only_an_esr_id_is_trusted(kind, expected):
+    assert rules.judge(kind, NEW | EMPLOYEE | NAMES, 2, rules.Tombstone("7", ERASED_ON, 1), TODAY) == expected
+
+
+@pytest.mark.parametrize(
+    ("due", "stored", "max_erasures", "before", "expected"),
+    [
+        (10, 100, 10, Hold(), Hold()),
+        (11, 100, 10, Hold(), Hold(11, 11)),
+        (200, 10_000, 10, Hold(), Hold()),
+        (10, 100, 10, Hold(11, 11), Hold(10, 11)),  # one was corrected
+        (0, 100, 10, Hold(11, 11), Hold()),
+        (10, 100, 11, Hold(10, 11), Hold()),
+    ],
+)
+def test_too_many_erasures_stay_held_until_none_is_due_or_the_limit_is_raised(
+    due, stored, max_erasures, before, expected
+):
+    assert decide_hold(due, stored, max_erasures, before) == expected
+
+
+def test_a_record_cut_at_any_byte_is_not_whole_and_keeps_only_true_entries():
+    entries = [Entry(digit * 32, ERASED_ON, digit == "b", datetime(2026, 3, 1, tzinfo=UTC)) for digit in "ab"]
+    content = erasure_record.render("0123", entries)
+    assert erasure_record.parse(content.replace(b"\n", b"\r\n")) == ("0123", entries, True)
+    for size in range(len(content) - 1):
+        record = erasure_record.parse(content[:size])
+        assert (record.is_whole, record.entries) == (False, entries[: len(record.entries)])

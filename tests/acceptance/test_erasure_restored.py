@@ -1,0 +1,72 @@
+"""A database that is restored, or rebuilt from the archive, does not bring erased people back."""
+
+import asyncio
+import shutil
+
+import asyncpg
+import pytest
+from sqlalchemy.engine import make_url
+
+from tests.acceptance.test_erasure import ERASE, list_causes, search
+from tests.acceptance.trust import FIRE, account
+from tests.support.personal_data import connect_to_folder, search_files
+
+
+def copy_database(trust, source="", target=""):
+    """Replace one database of the folder's server with a copy of another. The default is the bridge's."""
+
+    async def copy(url):
+        connection = await asyncpg.connect(url.set(database="template1").render_as_string(hide_password=False))
+        await connection.execute(f"DROP DATABASE IF EXISTS {target or url.database} WITH (FORCE)")
+        await connection.execute(f"CREATE DATABASE {target or url.database} TEMPLATE {source or url.database}")
+        await connection.close()
+
+    with connect_to_folder(trust.folder) as url:
+        asyncio.run(copy(make_url(url)))
+
+
+@pytest.mark.own_bridge
+def test_erasures_since_the_backup_are_applied_again_unless_the_person_is_back(trust):
+    leaver, rehire, _ = trust.employ(), trust.employ(), trust.employ()
+    trust.esr.edit_person(leaver, last_name="Quillfeather")
+    trust.esr.add(leaver, FIRE, trust.ago(200))
+    trust.run_nights()
+    copy_database(trust, target="while_employed")
+    trust.lms.complete(account(leaver), "RESUS", trust.clock.today())
+    for person in (leaver, rehire):
+        trust.esr.terminate(person, trust.clock.today())
+    trust.run_nights(2)
+    copy_database(trust, target="after_leaving")
+    for person in (leaver, rehire):
+        trust.run("people erase", person, *ERASE)
+    trust.lms.delete_account(account(leaver))
+    trust.esr.rehire(rehire)
+    trust.run_nights()
+    records = [trust.folder / trust.vpd / "erasures.txt", trust.folder / "state/archive" / trust.vpd / "erasures.txt"]
+    assert not search_files(records[0].parent, [leaver]).get("erasures.txt")
+    accounts, emails = trust.lms.accounts(), trust.lms.emails()
+
+    for backup, lost in zip(("while_employed", "after_leaving"), records, strict=True):
+        copy_database(trust, source=backup)
+        lost.unlink()
+        trust.run("once", "--json", code=None)
+
+        assert search(trust, ["Quillfeather"]) == {}
+        assert trust.run("people erase", rehire, "--json", code=1)["status"] == "active"
+        assert (trust.lms.accounts(), trust.lms.emails()) == (accounts, emails)
+        assert records[0].read_bytes() == records[1].read_bytes()
+
+    # The same entries from another installation, and this one's cut short, erase nobody but say so.
+    copy_database(trust, source="after_leaving")
+    title, *lines = records[0].read_text().splitlines(keepends=True)
+    records[0].write_text("".join([f"{title[:-9]}00000000\n", *lines]))
+    records[1].write_text(title + lines[0][:40])
+    trust.report = trust.run("once", "--json", code=1)
+
+    assert search(trust, ["Quillfeather"])
+    assert list_causes(trust) == [("erasure-record", "rejected")]
+    assert trust.run("people retention", "--json")["recorded"] == {leaver: "rejected"}
+    for record in records:
+        [rejected] = record.parent.glob("erasures-rejected-*.txt")
+        shutil.move(rejected, trust.folder.parent / rejected.name)
+    trust.run("once", "--json")
