@@ -1,6 +1,8 @@
 """Raw files leave the trust's folders when ``archive_days`` has passed, and only those that may."""
 
 import json
+import os
+from datetime import UTC, datetime
 from zipfile import ZipFile
 
 import yaml
@@ -27,12 +29,27 @@ def test_fetched_and_written_files_are_purged_and_those_of_others_by_a_setting(t
         (folder / "bridge.yaml").write_text(yaml.safe_dump({"trusts": [trust | settings]}))
         report = json.loads(run_cli("once", folder, "--now", now, "--json", code=None).stdout)
         assert all(file["adds_up"] for file in report["trusts"][VPD]["files"])
-        return {path.parent.name for path in (folder / VPD).glob("*-*/*") if path.suffix != ".json"}
+        return {path.parent.name for path in (folder / VPD).glob("*-*/*") if path.is_file() and path.suffix != ".json"}
 
     everywhere = {"from-esr", "from-trust", "to-esr", "to-lms"}
+    upload, log, other = (
+        "completion-upload/ready/esrbridge-evidence-999-20260302-060000-000001.csv",
+        "hr-import/reports/log.csv",
+        "hr-import/ready/notes.txt",
+    )
+    for path in (folder / VPD / name for name in ("hr-import/ready/user.csv", upload, log, other)):
+        path.parent.mkdir(parents=True, exist_ok=True)
+        path.write_text("a name")
+        if "2026" not in path.name:
+            os.utime(path, (0, datetime(2026, 3, 2, tzinfo=UTC).timestamp()))
+
+    def list_drop_folders():
+        return {path.name for path in (folder / VPD).glob("*/re*/*")}
+
     assert run_night("2026-03-02T06:00") == everywhere
     with keep_database_running(folder):
         assert run_night("2026-03-31T06:00") == everywhere
+        assert len(list_drop_folders()) == 4
         run_cli("export", VPD, tmp_path / "all.zip", "--folder", folder, "--why", "a test")
         with ZipFile(tmp_path / "all.zip") as bundle:
             assert volunteers.read_bytes() in map(bundle.read, bundle.namelist())
@@ -43,10 +60,12 @@ def test_fetched_and_written_files_are_purged_and_those_of_others_by_a_setting(t
         assert run_night("2026-06-01T06:00") - {"to-lms"} == {"from-trust", "to-esr"}
         assert list(undelivered.parent.iterdir()) == [undelivered]
         assert list((folder / VPD / "to-lms").glob("*_202603*")) == []
+        assert list_drop_folders() == {".user.csv.purged", "log.csv", "notes.txt"}
 
         # Of the same size as the purged file, but with other bytes.
         newer = volunteers.with_name("newer.csv")
         newer.write_text(volunteers.read_text().replace("V1", "V2"))
         run_night("2026-06-02T06:00", retention={"purge_delivered_files": True})
         assert list(volunteers.parent.iterdir()) == [newer]
+        assert "log.csv" not in list_drop_folders()
         assert list((folder / VPD / "from-esr").iterdir()) == []

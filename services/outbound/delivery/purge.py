@@ -3,7 +3,7 @@
 import asyncio
 import hashlib
 import re
-from collections.abc import Set
+from collections.abc import Sequence, Set
 from contextlib import suppress
 from datetime import date, datetime, timedelta
 from pathlib import Path
@@ -13,15 +13,16 @@ from services.outbound.delivery import store
 from shared.common.clock import LONDON
 from shared.config import TrustConfig
 from shared.db.unit_of_work import UnitOfWorkFactory
+from shared.lms.drop_files import IMPORT_FILES, IMPORT_LOGS, OTHER_OWN_FILES, PURGED_SUFFIX
 from shared.platform.file_purge import delete_files, list_files
 
-_DAY_IN_NAME: Final = re.compile(r"_(\d{8})_\d+\.\w+$")
+_DAY_IN_NAME: Final = re.compile(r"[_-](\d{8})(?:_|-\d{6}-)\d+\.\w+$")
 
 
 async def purge_outgoing(work: UnitOfWorkFactory, files: Path, trust: TrustConfig) -> int:
-    """Delete old files from ``to-esr`` and ``to-lms``, and return their number. Raises StorageUnavailableError.
+    """Delete old files from ``to-esr``, ``to-lms`` and Totara's drop folders, and return their number.
 
-    A file that the bridge still has to deliver stays.
+    A file that the bridge still has to deliver stays. Raises StorageUnavailableError.
     """
     before, deleted = work.clock.today() - timedelta(days=trust.archive_days), 0
     for name, connection in (("esr", trust.esr), ("lms", trust.lms.connection)):
@@ -31,7 +32,19 @@ async def purge_outgoing(work: UnitOfWorkFactory, files: Path, trust: TrustConfi
             async with work.reading() as database:
                 delivered = await store.list_delivered(database, trust.vpd, [path.name for path in paths])
         deleted += await asyncio.to_thread(_delete_old_files, paths, before, delivered)
-    return deleted
+    patterns = IMPORT_FILES + OTHER_OWN_FILES + (IMPORT_LOGS if trust.retention.purge_delivered_files else ())
+    return deleted + await asyncio.to_thread(_purge_drop_folders, files / trust.vpd, patterns, before)
+
+
+def _purge_drop_folders(folder: Path, patterns: Sequence[str], before: date) -> int:
+    def is_expired(path: Path) -> bool:
+        if not path.is_file() or _read_day(path) >= before:
+            return False
+        if path.relative_to(folder).as_posix() in IMPORT_FILES:
+            path.with_name(f".{path.name}{PURGED_SUFFIX}").touch()
+        return True
+
+    return delete_files([path for pattern in patterns for path in folder.glob(pattern)], is_expired)
 
 
 def _delete_old_files(paths: list[Path], before: date, delivered: Set[tuple[str, str]] | None) -> int:

@@ -23,6 +23,7 @@ from shared.errors import (
     TransientError,
 )
 from shared.formats.parsing.names import is_ignored_name
+from shared.lms.drop_files import PURGED_SUFFIX
 from shared.network.transport.port import Remote, Session
 from shared.network.transport.remote import LazyRemote
 
@@ -57,6 +58,10 @@ class DropFolder(Protocol):
         """Return the names of the pending files that match ``pattern``."""
         ...
 
+    def list_purged(self) -> list[Path]:
+        """Return the markers of files that were purged instead of imported. The caller deletes them."""
+        ...
+
 
 class LocalDropFolder:
     """A drop folder on the local machine: ``ready`` holds import files and ``reports`` holds the log report."""
@@ -88,6 +93,10 @@ class LocalDropFolder:
     async def list_pending(self, pattern: str) -> frozenset[str]:
         """List the matching files."""
         return await asyncio.to_thread(self._list_pending, pattern)
+
+    def list_purged(self) -> list[Path]:
+        """List the markers."""
+        return sorted(self._ready.glob(f".*{PURGED_SUFFIX}"))
 
     def _deliver(self, name: str, content: bytes) -> None:
         self._stage(name, content)
@@ -195,6 +204,10 @@ class RemoteDropFolder:
         async with self._session() as session:
             matches = await session.entries(self._ready, lambda name: fnmatch(name, pattern))
             return frozenset(entry.name for entry in matches)
+
+    def list_purged(self) -> list[Path]:
+        """Return nothing: the bridge does not purge another server's folders."""
+        return []
 
     async def _put(self, session: Session, name: str, content: bytes) -> None:
         part = _staging_name(name)

@@ -136,6 +136,9 @@ class ImportUploader:
         await self._state.flush()
 
     async def _read_log(self) -> None:
+        for marker in self._drop_folder.list_purged():
+            await self._reject_last_file(marker.name.split(".")[1])
+            marker.unlink(missing_ok=True)
         if not self._settings.log:
             return
         content = await self._drop_folder.read_report(self._settings.log)
@@ -145,6 +148,17 @@ class ImportUploader:
             self._process_run(run)
             self._state.last_log_id = run.lines[-1].id
         await self._state.flush()
+
+    async def _reject_last_file(self, element: str) -> None:
+        """Report a purged file's rows as refused, because a missing file otherwise counts as imported."""
+        if pending := self._state.pending_files(element):
+            refusal = OperationResult("rejected", log.NOT_IMPORTED)
+            self._state.set_pending_files(element, pending[:-1])
+            self._state.heard = [
+                *self._state.heard,
+                *(self._record_result(element, row.key, refusal) for row in pending[-1]),
+            ]
+            await self._state.flush()
 
     def _process_run(self, run: log.ImportRun) -> None:
         if run.is_idle:

@@ -41,6 +41,14 @@ async def test_pending_file_is_never_overwritten(import_site: ImportSite, driver
     assert await driver.suspend(["999-1"]) == [ACCEPTED]
 
 
+async def test_rows_of_a_purged_file_are_refused(import_site: ImportSite, driver: HrImport) -> None:
+    await driver.ensure_account([ZOE])
+    (import_site.ready / "user.csv").rename(import_site.ready / ".user.csv.purged")
+    await driver.ensure_account([TOM])
+    import_site.run()
+    assert await results_by_key(driver) == {"999-1": rejected("not-imported"), "999-2": APPLIED}
+
+
 async def test_file_that_appears_between_check_and_write_is_not_overwritten(import_site: ImportSite) -> None:
     import_site.ready.joinpath("user.csv").write_text("somebody's")
     with pytest.raises(LmsBusyError):
