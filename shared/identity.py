@@ -22,6 +22,7 @@ NAME_FORM: Final = "form_of_first_name"
 """Agrees in place of ``first_name`` for a short form, an initial, a middle name or swapped names."""
 FIRST_NAMES: Final = frozenset({"first_name", NAME_FORM})
 LAST_NAMES: Final = frozenset({"last_name", "previous_last_name"})
+HOW_TO_CONFIRM: Final = "confirm that: add --confirm to the command, or tick the box in the console"
 
 _WHOLE_NUMBER: Final = re.compile(r"0*(\w+?)(?:-\d{1,2}|\.0)?")
 """An employee number, perhaps with an assignment suffix, or as a spreadsheet has saved it."""
@@ -158,6 +159,15 @@ def list_contradictions(evidence: Evidence) -> set[str]:
     return contradictions
 
 
+def list_to_confirm(evidence: Evidence, *, is_shown: bool = False) -> set[str]:
+    """Return the contradictions that an operator has to confirm before linking.
+
+    Someone who answers a question that has shown the evidence is trusted about a slip or a changed last name.
+    """
+    contradictions = list_contradictions(evidence) - {"last_login"}
+    return contradictions.intersection(evidence.differs) - {"last_name"} if is_shown else contradictions
+
+
 def describe_contradictions(details: Collection[str]) -> str:
     """Return the start of a refusal. It names the details, never their values."""
     labels = ", ".join(_LABELS.get(name, name.replace("_", " ")) for name in sorted(details))
@@ -220,9 +230,8 @@ def _compare_first_names(ours: Details, theirs: Details) -> str:
         return "agrees"
     if name == their_name:
         rest, their_rest = (item.first_name[1:] + item.middle_names for item in (ours, theirs))
-        if not _are_compatible(rest, their_rest):
-            return "similar"  # Anna Maria and Anna Sofia
-        return "agrees" if rest and their_rest else NAME_FORM
+        if_compatible = "agrees" if rest and their_rest else NAME_FORM
+        return if_compatible if _are_compatible(rest, their_rest) else "similar"  # Anna Maria and Anna Sofia
     given_names, their_given_names = ours.given_names, theirs.given_names
     if name in their_given_names or any(is_short_form(word, their_name) for word in given_names):
         # A child's middle name is often a parent's first name, so these count for less than the same first name.

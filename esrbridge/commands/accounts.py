@@ -2,11 +2,12 @@
 
 from datetime import datetime
 from pathlib import Path
-from typing import Annotated
+from typing import Annotated, Any
 
 import typer
 
 from esrbridge.commands.options import (
+    Confirm,
     Now,
     Trust,
     Why,
@@ -89,7 +90,7 @@ def decide(
 ) -> None:
     """Decide matches from a spreadsheet. If any row has a problem, nothing is decided.
 
-    A decision is link, new or empty.
+    A decision is link, new or empty. A link between details that suggest two people needs yes in the column Confirm.
     """
     from shared.contracts import accounts as contract
     from shared.contracts.match_sheet import read_decisions
@@ -122,19 +123,19 @@ def link(
     lms_id: Annotated[str, typer.Argument(help="The account's LMS ID, as shown by 'matches' or 'unmatched'.")],
     why: Why,
     trust: Trust = "",
+    confirm: Confirm = False,
     now: Now = None,
 ) -> None:
     """Link any existing account to this person, in place of the one they have, if any.
 
     What the bridge wrote to their previous account is reversed first. The next sync checks the ID and makes the link.
-    `note` warns if the account was not among the suggestions.
+    `note` warns if the account was not among the suggestions. Details that suggest two people need `--confirm`.
     """
     from shared.contracts import accounts as contract
 
     destination = create_target(target, trust, now)
-    run_and_print(
-        destination.act(contract.DECIDE_MATCH.at(person), who=destination.who, why=why, decision="link", lms_id=lms_id)
-    )
+    fields: dict[str, Any] = {"decision": "link", "lms_id": lms_id} | ({"confirmed": True} if confirm else {})
+    run_and_print(destination.act(contract.DECIDE_MATCH.at(person), who=destination.who, why=why, **fields))
 
 
 @app.command()

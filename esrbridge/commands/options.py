@@ -40,6 +40,7 @@ Until = Annotated[
 ]
 JsonOption = Annotated[bool, typer.Option("--json", help="Print JSON instead of text.")]
 Trust = Annotated[str, typer.Option("--trust", help="The trust's VPD. Required if there are several trusts.")]
+Confirm = Annotated[bool, typer.Option("--confirm", help="Link in spite of the contradictions that were shown.")]
 Why = Annotated[str, typer.Option("--why", help="Reason to record in the audit trail with your name.")]
 
 

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Annotated, Any, Literal
 import typer
 
 from esrbridge.commands import erasure
-from esrbridge.commands.options import Now, Trust, Why, create_target, exit_on_error, run_and_print, run_async
+from esrbridge.commands.options import Confirm, Now, Trust, Why, create_target, exit_on_error, run_and_print, run_async
 from shared.common.atomic_files import create_private_file
 from shared.errors import ConfigurationError
 
@@ -21,6 +21,7 @@ app = typer.Typer(
 restriction = typer.Typer(no_args_is_help=True, help="Show and change which people in ESR are in scope for a trust.")
 app.add_typer(restriction, name="restriction")
 app.command()(erasure.erase)
+app.command()(erasure.readmit)
 app.command()(erasure.retention)
 
 Target = Annotated[str, typer.Argument(help="A one-shot folder, or the URL of the people service.")]
@@ -155,10 +156,14 @@ def same(
     why: Why,
     trust: Trust = "",
     other_trust: OtherTrust = "",
+    confirm: Confirm = False,
     now: Now = None,
 ) -> None:
-    """Confirm that 2 records are the same person. They get one account and one training history."""
-    _decide(create_target(target, trust, now), one, other, other_trust, "same", why)
+    """Confirm that 2 records are the same person. They get one account and one training history.
+
+    Details that suggest two people need `--confirm`.
+    """
+    _decide(create_target(target, trust, now), one, other, other_trust, "same", why, confirm=confirm)
 
 
 @app.command()
@@ -189,11 +194,21 @@ def undo(
     _decide(create_target(target, trust, now), one, other, other_trust, "undo", why)
 
 
-def _decide(destination: "CommandTarget", one: str, other: str, other_trust: str, decision: str, why: str) -> None:
+def _decide(
+    destination: "CommandTarget",
+    one: str,
+    other: str,
+    other_trust: str,
+    decision: str,
+    why: str,
+    *,
+    confirm: bool = False,
+) -> None:
     from shared.contracts import people as contract
 
     # An earlier release of the service rejects a field that it does not know.
     fields: dict[str, Any] = {"decision": decision} | ({"other_trust": other_trust} if other_trust else {})
+    fields |= {"confirmed": True} if confirm else {}
     run_and_print(destination.act(contract.DECIDE_DUPLICATE.at(one, other), who=destination.who, why=why, **fields))
 
 

@@ -381,6 +381,7 @@ POLICIES: Final = Table(
     METADATA,
     Column("vpd", Text, primary_key=True),
     Column("fingerprint", Text, nullable=False, comment="of the settings accounts were last derived by"),
+    Column("link_rules", Integer, nullable=False, server_default="0", comment="version that its links were checked by"),
 )
 
 SITES: Final = Table(

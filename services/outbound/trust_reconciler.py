@@ -257,7 +257,7 @@ class TrustReconciler:
     async def _check_site(self, session: LmsSession, state: LmsConnectionState) -> None:
         """Have every driver check that the site would store what it is sent. Raises LmsMisconfiguredError."""
         if not session.policy_applied:
-            await policy_change.apply_changes(self._work.engine, self.trust)
+            await policy_change.apply_changes(self._work.engine, self.trust, self._work.clock.now())
             session.policy_applied = True
         if session.checked:
             return

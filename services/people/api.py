@@ -124,9 +124,11 @@ def _add_duplicates(router: APIRouter, reader: TrustReader, commands: PeopleComm
         """
         if body.other_trust not in ("", vpd):
             return await commands.decide_shared_site(
-                (vpd, one), (body.other_trust, other), body.decision, body.who, body.why
+                (vpd, one), (body.other_trust, other), body.decision, body.who, body.why, is_confirmed=body.confirmed
             )
-        return await commands.decide_duplicate(vpd, one, other, body.decision, body.who, body.why)
+        return await commands.decide_duplicate(
+            vpd, one, other, body.decision, body.who, body.why, is_confirmed=body.confirmed
+        )
 
 
 def _add_links(router: APIRouter, reader: TrustReader) -> None:

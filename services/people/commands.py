@@ -5,8 +5,10 @@ from typing import Any, Final, Literal
 from services.people import restriction_store, store
 from services.people.deriver import PersonDeriver
 from services.people.duplicates import pairs
+from services.people.duplicates.rules import find_contradictions
 from services.people.links import within_trust
 from services.people.links.decisions import apply_decision
+from services.people.links.locking import LockedRecords
 from services.people.links.model import CrossPair, make_shared_site_key
 from services.people.links.store import save_pairs
 from services.people.store import PersonKey
@@ -15,6 +17,7 @@ from shared.db.facts import FactStore
 from shared.db.unit_of_work import UnitOfWork, UnitOfWorkFactory
 from shared.errors import DecisionError
 from shared.events.terms import NO_CAUSE
+from shared.identity import HOW_TO_CONFIRM, describe_contradictions
 
 PairVerdict = Literal["same", "different", "undo"]
 
@@ -33,7 +36,15 @@ class PeopleCommands:
         self._facts = facts
 
     async def decide_duplicate(
-        self, vpd: str, person_id: str, other_id: str, decision: PairVerdict, who: str, why: str
+        self,
+        vpd: str,
+        person_id: str,
+        other_id: str,
+        decision: PairVerdict,
+        who: str,
+        why: str,
+        *,
+        is_confirmed: bool = False,
     ) -> dict[str, Any]:
         """Decide that two records are the same person or are not, or undo that. Raises DecisionError.
 
@@ -47,12 +58,14 @@ class PeopleCommands:
             rules = await self._deriver.lock_rules(uow, [vpd])
             both = {(vpd, person_id): NO_CAUSE, (vpd, other_id): NO_CAUSE}
             await self._require_known(uow, both)
-            await self._deriver.lock_people(uow, rules, both)
+            locked = await self._deriver.lock_people(uow, rules, both)
             before = await pairs.load_duplicate_groups(uow.connection, both)
             state = await pairs.save_decision(uow.connection, key, _STATES[decision], who, why, at)
             if decision == "undo" and state not in ("same", "different"):
                 raise DecisionError("there is no decision to undo for these 2 records")
-            details = {"before": state or "", "decision": decision}
+            details: dict[str, Any] = {"before": state or "", "decision": decision}
+            if decision == "same" and state != "same":
+                details |= _check_contradictions(locked, *both, is_confirmed=is_confirmed)
             await restriction_store.record_action(
                 uow.connection, vpd, decision, f"{key[1]} {key[2]}", who, why, at, details
             )
@@ -61,7 +74,7 @@ class PeopleCommands:
         return {"person_id": key[1], "other_person_id": key[2], "state": _STATES[decision]}
 
     async def decide_shared_site(
-        self, own: PersonKey, other: PersonKey, decision: PairVerdict, who: str, why: str
+        self, own: PersonKey, other: PersonKey, decision: PairVerdict, who: str, why: str, *, is_confirmed: bool = False
     ) -> dict[str, Any]:
         """Decide about an own record and one of a trust that shares the site. Raises DecisionError."""
         _require_reason(who, why)
@@ -83,7 +96,9 @@ class PeopleCommands:
             await save_pairs(
                 uow.connection, apply_decision(key, verdict, locked.cross_pairs, groups, locked.identities)
             )
-            details = {"decision": decision, "other_trust": other[0], "other_person_id": other[1]}
+            details: dict[str, Any] = {"decision": decision, "other_trust": other[0], "other_person_id": other[1]}
+            if decision == "same":  # only now, or the refusal would describe any record of the other trust
+                details |= _check_contradictions(locked, own, other, is_confirmed=is_confirmed)
             await restriction_store.record_action(uow.connection, own[0], decision, own[1], who, why, at, details)
             await self._deriver.update_people(uow, rules, dict.fromkeys(locked.stored, NO_CAUSE))
         return {"person_id": own[1], "other_person_id": other[1], "other_trust": other[0], "state": state}
@@ -148,6 +163,14 @@ class PeopleCommands:
             if len(states) < PEOPLE_PER_PAGE:
                 return effect
             after = max(person_id for _, person_id in states)
+
+
+def _check_contradictions(locked: LockedRecords, *keys: PersonKey, is_confirmed: bool) -> dict[str, list[str]]:
+    """Return what was confirmed, for the audit trail. Raises DecisionError if a contradiction is not confirmed."""
+    contradictions = find_contradictions(*((locked.stored[key].person, locked.identities[key]) for key in keys))
+    if contradictions and not is_confirmed:
+        raise DecisionError(f"{describe_contradictions(contradictions)}. If they are one person, {HOW_TO_CONFIRM}")
+    return {"confirmed": sorted(contradictions)} if contradictions else {}
 
 
 def _require_reason(who: str, why: str) -> None:

@@ -9,6 +9,7 @@ from shared.contracts.base import (
     MAX_BIGINT,
     TRUST,
     Attributed,
+    Confirmed,
     Identifier,
     Limit,
     NoParameters,
@@ -32,7 +33,7 @@ MATCH_REASONS: Final = {
         "Other details match, but the NI number does not. This could be a typing error or 2 different people."
     ),
     "ni-number-missing": "The LMS has no NI number. The other details suggest this may be the same person.",
-    "name-differs": "An identifier or the date of birth matches, but a name does not.",
+    "name-differs": "An identifier or the date of birth matches, but a name does not. It may belong to a relative.",
     "several-candidates": "More than one account may belong to this person.",
     "several-claimants": "The account may belong to more than one person.",
     "details-differ": "The account may belong to this person, but some details contradict that.",
@@ -48,6 +49,10 @@ MATCH_REASONS: Final = {
     "username-taken": f"A new account could not be created because the username is already in use. {_NOT_SHOWN}",
     "email-taken": f"A new account could not be created because the e-mail address is already in use. {_NOT_SHOWN}",
     "second-account": "This may be a second account of the same person. If you link it, the first is suspended.",
+    "doubtful-link": (
+        "An earlier release linked this account, and it may be a relative's. It stays linked until you decide. Link "
+        "it again to keep it."
+    ),
     "undone": "A previous link was undone.",
 }
 
@@ -57,6 +62,7 @@ class MatchDecision(StrictReason):
 
     decision: Literal["link", "new", "undo"]
     lms_id: Identifier = ""
+    confirmed: Confirmed = False
 
 
 class PersonDecision(RequestModel):
@@ -67,6 +73,7 @@ class PersonDecision(RequestModel):
     person_id: Identifier
     decision: Literal["link", "new"]
     lms_id: Identifier = ""
+    confirmed: Confirmed = False
 
 
 class MatchDecisions(StrictReason):

@@ -1,6 +1,7 @@
 """Base classes and field types that all contracts use."""
 
 from datetime import datetime
+from operator import not_
 from typing import Annotated, Any, Final
 
 from pydantic import BaseModel, ConfigDict, Field, PlainSerializer, WithJsonSchema
@@ -33,6 +34,12 @@ Timestamp = Annotated[
 DayOrEmpty = Annotated[str, Field(description="An ISO date, or empty.")]
 
 Counts = dict[str, int]
+
+
+Confirmed = Annotated[
+    bool, Field(description="Link although details suggest two people. A refusal names them.", exclude_if=not_)
+]
+"""Sent only if true, because an earlier release of a service rejects a field that it does not know."""
 
 
 class RequestModel(BaseModel):

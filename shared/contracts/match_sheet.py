@@ -1,7 +1,7 @@
 """The spreadsheet of open account matches, which comes back with decisions. The console and commands share it."""
 
 import io
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from datetime import date
 from typing import Final, Literal
 from unicodedata import normalize
@@ -17,6 +17,7 @@ from shared.formats.spreadsheets import Sheet
 PERSON: Final = "Person ID"
 ACCOUNT: Final = "LMS ID"
 DECISION: Final = "Decision"
+CONFIRM: Final = "Confirm"
 
 _PERSON_COLUMNS: Final = {
     "ESR first name": "first_name",
@@ -32,8 +33,17 @@ _ACCOUNT_COLUMNS: Final = {
     "LMS user name": "username",
 }
 _EVIDENCE_HEADINGS: Final = ("Agrees", "Similar", "Differs", "Last login", "Learning records", "Suspended")
-_HEADINGS: Final = (PERSON, ACCOUNT, DECISION, *_EVIDENCE_HEADINGS, *_PERSON_COLUMNS, *_ACCOUNT_COLUMNS, "Reason")
-_REQUIRED: Final = Headings((Heading(PERSON), Heading(ACCOUNT), Heading(DECISION)))
+_HEADINGS: Final = (
+    PERSON,
+    ACCOUNT,
+    DECISION,
+    *_EVIDENCE_HEADINGS,
+    *_PERSON_COLUMNS,
+    *_ACCOUNT_COLUMNS,
+    "Reason",
+    CONFIRM,
+)
+_REQUIRED: Final = Headings((Heading(PERSON), Heading(ACCOUNT), Heading(DECISION), Heading(CONFIRM, needed=False)))
 _VERDICTS: Final[dict[str, Literal["link", "new"]]] = {"link": "link", "new": "new"}
 _MAX_ERRORS_SHOWN: Final = 20
 _MAX_ID_CHARACTERS: Final = 100
@@ -42,7 +52,7 @@ _MAX_ID_CHARACTERS: Final = 100
 def build_sheet(matches: Sequence[OpenMatch]) -> Sheet:
     """Return a row for each candidate account, and one for a person without any."""
     rows = [_build_row(match, account) for match in matches for account in match.candidates or (None,)]
-    return Sheet("Matches", _HEADINGS, rows, {DECISION: list(_VERDICTS)})
+    return Sheet("Matches", _HEADINGS, rows, {DECISION: list(_VERDICTS), CONFIRM: ["yes"]})
 
 
 def read_decisions(content: bytes) -> list[PersonDecision]:
@@ -51,11 +61,11 @@ def read_decisions(content: bytes) -> list[PersonDecision]:
     errors = []
     try:
         table = open_table(io.BytesIO(content), _REQUIRED, CsvFormat())
-        for row in table.rows():
+        for row in table.scan():
             try:
                 if len(row.cells) != table.width:
                     raise DecisionError(f"it has {len(row.cells)} cells, but there are {table.width} headings")  # noqa: TRY301
-                decision = _parse_row(*(row.cells[table.columns[name]] for name in (PERSON, ACCOUNT, DECISION)))
+                decision = _parse_row({name: row.cells[index] for name, index in table.columns.items()})
             except DecisionError as error:
                 errors.append(f"row {row.line}: {error.sentence}")
                 continue
@@ -71,6 +81,18 @@ def read_decisions(content: bytes) -> list[PersonDecision]:
         more = f"; and {len(errors) - _MAX_ERRORS_SHOWN} more" if len(errors) > _MAX_ERRORS_SHOWN else ""
         raise DecisionError(f"nothing was decided: {'; '.join(errors[:_MAX_ERRORS_SHOWN])}{more}")
     return [decision for _, decision in decisions.values()]
+
+
+def parse_confirmation(cell: str) -> bool:
+    """Return whether a row's contradictions are confirmed. Raises DecisionError."""
+    word = _normalise_word(cell)
+    if word not in ("yes", "y", "no", "n", ""):
+        raise DecisionError(f"'{CONFIRM}' must be 'yes' or empty")
+    return word.startswith("y")
+
+
+def _normalise_word(cell: str) -> str:
+    return normalize("NFKC", cell).strip().rstrip(".").casefold()
 
 
 def _build_row(match: OpenMatch, account: CandidateAccount | None) -> list[object]:
@@ -93,19 +115,21 @@ def _build_row(match: OpenMatch, account: CandidateAccount | None) -> list[objec
         *(match.person.get(name) for name in _PERSON_COLUMNS.values()),
         *(account.account.get(name) if account else None for name in _ACCOUNT_COLUMNS.values()),
         MATCH_REASONS.get(match.reason, match.reason),
+        None,
     ]
 
 
-def _parse_row(person_id: str, lms_id: str, decision: str) -> PersonDecision | None:
-    if not decision.strip():
+def _parse_row(cells: Mapping[str, str]) -> PersonDecision | None:
+    if not cells[DECISION].strip():
         return None
-    verdict = _VERDICTS.get(normalize("NFKC", decision).strip().rstrip(".").casefold())
+    verdict = _VERDICTS.get(_normalise_word(cells[DECISION]))
     if verdict is None:
         raise DecisionError(f"'{DECISION}' must be 'link', 'new' or empty")
     return PersonDecision(
-        person_id=_parse_id(person_id, PERSON),
+        person_id=_parse_id(cells[PERSON], PERSON),
         decision=verdict,
-        lms_id=_parse_id(lms_id, ACCOUNT) if verdict == "link" else "",
+        lms_id=_parse_id(cells[ACCOUNT], ACCOUNT) if verdict == "link" else "",
+        confirmed=parse_confirmation(cells.get(CONFIRM, "")) and verdict == "link",
     )
 
 

@@ -5,6 +5,7 @@ import re
 from typing import Final
 from unicodedata import normalize
 
+from shared.contracts.match_sheet import CONFIRM, parse_confirmation
 from shared.contracts.mergers import MAX_PAIRS, NumberPair, build_refusal
 from shared.errors import DecisionError
 from shared.formats.parsing.cell_errors import restore_whole_number
@@ -17,6 +18,7 @@ _KINDS: Final = {
     "employee number": ("employee number", "employee no", "staff number", "number"),
     "person ID": ("person ID",),
 }
+_OPTIONAL: Final = (Heading("Old VPD", needed=False), Heading(CONFIRM, needed=False))
 _NUMBER: Final = re.compile(r"[A-Za-z0-9][A-Za-z0-9._-]{0,59}")
 _GROUPED: Final = re.compile(r"[0-9]{1,3}([,. ][0-9]{3}){2,}")
 _ROUNDED: Final = re.compile(r"[0-9][0-9.,]*E\+?[0-9]+", re.IGNORECASE)
@@ -27,17 +29,19 @@ def read_pairs(content: bytes) -> list[NumberPair]:
     pairs, problems = [], []
     try:
         table = _open(content)
-        for row in table.rows():
+        for row in table.scan():
             try:
                 if len(row.cells) != table.width:
                     raise DecisionError(f"it has {len(row.cells)} cells, but there are {table.width} headings")  # noqa: TRY301
-                numbers = {name: _parse_number(row.cells[index], name) for name, index in table.columns.items()}
+                cells = {name: row.cells[index] for name, index in table.columns.items()}
+                is_confirmed = parse_confirmation(cells.pop(CONFIRM, ""))
+                numbers = {name: _parse_number(cell, name) for name, cell in cells.items()}
             except DecisionError as error:
                 problems.append(f"row {row.line}: {error.sentence}")
                 continue
             fields = {name.lower().replace(" ", "_"): number for name, number in numbers.items() if number}
             if fields:
-                pairs.append(NumberPair.model_validate(fields | {"row": row.line}))
+                pairs.append(NumberPair.model_validate(fields | {"row": row.line, "confirmed": is_confirmed}))
     except UnreadableFileError as error:
         problems.append(error.sentence)
     if not problems and not 0 < len(pairs) <= MAX_PAIRS:
@@ -58,7 +62,7 @@ def _open(content: bytes) -> Table:
             for name in (f"{side_name} {kind_name}",)
         ]
         try:
-            return open_table(io.BytesIO(content), Headings((*headings, Heading("Old VPD", needed=False))), CsvFormat())
+            return open_table(io.BytesIO(content), Headings((*headings, *_OPTIONAL)), CsvFormat())
         except UnreadableFileError as error:
             errors.append(error)
     raise errors[0]

@@ -6,7 +6,7 @@ from typing import Final
 
 from pydantic import ConfigDict, Field
 
-from shared.contracts.base import TRUST, Identifier, NoParameters, RequestModel, ResponseModel, StrictReason
+from shared.contracts.base import TRUST, Confirmed, Identifier, NoParameters, RequestModel, ResponseModel, StrictReason
 from shared.contracts.choices import MAX_ROWS
 from shared.contracts.operation import Audit, Operation
 from shared.errors import DecisionError
@@ -28,6 +28,7 @@ class NumberPair(RequestModel):
     old_person_id: Identifier = ""
     new_employee_number: Identifier = ""
     new_person_id: Identifier = ""
+    confirmed: Confirmed = False
     row: int = Field(default=0, ge=0, le=10**9, description="The number to use in errors. Default: its position.")
 
 

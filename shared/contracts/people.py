@@ -9,6 +9,7 @@ from shared.contracts.base import (
     STORABLE,
     TRUST,
     Attributed,
+    Confirmed,
     Counts,
     DayOrEmpty,
     Limit,
@@ -83,6 +84,7 @@ class PairDecision(Reason):
 
     decision: Literal["same", "different", "undo"]
     other_trust: OtherTrust = ""
+    confirmed: Confirmed = False
 
 
 class DuePerson(ResponseModel):

@@ -2,7 +2,7 @@
 
 from collections.abc import Callable, Mapping
 from dataclasses import replace
-from typing import Final, ParamSpec, TypeVar
+from typing import Any, Final, ParamSpec, TypeVar
 
 from services.console import store
 from services.console.audit_store import AuditStore
@@ -94,6 +94,11 @@ async def load_person_hasher(context: PageRequest) -> Callable[[str], str]:
     async with context.site.work.engine.begin() as connection:
         key = await store.get_or_create_staff_key(connection, context.vpd)
     return lambda person_id: hash_staff_number(key, context.vpd, person_id)
+
+
+def read_confirmation(context: PageRequest, subject: str) -> dict[str, Any]:
+    """Return the request field that confirms a link, if the box was ticked for this choice and not an earlier one."""
+    return {"confirmed": True} if form_field(context, "confirm") == subject else {}
 
 
 def form_reason(context: PageRequest) -> str:

@@ -47,13 +47,15 @@ def _add_accounts(router: APIRouter, work: UnitOfWorkFactory, reader: TrustReade
         """Link an account, create a new one or undo a link. Returns 409 if the match's state does not allow it."""
         await refuse_neighbours_accounts(work, config, vpd, [MatchDecision(person_id, body.decision, body.lms_id)])
         return await AccountCommands(work, body.who, policies).decide_match(
-            vpd, person_id, body.decision, body.why, body.lms_id
+            vpd, person_id, body.decision, body.why, body.lms_id, is_confirmed=body.confirmed
         )
 
     @handle(router, contract.DECIDE_MATCHES, refusal_code=False)
     async def decide_matches(vpd: Vpd, body: contract.MatchDecisions) -> list[Json]:
         """Decide several matches. Returns 409, and stores nothing, if any decision is not possible."""
-        decisions = [MatchDecision(item.person_id, item.decision, item.lms_id) for item in body.decisions]
+        decisions = [
+            MatchDecision(item.person_id, item.decision, item.lms_id, item.confirmed) for item in body.decisions
+        ]
         await refuse_neighbours_accounts(work, config, vpd, decisions)
         return await AccountCommands(work, body.who, policies).decide_matches(vpd, decisions, body.why)
 

@@ -28,12 +28,11 @@ class AccountCommands:
         self._who = who
 
     async def decide_match(
-        self, vpd: str, person_id: str, verdict: MatchVerdict, why: str, lms_id: str = ""
+        self, vpd: str, person_id: str, verdict: MatchVerdict, why: str, lms_id: str = "", *, is_confirmed: bool = False
     ) -> dict[str, Any]:
         """Decide which account belongs to a person. Raises DecisionError if the decision is not possible."""
-        (result,) = await decide_matches(
-            self._work, vpd, [MatchDecision(person_id, verdict, lms_id)], self._who, why, policies=self._policies
-        )
+        decision = MatchDecision(person_id, verdict, lms_id, is_confirmed)
+        (result,) = await decide_matches(self._work, vpd, [decision], self._who, why, policies=self._policies)
         return result
 
     async def decide_matches(self, vpd: str, decisions: Sequence[MatchDecision], why: str) -> list[dict[str, Any]]:

@@ -7,8 +7,7 @@ import structlog
 
 from services.outbound.accounts import match_queue, match_store
 from services.outbound.accounts.driver_calls import get_link_driver, reattach
-from services.outbound.accounts.match_evidence import FormerPeople
-from services.outbound.accounts.match_store import MatchAttempt, StoredMatch
+from services.outbound.accounts.match_store import DOUBTFUL_LINK, MatchAttempt, StoredMatch
 from services.outbound.accounts.match_survey import NamesLookup as NamesLookup  # noqa: PLC0414
 from services.outbound.accounts.match_survey import SiteSurvey, build_criteria, get_link_settings
 from services.outbound.accounts.matching import (
@@ -29,7 +28,8 @@ from shared.config import TrustConfig
 from shared.db.unit_of_work import UnitOfWork, UnitOfWorkFactory
 from shared.errors import LmsUnavailableError
 from shared.events.terms import NO_CAUSE
-from shared.lms.linking_port import AccountLink
+from shared.identity import Evidence, list_to_confirm
+from shared.lms.linking_port import AccountLink, SupportsLinks
 from shared.lms.writer_port import Account, Accounts, AccountSearchCriteria, Candidate, OperationResult
 
 NOT_FOUND_CODES = frozenset({"unknown-account"})
@@ -94,7 +94,7 @@ class AccountLinker:
         async with self._work.engine.begin() as connection:
             links = {link.person_id: link for link in await match_store.list_unwritten_links(connection, vpd)}
             rows = list((await match_queue.lock_unwritten(connection, vpd, list(links))).values())
-        by_rule = {key for key, link in links.items() if link.reason == "all-agree"}
+        by_rule = {key for key, link in links.items() if link.reason in ("all-agree", DOUBTFUL_LINK)}
         survey = SiteSurvey(self._work, self._trust, self._accounts, by_rule, old_trusts=self._old_trusts)
         changes = {}
         for row, match in zip(rows, await survey.match(rows, links, names_lookup, is_forced=True), strict=True):
@@ -102,7 +102,7 @@ class AccountLinker:
             if row.person_id in by_rule and match.lms_id != link.lms_id:
                 changes[row.person_id] = replace(link, state="returning", reason="evidence-changed")
             elif (account := survey.accounts.get(link.lms_id)) and account != link.candidate(link.lms_id):
-                changes[row.person_id] = self._with_account(row, link, account, survey.former)
+                changes[row.person_id] = _with_account(row, link, account, survey)
         await self._save_unless_changed([row for row in rows if row.person_id in changes], links, changes)
         self._survey = survey
         while await self.run(names_lookup):
@@ -209,9 +209,11 @@ class AccountLinker:
             if account is None:
                 changes[row.person_id] = _reopen(match, "account-not-found")
                 continue
-            match = self._with_account(row, match, account, survey.former)
+            chosen, match = match, _with_account(row, match, account, survey)
             if not survey.is_claimable(account) and account.idnumber != make_idnumber(vpd, row.person_id):
                 changes[row.person_id] = _reopen(match, "belongs-to-another")
+            elif match.reason == "decided" and has_unconfirmed(chosen, account.lms_id, match.evidence[account.lms_id]):
+                changes[row.person_id] = _reopen(match, "details-differ")
             elif account.idnumber in survey.former:  # it keeps the old trust's key until it is taken over
                 changes[row.person_id] = (
                     replace(match, state="linked") if driver else _reopen(match, "cannot-hand-over")
@@ -220,26 +222,22 @@ class AccountLinker:
                 changes[row.person_id] = replace(match, state="linked")
                 links.append(changes[row.person_id])
         if links and driver:
-            results = await driver.link_accounts(
-                [AccountLink(make_idnumber(vpd, link.person_id), link.lms_id) for link in links]
-            )
-            for link, result in zip(links, results, strict=True):
-                if result.status == "unknown":
-                    raise LmsUnavailableError("the LMS did not confirm a link")
-                if not result.is_successful:
-                    changes[link.person_id] = _reopen(link, "link-refused")
-                    log.warning("LMS refused a link", vpd=vpd, code=result.code)
+            changes |= await self._store_links(driver, links)
         await self._save_unless_changed(rows, matches, changes)
 
-    def _with_account(
-        self, row: AccountRow, match: StoredMatch, account: Candidate, former: FormerPeople
-    ) -> StoredMatch:
-        """Return the match with this account as a candidate, as it is now."""
-        if match.candidate(account.lms_id) != account:
-            others = [other for other in match.candidates if other.lms_id != account.lms_id]
-            evidence = explain_candidates(self._to_claimant(row), [account], get_link_settings(self._trust), former)
-            match = replace(match, candidates=(account, *others), evidence={**match.evidence, **evidence})
-        return replace(match, idnumber_before=account.lms_idnumber)
+    async def _store_links(self, driver: SupportsLinks, links: Sequence[StoredMatch]) -> dict[str, StoredMatch]:
+        """Store links in the LMS, and return those that it refused as questions."""
+        vpd, refused = self._trust.vpd, {}
+        results = await driver.link_accounts(
+            [AccountLink(make_idnumber(vpd, link.person_id), link.lms_id) for link in links]
+        )
+        for link, result in zip(links, results, strict=True):
+            if result.status == "unknown":
+                raise LmsUnavailableError("the LMS did not confirm a link")
+            if not result.is_successful:
+                refused[link.person_id] = _reopen(link, "link-refused")
+                log.warning("LMS refused a link", vpd=vpd, code=result.code)
+        return refused
 
     def _hide_other_trusts(self, match: StoredMatch) -> StoredMatch:
         """Leave out the accounts of other trusts on the site. They cannot be linked, and their details are private."""
@@ -261,7 +259,7 @@ class AccountLinker:
         return Claimant(make_idnumber(self._trust.vpd, row.person_id), row.person, row.directory_name)
 
     def _explain(self, row: AccountRow, match: Match, candidates: Sequence[Candidate]) -> MatchAttempt:
-        evidence = explain_candidates(self._to_claimant(row), candidates, get_link_settings(self._trust))
+        evidence = explain_candidates(self._to_claimant(row), candidates, get_link_settings(self._trust.accounts))
         return MatchAttempt(row.person_id, row.revision, replace(match, evidence=evidence), candidates)
 
     async def _save_unless_changed(
@@ -325,12 +323,26 @@ def publish_match(uow: UnitOfWork, vpd: str, match: StoredMatch) -> None:
         uow.emit(event, person_id, revision)
 
 
+def has_unconfirmed(match: StoredMatch, lms_id: str, evidence: Evidence) -> bool:
+    """Whether the account has a contradiction that was not known when an operator chose it."""
+    return not list_to_confirm(evidence) <= list_to_confirm(match.evidence.get(lms_id, Evidence()))
+
+
 def is_similar(seen: Account, candidate: Candidate) -> bool:
     """Whether a candidate could be the same account under another idnumber."""
     names = normalise_name(seen.first_name + seen.last_name) == normalise_name(
         candidate.first_name + candidate.last_name
     )
     return names or seen.username == candidate.username or seen.email.casefold() == candidate.email.casefold() != ""
+
+
+def _with_account(row: AccountRow, match: StoredMatch, account: Candidate, survey: SiteSurvey) -> StoredMatch:
+    """Return the match with this account as a candidate, as it is now."""
+    if match.candidate(account.lms_id) != account or account.lms_id not in match.evidence:
+        others = [other for other in match.candidates if other.lms_id != account.lms_id]
+        evidence = {**match.evidence, account.lms_id: survey.explain(row, account)}
+        match = replace(match, candidates=(account, *others), evidence=evidence)
+    return replace(match, idnumber_before=account.lms_idnumber)
 
 
 def _is_decided(match: StoredMatch) -> bool:

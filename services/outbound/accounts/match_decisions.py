@@ -5,26 +5,33 @@ from dataclasses import dataclass, replace
 from datetime import UTC, datetime
 from typing import Any, Final
 
+import msgspec
 from sqlalchemy import Row, text
 
-from services.outbound.accounts import match_store
+from services.outbound.accounts import match_store, unmatched_store
 from services.outbound.accounts.linking import CONFLICT_REASONS
-from services.outbound.accounts.match_store import SECOND_ACCOUNT, StoredMatch
+from services.outbound.accounts.match_store import DOUBTFUL_LINK, SECOND_ACCOUNT, StoredMatch
+from services.outbound.accounts.match_survey import get_link_settings
+from services.outbound.accounts.matching import Claimant, explain_candidates
 from services.outbound.decision_log import AuditedDecision, MatchVerdict, record_decision
 from services.outbound.desired_state import make_idnumber
 from services.outbound.groups.decisions import apply_to_group
 from services.outbound.groups.store import Policies, find_grouped
 from shared.common.json_types import Json
+from shared.config.accounts import AccountPolicy
 from shared.db.unit_of_work import UnitOfWork, UnitOfWorkFactory
 from shared.errors import DecisionError
-from shared.events import PersonLinked
+from shared.events import Person, PersonLinked
 from shared.events.terms import NO_CAUSE
+from shared.identity import HOW_TO_CONFIRM, Evidence, describe_contradictions, list_to_confirm
+from shared.lms.writer_port import Candidate
 
 _MAX_PROBLEMS_SHOWN: Final = 20
 
 _UNSUGGESTED_NOTE: Final = (
     "This account was not suggested for the person, so check its ID. The next sync gives it the person's details and "
-    "training, unless it does not exist or is linked to someone else. 'esrbridge accounts show' then has the result."
+    "training, unless it does not exist, is linked to someone else or has other details that were not confirmed. "
+    "'esrbridge accounts show' then has the result."
 )
 
 
@@ -35,6 +42,10 @@ class MatchDecision:
     person_id: str
     verdict: MatchVerdict
     lms_id: str = ""
+    is_confirmed: bool = False
+    """Whether to link in spite of contradictions. It covers only those that are known now."""
+    evidence: Evidence | None = None
+    """Set by a caller that knows more about the account than is stored here."""
 
 
 async def decide_matches(
@@ -60,8 +71,10 @@ async def decide_matches(
         accounts = {row.person_id: row for row in await uow.connection.execute(_LOCK, {"vpd": vpd, "people": people})}
         stored = await match_store.load_matches(uow.connection, vpd, people)
         owners = await match_store.find_owners(uow.connection, vpd, [decision.lms_id for decision in decisions])
+        unmatched = await unmatched_store.load_accounts(uow.connection, vpd, [item.lms_id for item in decisions])
         for decision in decisions:
             person_id = decision.person_id
+            confirmed: set[str] = set()
             try:
                 _check_subject(decision, accounts, decided, owners)
                 account = accounts[person_id]
@@ -70,7 +83,12 @@ async def decide_matches(
                     continue
                 after = _apply_verdict(before, account, decision)
                 if is_bulk and after.state == "returning":
-                    raise DecisionError("this person has an account already. Link another one on its own")  # noqa: TRY301
+                    raise DecisionError("this person has an account already. Change that on its own")  # noqa: TRY301
+                if decision.verdict == "link":
+                    known = before.candidate(decision.lms_id) or unmatched.get(decision.lms_id)
+                    evidence = _find_evidence(before, decision, account, known, policies.get(vpd, AccountPolicy()))
+                    after = replace(after, evidence={**after.evidence, decision.lms_id: evidence})
+                    confirmed = _check_contradictions(before, decision, evidence, is_bulk=is_bulk)
             except DecisionError as error:
                 problems.append(f"person {person_id}: {error.sentence}" if is_bulk else error.sentence)
                 continue
@@ -78,8 +96,10 @@ async def decide_matches(
             if decision.verdict == "link":
                 owners[decision.lms_id] = person_id
             await _save(uow, work, vpd, (before, after), has_account=account.has_account)
-            details = {"lms_id": decision.lms_id or before.lms_id}
-            entry = AuditedDecision(person_id, decision.verdict, who, why, details)
+            details: Json = {"lms_id": decision.lms_id or before.lms_id}
+            details |= {"confirmed": sorted(confirmed)} if confirmed else {}
+            verdict = "undo" if decision.verdict == "new" and after.state == "returning" else decision.verdict
+            entry = AuditedDecision(person_id, verdict, who, why, details)
             await record_decision(uow.connection, vpd, entry, work.clock.now())
             if decision.verdict == "link":
                 event = PersonLinked(
@@ -89,7 +109,7 @@ async def decide_matches(
             state = "linked" if after.state == "chosen" else after.state
             is_unsuggested = decision.verdict == "link" and before.candidate(decision.lms_id) is None
             note = _UNSUGGESTED_NOTE if is_unsuggested else ""
-            results.append({"person_id": person_id, "decision": decision.verdict, "state": state, "note": note})
+            results.append({"person_id": person_id, "decision": verdict, "state": state, "note": note})
         if problems:
             raise DecisionError(_join_problems(problems) if is_bulk else problems[0])
     return results
@@ -152,15 +172,43 @@ def _check_subject(
         raise DecisionError(f"this account is linked to person {owner}. Undo that link first")
 
 
+def _find_evidence(
+    match: StoredMatch, decision: MatchDecision, row: Row[Any], account: Candidate | None, policy: AccountPolicy
+) -> Evidence:
+    """Return what is known about the chosen account. The sync asks again about any contradiction that this lacks."""
+    evidence = decision.evidence or match.evidence.get(decision.lms_id)
+    if evidence is None and account is not None:
+        claimant = Claimant("", msgspec.convert(row.person, Person), row.directory_name)
+        return explain_candidates(claimant, [account], get_link_settings(policy))[account.lms_id]
+    return evidence or Evidence()
+
+
+def _check_contradictions(
+    match: StoredMatch, decision: MatchDecision, evidence: Evidence, *, is_bulk: bool
+) -> set[str]:
+    """Return the contradictions that the decision confirms. Raises DecisionError if it does not."""
+    is_shown = match.is_question and match.candidate(decision.lms_id) is not None
+    contradictions = list_to_confirm(evidence, is_shown=is_shown)
+    if contradictions and not decision.is_confirmed:
+        how = "link it on its own, or enter 'yes' in the spreadsheet's column 'Confirm'" if is_bulk else HOW_TO_CONFIRM
+        raise DecisionError(
+            f"{describe_contradictions(contradictions)}. If account {decision.lms_id} is the person's, {how}"
+        )
+    return contradictions
+
+
 def _is_in_effect(match: StoredMatch, decision: MatchDecision) -> bool:
     if decision.verdict == "new":
         return (match.state, match.reason) == ("new", "decided")
-    return match.state in ("linked", "chosen") and match.lms_id == decision.lms_id
+    return match.state in ("linked", "chosen") and match.lms_id == decision.lms_id and not match.is_question
 
 
 def _apply_verdict(match: StoredMatch, account: Row[Any], decision: MatchDecision) -> StoredMatch:
     is_linked = match.state in ("linked", "chosen")
-    if decision.verdict == "undo":
+    is_doubtful = is_linked and match.reason == DOUBTFUL_LINK
+    if is_doubtful and decision.verdict == "link" and decision.lms_id == match.lms_id:
+        return replace(match, reason="decided")
+    if decision.verdict == "undo" or (is_doubtful and decision.verdict == "new"):
         if not is_linked and not match.next_lms_id:
             raise DecisionError("no account is linked to this person")
         return replace(match, state="returning", reason="undone", next_lms_id="")
@@ -189,6 +237,8 @@ async def _save(
 ) -> None:
     before, after = change
     await match_store.save_matches(uow.connection, vpd, [after], work.clock.now())
+    if after.state == "linked":  # a doubtful link is kept
+        return
     if after.state == "returning":
         if not has_account:  # an account that was written to is needed as it is, to be reverted
             await match_store.requeue_account(uow.connection, vpd, after.person_id, "asked", reset=False)
@@ -202,7 +252,7 @@ async def _save(
 
 
 _LOCK: Final = text(
-    "SELECT person_id, revision, seen IS NOT NULL AS has_account, seen->>'lms_id' AS lms_id, "
+    "SELECT person_id, revision, person, directory_name, seen IS NOT NULL AS has_account, seen->>'lms_id' AS lms_id, "
     "handover IS NOT NULL AS is_handed_over FROM outbound.accounts "
     "WHERE vpd = :vpd AND person_id = ANY(CAST(:people AS text[])) ORDER BY person_id FOR UPDATE"
 )

@@ -7,6 +7,8 @@ from sqlalchemy.dialects.postgresql import ARRAY, JSONB
 
 from services.outbound.schema import METADATA
 
+IS_QUESTION: Final = "(state = 'asked' OR state = 'linked' AND reason = 'doubtful-link')"
+
 MATCHES: Final = Table(
     "matches",
     METADATA,
@@ -23,6 +25,7 @@ MATCHES: Final = Table(
     Column("next_lms_id", Text, nullable=False, server_default="", comment="to link after an unlink"),
     Column("evidence", JSONB, nullable=False, server_default="{}", comment="by candidate"),
     Index("matches_asked", "vpd", postgresql_where=text("state = 'asked'")),
+    Index("matches_doubtful", "vpd", postgresql_where=text("reason = 'doubtful-link'")),
     Index("matches_linked", "vpd", "lms_id", unique=True, postgresql_where=text("lms_id <> ''")),
 )
 """One more state, ``chosen``, comes before ``linked``: the link is decided, but the LMS has not confirmed it."""

@@ -9,6 +9,7 @@ import msgspec
 from sqlalchemy import text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
+from services.outbound.accounts.match_schema import IS_QUESTION
 from services.outbound.accounts.matching import Match
 from services.outbound.desired_state_store import REDELIVER
 from shared.identity import Evidence
@@ -16,6 +17,9 @@ from shared.lms.writer_port import Candidate
 
 SECOND_ACCOUNT: Final = "second-account"
 """The reason of a question about a person who already has an account from the bridge."""
+
+DOUBTFUL_LINK: Final = "doubtful-link"
+"""The reason of a link that an earlier release made, and that today's rules would ask about."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -33,7 +37,12 @@ class StoredMatch:
     next_lms_id: str = ""
     """In the state ``returning``, the account to link next."""
     evidence: Mapping[str, Evidence] = field(default_factory=dict)
-    """By the candidates' LMS IDs."""
+    """By the LMS IDs of the candidates, and of any account that an operator has chosen."""
+
+    @property
+    def is_question(self) -> bool:
+        """Whether it waits for an operator."""
+        return self.state == "asked" or (self.state, self.reason) == ("linked", DOUBTFUL_LINK)
 
     def candidate(self, lms_id: str) -> Candidate | None:
         """Return the candidate with this LMS ID, or None."""
@@ -61,6 +70,11 @@ async def list_by_state(connection: AsyncConnection, vpd: str, state: str, rows:
     return [
         _row_to_match(row) for row in await connection.execute(_BY_STATE, {"vpd": vpd, "state": state, "rows": rows})
     ]
+
+
+async def list_questions(connection: AsyncConnection, vpd: str, rows: int | None) -> list[StoredMatch]:
+    """Return the matches that wait for an operator, oldest first."""
+    return [_row_to_match(row) for row in await connection.execute(_QUESTIONS, {"vpd": vpd, "rows": rows})]
 
 
 async def load_claims(connection: AsyncConnection, vpd: str) -> dict[str, StoredMatch]:
@@ -108,6 +122,7 @@ async def finish_unlink(connection: AsyncConnection, vpd: str, stored_match: Sto
 async def cancel_relink(connection: AsyncConnection, vpd: str, stored_match: StoredMatch, now: datetime) -> bool:
     """Keep the person's present account. Returns False if an operator has decided something else meanwhile."""
     values = {"vpd": vpd, "person_id": stored_match.person_id, "next_lms_id": stored_match.next_lms_id, "now": now}
+    values["evidence"] = msgspec.json.encode(stored_match.evidence).decode()
     return (await connection.execute(_CANCEL_RELINK, values)).rowcount > 0
 
 
@@ -136,6 +151,11 @@ _BY_PERSON: Final = text(
 
 _BY_STATE: Final = text(
     f"SELECT {_COLUMNS} FROM outbound.matches WHERE vpd = :vpd AND state = :state ORDER BY changed_at, person_id "
+    "LIMIT :rows"
+)
+
+_QUESTIONS: Final = text(
+    f"SELECT {_COLUMNS} FROM outbound.matches WHERE vpd = :vpd AND {IS_QUESTION} ORDER BY changed_at, person_id "
     "LIMIT :rows"
 )
 
@@ -177,7 +197,7 @@ _RESET: Final = text(
 
 _CANCEL_RELINK: Final = text("""
 UPDATE outbound.matches SET state = CASE WHEN lms_id <> '' THEN 'linked' ELSE 'new' END, next_lms_id = '',
-    changed_at = :now
+    evidence = CAST(:evidence AS jsonb), changed_at = :now
 WHERE vpd = :vpd AND person_id = :person_id AND (state, reason, next_lms_id) = ('returning', 'decided', :next_lms_id)
 """)
 

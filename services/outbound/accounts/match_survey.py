@@ -8,13 +8,15 @@ from typing import Final
 
 from services.outbound.accounts import match_queue, match_store, unmatched_store
 from services.outbound.accounts.match_store import StoredMatch
-from services.outbound.accounts.matching import Claimant, Match, has_bridge_idnumber, match_people
+from services.outbound.accounts.matching import Claimant, Match, explain_candidates, has_bridge_idnumber, match_people
 from services.outbound.accounts.pending import AccountRow
 from services.outbound.desired_state import make_idnumber
 from services.outbound.mergers.store import load_former_owners
 from shared.config import TrustConfig
+from shared.config.accounts import AccountPolicy
 from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.events import Person
+from shared.identity import Evidence
 from shared.lms.account_settings import LinkSettings
 from shared.lms.linking_port import SupportsSiteListing
 from shared.lms.writer_port import Accounts, AccountSearchCriteria, Candidate, ListingUnsupportedError
@@ -63,6 +65,12 @@ class SiteSurvey:
     def is_claimable(self, account: Candidate) -> bool:
         """Whether the account is nobody's yet, or belongs to a trust that is merging into this one."""
         return not has_bridge_idnumber(account) or account.idnumber in self.former
+
+    def explain(self, row: AccountRow, account: Candidate) -> Evidence:
+        """Return the evidence for and against one account."""
+        claimant = Claimant(make_idnumber(self._trust.vpd, row.person_id), row.person, row.directory_name)
+        settings = get_link_settings(self._trust.accounts)
+        return explain_candidates(claimant, [account], settings, self.former)[account.lms_id]
 
     async def read_accounts(self, rows: Sequence[AccountRow], names: Mapping[str, str]) -> bool:
         """Read the accounts that may belong to these people, and return whether the whole site has been read."""
@@ -136,7 +144,7 @@ class SiteSurvey:
         ]
         holders = {lms_id: key for lms_id, key in holders.items() if key not in self._reconsidered_keys}
         accounts = [self._hide_reconsidered_link(account) for account in self.accounts.values()]
-        settings = get_link_settings(self._trust)
+        settings = get_link_settings(self._trust.accounts)
         matches = await asyncio.to_thread(match_people, claimants, accounts, settings, holders, self.former)
         results = [(row, matches[claimant.key]) for row, claimant in zip(rows, claimants, strict=True)]
         self._results = {
@@ -166,9 +174,9 @@ class SiteSurvey:
             await unmatched_store.replace_all(connection, self._trust.vpd, unmatched)
 
 
-def get_link_settings(trust: TrustConfig) -> LinkSettings:
+def get_link_settings(policy: AccountPolicy) -> LinkSettings:
     """Return the trust's link settings. The fields that the bridge fills stand in for those that they do not name."""
-    link, filled = trust.accounts.link, {mapping.source: mapping.to for mapping in trust.accounts.fields}
+    link, filled = policy.link, {mapping.source: mapping.to for mapping in policy.fields}
     return link.model_copy(
         update={
             "ni_number_field": link.ni_number_field or filled.get("ni_number"),

@@ -32,7 +32,7 @@ async def list_open_matches(
     connection: AsyncConnection, vpd: str, *, reveal: bool, limit: int | None = None
 ) -> list[Json]:
     """Return the matches waiting for an operator, each with its candidate accounts and what agrees and differs."""
-    questions = await match_store.list_by_state(connection, vpd, "asked", limit)
+    questions = await match_store.list_questions(connection, vpd, limit)
     values = {"vpd": vpd, "people": [match.person_id for match in questions]}
     people = {row.person_id: dict(row.person) for row in await connection.execute(_PEOPLE, values)}
     return [_question_json(match, people.get(match.person_id, {}), reveal=reveal) for match in questions]

@@ -8,7 +8,7 @@ alone never link: a large trust has hundreds of namesakes.
 import re
 from collections import Counter, defaultdict
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass, field, replace
+from dataclasses import astuple, dataclass, field, replace
 from datetime import date, timedelta
 from types import MappingProxyType
 from typing import Final, Literal
@@ -46,6 +46,7 @@ __all__ = [
     "match_conflict",
     "match_people",
     "normalise_name",
+    "review_link",
 ]
 
 MatchReason = Literal[
@@ -79,6 +80,7 @@ _BRIDGE_IDNUMBER: Final = re.compile(r"[0-9]{3,4}-\S+")
 
 _LASTING_DETAILS: Final = PERMANENT_IDENTIFIERS | {"birth_date"}
 _NAMES: Final = LAST_NAMES | FIRST_NAMES
+_REVIEWED: Final = FIRST_NAMES | {"email", "email_local_part", "home_email", "home_email_local_part"}
 _REQUIRED_BY_MODE: Final = {
     "ni_number": {"ni_number", "birth_date"},
     "employee_number": {"employee_number"},
@@ -208,6 +210,28 @@ def explain_candidates(
     }
 
 
+def review_link(
+    claimant: Claimant, account: Candidate, earlier: Evidence | None, settings: LinkSettings
+) -> Evidence | None:
+    """Return the evidence for a link that an earlier release made, if it is now in doubt.
+
+    Only first names and addresses are compared again. The rest is as it was found then, because people change their
+    last names and numbers.
+    """
+    evidence = explain_candidates(claimant, [account], settings)[account.lms_id]
+    if not FIRST_NAMES & {*evidence.agrees, *evidence.similar, *evidence.differs}:
+        return None  # ESR has deleted the person
+    if earlier is not None:
+        evidence = Evidence(
+            *(
+                (*(name for name in now if name in _REVIEWED), *(name for name in then if name not in _REVIEWED))
+                for now, then in zip(astuple(evidence), astuple(earlier), strict=True)
+            )
+        )
+    is_certain = _is_sufficient(evidence, has_rare_name=True) and "first_name" not in list_contradictions(evidence)
+    return None if is_certain else evidence
+
+
 def _list_claims(
     claimants: Sequence[Claimant], accounts: Sequence[Candidate], settings: LinkSettings, former: FormerPeople
 ) -> list[_Claim]:
@@ -312,10 +336,10 @@ def _weigh(key: str, account: Candidate, evidence: Evidence, is_rare: bool, *, h
         "birth_date" in agrees and has_first_name and has_last_name
     )
     is_contradicted = has_other_number or bool(list_contradictions(evidence))
-    return _Claim(key, account, evidence, is_contradicted, is_supported, is_sufficient(evidence, is_rare), is_rare)
+    return _Claim(key, account, evidence, is_contradicted, is_supported, _is_sufficient(evidence, is_rare), is_rare)
 
 
-def is_sufficient(evidence: Evidence, has_rare_name: bool) -> bool:
+def _is_sufficient(evidence: Evidence, has_rare_name: bool) -> bool:
     """Whether the evidence would put a link beyond doubt if nothing contradicted it.
 
     A home address never does, because it belongs to a household. Sam may be Samuel or Samantha, so a form of the first

@@ -5,6 +5,7 @@ neither. So a fingerprint of the settings is stored and compared at every start.
 """
 
 import hashlib
+from datetime import datetime
 from typing import Final
 
 import msgspec
@@ -12,6 +13,7 @@ from sqlalchemy import select, text
 from sqlalchemy.dialects.postgresql import insert
 from sqlalchemy.ext.asyncio import AsyncConnection, AsyncEngine
 
+from services.outbound.accounts.link_review import RULES_VERSION, review_links
 from services.outbound.accounts.ownership import list_lms_owned
 from services.outbound.desired_state import suspension_date
 from services.outbound.schema import ACCOUNTS, POLICIES
@@ -23,19 +25,25 @@ from shared.lms.writer_port import Account
 _PAGE_SIZE: Final = 5_000
 
 
-async def apply_changes(engine: AsyncEngine, trust: TrustConfig) -> bool:
-    """Requeue all of a trust's accounts if its policy has changed, and return whether it has."""
-    fingerprint = _fingerprint(trust)
+async def apply_changes(engine: AsyncEngine, trust: TrustConfig, now: datetime) -> bool:
+    """Requeue all of a trust's accounts if its policy has changed, and return whether it has.
+
+    Also review its links if the matching rules have.
+    """
+    values = {"fingerprint": _fingerprint(trust), "link_rules": RULES_VERSION}
     async with engine.begin() as connection:
-        stored = await connection.scalar(select(POLICIES.c.fingerprint).where(POLICIES.c.vpd == trust.vpd))
-        if stored == fingerprint:
-            return False
-        cursor: str | None = ""
+        stored = (await connection.execute(select(POLICIES).where(POLICIES.c.vpd == trust.vpd))).first()
+        has_changed = stored is None or stored.fingerprint != values["fingerprint"]
+        has_new_rules = stored is None or stored.link_rules < RULES_VERSION
+        cursor = "" if has_changed else None
         while cursor is not None:
             cursor = await _requeue_page(connection, trust, cursor)
-        row = insert(POLICIES).values(vpd=trust.vpd, fingerprint=fingerprint)
-        await connection.execute(row.on_conflict_do_update(index_elements=["vpd"], set_={"fingerprint": fingerprint}))
-    return True
+        if has_new_rules:
+            await review_links(connection, trust, now)
+        if has_changed or has_new_rules:
+            row = insert(POLICIES).values(vpd=trust.vpd, **values)
+            await connection.execute(row.on_conflict_do_update(index_elements=["vpd"], set_=values))
+    return has_changed
 
 
 def _fingerprint(trust: TrustConfig) -> str:

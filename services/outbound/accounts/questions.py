@@ -7,10 +7,11 @@ from sqlalchemy import text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.outbound.accounts import guard
+from services.outbound.accounts.match_schema import IS_QUESTION
 from shared.db.conditions import any_of, has_rows
 
 HAS_QUESTIONS: Final = any_of(
-    has_rows("outbound.matches", "state = 'asked'"), has_rows("outbound.guards", "released_at IS NULL")
+    has_rows("outbound.matches", IS_QUESTION), has_rows("outbound.guards", "released_at IS NULL")
 )
 
 
@@ -25,9 +26,9 @@ async def count_pending_decisions(connection: AsyncConnection, vpd: str) -> dict
     return {"matches": matches, "suspensions": await guard.count_held(connection, vpd)}
 
 
-_QUESTIONS: Final = text("SELECT count(*) FROM outbound.matches WHERE vpd = :vpd AND state = 'asked'")
+_QUESTIONS: Final = text(f"SELECT count(*) FROM outbound.matches WHERE vpd = :vpd AND {IS_QUESTION}")  # noqa: S608
 
-_TRUSTS: Final = text("""
-SELECT vpd FROM outbound.matches WHERE vpd = ANY(CAST(:vpd AS text[])) AND state = 'asked' UNION
+_TRUSTS: Final = text(f"""
+SELECT vpd FROM outbound.matches WHERE vpd = ANY(CAST(:vpd AS text[])) AND {IS_QUESTION} UNION
 SELECT vpd FROM outbound.guards WHERE vpd = ANY(CAST(:vpd AS text[])) AND released_at IS NULL
-""")
+""")  # noqa: S608 - a constant

@@ -123,7 +123,7 @@ class SecondAccountFinder:
         if is_open and {item.lms_id for item in accounts} <= {item.lms_id for item in match.candidates}:
             return None
         claimant = Claimant(owner.written.idnumber, row.person, row.directory_name)
-        evidence = explain_candidates(claimant, accounts, get_link_settings(self._trust))
+        evidence = explain_candidates(claimant, accounts, get_link_settings(self._trust.accounts))
         return StoredMatch(
             row.person_id, row.revision, "asked", SECOND_ACCOUNT, accounts, excluded=match.excluded, evidence=evidence
         )

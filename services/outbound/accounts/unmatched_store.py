@@ -34,6 +34,12 @@ async def load_page(
     return [(msgspec.convert(row.account, Candidate), row.person_id) for row in rows]
 
 
+async def load_accounts(connection: AsyncConnection, vpd: str, lms_ids: Sequence[str]) -> dict[str, Candidate]:
+    """Return those of these accounts that matched nobody, by LMS ID."""
+    query = UNMATCHED_ACCOUNTS.select().where(UNMATCHED_ACCOUNTS.c.vpd == vpd, UNMATCHED_ACCOUNTS.c.lms_id.in_(lms_ids))
+    return {row.lms_id: msgspec.convert(row.account, Candidate) for row in await connection.execute(query)}
+
+
 _INSERT: Final = build_bulk_insert(UNMATCHED_ACCOUNTS, ("lms_id", "account", "person_id"), scalars=("vpd",))
 
 _PAGE: Final = text("""

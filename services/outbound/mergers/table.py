@@ -15,6 +15,7 @@ from shared.contracts.mergers import NumberPair, NumberTable, build_refusal
 from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.errors import DecisionError
 from shared.events import Person
+from shared.identity import compare_records, describe_contradictions, list_to_confirm
 
 _NUMBER_LABELS = {"person_id": "person ID", "employee_number": "employee number"}
 
@@ -66,9 +67,11 @@ async def import_table(
         rows = await pending.load_accounts(connection, vpd, [person_id for _, _, person_id in pairs])
         holders = await match_store.find_owners(connection, vpd, [owner.lms_id for _, owner, _ in pairs])
     taken = set() if table.replace else {row.person_id for row in rows if row.seen} | _list_linked(matches)
+    confirmed = {pair.row or position for position, pair in enumerate(table.rows, 1) if pair.confirmed}
     decisions, counts = [], {"linked": 0, "already_linked": 0, "without_account": 0}
     for line, owner, person_id in pairs:
         holder = holders.get(owner.lms_id)
+        evidence = compare_records(everyone[person_id].person, owner.person)
         if not owner.has_account:
             counts["without_account"] += 1
         elif not owner.lms_id:
@@ -79,13 +82,18 @@ async def import_table(
             problems[line] = f"the old account is linked to person {holder}. Undo that link first"
         elif owner.handed_to:
             problems[line] = "the old account has been handed over to someone else"
+        elif (contradictions := list_to_confirm(evidence)) and line not in confirmed:
+            problems[line] = (
+                f"{describe_contradictions(contradictions)}. Check that the numbers have not slipped by a row. If "
+                "they are right, enter 'yes' in a column 'Confirm'"
+            )
         elif person_id in taken:
             problems[line] = (
                 "the person has another account already. To give that up for the old one, import with --replace"
             )
         else:
             counts["linked"] += 1
-            decisions.append(MatchDecision(person_id, "link", owner.lms_id))
+            decisions.append(MatchDecision(person_id, "link", owner.lms_id, line in confirmed, evidence))
     if problems:
         raise build_refusal([f"row {line}: {problem}" for line, problem in sorted(problems.items())])
     await decide_matches(work, vpd, decisions, table.who, table.why, policies=policies, is_bulk=not table.replace)

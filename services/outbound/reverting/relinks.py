@@ -4,8 +4,10 @@ Otherwise a mistyped ID would withdraw the person's training from the LMS and fr
 """
 
 from collections.abc import Sequence
+from dataclasses import replace
 
 from services.outbound.accounts import match_store, pending
+from services.outbound.accounts.linking import has_unconfirmed
 from services.outbound.accounts.match_store import StoredMatch
 from services.outbound.accounts.match_survey import SiteSurvey
 from services.outbound.decision_log import AuditedDecision, record_decision
@@ -23,7 +25,7 @@ async def cancel_impossible_relinks(
     matches: Sequence[StoredMatch],
     old_trusts: Sequence[str],
 ) -> int:
-    """Cancel the changes of account whose new account is missing or someone else's, and return their number."""
+    """Cancel the changes of account whose new account is missing or may be someone else's, and return their number."""
     relinks = {match.person_id: match for match in matches if match.next_lms_id and match.reason == "decided"}
     if not relinks:
         return 0
@@ -35,9 +37,13 @@ async def cancel_impossible_relinks(
     for row in rows:
         match, now = relinks[row.person_id], work.clock.now()
         account = survey.accounts.get(match.next_lms_id) or (None if is_listed else match.candidate(match.next_lms_id))
-        if account is not None and survey.is_claimable(account):
+        if account is None or not survey.is_claimable(account):
+            code = "account-not-found" if account is None else "belongs-to-another"
+        elif has_unconfirmed(match, account.lms_id, evidence := survey.explain(row, account)):
+            # The evidence is kept, so that the next attempt shows it and can confirm it.
+            code, match = "details-differ", replace(match, evidence={**match.evidence, account.lms_id: evidence})
+        else:
             continue
-        code = "account-not-found" if account is None else "belongs-to-another"
         async with work.unit() as uow:
             await state_store.save_refusals(uow.connection, trust.vpd, {row.person_id: code})
             if await match_store.cancel_relink(uow.connection, trust.vpd, match, now):

@@ -6,6 +6,9 @@ from collections.abc import Mapping
 from difflib import SequenceMatcher
 from typing import Final
 
+from shared.events import Person
+from shared.identity import compare_records, list_contradictions
+
 Entry = Mapping[str, str]
 
 _MIN_SIMILARITY: Final = 0.75
@@ -20,9 +23,12 @@ def is_another_person(known: Entry, new: Entry, *, same_file: bool) -> bool:
     within one file. A detail that either entry lacks is ignored.
     """
     first_differs, last_differs = (_differ(known, new, name, name) for name in ("first_name", "last_name"))
+    same_birth, same_email = _agree(known, new, "date_of_birth"), _agree(known, new, "email")
+    is_new_engagement = same_file or same_birth is False or _agree(known, new, "start") is False
+    if is_new_engagement and not last_differs and _may_be_relatives(known, new):
+        return True  # relatives share an address, and twins a birth date
     if not (first_differs or last_differs) or _are_swapped(known, new):
         return False
-    same_birth, same_email = _agree(known, new, "date_of_birth"), _agree(known, new, "email")
     if same_birth is False:
         return first_differs or not same_email  # family members may share an e-mail address
     if same_birth or same_email:
@@ -34,6 +40,14 @@ def is_another_person(known: Entry, new: Entry, *, same_file: bool) -> bool:
     return (
         first_differs and other_field_differs and _split(known, "first_name")[0][0] != _split(new, "first_name")[0][0]
     )
+
+
+def _may_be_relatives(known: Entry, new: Entry) -> bool:
+    ours, theirs = (
+        Person("", "non_staff", first_name=entry.get("first_name", ""), middle_names=entry.get("middle_names", ""))
+        for entry in (known, new)
+    )
+    return "first_name" in list_contradictions(compare_records(ours, theirs))
 
 
 def _agree(known: Entry, new: Entry, field: str) -> bool | None:

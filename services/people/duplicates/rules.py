@@ -14,6 +14,7 @@ import msgspec
 from services.people.derivation.slices import NonStaff, PersonSlice, parse_facts
 from shared.events import Person
 from shared.facts import Fact
+from shared.identity import compare_records, list_to_confirm
 
 _RANKS: Final = {"employee": 0, "applicant": 1, "non_staff": 2, "leaver": 3}
 _NI_LENGTH: Final = 9
@@ -74,6 +75,16 @@ def is_likely(first: Identity, second: Identity) -> bool:
     """Return whether two identities agree without contradiction. Twins agree too, but have different NI numbers."""
     is_contradicted = bool(first.ni_number and second.ni_number) and first.ni_number != second.ni_number
     return bool(agreeing_columns(first, second)) and not is_contradicted
+
+
+def find_contradictions(first: tuple[Person, Identity], second: tuple[Person, Identity]) -> set[str]:
+    """Return the details that suggest two people. A person is published without an NI number, so it is added."""
+    ours, theirs = (
+        msgspec.structs.replace(person, ni_number=identity.ni_number, birth_date=identity.birth_date)
+        for person, identity in (first, second)
+    )
+    contradictions = list_to_confirm(compare_records(ours, theirs))
+    return contradictions - {"last_name"} if first[1].names & second[1].names else contradictions
 
 
 def normalise_name(name: str) -> str:

@@ -8,7 +8,7 @@ from typing import Final, Literal
 from msgspec.structs import replace
 
 from services.people.derivation.slices import END_OF_TIME, NonStaff
-from services.people.duplicates.rules import choose_primary
+from services.people.duplicates.rules import choose_primary, find_contradictions
 from services.people.links.model import (
     NO_PAIR,
     CrossKey,
@@ -30,8 +30,8 @@ REMEDIES: Final[dict[str, str]] = {
         "files and within its restriction."
     ),
     "details-differ": (
-        "Check employee_number, birth_date and last_name in the register with the employer. The last name must "
-        "agree, and the birth date too if it is given."
+        "Check employee_number, the names and birth_date in the register with the employer. The last name must "
+        "agree, and so must the birth date or, if none is given, the first name."
     ),
 }
 
@@ -108,9 +108,10 @@ def _find_employee(
 
 
 def _details_agree(host: LinkableRecord, employee: LinkableRecord) -> bool:
-    """A number alone is not enough: a typing error, or a guess, would fetch a stranger's training."""
-    birth_dates = {host.identity.birth_date, employee.identity.birth_date} - {""}
-    return len(birth_dates) < 2 and bool(host.identity.names & employee.identity.names)
+    """A number alone is not enough: a typing error, or a guess, would fetch someone else's training."""
+    has_same_birth_date = host.identity.birth_date == employee.identity.birth_date != ""
+    has_same_last_name = bool(host.identity.names & employee.identity.names)
+    return has_same_last_name and (has_same_birth_date or not find_contradictions(host[:2], employee[:2]))
 
 
 def _get_period(entry: NonStaff) -> dict[str, str]:

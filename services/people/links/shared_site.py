@@ -5,7 +5,7 @@ from typing import Final
 
 from msgspec.structs import replace
 
-from services.people.duplicates.rules import agreeing_columns, is_likely
+from services.people.duplicates.rules import agreeing_columns, find_contradictions, is_likely
 from services.people.links.model import (
     CrossKey,
     CrossPair,
@@ -45,6 +45,7 @@ def update_pairs(pairs: CrossPairs, records: Records, groups: Groups) -> dict[Cr
             matches[get_group(groups, key.first), key.second[0]] | matches[get_group(groups, key.second), key.first[0]]
         )
         is_certain = pair.state == "open" and pair.agree == _ALL_COLUMNS and rivals == {both}
+        is_certain = is_certain and not find_contradictions(records[key.first][:2], records[key.second][:2])
         if is_certain and both not in decided and both not in left_to_operators:
             updated[key] = replace(pair, state="same")
             decided.add(both)

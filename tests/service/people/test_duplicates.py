@@ -234,3 +234,23 @@ async def test_invalid_decision_is_rejected_and_changes_nothing(
         await rig.people.commands.decide_duplicate(VPD, one, other, decision, "sam", why)  # type: ignore[arg-type]
     assert await rig.snapshot() == before
     assert await rig.rows("actions", "id") == []
+
+
+@pytest.mark.parametrize(
+    ("columns", "details"),
+    [
+        ({"ni_number": "QQ123457C"}, "NI number"),
+        ({"first_name": "Paula", "ni_number": ""}, "first name"),
+        (
+            {"first_name": "Basil", "last_name": "Draftley", "date_of_birth": "1961-07-08"},
+            "birth date, first name, last",
+        ),
+    ],
+)
+async def test_records_that_contradict_each_other_are_merged_only_with_a_confirmation(rig, columns, details):
+    await rig.process(same_person("1", first_name="Paul"), same_person("2", **{"first_name": "Paul"} | columns))
+    with pytest.raises(DecisionError, match=f"not the same: {details}"):
+        await rig.people.commands.decide_duplicate(VPD, "1", "2", "same", **WHO)
+    assert ("same",) not in await rig.rows("duplicates", "state")
+    await rig.people.commands.decide_duplicate(VPD, "1", "2", "same", **WHO, is_confirmed=True)
+    assert await rig.rows("duplicates", "state") == [("same",)]

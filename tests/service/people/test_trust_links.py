@@ -80,7 +80,7 @@ def placed(dates: str, state: str = "active") -> dict[str, list[str]]:
 
 def placement(**overrides: str) -> RawRecord:
     columns = {"last_name": "Mockford", "employer_vpd": THEIRS, "employee_number": "12345678", "end": "2026-06-30"}
-    return non_staff_record("D1", **(columns | overrides))
+    return non_staff_record("D1", **(columns | {"first_name": "Zoe"} | overrides))
 
 
 async def decide(rig: PeopleRig, decision: PairVerdict, own: str = "1", other: str = "2") -> None:
@@ -126,7 +126,10 @@ async def test_weaker_agreement_is_proposed_and_either_trust_decides(rig: People
     await rig.process(same_person("2", ni_number="", first_name="Secret"), vpd=THEIRS)
     assert cross_links(rig) == both("proposed")
     assert await issues(rig) == {(OURS, "duplicates", ""), (THEIRS, "duplicates", "")}
-    await rig.people.commands.decide_shared_site((THEIRS, "2"), (OURS, "1"), "same", "kim", "Secret told me")
+    decision = ((THEIRS, "2"), (OURS, "1"), "same", "kim", "Secret told me")
+    with pytest.raises(DecisionError, match=r"\(not the same: first name\)"):
+        await rig.people.commands.decide_shared_site(*decision)
+    await rig.people.commands.decide_shared_site(*decision, is_confirmed=True)
     assert (cross_links(rig), await issues(rig)) == (both("active"), set())
     async with TrustReader(rig.work.engine, "people").trust(OURS) as connection:
         [pair] = await views.list_duplicates(connection, FactStore("people"), OURS, "", 10, reveal=True)
@@ -145,6 +148,12 @@ async def test_twins_leavers_and_records_out_of_scope_are_not_linked_until_that_
     assert (cross_links(rig), await rig.rows("links", "state")) == ({}, [])
     await rig.process(same_person("1"))
     assert cross_links(rig) == both("active")
+
+
+async def test_twin_who_was_given_the_same_ni_number_is_only_proposed(rig: PeopleRig) -> None:
+    await rig.process(same_person("1", first_name="Anna Maria"))
+    await rig.process(same_person("2", first_name="Anna Sofia"), vpd=THEIRS)
+    assert cross_links(rig) == both("proposed")
 
 
 async def test_rival_is_asked_about_and_links_extend_to_confirmed_duplicates(rig: PeopleRig) -> None:
@@ -303,6 +312,7 @@ async def test_corrected_number_removes_the_link_but_a_later_engagement_does_not
         ({"last_name": "Rowan"}, "details-differ"),
         ({"last_name": "Rowan", "date_of_birth": "1990-01-15"}, "details-differ"),
         ({"date_of_birth": "1991-02-02"}, "details-differ"),
+        ({"first_name": "Basil"}, "details-differ"),
     ],
 )
 async def test_entry_that_cannot_be_linked_is_published_and_needs_attention(

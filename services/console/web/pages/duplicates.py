@@ -17,6 +17,7 @@ from services.console.web.page_helpers import (
     form_field,
     form_reason,
     load_person_hasher,
+    read_confirmation,
 )
 from shared.contracts import people
 from shared.network.service_client import RefusedError
@@ -102,7 +103,7 @@ async def decide(context: PageRequest) -> Response:
     if not why:
         return _render_pair(context, pair, 422, problem=("decide-why", REASON_REQUIRED_MESSAGE))
     operation = people.DECIDE_DUPLICATE.at(context.vpd, pair.person_id, pair.other_person_id)
-    fields: dict[str, Any] = {"decision": decision} | _read_other_trust(context)
+    fields: dict[str, Any] = {"decision": decision} | _read_other_trust(context) | read_confirmation(context, "same")
     try:
         await call_action(context, operation, who=context.caller.who, why=why, **fields)
     except RefusedError as error:

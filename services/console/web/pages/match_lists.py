@@ -8,7 +8,14 @@ from starlette.responses import RedirectResponse, Response
 from services.console.web import uploads
 from services.console.web.context import Page, PageError, PageRequest
 from services.console.web.downloads import table_response
-from services.console.web.page_helpers import REASON_REQUIRED_MESSAGE, call_action, fetch, form_field, form_reason
+from services.console.web.page_helpers import (
+    REASON_REQUIRED_MESSAGE,
+    call_action,
+    fetch,
+    form_field,
+    form_reason,
+    read_confirmation,
+)
 from shared.contracts import accounts, match_sheet
 from shared.errors import DecisionError
 from shared.network.service_client import RefusedError
@@ -69,7 +76,10 @@ async def link_any(context: PageRequest) -> Response:
             return await _render_unmatched(context, 422, problem)
     try:
         operation = accounts.DECIDE_MATCH.at(context.vpd, person_id)
-        await call_action(context, operation, who=context.caller.who, why=why, decision="link", lms_id=lms_id)
+        confirmation = read_confirmation(context, f"{person_id}:{lms_id}")
+        await call_action(
+            context, operation, who=context.caller.who, why=why, decision="link", lms_id=lms_id, **confirmation
+        )
     except RefusedError as error:
         return await _render_unmatched(context, 409, ("person", error.sentence))
     return RedirectResponse(context.path("matches", done="link"), 303)

@@ -15,6 +15,7 @@ from services.console.web.page_helpers import (
     form_reason,
     load_person_hasher,
     parse_number,
+    read_confirmation,
 )
 from services.console.web.pages import match_lists
 from shared.contracts import accounts
@@ -35,6 +36,7 @@ PAGE_SIZE: Final = 50
 MAX_PEOPLE: Final = 5
 """The limit on people per staff number; more than one is rare."""
 MAX_DECISION_NUMBER: Final = 2**63 - 2
+_ALTERNATIVES: Final = {"second-account": "Keep the present account", "doubtful-link": "Undo the link"}
 _DECISION_FIELD: Final = "decision-"
 _VERDICTS: Final[dict[str, Literal["link", "new"]]] = {"link": "link", "new": "new"}
 
@@ -190,11 +192,10 @@ async def confirm_undo(context: PageRequest) -> Response:
 async def _submit_decision(
     context: PageRequest, person_id: str, verdict: str, why: str, lms_id: str, match: OpenMatch | None
 ) -> Response:
-    fields: dict[str, Any] = {"decision": verdict, "lms_id": lms_id}
+    fields: dict[str, Any] = {"decision": verdict, "lms_id": lms_id} | read_confirmation(context, f"link:{lms_id}")
     try:
-        await call_action(
-            context, accounts.DECIDE_MATCH.at(context.vpd, person_id), who=context.caller.who, why=why, **fields
-        )
+        operation = accounts.DECIDE_MATCH.at(context.vpd, person_id)
+        await call_action(context, operation, who=context.caller.who, why=why, **fields)
     except RefusedError as error:
         if match is None:
             number = parse_number(form_field(context, "n"), MAX_DECISION_NUMBER)
@@ -202,7 +203,8 @@ async def _submit_decision(
             problem = ("undo-why", error.sentence)
             return context.page("people/match_undo.html", 409, trust=context.trust, link=linked, problem=problem)
         return await _render_match(context, match, 409, problem=("decide-why", error.sentence))
-    return RedirectResponse(context.path("matches", done=verdict), 303)
+    is_undone = verdict == "new" and match is not None and match.reason == "doubtful-link"
+    return RedirectResponse(context.path("matches", done="undo" if is_undone else verdict), 303)
 
 
 async def _fetch_open_match(context: PageRequest) -> OpenMatch:
@@ -259,7 +261,7 @@ def _person_hash(context: PageRequest) -> str:
 
 
 def _describe_alternative(match: OpenMatch) -> str:
-    return "Keep the present account" if match.reason == "second-account" else "Create a new account"
+    return _ALTERNATIVES.get(match.reason, "Create a new account")
 
 
 def _reason_text(match: OpenMatch) -> str:

@@ -9,6 +9,7 @@ import pytest
 from services.console.web.pages.matches import MASK
 from services.outbound.decision_log import list_decisions
 from shared.contracts.accounts import MATCH_REASONS as REASONS
+from shared.identity import describe_contradictions
 from tests.service.conftest import Serve
 from tests.service.console.web.rig import ConsoleRig, open_console_rig
 from tests.service.console.web.test_completions import get_page, use_real_services
@@ -116,6 +117,16 @@ async def test_link_or_new_account_is_decided_as_the_signed_in_user(site: Consol
         assert body == {"who": "person-1", "decision": expected[0], "why": "asked them", "lms_id": expected[1]}
         assert (await site.audit_events())[-1] == ("991", "person-1", f"matches: {expected[0]}", "", "asked them")
     assert "The account has been linked." in await get_page(site, f"{PAGE}?done=link")
+
+
+async def test_contradiction_is_shown_with_a_box_that_confirms_only_that_account(site: ConsoleRig) -> None:
+    page = await find_link(site)
+    site.responses[f"POST outbound/matches/{PERSON}/decision"] = describe_contradictions({"birth_date"})
+    response = await site.form(page, f"{page}/decide", decision="link:18", why="a test")
+    assert 'name="confirm" type="checkbox" value="link:18"' in response.text
+    for choice in ("link:17", "link:18"):
+        await site.form(page, f"{page}/decide", decision=choice, why="a test", confirm="link:18")
+    assert [body.get("confirmed") for _, body in site.posted] == [None, None, True]
 
 
 async def test_decision_needs_a_choice_and_reason_and_refusals_are_shown(site: ConsoleRig) -> None:

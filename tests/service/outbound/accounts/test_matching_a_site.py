@@ -1,10 +1,12 @@
 """Matching against a whole site: batches, leavers, unmatched accounts, relinking and bulk decisions."""
 
 import json
+from functools import partial
 
 import pytest
+from sqlalchemy import text
 
-from services.outbound.accounts import match_views
+from services.outbound.accounts import match_views, policy_change, questions
 from services.outbound.accounts.linking import AccountLinker
 from services.outbound.accounts.match_decisions import MatchDecision
 from shared import events
@@ -85,9 +87,14 @@ async def test_person_with_an_account_can_be_linked_to_any_other(bench, has_wron
             add_existing_account(outbound.lms, "wrong")
         await outbound.sync_people(make_person())
         assert outbound.account()["id"] == 2
-        result = await outbound.commands.decide_match(VPD, "9000001", "link", "her old account", "1")
-        assert "was not suggested" in result["note"]
-        await outbound.reconcile()
+        link = partial(outbound.commands.decide_match, VPD, "9000001", "link", "her old account", "1")
+        before = outbound.lms.accounts()
+        for details in ("last name", "birth date, last name"):  # only the sync reads the profile fields
+            assert outbound.lms.accounts() == before
+            with pytest.raises(DecisionError, match=f"not the same: {details}"):
+                await link()
+            assert "was not suggested" in (await link(is_confirmed=True))["note"]
+            await outbound.reconcile()
         assert open_accounts(outbound) == {1: "999-9000001"} | ({2: "wrong"} if has_wrong_link else {})
         assert await open_matches(outbound) == []
 
@@ -170,3 +177,52 @@ async def test_refresh_takes_back_a_link_that_no_longer_holds(bench):
         await outbound.reconcile()
         assert await list_reasons(outbound) == {"9000001": "several-candidates"}
         assert idnumbers(outbound) == {"old-17", "old-18"}
+
+
+async def test_mistyped_id_of_an_account_that_was_never_read_comes_back_as_a_question(bench):
+    async with bench() as outbound:
+        add_existing_account(outbound.lms, **NAMES_ONLY)
+        await outbound.sync_people(make_person())
+        add_existing_account(outbound.lms, "new-since", **STRANGER)
+        await outbound.commands.decide_match(VPD, "9000001", "link", "a slip", "2")
+        await outbound.reconcile()
+        assert (await list_reasons(outbound), idnumbers(outbound)) == (
+            {"9000001": "details-differ"},
+            {"old-17", "new-since"},
+        )
+        with pytest.raises(DecisionError, match=r"9000001: .*not the same: birth date\).* column 'Confirm'"):
+            await outbound.commands.decide_matches(VPD, [MatchDecision("9000001", "link", "2")], "checked")
+        await outbound.commands.decide_matches(VPD, [MatchDecision("9000001", "link", "2", True)], "checked")
+        await outbound.reconcile()
+        assert outbound.account()["id"] == 2
+
+
+@pytest.mark.parametrize("verdict", ["link", "new"])
+async def test_earlier_link_to_what_may_be_a_relatives_account_is_listed_once_and_left_alone(bench, verdict):
+    async with bench() as outbound:
+        add_existing_account(outbound.lms, email="p9000001@trust.example", **NAMES_ONLY)
+        add_existing_account(outbound.lms, "29000002", last="Sampleton", **NAMES_ONLY)
+        people = [make_person(first_name="Ferne"), make_person("9000002", last_name="Sampleton")]
+        await outbound.sync_people(*people)
+        await outbound.commands.decide_match(VPD, "9000001", "link", "as the earlier rules did", "1")
+        await outbound.sync_people(make_person("9000002", last_name="Married", revision=2))
+        async with outbound.work.engine.begin() as connection:
+            await connection.execute(text("UPDATE outbound.matches SET reason = 'all-agree'"))
+            await connection.execute(text("UPDATE outbound.policies SET link_rules = 0"))
+        before, trust = outbound.lms.accounts(), outbound.reconciler.trusts[VPD].trust
+        await policy_change.apply_changes(outbound.work.engine, trust, outbound.work.clock.now())
+        await outbound.reconcile()
+        assert (await list_reasons(outbound), outbound.lms.accounts()) == ({"9000001": "doubtful-link"}, before)
+        async with outbound.work.reading() as connection:
+            assert (await questions.count_pending_decisions(connection, VPD))["matches"] == 1
+
+        await outbound.commands.decide_match(VPD, "9000001", verdict, "asked her", "1" * (verdict == "link"))
+        await policy_change.apply_changes(outbound.work.engine, trust, outbound.work.clock.now())
+        await outbound.reconcile()
+        if verdict == "link":
+            assert (await list_reasons(outbound), outbound.lms.accounts()) == ({}, before)
+        else:
+            assert (await list_reasons(outbound), idnumbers(outbound)) == (
+                {"9000001": "undone"},
+                {"old-17", "999-9000002"},
+            )

@@ -181,14 +181,14 @@ async def test_table_is_imported_whole_or_not_at_all(merger):
     await merger.outbound.reconcile()
     unlike_anyone = STRANGER | {"first_name": "Ivy", "last_name": "Draftley"}
     await merger.send(NEW, *(make_person(person_id, **unlike_anyone) for person_id in "789"))
-    good = {"old_employee_number": "42", "new_employee_number": "27"}
+    good = {"old_employee_number": "42", "new_employee_number": "27", "confirmed": True}
     with pytest.raises(DecisionError) as refusal:
         await merger.import_rows(
             good,
             {"old_person_id": "1", "new_person_id": "8"},
             {"old_person_id": "5", "new_person_id": "8"},
             {"old_person_id": "2", "new_person_id": "8"},
-            {"old_person_id": "1", "old_vpd": OLD, "new_person_id": "6"},
+            {"old_person_id": "1", "old_vpd": OLD, "new_person_id": "6", "confirmed": True},
             {"old_person_id": "1", "old_vpd": "904", "new_person_id": "8"},
             {"old_person_id": "3", "new_person_id": "8", "new_employee_number": "29"},
             {"old_person_id": "3", "row": 30},
@@ -206,6 +206,9 @@ async def test_table_is_imported_whole_or_not_at_all(merger):
     users = [merger.site.account(key).id for key in ("902-1", "901-2")]
     rows = [good, good, {"old_person_id": "3", "new_person_id": "9"}]
     rows += [{"old_person_id": "1", "old_vpd": OTHER, "new_person_id": "6"}]
+    with pytest.raises(DecisionError, match=r"linked: row 4: .*birth date, first name, last name.* slipped by a row"):
+        await merger.import_rows(*rows, replace=True)
+    rows[-1]["confirmed"] = True
     assert await merger.import_rows(*rows, replace=True) == {"linked": 2, "already_linked": 0, "without_account": 1}
     await merger.outbound.reconcile()
     assert [merger.site.account(key).id for key in ("903-6", "903-7")] == users

@@ -16,6 +16,10 @@ from shared.errors import DecisionError
             "Name;previous staff number;NEW_PERSON_ID\r\nx; 7.0;8\r\n",
             {"old_employee_number": "7", "new_person_id": "8"},
         ),
+        (
+            "Old person ID,New person ID,confirm\n7,8, Yes\n",
+            {"old_person_id": "7", "new_person_id": "8", "confirmed": True},
+        ),
         ('Old person ID,New person ID\n"9,000,001",8\n', {"old_person_id": "9000001", "new_person_id": "8"}),
         (
             "Old VPD,Old person ID,New person ID\n901,N-v1,N-v2\n,,\n",
@@ -32,6 +36,7 @@ def test_either_kind_of_number_is_read(content, fields):
     [
         ("Old person ID,New person ID\n2.99E+07,8\n", "row 2: a spreadsheet has rounded 'Old person ID'"),
         ("Old person ID,New person ID\n7,8\n9,Fern Placeholder\n", "row 3: 'New person ID' must be one number"),
+        ("Old person ID,New person ID,Confirm\n7,8,maybe\n", "row 2: 'Confirm' must be 'yes' or empty"),
         ("Old person ID,New person ID\n", "1 to 5,000 rows"),
         ("Old person ID,Surname\n7,8\n", "New employee number"),
     ],
