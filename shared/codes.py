@@ -155,6 +155,11 @@ class LmsCode(Code):
         "a name contains a symbol that should probably be a letter, and was loaded unchanged (warning)",
         "Correct the name and save the file as CSV UTF-8 or as a workbook. Other formats cannot store some letters.",
     )
+    L304 = (
+        "L304",
+        "the workbook has hidden rows or columns, which are read like the others (warning)",
+        "Hiding or filtering a row does not leave it out. Delete what should not be loaded.",
+    )
 
 
 class AccountCode(Code):

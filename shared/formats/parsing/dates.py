@@ -41,7 +41,7 @@ _NUMBERS: Final = re.compile(r"\s*([0-9]{1,2})[/.-]([0-9]{1,2})[/.-](?:[0-9]{4}|
 def parse_datetime(text: str, *, birth: bool = False) -> datetime | None:
     """Parse a date and optional time (default midnight). Return None if the text is not a date."""
     text = " ".join(text.split())  # also normalises thin and non-breaking spaces
-    if _SERIAL.fullmatch(text):
+    if is_serial(text):
         return convert_serial(float(text), EXCEL_EPOCH)
     for form in _FORMS:
         if match := form.fullmatch(text):
@@ -51,7 +51,12 @@ def parse_datetime(text: str, *, birth: bool = False) -> datetime | None:
 
 def parse_typed_datetime(text: str, *, birth: bool = False) -> datetime | None:
     """Parse a date that a user typed. Five digits are a typing error here, not a spreadsheet's serial date."""
-    return None if _SERIAL.fullmatch(text.strip()) else parse_datetime(text, birth=birth)
+    return None if is_serial(text) else parse_datetime(text, birth=birth)
+
+
+def is_serial(text: str) -> bool:
+    """Return whether the text could be a spreadsheet's day number."""
+    return _SERIAL.fullmatch(text.strip()) is not None
 
 
 def convert_serial(serial: float, epoch: datetime) -> datetime | None:

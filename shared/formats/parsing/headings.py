@@ -25,6 +25,7 @@ class Heading:
     """Alternative headings, used only if the table has no column called ``name``."""
     rejects_similar: bool = True
     """Whether, in its absence, the policy ``unlike`` takes a similar heading for a misspelling."""
+    is_date: bool = False
 
 
 @dataclass(frozen=True, slots=True)

@@ -1,7 +1,6 @@
 """Opens an uploaded table in any common format: delimited text or a workbook."""
 
 import itertools
-import re
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from io import SEEK_END
@@ -10,8 +9,10 @@ from typing import BinaryIO, Final
 from shared.codes import LmsCode
 from shared.common.atomic_files import MOST_BYTES
 from shared.formats.parsing.code_pages import CODE_PAGE_NAMES, WINDOWS
+from shared.formats.parsing.dates import is_serial
 from shared.formats.parsing.headings import HeadingMatch, Headings, column_letters
 from shared.formats.parsing.rows import Row, TextFormat, UnreadableFileError, detect_code_page, read_rows
+from shared.formats.parsing.titles import MAX_FOOTNOTE_CELLS, find_data_among_titles, is_footnote
 from shared.formats.parsing.utf16 import as_utf_8
 from shared.formats.parsing.workbooks import Sheet, is_workbook, read_sheets
 
@@ -21,19 +22,6 @@ MAX_HEADING_SEARCH_ROWS: Final = 50
 _MAX_NAMED_COLUMNS: Final = 30
 _MAX_HEADING_CHARACTERS: Final = 40
 _DELIMITERS: Final = ",;\t|"
-_MAX_FOOTNOTE_CELLS: Final = 3
-"""The maximum number of non-empty cells in a footnote row."""
-_SUM: Final = re.compile(
-    r"(?:(?:grand |sub-?)?totals?|sum|count|(?:number of )?(?:rows|records|entries|people))\b[\s:=]*[\d.,]*"
-    r"|[\d,]+ (?:rows?|records?|entries|people)",
-    re.IGNORECASE,
-)
-_FOOTER: Final = re.compile(
-    r"(?:(?:report )?(?:generated|created|exported|printed|produced|run)|as) (?:on|at|by)\b.*"
-    r"|end of (?:report|file|list|data)\W*|`{3,}",
-    re.IGNORECASE,
-)
-_FIGURE: Final = re.compile(r"[\d.,\s]*")
 
 
 @dataclass(frozen=True, slots=True)
@@ -49,6 +37,7 @@ class Table:
     """A table whose headings were found. Blank rows and footnotes are skipped."""
 
     def __init__(self, row: Row, heading_match: HeadingMatch, headings: Headings) -> None:
+        self._known = {heading_match.columns[h.name]: h for h in headings.wanted if h.name in heading_match.columns}
         self.line: Final = row.line
         """Of the headings."""
         self.columns: Final[Mapping[str, int]] = heading_match.columns
@@ -63,8 +52,18 @@ class Table:
         """Yield the data rows, optionally resuming after the row that ends at ``offset`` and ``line``."""
         raise NotImplementedError
 
+    def _read_from_top(self) -> Iterator[Row]:
+        raise NotImplementedError
+
     def scan(self) -> Iterator[Row]:
-        """Yield every row, recording for ``list_warnings`` which columns have values but no heading."""
+        """Yield every row of a table that is new to us, recording what ``list_warnings`` needs.
+
+        Raises UnreadableFileError if data would be lost or misread. ``rows`` does not, so accepted files stay readable.
+        """
+        above = itertools.takewhile(lambda row: row.line < self.line, self._read_from_top())
+        if line := find_data_among_titles(above, itertools.islice(self.rows(), MAX_HEADING_SEARCH_ROWS), self._known):
+            message = f"row {line} looks like data, but the headings are in row {self.line}. Move them above it"
+            raise UnreadableFileError(LmsCode.L002, line, f"{message}, or delete it if it is a title")
         blank = self._blank_columns
         for row in self.rows():
             if blank and len(row.cells) == self.width:
@@ -73,10 +72,16 @@ class Table:
 
     def list_warnings(self) -> list[tuple[LmsCode, str]]:
         """Return a (code, message) pair for each warning to the file's sender. Call ``scan`` first."""
-        ignored = sorted(set(range(self.width)) - set(self.columns.values()) - self._blank_columns)
-        return [(LmsCode.L301, f"these columns are ignored: {self._name_columns(ignored)}")] if ignored else []
+        ignored = [index for index in self.unknown_columns if index not in self._blank_columns]
+        return [(LmsCode.L301, f"these columns are ignored: {self.name_columns(ignored)}")] if ignored else []
 
-    def _name_columns(self, indexes: Sequence[int]) -> str:
+    @property
+    def unknown_columns(self) -> dict[int, str]:
+        """The headings of the columns that are not read, by index."""
+        return {index: heading for index, heading in enumerate(self._head.cells) if index not in self._known}
+
+    def name_columns(self, indexes: Sequence[int]) -> str:
+        """Return the columns' letters and headings, for a message."""
         names = []
         for index in indexes[:_MAX_NAMED_COLUMNS]:
             heading = self._head.cells[index].strip()[:_MAX_HEADING_CHARACTERS]
@@ -87,7 +92,7 @@ class Table:
     def _repair_row(self, cells: list[str]) -> list[str] | None:
         """Restore a row's width after a spreadsheet changed it. Return None for a blank row or a footnote."""
         filled = [cell for cell in cells if cell and not cell.isspace()]
-        if not filled or (len(filled) <= _MAX_FOOTNOTE_CELLS and _is_footnote(filled)):
+        if not filled or (len(filled) <= MAX_FOOTNOTE_CELLS and is_footnote(filled)):
             return None
         if len(cells) > self.width and not "".join(cells[self.width :]).strip():
             return cells[: self.width]
@@ -104,11 +109,15 @@ class _TextTable(Table):
         self._file = file
         self._form = form
 
+    def _read_from_top(self) -> Iterator[Row]:
+        self._file.seek(0)
+        yield from read_rows(self._file, self._form)
+
     def rows(self, offset: int = 0, line: int = 0) -> Iterator[Row]:
         start, before = (offset, line) if offset else (self._head.offset, self._head.last_line)
         self._file.seek(start)
         width = self.width
-        middle, wide = width // 2, width > _MAX_FOOTNOTE_CELLS
+        middle, wide = width // 2, width > MAX_FOOTNOTE_CELLS
         for row in read_rows(self._file, self._form, start, before):
             cells = row.cells
             if len(cells) == width and cells[0] and cells[middle] and cells[-1] and wide:  # too full for a footnote
@@ -129,6 +138,9 @@ class _SheetTable(Table):
         super().__init__(row, heading_match, headings)
         self._sheet = sheet
 
+    def _read_from_top(self) -> Iterator[Row]:
+        return _read_padded_rows(self._sheet)
+
     def rows(self, offset: int = 0, line: int = 0) -> Iterator[Row]:
         for row in self._sheet.rows(line if offset else self._head.last_line):
             if (cells := self._repair_row(_pad(row.cells, self.width))) is not None:
@@ -136,6 +148,30 @@ class _SheetTable(Table):
                     if first_row > self.line:  # do not treat a vertically merged heading as a value
                         cells[column] = text
                 yield Row(row.number, row.number, row.number, cells)
+
+    def scan(self) -> Iterator[Row]:
+        # A bare number may be a date that lost its format here, or one pasted from an ordinary workbook.
+        dates = [index for index, heading in self._known.items() if heading.is_date and self._sheet.counts_from_1904]
+        for row in super().scan():
+            if numbers := [index for index in dates if is_serial(row.cells[index])]:
+                message = (
+                    f"column {self.name_columns(numbers[:1])} has a number for a date, and the workbook counts days "
+                    "from 1904, so it could be 4 years out. Format the column as dates, and check them"
+                )
+                raise UnreadableFileError(LmsCode.L007, row.line, message)
+            yield row
+
+    def list_warnings(self) -> list[tuple[LmsCode, str]]:
+        warnings, ranges = super().list_warnings(), self._sheet.hidden_columns
+        if rows := [row.number for row in self._sheet.rows(self.line) if row.hidden]:
+            warnings.append((LmsCode.L304, f"hidden rows are read too: {len(rows):,}, starting at row {rows[0]}"))
+        if columns := [index for index in sorted(self._known) if any(a <= index + 1 <= b for a, b in ranges)]:
+            warnings.append((LmsCode.L304, f"hidden columns are read too: {self.name_columns(columns)}"))
+        return warnings
+
+
+def _read_padded_rows(sheet: Sheet) -> Iterator[Row]:
+    return (Row(row.number, row.number, row.number, _pad(row.cells, sheet.width)) for row in sheet.rows())
 
 
 def _pad(cells: list[str], width: int) -> list[str]:
@@ -172,8 +208,7 @@ def _open_workbook_table(file: BinaryIO, headings: Headings) -> Table:
     search = _HeadingSearch(headings)
     hits, others = [], {}
     for number, sheet in enumerate(read_sheets(file), start=1):
-        rows = (Row(row.number, row.number, row.number, _pad(row.cells, sheet.width)) for row in sheet.rows())
-        if hit := search.find_in(rows):
+        if hit := search.find_in(_read_padded_rows(sheet)):
             hits.append(_SheetTable(sheet, *hit, headings))
         else:
             others[number] = sheet
@@ -235,11 +270,3 @@ class _HeadingSearch:
             names = ", ".join(repr(heading.name) for heading in self._headings.wanted if heading.needed)
             return UnreadableFileError(LmsCode.L002, self._best[1], f"no row contains the required headings ({names})")
         return UnreadableFileError(LmsCode.L006, 1)
-
-
-def _is_footnote(filled: Sequence[str]) -> bool:
-    """Return whether the cells are only a total or a report footer."""
-    first = filled[0].strip()
-    if _SUM.fullmatch(first):
-        return all(_FIGURE.fullmatch(cell) for cell in filled[1:])
-    return bool(_FOOTER.fullmatch(first))

@@ -24,6 +24,8 @@ MAX_UNPACKED_BYTES: Final = 256 * 1024 * 1024
 MAX_TEXT_BYTES: Final = 128 * 1024 * 1024
 """The maximum total size of all cell text. A shared string counts once per use."""
 
+_MAX_TOTAL_COLUMNS: Final = 65_536
+"""Of all visible sheets, each of which is searched for the headings."""
 _CACHE_BYTES: Final = 32 * 1024 * 1024
 _CACHE_WORKBOOKS: Final = 16
 _BLOCK_BYTES: Final = 64 * 1024
@@ -47,6 +49,8 @@ class Sheet:
 
     def __init__(self, max_text_bytes: int) -> None:
         self.width = 0
+        self.hidden_columns: set[tuple[int, int]] = set()
+        self.counts_from_1904 = False
         self.text_bytes = 0
         self._max_text_bytes = max_text_bytes
         self._blocks: list[tuple[int, bytes]] = []
@@ -131,10 +135,14 @@ def _read_book(content: bytes) -> tuple[Sheet, ...]:
             contents = package.read_contents()
             converter = ValueConverter(package, contents, MAX_TEXT_BYTES)
             sheets: list[Sheet] = []
-            bytes_left = MAX_TEXT_BYTES
+            bytes_left, columns = MAX_TEXT_BYTES, 0
             for part in contents.visible_sheets:
                 sheets.append(_read_sheet(package, part, converter, bytes_left))
+                sheets[-1].counts_from_1904 = contents.counts_from_1904
                 bytes_left -= sheets[-1].text_bytes
+                columns += sheets[-1].width + 1
+                if columns > _MAX_TOTAL_COLUMNS:
+                    raise UnreadableFileError(LmsCode.L008, 1, "the workbook has too many sheets and columns")
             return tuple(sheets)
     except _DAMAGED:
         raise UnreadableFileError(LmsCode.L007, 1) from None
@@ -150,5 +158,5 @@ def _read_sheet(package: Package, part: str, converter: ValueConverter, max_text
         for row in handler.mark_merges(unmarked.rows()):
             sheet.add(row)
         sheet.flush()
-    sheet.width = handler.width
+    sheet.width, sheet.hidden_columns = handler.width, handler.hidden_columns
     return sheet

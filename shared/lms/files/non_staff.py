@@ -12,6 +12,7 @@ from shared.formats.parsing.code_pages import is_garbled_name
 from shared.formats.parsing.email_addresses import is_email_address
 from shared.formats.parsing.unicode import normalise_typography
 from shared.lms.files.field_error import MAX_FIELD_LENGTH, FieldError
+from shared.lms.files.plausible import has_mistyped_year
 from shared.lms.files.profile import LmsProfile
 from shared.lms.files.times import create_date_parsers
 
@@ -24,7 +25,7 @@ REQUIRED_FIELDS: Final = ("reference", "kind", "last_name", "start")
 _NAME_FIELDS: Final = ("first_name", "middle_names", "last_name")
 
 _YEAR_RANGE: Final = ("1900", "2100")
-"""The range of years for birth and start dates, as strings. End dates are unbounded."""
+"""The range of years for birth and start dates, as strings."""
 
 _REFERENCE: Final = re.compile(r"[A-Za-z0-9][A-Za-z0-9._-]{0,39}")
 """The reference becomes part of the account's idnumber, so it allows only characters that every LMS accepts."""
@@ -111,6 +112,8 @@ class NonStaffRowParser:
                     LmsCode.L103, self._header("end"), f"{self._header('end')}: the end date is before the start date"
                 )
             )
+        if not errors and {"start", "end"} <= fields.keys() and has_mistyped_year(fields["start"], fields["end"]):
+            errors.append(self._field_error(LmsCode.L110, "end"))
         if not errors and fields.get("date_of_birth", "") >= fields.get("start", "9"):
             errors.append(self._field_error(LmsCode.L110, "date_of_birth"))
         return errors

@@ -9,6 +9,15 @@ FIRST_PLAUSIBLE_DAY: Final = date(1980, 1, 1)
 CLOCK_TOLERANCE: Final = timedelta(days=1)
 """A sender's clock or time zone may be ahead of ours."""
 
+_MAX_YEARS: Final = 100
+_NEVER_YEARS: Final = (2999, 3000, 4712, 9999)
+"""The years in which systems put "no end"."""
+
+
+def has_mistyped_year(start: str, end: str) -> bool:
+    """Return whether an ISO end date is more than a lifetime after the start, such as 2208 for 2028."""
+    return int(end[:4]) - int(start[:4]) > _MAX_YEARS and int(end[:4]) not in _NEVER_YEARS
+
 
 def is_in_future(day: date, today: date) -> bool:
     """Return whether ``day`` is in the future, allowing for clock skew."""

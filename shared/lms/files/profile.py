@@ -95,7 +95,13 @@ class LmsProfile:
     def headings(self) -> Headings:
         """The columns expected in this profile's files."""
         columns = [
-            Heading(column.header, column.needed != "nothing", column.aliases, column.name not in PLACEMENT_FIELDS)
+            Heading(
+                column.header,
+                column.needed != "nothing",
+                column.aliases,
+                rejects_similar=column.name not in PLACEMENT_FIELDS,
+                is_date=column.name in self.subject.times,
+            )
             for column in self.fields
             if column.header
         ]

@@ -14,6 +14,7 @@ from shared.esr.faults import Fault, FaultList
 from shared.formats.parsing.dates import MonthFirstDetector
 from shared.formats.parsing.rows import UnreadableFileError
 from shared.formats.parsing.tables import Table, open_table
+from shared.lms.files.ignored_columns import IgnoredColumnCheck
 from shared.lms.files.profile import LmsProfile
 from shared.lms.files.reading import read_completions
 from shared.lms.files.subjects import SUBJECTS
@@ -67,13 +68,17 @@ def check_lms_file(path: Path, profile: LmsProfile, *, max_faults: int = 100) ->
             table = open_table(file, profile.headings, profile)
             order, width = MonthFirstDetector[tuple[int, str]](), table.width
             dates = [] if profile.month_first else _find_date_columns(profile, table)
+            ignored_columns = IgnoredColumnCheck(profile, table)
             for row in table.scan():
                 records += 1
                 if len(row.cells) != width:
                     faults.add(Fault(LmsCode.L003, row.line, None, LmsCode.L003.meaning))
-                elif not order.day_first:
+                    continue
+                ignored_columns.add(row)
+                if not order.day_first:
                     for name, index in dates:
                         order.add(row.cells[index], (row.line, name))
+            ignored_columns.finish()
             if order.location:
                 faults.add(Fault(LmsCode.L009, *order.location, LmsCode.L009.meaning))
             is_own_file = profile.subject is SUBJECTS["standings"]  # nobody could act on a warning about these

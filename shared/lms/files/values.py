@@ -10,7 +10,7 @@ from shared.esr.faults import RecordCode
 from shared.formats.parsing.cell_errors import CELL_ERROR, restore_whole_number
 from shared.formats.parsing.unicode import normalise_typography
 from shared.lms.files.field_error import MAX_FIELD_LENGTH, FieldError
-from shared.lms.files.plausible import find_impossible_date
+from shared.lms.files.plausible import find_impossible_date, has_mistyped_year
 from shared.lms.files.profile import LmsProfile
 from shared.lms.files.subjects import MANDATORY, WITHDRAWN
 from shared.lms.files.times import create_date_parsers
@@ -77,6 +77,9 @@ class RowParser:
         completed = date.fromisoformat(fields["completed_at"][:10])
         expires = date.fromisoformat(fields["expires_on"]) if "expires_on" in fields else None
         impossible = find_impossible_date(completed, expires, self._today)
+        is_typed = self._profile.subject.record == "completion"  # a report's expiry follows from the LMS's period
+        if not impossible and expires and is_typed and has_mistyped_year(fields["completed_at"], fields["expires_on"]):
+            impossible = ("expires_on", "is more than 100 years after the completion date")
         return [self._field_error(LmsCode.L110, *impossible)] if impossible else []
 
     def _text_errors(self, name: str, text: str) -> Iterator[FieldError]:

@@ -11,7 +11,7 @@ import msgspec
 
 from shared.codes import LmsCode
 from shared.formats.parsing.cell_errors import MERGED, NO_RESULT
-from shared.formats.parsing.rows import UnreadableFileError
+from shared.formats.parsing.rows import MAX_ROW_BYTES, UnreadableFileError
 from shared.formats.parsing.xlsx.package import Attributes
 from shared.formats.parsing.xlsx.values import RichTextHandler, ValueConverter
 
@@ -20,8 +20,9 @@ MAX_ROWS: Final = 250_000
 MAX_CELLS: Final = 3_000_000
 """The maximum size of the range from A1 to the last row and column with a value. Formatting is not counted."""
 
-_COLUMN: Final = re.compile(r"[A-Z]{1,3}")
-_RANGE: Final = re.compile(r"([A-Z]{1,3})([0-9]{1,7}):([A-Z]{1,3})([0-9]{1,7})")
+_MAX_COLUMNS: Final = 16_384
+_COLUMN: Final = re.compile(r"[A-Za-z]{1,3}")
+_RANGE: Final = re.compile(r"([A-Za-z]{1,3})([0-9]{1,7}):([A-Za-z]{1,3})([0-9]{1,7})")
 
 
 class SheetRow(msgspec.Struct, array_like=True, gc=False):
@@ -29,6 +30,7 @@ class SheetRow(msgspec.Struct, array_like=True, gc=False):
 
     number: int
     cells: list[str]
+    hidden: bool = False
     merged: tuple[tuple[int, int, str], ...] = ()
     """Cells covered by a merge, as (column index, first row of the merge, merged text)."""
 
@@ -42,10 +44,12 @@ class SheetHandler(RichTextHandler):
     def __init__(self, converter: ValueConverter, on_row: Callable[[SheetRow], None]) -> None:
         super().__init__()
         self.width = 0
+        self.hidden_columns: set[tuple[int, int]] = set()
+        """Ranges of column numbers, first and last."""
         self._converter = converter
         self._on_row = on_row
-        self._in_data = False
-        self._row = self._last_filled_row = self._column = self._merged_cells = 0
+        self._in_data = self._row_hidden = False
+        self._row = self._last_filled_row = self._column = self._merged_cells = self._row_characters = 0
         self._cells: list[str] = []
         self._cell: Attributes = {}
         self._value = ""
@@ -59,6 +63,9 @@ class SheetHandler(RichTextHandler):
             self._cell, self._value, self._has_formula = attributes, "", False
         elif name == "row" and self._in_data:  # drawings also contain row elements
             self._row, self._column = int(attributes.get("r") or self._row + 1), 0
+            self._row_hidden = _is_hidden(attributes, "ht")
+        elif name == "col" and _is_hidden(attributes, "width") and len(self.hidden_columns) < _MAX_COLUMNS:
+            self.hidden_columns.add((int(attributes.get("min", 0)), int(attributes.get("max", 0))))
         elif name == "rPh":
             super().start(name, attributes)
         elif name == "sheetData":
@@ -101,6 +108,8 @@ class SheetHandler(RichTextHandler):
                 if left < len(row.cells) and row.cells[left].strip():
                     covering[left] = (row.number, bottom, row.cells[left])
                     covering |= dict.fromkeys(range(left + 1, right + 1), (row.number, bottom, MERGED))
+            if sum(len(text) for _, _, text in covering.values()) > MAX_ROW_BYTES:
+                raise UnreadableFileError(LmsCode.L008, row.number, "a row has too much text")
             row.merged = tuple((column, top, text) for column, (top, _, text) in covering.items())
             yield row
 
@@ -116,6 +125,9 @@ class SheetHandler(RichTextHandler):
             text = NO_RESULT if self._has_formula and cell.get("t") != "str" else ""
         if not text:
             return
+        self._row_characters += len(text)
+        if self._row_characters > MAX_ROW_BYTES:
+            raise UnreadableFileError(LmsCode.L008, self._row, "a row has too much text")
         if column > self.width:
             self.width = column
             self._check_limits()
@@ -127,7 +139,7 @@ class SheetHandler(RichTextHandler):
         cells.append(text)
 
     def _finish_row(self) -> None:
-        cells, self._cells = self._cells, []
+        cells, self._cells, self._row_characters = self._cells, [], 0
         if not cells:
             return
         self._check_limits()
@@ -135,12 +147,12 @@ class SheetHandler(RichTextHandler):
             raise ValueError("rows are out of order")
         self._last_filled_row = self._row
         if not all(not cell or cell.isspace() for cell in cells):
-            self._on_row(SheetRow(self._row, cells))
+            self._on_row(SheetRow(self._row, cells, self._row_hidden))
 
     def _check_limits(self) -> None:
         if self._row > MAX_ROWS:
             raise UnreadableFileError(LmsCode.L008, MAX_ROWS + 1, f"a sheet has more than {MAX_ROWS:,} rows")
-        if self._row * self.width > MAX_CELLS:
+        if self._row * self.width > MAX_CELLS or self.width > _MAX_COLUMNS:
             raise UnreadableFileError(
                 LmsCode.L008, 1, "a sheet has data a long way outside its table. Remove that data"
             )
@@ -158,12 +170,16 @@ class SheetHandler(RichTextHandler):
             self._merges[top].extend((left - 1, right - 1, bottom))
 
 
+def _is_hidden(attributes: Attributes, size: str) -> bool:
+    return attributes.get("hidden") in ("1", "true") or attributes.get(size) == "0"
+
+
 @cache
 def _parse_column_letters(letters: str) -> int:
     """Convert column letters to a 1-based number. Raises ValueError if they are invalid."""
     if not _COLUMN.fullmatch(letters):
         raise ValueError("invalid cell reference")
     number = 0
-    for letter in letters:
+    for letter in letters.upper():
         number = number * 26 + ord(letter) - ord("A") + 1
     return number

@@ -5,18 +5,20 @@ import zipfile
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 from typing import Final
+from urllib.parse import unquote
 from xml.parsers import expat
 
 from shared.codes import LmsCode
 from shared.formats.parsing.rows import UnreadableFileError
 
-_MAIN_PART: Final = "xl/workbook.xml"
+_USUAL_MAIN_PART: Final = "xl/workbook.xml"
 _CHUNK_BYTES: Final = 256 * 1024
 _MAX_TAG_BYTES: Final = 4 * 1024 * 1024
 _MAX_DEPTH: Final = 64
-_MAX_ELEMENT_NAMES: Final = 2_000
-_MAX_LISTED_ELEMENTS: Final = 70_000
-"""The maximum number of sheets, relationships or styles. Excel allows 65,490 styles."""
+_MAX_NAME_CHARACTERS: Final = 64 * 1024
+"""The total length of a part's distinct element and attribute names, all of which expat keeps."""
+_MAX_LISTED_BYTES: Final = 96 * 1024 * 1024
+"""Roughly the memory for a part's sheets, relationships or styles. Excel allows 65,490 styles."""
 
 Attributes = dict[str, str]
 
@@ -50,20 +52,22 @@ class Package:
 
     def __init__(self, archive: zipfile.ZipFile, max_unpacked_bytes: int) -> None:
         self._archive = archive
+        if any(part.compress_type not in (zipfile.ZIP_STORED, zipfile.ZIP_DEFLATED) for part in archive.infolist()):
+            raise ValueError("workbooks use no other compression, and its decoder could take any amount of memory")
         self._names = {name.lower().replace("\\", "/"): name for name in archive.namelist()}
         self._bytes_left = max_unpacked_bytes
 
     def read_contents(self) -> Contents:
         """Locate the parts through the workbook's relationships, since their names vary between applications."""
-        if _MAIN_PART not in self._names:
+        main = self._name_if_present(self._read_relationships("")[1].get("officeDocument", "")) or _USUAL_MAIN_PART
+        is_xml = self._name_if_present(main) and not main.endswith(".bin")
+        elements = self.list_elements(main, {"sheet", "workbookPr"}) if is_xml else []
+        if not elements:
             message = "the file is not an Excel workbook (.xlsx). Save it as .xlsx or as CSV UTF-8"
             raise UnreadableFileError(LmsCode.L007, 1, message)
-        by_id, by_type = {}, {}
-        for _, _, link in self.list_elements("xl/_rels/workbook.xml.rels", {"Relationship"}):
-            part = posixpath.normpath(posixpath.join("/xl", link["Target"])).lstrip("/")
-            by_id[link["Id"]] = by_type[link["Type"].rpartition("/")[2]] = part
+        by_id, by_type = self._read_relationships(main)
         sheets, counts_from_1904 = [], False
-        for _, name, attributes in self.list_elements(_MAIN_PART, {"sheet", "workbookPr"}):
+        for _, name, attributes in elements:
             if name == "workbookPr":
                 counts_from_1904 |= attributes.get("date1904") in ("1", "true")
             elif attributes.get("state", "visible") == "visible":
@@ -86,7 +90,19 @@ class Package:
             fed_bytes += len(chunk)
             if fed_bytes - parser.CurrentByteIndex > _MAX_TAG_BYTES or sum(map(len, handler.text)) > _MAX_TAG_BYTES:
                 raise ValueError("XML tag or text is too long")
+            if sum(map(len, parser.intern)) > _MAX_NAME_CHARACTERS:
+                raise ValueError("too many distinct XML names")
         parser.Parse(b"", True)
+
+    def _read_relationships(self, source: str) -> tuple[dict[str, str], dict[str, str]]:
+        """Return the parts that ``source`` refers to, by ID and by type. An empty source is the package itself."""
+        folder, name = posixpath.split(source)
+        listing = self._name_if_present(posixpath.join(folder, "_rels", f"{name}.rels"))
+        by_id, by_type = {}, {}
+        for _, _, link in self.list_elements(listing, {"Relationship"}) if listing else ():
+            part = posixpath.normpath(posixpath.join("/", folder, link["Target"].replace("\\", "/"))).lstrip("/")
+            by_id[link["Id"]] = by_type[link["Type"].rpartition("/")[2]] = self._name_if_present(part) or unquote(part)
+        return by_id, by_type
 
     def _read_chunks(self, part: str) -> Iterator[bytes]:
         with self._archive.open(self._names[part.lower()]) as file:
@@ -105,12 +121,14 @@ class _ElementCollector(PartHandler):
         super().__init__()
         self._names = names
         self._open = [""]
+        self._bytes = 0
         self.elements: list[tuple[str, str, Attributes]] = []
 
     def start(self, name: str, attributes: Attributes) -> None:
         if name in self._names:
             self.elements.append((self._open[-1], name, attributes))
-            if len(self.elements) > 2 * _MAX_LISTED_ELEMENTS:
+            self._bytes += 250 + sum(40 + 4 * len(value) for value in attributes.values())
+            if self._bytes > _MAX_LISTED_BYTES:
                 raise UnreadableFileError(LmsCode.L008, 1)
         self._open.append(name)
 
@@ -123,8 +141,6 @@ class _LocalNames(dict[str, str]):
     """Caches element names with their namespace prefix removed, such as ``c`` for ``x:c``."""
 
     def __missing__(self, name: str) -> str:
-        if len(self) > _MAX_ELEMENT_NAMES:
-            raise ValueError("too many distinct XML element names")
         self[name] = name.rpartition(":")[2]
         return self[name]
 

@@ -8,7 +8,7 @@ from typing import Final
 from shared.codes import LmsCode
 from shared.formats.parsing.cell_errors import CELL_ERROR, NO_RESULT
 from shared.formats.parsing.dates import EXCEL_EPOCH, convert_serial
-from shared.formats.parsing.rows import UnreadableFileError
+from shared.formats.parsing.rows import MAX_ROW_BYTES, UnreadableFileError
 from shared.formats.parsing.xlsx.package import Attributes, Contents, Package, PartHandler
 
 _MAX_EXACT_NUMBER: Final = 10**15
@@ -19,6 +19,9 @@ _FIRST_MARCH_1900: Final = 61
 _BUILT_IN_DATE_FORMATS: Final = frozenset(map(str, (*range(14, 23), *range(27, 37), 45, 47, *range(50, 59))))
 _FORMAT_LITERALS: Final = re.compile(r'"[^"]*"|[\\_*].|\[[^\]]*\]')
 _DATE_LETTERS: Final = re.compile(r"[dmyhs]", re.IGNORECASE)
+_FORMAT_TOKENS: Final = re.compile(r'"([^"]*)"|\\(.)|([-/ ()])|[_*].|\[[^\]]*\]|(.)')
+"""Quoted text, an escaped character, a sign that shows as it is, layout or colour, and a placeholder."""
+_MAX_FORMAT_CHARACTERS: Final = 255
 _ESCAPE: Final = re.compile(r"_x((?![Dd][89A-Fa-f])[0-9A-Fa-f]{4})_")
 """Matches the escape for characters that XML cannot represent. Surrogate escapes are left unchanged."""
 
@@ -29,7 +32,7 @@ class RichTextHandler(PartHandler):
     def __init__(self) -> None:
         super().__init__()
         self.runs: list[str] = []
-        self._runs_before_hint = 0
+        self._runs_before_hint = self._characters = 0
 
     def start(self, name: str, attributes: Attributes) -> None:
         """Record the start of a phonetic hint."""
@@ -41,6 +44,9 @@ class RichTextHandler(PartHandler):
         """Store a finished text run, or discard the runs of a phonetic hint."""
         if name == "t":
             self.runs.append("".join(self.text))
+            self._characters += len(self.runs[-1]) + 1
+            if self._characters > MAX_ROW_BYTES:
+                raise UnreadableFileError(LmsCode.L008, 1, "a cell has too much text")
         elif name == "rPh":
             del self.runs[self._runs_before_hint :]
 
@@ -48,6 +54,7 @@ class RichTextHandler(PartHandler):
         """Return the collected string and reset the buffer."""
         string = "".join(self.runs)
         self.runs.clear()
+        self._characters = 0
         return _ESCAPE.sub(lambda escape: chr(int(escape[1], 16)), string) if "_x" in string else string
 
 
@@ -87,7 +94,7 @@ class ValueConverter:
         self._strings = SharedStrings(max_text_bytes)
         if contents.strings:
             package.parse(contents.strings, self._strings)
-        self._date_styles = _find_date_styles(package, contents.styles) if contents.styles else set()
+        self._date_styles, self._padded_styles = _read_styles(package, contents.styles)
         self._counts_from_1904 = contents.counts_from_1904
 
     def convert(self, value: str, cell_type: str, style: str) -> str:
@@ -107,7 +114,14 @@ class ValueConverter:
             return value
         if style in self._date_styles and (timestamp := self._convert_date(number)):
             return timestamp
-        return str(int(number)) if number.is_integer() and abs(number) < _MAX_EXACT_NUMBER else str(number)
+        if not number.is_integer() or abs(number) >= _MAX_EXACT_NUMBER:
+            return str(number)
+        if number >= 0 and (template := self._padded_styles.get(style)):
+            places = template.count("{}")
+            digits = str(int(number)).zfill(places)
+            extra = len(digits) - places + 1  # the first placeholder takes the digits that have no place
+            return template.format(digits[:extra], *digits[extra:])
+        return str(int(number))
 
     def _convert_date(self, serial: float) -> str:
         """Convert a serial to an ISO 8601 date, time or datetime. Return an empty string if it is out of range."""
@@ -122,13 +136,27 @@ class ValueConverter:
         return (timestamp.date() if timestamp.time() == time() else timestamp).isoformat()
 
 
-def _find_date_styles(package: Package, part: str) -> set[str]:
-    """Return the indexes of the cell styles that format numbers as dates or times."""
-    elements = package.list_elements(part, {"numFmt", "xf"})
-    is_date = dict.fromkeys(_BUILT_IN_DATE_FORMATS, True)
+def _read_styles(package: Package, part: str) -> tuple[set[str], dict[str, str]]:
+    """Return the indexes of the cell styles that show dates or times, and the templates of those that add zeros."""
+    elements = package.list_elements(part, {"numFmt", "xf"}) if part else []
+    is_date, templates = dict.fromkeys(_BUILT_IN_DATE_FORMATS, True), {}
     for parent, _, attributes in elements:
         if parent == "numFmts":
-            code = _FORMAT_LITERALS.sub("", attributes.get("formatCode", ""))
-            is_date[attributes["numFmtId"]] = _DATE_LETTERS.search(code) is not None
-    styles = (attributes for parent, _, attributes in elements if parent == "cellXfs")
-    return {str(number) for number, style in enumerate(styles) if is_date.get(style.get("numFmtId", "0"))}
+            code = attributes.get("formatCode", "")[:_MAX_FORMAT_CHARACTERS]
+            is_date[attributes["numFmtId"]] = _DATE_LETTERS.search(_FORMAT_LITERALS.sub("", code)) is not None
+            templates[attributes["numFmtId"]] = _build_padding_template(code)
+    formats = [attributes.get("numFmtId", "0") for parent, _, attributes in elements if parent == "cellXfs"]
+    return (
+        {str(style) for style, format_id in enumerate(formats) if is_date.get(format_id)},
+        {str(style): templates[format_id] for style, format_id in enumerate(formats) if templates.get(format_id)},
+    )
+
+
+def _build_padding_template(code: str) -> str:
+    """Convert a format for IDs, such as ``00000`` or ``"V-"0000``, for ``str.format``. Empty for any other format."""
+    template = ""
+    for quoted, escaped, sign, placeholder in _FORMAT_TOKENS.findall(code.partition(";")[0].lstrip("#")):
+        if placeholder not in ("", "0") or {"{", "}"} & set(quoted + escaped):
+            return ""
+        template += "{}" if placeholder else quoted + escaped + sign
+    return template if template.count("{}") > 1 else ""

@@ -177,6 +177,17 @@ async def test_the_draft_names_the_columns_that_were_ignored(site: ConsoleRig) -
     assert "by sheet (these columns are ignored: C ('Review'))" in str(site.posted).replace("\\", "")
 
 
+async def test_a_sheet_with_only_headings_leads_to_a_warning(site: ConsoleRig) -> None:
+    response = await upload(site, b"Competence ID,Certification in the LMS\n")
+    assert response.headers["location"].endswith("/draft")
+    assert "so this draft has no mappings" in str(site.posted)
+
+
+def test_a_mapping_above_the_headings_is_not_taken_for_a_title() -> None:
+    with pytest.raises(SheetError, match="row 1 looks like data"):
+        read(b"100,FIRE\nCompetence ID,Certification in the LMS\n101,RESUS\n", MappingSet(), NAMES)
+
+
 def test_a_competence_id_written_as_a_decimal_is_a_whole_number() -> None:
     content = b"Competence ID,Certification in the LMS\n100.0,FIRE\n"
     assert [row.competence_id for row in read(content, MappingSet(), NAMES).mappings] == ["100"]

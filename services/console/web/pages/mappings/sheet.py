@@ -31,7 +31,9 @@ _FIELDS: Final = {
 }  # fmt: skip
 _ALIASES: Final = {FIRST: ("From", "Start", "Start date"), LAST: ("Until", "End", "End date")}
 _EXPECTED_HEADINGS: Final = Headings(
-    tuple(Heading(name, name == CERTIFICATION, _ALIASES.get(name, ())) for name in HEADINGS)
+    tuple(
+        Heading(name, name == CERTIFICATION, _ALIASES.get(name, ()), is_date=name in (FIRST, LAST)) for name in HEADINGS
+    )
 )
 _DATE_FIELDS: Final = ("from", "until")
 
@@ -98,7 +100,10 @@ def read_with_warnings(content: bytes, existing: MappingSet, names: DisplayNames
     if errors:
         more = f"; and {len(errors) - MAX_ERRORS_SHOWN} more" if len(errors) > MAX_ERRORS_SHOWN else ""
         raise SheetError("; ".join(errors[:MAX_ERRORS_SHOWN]) + more)
-    return existing.model_copy(update={"mappings": tuple(rows)}), [text for _, text in table.list_warnings()]
+    warnings = [text for _, text in table.list_warnings()]
+    if not rows:
+        warnings.insert(0, "no row names a certification, so this draft has no mappings")
+    return existing.model_copy(update={"mappings": tuple(rows)}), warnings
 
 
 def _read_values(table: Table, errors: list[str]) -> Iterator[tuple[int, dict[str, str]]]:

@@ -14,6 +14,9 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from shared.common.atomic_files import MOST_BYTES
+from shared.contracts.match_sheet import read_decisions
+from shared.contracts.merger_sheet import read_pairs
+from shared.errors import DecisionError
 from shared.esr import check_structure, load_profile
 from shared.formats.parsing import workbooks
 from shared.formats.parsing.headings import Heading, Headings, column_letters
@@ -251,3 +254,15 @@ def test_any_table_written_in_any_of_these_forms_reads_the_same(
         csv.writer(text, delimiter=delimiter, quoting=quoting, lineterminator=end).writerows([*above, *rows, *below])
         path.write_bytes(text.getvalue().encode(data.draw(ENCODINGS)))
     assert read(path) == table
+
+
+@pytest.mark.parametrize(
+    ("read_table", "content"),
+    [
+        (read_pairs, b"20000001,30000001\nOld number,New number\n20000002,30000002\n"),
+        (read_decisions, b"11,,new\nPerson ID,LMS ID,Decision\n12,,new\n"),
+    ],
+)
+def test_an_uploaded_table_with_data_above_its_headings_is_refused(read_table, content):
+    with pytest.raises(DecisionError, match="row 1 looks like data"):
+        read_table(content)

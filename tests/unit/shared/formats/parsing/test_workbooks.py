@@ -2,6 +2,7 @@
 
 import subprocess
 import sys
+import zipfile
 from datetime import date, datetime
 
 import openpyxl
@@ -73,6 +74,52 @@ def test_only_a_date_format_makes_a_number_a_date(tmp_path, number_format, text)
     assert [row.fields["reference"] for row in read_completions(tmp_path / "list.xlsx", non_staff_profile())] == [text]
 
 
+def test_a_bare_day_number_in_a_workbook_that_counts_from_1904_is_refused(tmp_path):
+    assert read_ends(save(tmp_path, HEADINGS, (*FERN, 46112))) == ["2026-03-31"]
+    path = save(tmp_path, HEADINGS, (44650, *ROWAN[1:]), (*FERN, 44650), epoch=datetime(1904, 1, 1))  # noqa: DTZ001
+    assert list_errors(path) == [("L007", 3, None)]
+
+
+@pytest.mark.parametrize(
+    ("number", "number_format", "text"),
+    [
+        (42, "00000", "00042"),
+        (123456, "00000", "123456"),
+        (42, '"V-"0000', "V-0042"),
+        (1042, "000\\-00;@", "010-42"),
+        (42, "#,#00", "42"),
+        (42, "00.00", "42"),
+    ],
+)
+def test_a_reference_has_the_zeros_that_its_cell_shows(tmp_path, number, number_format, text):
+    with xlsxwriter.Workbook(tmp_path / "list.xlsx") as book:
+        sheet = book.add_worksheet()
+        sheet.write_row(0, 0, HEADINGS)
+        sheet.write_number(1, 0, number, book.add_format({"num_format": number_format}))
+    assert [row.fields["reference"] for row in read_completions(tmp_path / "list.xlsx", non_staff_profile())] == [text]
+
+
+def test_hidden_rows_and_columns_are_read_with_a_warning(tmp_path):
+    book = openpyxl.load_workbook(save(tmp_path, HEADINGS, FERN, (*ROWAN, date(2026, 4, 1))))
+    book.active.row_dimensions[3].hidden = book.active.column_dimensions["F"].hidden = True
+    book.save(path := tmp_path / "list.xlsx")
+    result = validate_lms_file(path, non_staff_profile())
+    assert (result.status, read_ends(path)) == ("valid", [None, "2026-04-01"])
+    assert [error.text for error in result.faults] == [
+        "hidden rows are read too: 1, starting at row 3",
+        "hidden columns are read too: F ('end')",
+    ]
+
+
+def test_parts_in_any_folder_and_references_in_small_letters_are_read(tmp_path):
+    usual = save(tmp_path, HEADINGS, (*FERN, date(2026, 4, 1)), ROWAN, merged=["F2:F3"])
+    with zipfile.ZipFile(usual) as source, zipfile.ZipFile(tmp_path / "other.xlsx", "w") as target:
+        for name in source.namelist():
+            content = source.read(name).replace(b"xl/", b"my%20data/").replace(b'"F', b'"f').replace(b":F", b":f")
+            target.writestr(name.replace("xl/", "my data/"), content)
+    assert read_ends(tmp_path / "other.xlsx") == ["2026-04-01", "2026-04-01"]
+
+
 @pytest.mark.parametrize("value", ["#N/A", "#REF!", "#DIV/0!", "=VLOOKUP(A2,H:I,2)"])
 def test_error_value_or_formula_without_a_result_is_a_row_error(tmp_path, value):
     assert list_errors(save(tmp_path, HEADINGS, (*FERN, value), ROWAN))[0] == ("L109", 2, "end")
@@ -134,6 +181,23 @@ def test_rich_text_is_joined_and_phonetic_hints_are_left_out(tmp_path):
 )
 def test_a_damaged_sheet_is_refused(tmp_path, sheet):
     assert [code for code, _, _ in list_errors(write_workbook(tmp_path / "list.xlsx", [sheet]))] == ["L007"]
+
+
+@pytest.mark.parametrize(
+    ("content", "code"),
+    [
+        ("<c><is>" + f"<t>{'x' * 1000}</t>" * 600 + "</is></c>", "L008"),
+        (f"<c><v>{'x' * 30_000}</v></c>" * 20, "L008"),
+        ("<c><v>1</v></c>" * 16_385, "L008"),
+        ("".join(f'<c {"a" * 99}{number}=""/>' for number in range(700)), "L007"),
+    ],
+    ids=["text of a cell", "text of a row", "cells of a row", "attribute names"],
+)
+def test_no_single_row_can_use_up_the_memory(tmp_path, content, code):
+    path = write_workbook(
+        tmp_path / "list.xlsx", [f"<worksheet><sheetData><row>{content}</row></sheetData></worksheet>"]
+    )
+    assert [found for found, _, _ in list_errors(path)] == [code]
 
 
 def test_one_long_text_in_many_cells_counts_each_time(tmp_path):

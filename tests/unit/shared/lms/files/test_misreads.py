@@ -54,7 +54,7 @@ def test_a_heading_like_a_missing_one_is_reported_as_that_one(check):
 
 
 def test_ignored_columns_are_named(check):
-    status, errors, _ = check(f"{PEOPLE},Review date,,\n{FERN},01/02/2026,,01/03/2026\n")
+    status, errors, _ = check(f"{PEOPLE},Review date,,,end\n{FERN},01/02/2026,,01/03/2026,\n")
     assert (status, list_locations(errors)) == ("valid", [("L301", 1, None)])
     assert errors[0].text == "these columns are ignored: F ('Review date'), H (no heading)"
 
@@ -72,7 +72,74 @@ def test_a_completions_file_needs_no_optional_column(check):
     assert rows[0]["expires_on"] == "2028-03-01"
 
 
+@pytest.mark.parametrize(
+    ("heading", "value", "status"),
+    [
+        ("Status", "Failed", "refused"),
+        ("Final result", "Referred", "refused"),
+        ("Passed?", "No", "refused"),
+        ("Deleted", "1", "refused"),
+        ("Notes", "In progress", "refused"),
+        ("", "Did not attend", "refused"),
+        ("Renewal due", "01/03/2028", "refused"),
+        ("Status", "Completed (passed)", "valid"),
+        ("Deleted", "No", "valid"),
+        ("Employment status", "Active", "valid"),
+        ("Enrolled", "01/02/2026", "valid"),
+    ],
+)
+def test_completions_wait_while_an_ignored_column_may_change_their_meaning(check, heading, value, status):
+    content = f"{COMPLETIONS},{heading}\nC1,999-1,FIRE,01/03/2026,\nC2,999-2,FIRE,2026-03-01T10:00:00Z,{value}\n"
+    result, errors, _ = check(content, native_profile())
+    assert (result, "column E" in errors[0].text) == (status, status == "refused")
+    assert check(content, replace(native_profile(), further_columns="ignore"))[0] == "valid"
+
+
+def test_a_withdrawn_completion_may_say_that_it_was_failed(check):
+    content = f"{COMPLETIONS},withdrawn,Status\nC1,999-1,FIRE,01/03/2026,Yes,Failed\n"
+    assert check(content, native_profile())[0] == "valid"
+
+
+@pytest.mark.parametrize(
+    ("headings", "values", "status"),
+    [
+        ("Placement finishes", "30/01/2026", "refused"),
+        ("Status", "Left", "refused"),
+        ("Placement finishes,end", "30/01/2026,", "valid"),
+        ("Status,end", "Left,30/01/2026", "valid"),
+        ("DBS checked", "01/12/2025", "valid"),
+        ("Extension", "51234", "valid"),
+    ],
+)
+def test_a_list_waits_while_an_ignored_column_may_end_a_placement(check, headings, values, status):
+    assert check(f"{PEOPLE},{headings}\n{FERN},{values}\n")[0] == status
+
+
+# Rows above the headings
+
+
+@pytest.mark.parametrize("below", ["", f"{FERN}\n"])
+def test_a_person_above_the_headings_is_not_taken_for_a_title(check, below):
+    status, errors, _ = check(f"Volunteers\nA-2,bank,,Mockford,03/11/2025\n{PEOPLE}\n{below}")
+    assert (status, list_locations(errors), "Mockford" in errors[0].text) == ("refused", [("L002", 2, None)], False)
+
+
+@pytest.mark.parametrize(
+    "title",
+    ["Trust,999,,,", "Period,01/01/2026,to,31/03/2026,", "Trust:,999,Run:,Weekly,03/03/2026", "Person,,Name,,Dates"],
+)
+def test_a_title_of_several_cells_is_still_skipped(check, title):
+    assert check(f"{title}\n{PEOPLE}\n{FERN}\n")[:2] == ("valid", ())
+
+
 # Dates
+
+
+@pytest.mark.parametrize(("end", "errors"), [("01/03/2208", ["L110"]), ("01/03/2126", []), ("31/12/9999", [])])
+def test_an_end_more_than_a_lifetime_away_is_a_row_error_unless_it_means_never(check, end, errors):
+    completions = check(f"{COMPLETIONS},expires_on\nC1,999-1,FIRE,01/03/2026,{end}\n", native_profile())
+    people = check(f"{PEOPLE},end\n{FERN},{end}\n")
+    assert [[error.code for error in result[1]] for result in (completions, people)] == [errors, errors]
 
 
 @pytest.mark.parametrize("dates", [("03-02-2026", "03-25-2026"), ("3.2.26", "3.25.26"), ("3/2/26", "\u00a03/25/26")])

@@ -1,0 +1,62 @@
+"""Tells the titles above a table and the footnotes below it from its data."""
+
+import re
+from collections.abc import Iterable, Mapping, Sequence
+from typing import Final
+
+from shared.formats.parsing.dates import is_serial, parse_datetime
+from shared.formats.parsing.headings import Heading
+from shared.formats.parsing.rows import Row
+
+MAX_FOOTNOTE_CELLS: Final = 3
+"""The maximum number of non-empty cells in a footnote row."""
+_SUM: Final = re.compile(
+    r"(?:(?:grand |sub-?)?totals?|sum|count|(?:number of )?(?:rows|records|entries|people))\b[\s:=]*[\d.,]*"
+    r"|[\d,]+ (?:rows?|records?|entries|people)",
+    re.IGNORECASE,
+)
+_FOOTER: Final = re.compile(
+    r"(?:(?:report )?(?:generated|created|exported|printed|produced|run)|as) (?:on|at|by)\b.*"
+    r"|end of (?:report|file|list|data)\W*|`{3,}",
+    re.IGNORECASE,
+)
+_FIGURE: Final = re.compile(r"[\d.,\s]*")
+_ID: Final = re.compile(r"[^\s0-9]*[0-9]\S*")
+
+
+def is_footnote(filled: Sequence[str]) -> bool:
+    """Return whether the cells are only a total or a report footer."""
+    first = filled[0].strip()
+    if _SUM.fullmatch(first):
+        return all(_FIGURE.fullmatch(cell) for cell in filled[1:])
+    return bool(_FOOTER.fullmatch(first))
+
+
+def find_data_among_titles(titles: Iterable[Row], below: Iterable[Row], columns: Mapping[int, Heading]) -> int:
+    """Return the line of the first row above the headings that looks like data, or 0. Sorting a sheet leaves such rows.
+
+    It has the shape of a row ``below`` the headings, or most required columns filled and two IDs or dates in place.
+    """
+    shapes = [_describe(row, columns) for row in below]  # first, because both may read from one file
+    needed = {index for index, heading in columns.items() if heading.needed}
+    for row in titles:
+        shape = _describe(row, columns)
+        texts = [row.cells[index].strip() for index in sorted(shape)]
+        if len(texts) <= 1 or is_footnote(texts) or texts[0].endswith(":"):
+            continue
+        values = [index for index, kind in shape.items() if kind != "text"]
+        in_place = all((shape[index] == "date") == columns[index].is_date for index in values)
+        if shape in shapes or (len(values) > 1 and in_place and 2 * len(needed & shape.keys()) > len(needed)):
+            return row.line
+    return 0
+
+
+def _describe(row: Row, columns: Mapping[int, Heading]) -> dict[int, str]:
+    """Return the kind of each filled cell in the known columns: date, id or text."""
+    shape = {}
+    for index, heading in columns.items():
+        if index < len(row.cells) and (text := row.cells[index].strip()):
+            is_number = text.isdecimal() or is_serial(text)
+            is_date = (heading.is_date or not is_number) and parse_datetime(text)
+            shape[index] = "date" if is_date else "id" if _ID.fullmatch(text) else "text"
+    return shape
