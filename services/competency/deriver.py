@@ -23,6 +23,7 @@ from services.competency.store import PersonKey, StoredDecision
 from services.competency.translation.history import TrainingHistory, summarise_history
 from services.competency.translation.lms_records import read_lms_records
 from services.competency.translation.shared_exports import TrainingSource
+from services.competency.translation.spelling import respell_certifications
 from shared.accounting import Fate
 from shared.common.clock import Clock
 from shared.config import BridgeConfig
@@ -85,7 +86,9 @@ class DecisionDeriver:
             withdraws = mappings[key[0]].on_removal == "withdraw"
             _apply_decisions(uow, key, decided, stored, _latest_cause(affected[key], person_facts), withdraws, changes)
             if known.links.links or known.shared_with:
-                completions = read_lms_records(person_facts, day).live
+                completions = read_lms_records(
+                    respell_certifications(person_facts, catalogues[key[0]], decided), day
+                ).live
                 source = TrainingSource("-".join(key), list(decided.values()), completions, catalogues[key[0]])
                 await export_training(uow, self._config, key, known, source)
         await note_updates(uow.connection, [key for key, known in states.items() if known.awaits_file])

@@ -16,12 +16,14 @@ from services.competency.translation.acceptance import PersonState
 from services.competency.translation.achievements import Achievement, PersonContext, parse_achievement
 from services.competency.translation.catalogue import Catalogue, Definition, version_family
 from services.competency.translation.certification_status import certification_statuses
+from services.competency.translation.corrections import apply_corrections
 from services.competency.translation.current_record import flag_outdated_current_records
 from services.competency.translation.decision import IGNORED_OUTCOMES, PARKED_OUTCOMES, Decision, PreviousDecisions
 from services.competency.translation.legacy import add_missing_provenance
 from services.competency.translation.lineage import Lineage
 from services.competency.translation.lms_records import LmsRecord, LmsRecords, read_lms_records
 from services.competency.translation.removals import decide_removals
+from services.competency.translation.spelling import respell_certifications
 from services.competency.translation.to_esr import (
     EsrAchievement,
     EsrAchievements,
@@ -61,9 +63,10 @@ def decide(
     achievement that expired before the business ``day`` is not written to the LMS as a certification.
     """
     person = known if isinstance(known, PersonState) else PersonState("employee" if known else "")
-    all_facts = list(facts)
+    all_facts = respell_certifications(facts, catalogue, before)
     before = add_missing_provenance(before, person, all_facts)
     lineage, lms = Lineage(before), read_lms_records(all_facts, None if day == date.min else day)
+    apply_corrections(lms, lineage)
     copies = {record.completion.key for record in lms.live if lineage.is_copy(record)}
     own = [record for record in lms.live if record.completion.key not in copies]
     imports = shared_imports.read_imports(all_facts, person, catalogue, before)
@@ -89,7 +92,7 @@ def decide(
         completions = [
             decision
             for record in lms.live
-            for decision in decide_completion(record, context, in_esr, is_copy=record.completion.key in copies)
+            for decision in decide_completion(record, context, in_esr, before, is_copy=record.completion.key in copies)
         ]
         completions += shared_imports.decide_for_esr(imported, context, in_esr, before)
         by_day = sorted(achievements, key=lambda item: item.day)

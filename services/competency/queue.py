@@ -31,6 +31,11 @@ async def find_affected(
     return [(vpd, row.owner) for row in rows]
 
 
+async def find_with_repeated_references(connection: AsyncConnection, keys: Iterable[PersonKey]) -> list[PersonKey]:
+    """Return those of these people who have two completions of a certification under one reference."""
+    return [(row.vpd, row.person_id) for row in await connection.execute(_REPEATED_REFERENCES, _columns(keys))]
+
+
 async def enqueue(
     connection: AsyncConnection, vpd: str, competences: Sequence[str], certifications: Sequence[str]
 ) -> int:
@@ -94,11 +99,19 @@ _OWNERS: Final = (
     "f.entity = 'competency_element' AND (f.data->>'competence_id' = ANY(CAST(:competences AS text[])) "
     "OR f.data->>'competency_name' = ANY(CAST(:competences AS text[]))) "
     "OR f.entity = 'shared_training' OR f.entity IN ('completion', 'certification') "
-    "AND f.data->>'certification_idnumber' = ANY(CAST(:certifications AS text[]))) "
+    "AND lower(f.data->>'certification_idnumber') "
+    "= ANY(ARRAY(SELECT lower(name) FROM unnest(CAST(:certifications AS text[])) AS name))) "
     "ORDER BY 1 LIMIT CAST(:most AS bigint)"
 )
 
 _AFFECTED: Final = text(_OWNERS)
+
+_REPEATED_REFERENCES: Final = text(
+    "SELECT t.* FROM unnest(CAST(:vpd AS text[]), CAST(:person_id AS text[])) AS t(vpd, person_id) CROSS JOIN LATERAL ("
+    "SELECT FROM competency.facts f WHERE (f.vpd, f.owner) = (t.vpd, t.person_id) AND f.owner <> '' "
+    "AND f.entity = 'completion' GROUP BY f.data->>'reference', lower(f.data->>'certification_idnumber') "
+    "HAVING count(*) > 1 LIMIT 1) repeated"
+)
 
 _ENQUEUE: Final = text(
     f"WITH c AS ({_OWNERS}) "

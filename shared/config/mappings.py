@@ -71,6 +71,11 @@ class DateRules(_Section):
     """How to handle a day of the month that the target month does not have."""
     day: Literal["same-day", "day-before"] = "same-day"
     """Whether training expires on its anniversary or the day before."""
+    achieved: Literal["", "date-from", "certification-date"] = ""
+    """The day of an achievement whose Certification Date is before its Date From.
+
+    Until this is set, Date From counts and such achievements need attention.
+    """
 
 
 class Renewal(_Section):

@@ -28,8 +28,10 @@ class ConflictCode(StrEnum):
     """The kinds of ``TrainingConflict``. A later release may add others."""
 
     CHANGED_IN_ESR = "changed-in-esr"
+    EARLIER_CERTIFICATION_DATE = "earlier-certification-date"
     IMPOSSIBLE_DATE = "impossible-date"
     NOT_CURRENT = "not-current"
+    OTHER_CAPITALS = "other-capitals"
     STILL_IN_ESR = "still-in-esr"
     WITHDRAWAL_UNMATCHED = "withdrawal-unmatched"
 

@@ -88,3 +88,17 @@ def test_own_training_is_no_transfer_after_retire_and_return(trust):
 
     assert trust.compliance() == {(person, FIRE): add_years(in_esr, 2), (person, SAFEGUARDING): add_years(in_lms, 3)}
     assert trust.lms.evidence(account(person)) == []
+
+
+def test_an_earlier_certification_date_needs_attention_until_the_trust_chooses_it(trust):
+    person, transferred, trained = trust.employ(), trust.ago(10), trust.ago(300)
+    trust.esr.edit(trust.esr.add(person, FIRE, transferred), certification_date=trained)
+    trust.run_nights()
+    assert (trust.people_needing_attention(), trust.run("mappings warnings")["codes"]["RW21"]) == ({person}, 1)
+
+    trust.apply_mappings(dates={"achieved": "certification-date"})
+    trust.run_nights(2)
+
+    assert trust.lms.certified_on(account(person), "FIRE") == trained
+    assert trust.valid_until(person, FIRE) == add_years(trained, 2)
+    assert (trust.people_needing_attention(), trust.received_by_esr()) == (set(), [])

@@ -131,6 +131,11 @@ class RenewalCode(codes.Code):
         "Correct the expiry date at its source, or give the mapping the trust's own period.",
     )
     ENDS_BEFORE_START = ("RW20", "the expiry date is before the date achieved", "Correct the record in ESR.")
+    CERTIFIED_EARLIER = (
+        "RW21",
+        "ESR's Certification Date is before Date From, which counts as the day of the training",
+        "If Certification Date is the real day, set 'dates.achieved: certification-date' in the mappings.",
+    )
 
 
 # A row with one of these codes is useless or harmful in the LMS. Withhold it, or upload it as history only.

@@ -88,6 +88,12 @@ class Achievement(msgspec.Struct, frozen=True, gc=False):
         """Whether the trust counts it: a mapping accepts it, or there is none to refuse it."""
         return bool(self.accepted) or not self.rows
 
+    @property
+    def unused_certification_day(self) -> date | None:
+        """ESR's earlier Certification Date, if the achievement counts from Date From instead."""
+        certified = self.element.earlier_certification_day
+        return certified if certified != self.day and not self.is_copy else None
+
     def find_written_expiry(self) -> str:
         """Return the expiry with which it was written to the LMS, if ESR has since set an earlier *Date To*."""
         day, ends_on = self.day.isoformat(), self.element.date_to
@@ -113,6 +119,10 @@ def parse_achievement(fact: Fact, element: Element, context: PersonContext) -> A
     definition = catalogue.find(element.competence_id, element.competency_name)
     if definition is None:
         return _undecided(fact, "parked_competence", previous, element.competence_id or element.competency_name)
+    uses_certification_date = catalogue.mapping_set.dates.achieved == "certification-date"
+    # ESR's copy of a completion is known by the day that was sent.
+    if uses_certification_date and not context.lineage.was_sent_to_esr(definition.competence_id, day.isoformat()):
+        day = element.earlier_certification_day or day
     return build_achievement(fact, element, definition, day, context)
 
 

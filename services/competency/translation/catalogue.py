@@ -71,6 +71,9 @@ class Catalogue:
             self._by_name.setdefault(candidate.competence_name, []).append(candidate)
         self._for_esr = frozenset(self.mapping_set.for_esr)
         self._renewals = {rule.certification: rule for rule in self.mapping_set.renewals}
+        self._spellings: dict[str, set[str]] = {}
+        for row in self.mapping_set.mappings:
+            self._spellings.setdefault(row.certification.lower(), set()).add(row.certification)
         self._rows: dict[str, list[MappingRow]] = {}
         self.counting = ExpiryRules(MonthRule(self.mapping_set.dates.months), DayRule(self.mapping_set.dates.day))
 
@@ -197,6 +200,11 @@ class Catalogue:
     def is_mapped(self, certification: str, day: date) -> bool:
         """Whether any mapping covers a certification on ``day``, in either direction."""
         return any(row.certification == certification and row.covers(day) for row in self.mapping_set.mappings)
+
+    def find_other_spellings(self, certification: str) -> list[str]:
+        """Return the mapped certifications that differ only in capitals from one that no mapping or LMS list has."""
+        names = self._spellings.get(certification.lower(), ())
+        return [] if certification in names or certification in (self.listed or ()) else sorted(names)
 
     def is_sent_to_esr(self, row: MappingRow, definition: Definition | None) -> bool:
         """Whether the competence is sent to ESR: it is CSTF or on the trust's list. An unknown one is parked."""

@@ -14,6 +14,9 @@ from shared.events import ConflictCode, TrainingCopy
 WITHDRAWAL_GRACE_DAYS: Final = 7
 """How long ESR may go on showing a completion that the LMS has removed: a file each way, and one resend."""
 
+MAX_WAIT_DAYS: Final = 31
+"""How far ahead an achievement may be dated and still wait for its day without needing attention."""
+
 
 def record_provenance(decision: Decision, achieved: Achievement, validity: Expiry, context: PersonContext) -> Decision:
     """Return the decision with its copies, validity and any conflict."""
@@ -32,8 +35,14 @@ def record_provenance(decision: Decision, achieved: Achievement, validity: Expir
     review_on, conflict = "", None
     if decision.why == "taken_back" and not context.has_expired(validity):
         review_on, conflict = _await_withdrawal(decision, before, achieved, context.day)
+    elif context.day != date.min and (achieved.day - context.day).days > MAX_WAIT_DAYS:
+        review_on = (achieved.day - timedelta(days=MAX_WAIT_DAYS)).isoformat()
+        conflict = (ConflictCode.IMPOSSIBLE_DATE, _describe_future_day(achieved))
     elif achieved.element.date_to and achieved.find_written_expiry() and not context.has_expired(achieved.expiry):
         review_on = (achieved.element.date_to + timedelta(days=1)).isoformat()
+    is_valid = decision.certification and decision.verdict != "older" and not context.has_expired(validity)
+    if achieved.unused_certification_day and is_valid and not context.catalogue.mapping_set.dates.achieved:
+        conflict = conflict or (ConflictCode.EARLIER_CERTIFICATION_DATE, _describe_certification_day(achieved))
     provenance = Provenance(
         is_copy=achieved.is_copy,
         conflict=conflict,
@@ -44,6 +53,21 @@ def record_provenance(decision: Decision, achieved: Achievement, validity: Expir
         valid_until=valid_until if valid_until != decision.expires_on else "",
     )
     return replace(decision, provenance=provenance)
+
+
+def _describe_future_day(achieved: Achievement) -> str:
+    return (
+        f"ESR's achievement (element {achieved.element.competency_element_id}) is dated {achieved.day}, in the future. "
+        "Until then it does not count and is not written to the LMS. Correct its Date From in ESR."
+    )
+
+
+def _describe_certification_day(achieved: Achievement) -> str:
+    return (
+        f"ESR's achievement counts from its Date From, {achieved.day}, but its Certification Date is "
+        f"{achieved.unused_certification_day}. To choose for all such records, set 'dates.achieved' in the mappings "
+        "to certification-date or date-from."
+    )
 
 
 def _find_retired(decision: Decision, copies: tuple[LmsCopy, ...], context: PersonContext) -> tuple[TrainingCopy, ...]:

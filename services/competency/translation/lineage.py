@@ -17,6 +17,8 @@ class Lineage:
     def __init__(self, before: PreviousDecisions) -> None:
         self.by_element: dict[str, dict[str, Decision]] = defaultdict(dict)
         self.by_identity: dict[str, dict[str, Decision]] = defaultdict(dict)
+        self.counting: set[str] = set()
+        """The keys of the completions that were live in the last round."""
         self._copied_days: set[_Day] = set()
         self._sent_days: set[_Day] = set()
         self._by_completion: dict[str, Provenance] = {}
@@ -31,6 +33,8 @@ class Lineage:
             if provenance.identity:
                 self.by_identity[provenance.identity][decision.key] = decision
                 self._by_completion.setdefault(provenance.completion, provenance)
+                if decision.verdict != "removed":
+                    self.counting.add(provenance.completion)
                 self._by_day[decision.certification, provenance.day].append(provenance)
             if decision.was_sent and (provenance.identity or provenance.shared_from):
                 days = (decision.achieved_on, *provenance.earlier_days)

@@ -93,7 +93,11 @@ def read_lms_records(facts: Iterable[Fact], today: date | None = None) -> LmsRec
 def find_removal_facts(facts: Iterable[Fact], day: CertificationDay) -> list[Fact]:
     """Return the facts that remove or withdraw the completions of a day."""
     records = read_lms_records(facts)
-    return [record.fact for record in (*records.removed, *records.withdrawals) if record.certification_day == day]
+    return [
+        record.fact
+        for record in (*records.removed, *records.withdrawals)
+        if (record.completion.certification_idnumber.lower(), record.day) == (day[0].lower(), day[1])
+    ]
 
 
 def _undo_rejected_withdrawals(by_key: dict[str, LmsRecord]) -> None:

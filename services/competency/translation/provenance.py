@@ -56,6 +56,8 @@ class Provenance(msgspec.Struct, frozen=True, omit_defaults=True, gc=False):
     is_undated: bool = False
     """Whether it is known only from a report row that has lost its expiry, and so does not count for compliance."""
     is_mapped: bool = False
+    ignores_case: bool = False
+    """Whether an unmapped completion may take a mapping with other capitals. Those of earlier releases may not."""
     earlier_days: tuple[str, ...] = ()
     """The days under which it was sent to ESR before it was corrected."""
     seen_in_esr: bool = False

@@ -13,10 +13,11 @@ from msgspec.structs import replace
 
 from services.competency.translation.achievements import PersonContext
 from services.competency.translation.catalogue import Catalogue, Definition, version_family
-from services.competency.translation.decision import Decision, PreviousDecisions, Verdict
+from services.competency.translation.decision import Decision, PreviousDecisions
 from services.competency.translation.lms_records import LmsRecord
 from services.competency.translation.provenance import NO_PROVENANCE, Provenance
-from services.competency.translation.validity import EARLY_RENEWAL_DAYS, find_expiry_warnings
+from services.competency.translation.spelling import keeps_spelling
+from services.competency.translation.validity import EARLY_RENEWAL_DAYS, describe_mistyped_expiry, find_expiry_warnings
 from shared.config.mappings import MappingRow
 from shared.events import NON_STAFF_PREFIX, ConflictCode
 
@@ -40,13 +41,14 @@ _Target = tuple[MappingRow | None, Definition | None]
 
 
 def decide_completion(
-    record: LmsRecord, context: PersonContext, in_esr: EsrAchievements, *, is_copy: bool
+    record: LmsRecord, context: PersonContext, in_esr: EsrAchievements, before: PreviousDecisions, *, is_copy: bool
 ) -> list[Decision]:
     """Derive the decisions for an LMS completion."""
     completion, catalogue = record.completion, context.catalogue
     identity, name = context.identities[completion.key], completion.certification_idnumber
     if not context.person.state:
         return [Decision("lms", identity, "parked_person", record.fact.version)]
+    is_mapped = catalogue.is_mapped(name, record.day)
     provenance = Provenance(
         is_copy=is_copy,
         identity=identity,
@@ -54,7 +56,8 @@ def decide_completion(
         day=record.day.isoformat(),
         lms_expiry=record.last_expiry.isoformat() if record.last_expiry else "",
         is_undated=record.is_undated,
-        is_mapped=catalogue.is_mapped(name, record.day),
+        is_mapped=is_mapped,
+        ignores_case=not (is_mapped or keeps_spelling(identity, before)),
         conflict=None if is_copy else _describe_impossible_edit(record),
     )
     base = Decision("lms", identity, "not_staff", record.fact.version, certification=name, provenance=provenance)
@@ -62,13 +65,25 @@ def decide_completion(
         return [base]
     previous = context.lineage.by_identity.get(identity, {})
     targets = _find_targets(record, identity, previous, catalogue)
+    if not targets and is_mapped:
+        return [replace(base, verdict="not_for_esr")]
     if not targets:
-        verdict: Verdict = "not_for_esr" if provenance.is_mapped else "unmapped"
-        return [replace(base, verdict=verdict)]
+        conflict = provenance.conflict or _describe_other_spellings(name, catalogue)
+        return [replace(base, verdict="unmapped", provenance=replace(provenance, conflict=conflict))]
     return [
         _decide_competence(replace(base, key=key), record, target, previous.get(key), in_esr, context)
         for key, target in targets.items()
     ]
+
+
+def _describe_other_spellings(name: str, catalogue: Catalogue) -> tuple[str, str] | None:
+    if not (names := catalogue.find_other_spellings(name)):
+        return None
+    message = (
+        f"The completion of {name} is not sent to ESR, because the mappings have only {' and '.join(names)}. Add a "
+        f"mapping for {name} with the direction to-esr, or correct the mapping."
+    )
+    return ConflictCode.OTHER_CAPITALS, message
 
 
 def _describe_impossible_edit(record: LmsRecord) -> tuple[str, str] | None:
@@ -142,7 +157,11 @@ def _decide_competence(
         is_own = not base.provenance.is_copy
         outgoing = replace(outgoing, expires_on=expires_on, reason=expiry.reason, warnings=warnings if is_own else ())
         marks = {"lms_expiry": extension.isoformat()} if extension else {"ignores_extension": is_own}
-        outgoing = replace(outgoing, provenance=replace(outgoing.provenance, **marks))
+        mistyped = (
+            describe_mistyped_expiry(record.day, expiry, definition, rule, catalogue) if outgoing.warnings else ""
+        )
+        conflict = outgoing.provenance.conflict or ((ConflictCode.IMPOSSIBLE_DATE, mistyped) if mistyped else None)
+        outgoing = replace(outgoing, provenance=replace(outgoing.provenance, conflict=conflict, **marks))
     achievements = in_esr.get(version_family(definition), ())
     if sent is not None:  # ESR's record may be the one that we sent
         return check_esr_copy(outgoing, sent, achievements, context.day)

@@ -71,6 +71,9 @@ def _finish(
             achieved.day, achieved.expiry, achieved.definition, row, context.catalogue, from_lms=False
         )
         decision = replace(decision, warnings=(*decision.warnings, *warnings))
+    if certified := achieved.unused_certification_day:
+        warning = f"{RenewalCode.CERTIFIED_EARLIER} Certification Date is {certified}, but {achieved.day} counts."
+        decision = replace(decision, warnings=(*decision.warnings, warning))
     return record_provenance(decision, achieved, validity, context)
 
 
@@ -210,6 +213,7 @@ def _repeat(before: Decision, decision: Decision, esr_expiry: Expiry, lms_expiry
     outdated: tuple[str, ...] = (
         RenewalCode.EXCEEDS_PERIOD,
         RenewalCode.ENDS_BEFORE_START,
+        RenewalCode.CERTIFIED_EARLIER,
         *([RenewalCode.DATES_DIFFER] if lms_expiry else []),
     )
     warnings = [warning for warning in before.warnings if not warning.startswith(outdated)]

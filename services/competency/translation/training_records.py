@@ -6,6 +6,7 @@ from typing import Literal
 import msgspec
 
 from shared.common.clock import LONDON
+from shared.lms.files.plausible import FIRST_PLAUSIBLE_DAY
 
 ReportStatus = Literal["assigned", "certified", "window-open", "expired", "history", "gone", "removed"]
 """A certification's status in the LMS report.
@@ -25,7 +26,18 @@ class Element(msgspec.Struct, frozen=True, kw_only=True, gc=False):
     competence_id: str = ""
     date_from: date | None = None
     date_to: date | None = None
+    certification_date: str = ""
+    """Text, because a trust's profile may not check this optional column."""
     last_update: str = ""
+
+    @property
+    def earlier_certification_day(self) -> date | None:
+        """The Certification Date if it is before Date From, as after a transfer, and is no placeholder."""
+        try:
+            day = date.fromisoformat(self.certification_date[:10]) if self.certification_date else date.min
+        except ValueError:
+            return None
+        return day if FIRST_PLAUSIBLE_DAY <= day < (self.date_from or date.min) else None
 
     @property
     def achieved(self) -> bool:
@@ -45,6 +57,8 @@ class Completion(msgspec.Struct, frozen=True, kw_only=True, gc=False):
     method: str = ""
     withdrawn: Literal["yes", ""] = ""
     """Whether the LMS has withdrawn the completion. It then counts nowhere, and ESR is asked to remove it."""
+    written_as: str = ""
+    """The certification as the row spelled it, if the mappings use other capitals."""
 
     @property
     def local_time(self) -> datetime:
@@ -68,7 +82,7 @@ class Completion(msgspec.Struct, frozen=True, kw_only=True, gc=False):
     @property
     def key(self) -> str:
         """The completion's identity, whatever its source: person, certification and timestamp."""
-        return f"{self.user_idnumber}|{self.certification_idnumber}|{self.completed_at.isoformat()}"
+        return f"{self.user_idnumber}|{self.written_as or self.certification_idnumber}|{self.completed_at.isoformat()}"
 
 
 class ReportRow(msgspec.Struct, frozen=True, kw_only=True, gc=False):

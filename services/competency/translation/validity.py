@@ -18,6 +18,9 @@ from shared.errors import ConfigurationError
 EARLY_RENEWAL_DAYS: Final = 92
 """Training renewed up to three months early keeps its anniversary, and so rightly outlasts its period by as much."""
 
+_MISTYPED_YEARS: Final = 5
+"""An expiry this far beyond the renewal period is a wrong year, and not a difference between two systems' periods."""
+
 
 def determine_validity(
     day: date, shown: Expiry, definition: Definition, row: MappingRow | None, catalogue: Catalogue
@@ -49,6 +52,19 @@ def find_expiry_warnings(
         return ()
     side, counted = ("The LMS", shown.day) if from_lms else ("ESR", period.day)
     return (f"{RenewalCode.EXCEEDS_PERIOD} {side} shows {shown.day}, but it is {period.reason}. {counted} counts.",)
+
+
+def describe_mistyped_expiry(
+    day: date, shown: Expiry, definition: Definition, row: MappingRow, catalogue: Catalogue
+) -> str:
+    """Return a message if the LMS's expiry, which ESR is sent, is years beyond the renewal period."""
+    period = find_contradiction(day, shown, definition, _trust_period(day, row, catalogue), catalogue)
+    if not (period and period.day and shown.day) or shown.day.year - period.day.year < _MISTYPED_YEARS:
+        return ""
+    return (
+        f"The completion on {day} expires on {shown.day} in the LMS, but its renewal period ends on {period.day}. "
+        "ESR and compliance have the LMS's date. Correct it in the LMS, or give the mapping 'expiry: esr'."
+    )
 
 
 def find_contradiction(
