@@ -7,6 +7,7 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.outbound.decision_log import AuditedDecision, record_decision
 from services.outbound.schema import COMPLETION_CASES
+from services.outbound.to_esr.content import FREE_TEXT_COLUMNS
 from shared.contracts.choices import MAX_ROWS
 from shared.contracts.confirmation_codes.descriptions import describe_code
 from shared.db.unit_of_work import UnitOfWorkFactory
@@ -40,6 +41,7 @@ class CompletionCommands:
         async with self._work.unit() as uow:
             params = {"vpd": vpd, "reference": reference, "file": file, "code": code}
             count = (await uow.connection.execute(_RESEND, params)).rowcount
+            count += (await uow.connection.execute(_RETRY_WITHOUT_FREE_TEXT, params)).rowcount
             if not count:
                 raise DecisionError("there is nothing to resend. Either ESR has loaded it or no sent completions match")
             await self._audit(uow.connection, vpd, subject, "resend", why, {kind: subject, "completions": count})
@@ -85,6 +87,11 @@ async def list_open_cases(
     cases = (await connection.execute(_OPEN_CASES, params)).mappings()
     return [{**case, **{key: describe_code(case["code"])[key] for key in ("meaning", "advice")}} for case in cases]
 
+
+_RETRY_WITHOUT_FREE_TEXT: Final = text(f"""
+UPDATE outbound.completions SET asked = true, look_on = '0001-01-01'
+WHERE vpd = :vpd AND state = 'unsendable' AND code = :code AND NOT asked AND fault_column IN {FREE_TEXT_COLUMNS}
+""")  # noqa: S608 - made of constants
 
 _RESEND: Final = text("""
 UPDATE outbound.completions c SET asked = true, given_up = NULL, look_on = '0001-01-01'

@@ -13,6 +13,7 @@ import msgspec
 
 from services.outbound.to_esr import outfiles, stage_store, store, withdrawal_guard
 from services.outbound.to_esr.content import (
+    FREE_TEXT_COLUMNS,
     LOAD,
     WITHDRAW,
     completion_record,
@@ -28,6 +29,7 @@ from shared import events
 from shared.config import TrustConfig
 from shared.db.unit_of_work import UnitOfWork
 from shared.esr.contract import prove_file
+from shared.esr.faults import Fault
 from shared.esr.profile import Profile
 from shared.esr.reader import check_fields
 from shared.esr.writer import write_file
@@ -185,7 +187,11 @@ class CompletionFileBuilder:
                 self._trust.vpd, record_reference, person, record.content, change, record.replaces
             )
             columns = fit_free_text(columns, self._profile.encoding, self._profile.delimiter)
-            faults = [error for error in check_fields(self._profile, LOAD, columns) if not error.warning]
+            faults = self._find_faults(columns)
+            if faults and not _awaits_resend(case):  # the achievement matters more than its course or method
+                unfit = {error.column for error in faults} & set(FREE_TEXT_COLUMNS)
+                columns = {name: value for name, value in columns.items() if name not in unfit}
+                faults = self._find_faults(columns)
             if faults:
                 tomorrow = today + timedelta(days=1)  # recheck daily, as profile fixes publish no event
                 code, column = faults[0].code, faults[0].column or ""
@@ -197,6 +203,14 @@ class CompletionFileBuilder:
         draft.per_achievement[case.person_id, record.content.competence_id] += 1
         draft.packed.append(msgspec.msgpack.encode(columns))
         return record, next_step
+
+    def _find_faults(self, columns: Mapping[str, str]) -> list[Fault]:
+        return [error for error in check_fields(self._profile, LOAD, columns) if not error.warning]
+
+
+def _awaits_resend(case: CompletionCase) -> bool:
+    """Whether an earlier release refused the completion for its course or method. An upgrade must not send it."""
+    return case.state == "unsendable" and case.fault_column in FREE_TEXT_COLUMNS and not case.desired.resend_requested
 
 
 def _build_record(case: CompletionCase, next_step: NextStep, change: Change, record_reference: str) -> NewRecord:

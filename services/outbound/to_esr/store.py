@@ -48,6 +48,7 @@ class CompletionCase:
     code: str
     is_rolling_back: bool = False
     """Whether it must leave ESR because the completions stage is being rolled back."""
+    fault_column: str = ""
 
     @property
     def person_summary(self) -> PersonSummary | None:
@@ -118,6 +119,7 @@ def _row_to_case(row: RowMapping) -> CompletionCase:
         state=row["state"],
         code=row["code"],
         is_rolling_back=row["is_rolling_back"],
+        fault_column=row["fault_column"],
     )
 
 
@@ -193,7 +195,7 @@ _UNDECIDED: Final = text(
 # OFFSET 0 forces a lookup by key for each row, even before the table has statistics.
 _CASES: Final = text(f"""
 SELECT c.person_id, c.key, c.revision, c.content, c.withdrawn, c.barred, c.given_up, c.asked, c.state, c.code,
-    c.approved_revision, COALESCE(a.own_person, a.person) AS person,
+    c.fault_column, c.approved_revision, COALESCE(a.own_person, a.person) AS person,
     {IS_ROLLING_BACK} AS is_rolling_back,
     {history.IS_OUTDATED_HISTORY} AS is_outdated_history,
     EXISTS (SELECT FROM outbound.mirrors m WHERE (m.vpd, m.person_id, m.competence_id, m.completed_on) =

@@ -7,7 +7,6 @@ import pytest
 from sqlalchemy.exc import OperationalError
 
 from services.ingest.non_staff.files import NonStaffFileSource
-from services.outbound.to_esr.commands import list_open_cases
 from shared.contracts.confirmation_codes.descriptions import describe_code
 from shared.errors import StorageUnavailableError
 from tests.e2e import feed
@@ -139,20 +138,11 @@ async def test_course_and_method_are_transliterated_for_esr(trust):
     }
 
 
-async def test_unsendable_completion_opens_a_case_naming_the_column(trust):
+async def test_a_course_or_method_that_is_too_long_for_esr_is_left_out(trust):
     put_staff(trust)
-    put_completions(trust, ("1", "01/03/2026", "", "F" * 101, ""))
-    report, sent = await send_completions(trust)
-    assert (sent, report["completions"], "R102" in list_attention_codes(report)) == ({}, {"unsendable": 1}, True)
-    async with trust.bridge.readers["outbound"].trust(trust.vpd) as connection:
-        (case,) = await list_open_cases(connection, trust.vpd)
-    assert (case["state"], case["code"], case["column"]) == ("unsendable", "R102", "source_course")
-
-    put_completions(trust, ("1", "01/03/2026", "", "F1", ""))
-    report, sent = await send_completions(trust)
-    assert sent["1"][17] == "F1"
-    async with trust.bridge.readers["outbound"].trust(trust.vpd) as connection:
-        assert await list_open_cases(connection, trust.vpd) == []
+    put_completions(trust, ("1", "01/03/2026", "", "F" * 101, "Online"), ("2", "01/03/2026", "", "F1", "M" * 255))
+    _, sent = await send_completions(trust)
+    assert {person: (line[17], line[15]) for person, line in sent.items()} == {"1": ("", "Online"), "2": ("F1", "")}
 
 
 @pytest.mark.parametrize("code", ["R101", "R102", "R103", "R104", "R106", "R107", "R108"])

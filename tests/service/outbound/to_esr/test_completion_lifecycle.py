@@ -297,8 +297,23 @@ async def test_unsendable_record_is_skipped_and_the_others_are_sent(bench: Compl
     state, code = await bench.status(person_id=ROWAN)
     assert (state, code[0]) == ("unsendable", "R")
     assert [one.code for one in bench.events_of(events.DeliveryFailed)] == [code]
+    async with bench.work.engine.connect() as connection:
+        assert [case["column"] for case in await list_open_cases(connection, VPD)] == ["last_name"]
     await bench.send_person(ROWAN, last_name="Mark")
     assert len(await bench.run_night()) == 1
+
+
+async def test_a_completion_that_an_earlier_release_refused_for_its_course_waits_for_a_resend(
+    bench: CompletionBench, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    await bench.send_completion(course="F" * 101)
+    with monkeypatch.context() as earlier_release:
+        earlier_release.setattr("services.outbound.to_esr.file_builder.FREE_TEXT_COLUMNS", ())
+        await bench.run_night()
+    assert (await bench.run_night(), await bench.status()) == ([], ("unsendable", "R102"))
+    await bench.commands.resend(VPD, "the course does not matter", code="R102")
+    (name,) = await bench.run_night()
+    assert [record.get("source_course", "") for record in bench.records(name)] == [""]
 
 
 async def test_rows_over_the_limit_go_into_more_files_at_the_cut_off(open_bench: BenchFactory) -> None:
