@@ -62,7 +62,9 @@ def suspension_date(person: Person, policy: AccountPolicy) -> date | None:
     return date.fromisoformat(person.termination_date) + timedelta(days=1 + policy.suspend_after_days)
 
 
-def desired_account(vpd: str, person: Person, policy: AccountPolicy, day: date, directory_name: str = "") -> Account:
+def desired_account(
+    vpd: str, person: Person, policy: AccountPolicy, day: date, directory_name: str = "", *, manager_account: str = ""
+) -> Account:
     """Return the account a person should have on a business day, given their user name in the directory.
 
     ESR's rule: a temporary account from the conditional offer, and a permanent one with the same key from hire.
@@ -70,6 +72,7 @@ def desired_account(vpd: str, person: Person, policy: AccountPolicy, day: date, 
     key = make_idnumber(vpd, person.person_id)
     suspend_on = suspension_date(person, policy)
     temporary = person.state == "applicant"
+    manager = manager_account or (person.manager_person_id and make_idnumber(vpd, person.manager_person_id))
     return Account(
         idnumber=key,
         username=_username(key, person, policy, directory_name),
@@ -84,7 +87,7 @@ def desired_account(vpd: str, person: Person, policy: AccountPolicy, day: date, 
         fields=tuple(
             field
             for mapping in policy.fields
-            if (mapping.applicants or not temporary) and (field := _profile_field(vpd, person, mapping)) is not None
+            if (mapping.applicants or not temporary) and (field := _profile_field(person, manager, mapping)) is not None
         ),
     )
 
@@ -151,20 +154,18 @@ def _job_assignment(vpd: str, person: Person, job: Job, policy: AccountPolicy) -
     )
 
 
-def _profile_field(vpd: str, person: Person, mapping: FieldMapping) -> ProfileField | None:
+def _profile_field(person: Person, manager: str, mapping: FieldMapping) -> ProfileField | None:
     """Build a profile field, or return None if it is a menu that has no option for the value. Empty clears it."""
-    value = _field_value(vpd, person, mapping)
+    value = manager if mapping.source == "manager" else _field_value(person, mapping)
     value = mapping.values.get(value, value)
     if mapping.kind == "menu" and value and value not in mapping.options:
         return None
     return ProfileField(mapping.to, value, mapping.kind)
 
 
-def _field_value(vpd: str, person: Person, mapping: FieldMapping) -> str:
+def _field_value(person: Person, mapping: FieldMapping) -> str:
     if mapping.source == "account_type":
         return "TEMP" if person.state == "applicant" else "PERM"
-    if mapping.source == "manager":
-        return make_idnumber(vpd, person.manager_person_id) if person.manager_person_id else ""
     return str(getattr(person, mapping.source))
 
 

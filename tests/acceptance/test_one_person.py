@@ -2,6 +2,8 @@
 
 from datetime import timedelta
 
+import pytest
+
 from tests.acceptance.site_interface import Site
 from tests.acceptance.trust import FIRE, LOCAL, RESUSCITATION, SAFEGUARDING, account, add_years
 
@@ -67,7 +69,7 @@ def test_hired_volunteer_with_two_accounts_keeps_the_one_with_the_history(trust)
     trust.lms.complete(second.id, "RESUS", trust.ago(10))
     trust.run_nights()
 
-    trust.run("people same", "N-V1", employee, *WHY)
+    trust.run("people same", "N-V1", employee, *WHY, "--confirm")
     trust.run_nights(3)
 
     kept = trust.lms.account(volunteer.id)
@@ -100,7 +102,7 @@ def test_rejected_withdrawal_brings_back_training_that_came_from_the_other_recor
     for name, day in days.items():
         trust.lms.complete(kept, name, day)
     trust.run_nights()
-    trust.run("people same", "N-V1", employee, *WHY)
+    trust.run("people same", "N-V1", employee, *WHY, "--confirm")
     trust.run_nights(2)
     counted = trust.compliance()
     for name, day in days.items():
@@ -154,3 +156,25 @@ def test_leaver_who_returns_under_a_new_person_id_gets_the_old_account_back(trus
     trust.run_nights()
     assert list_open(trust, leaver, returner) == []
     assert trust.lms.account(old.id).username == old.username
+
+
+@pytest.mark.parametrize("is_noticed", [True, False])
+def test_merge_never_closes_the_only_open_account(trust, is_noticed):
+    old, new = trust.employ(), trust.esr.add_employee(trust.ago(100))
+    trust.run_nights()
+    trust.lms.complete(account(old), "FIRE", trust.ago(30))
+    trust.run_nights(not is_noticed)
+    trust.lms.edit_account(account(old), suspended=True)
+    trust.run_nights(is_noticed)
+    before = trust.lms.account(account(new))
+
+    trust.run("people same", old, new, *WHY, "--confirm")
+    trust.run_nights()
+
+    assert (list_open(trust, old, new), trust.lms.account(account(new))) == ([new], before)
+    assert ("kept-account-suspended" in str(trust.report["trusts"][trust.vpd])) != is_noticed
+    if not is_noticed:
+        trust.lms.edit_account(account(old), suspended=False)
+        trust.run_nights(2)
+        assert (list_open(trust, old, new), trust.lms.account(account(old)).email) == ([old], before.email)
+    assert trust.report["trusts"][trust.vpd]["needs_somebody"] == []

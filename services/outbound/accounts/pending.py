@@ -30,6 +30,12 @@ UNRELEASED_SUSPENSION: Final = (
 )
 """SQL condition: the account is due to be suspended and that was neither released nor approved in advance."""
 
+MANAGER_ACCOUNT: Final = (
+    "COALESCE((SELECT m.holder FROM outbound.accounts m "
+    "WHERE (m.vpd, m.person_id) = (a.vpd, a.person->>'manager_person_id')), '')"
+)
+"""SQL expression: if the manager of ``a`` has several records, the key of the account that they share."""
+
 
 @dataclass(frozen=True, slots=True)
 class AccountRow:
@@ -57,6 +63,12 @@ class AccountRow:
     """Whether the account may have been written from another of the person's records."""
     borrowed_emails: Sequence[str] = ()
     """The addresses that it was given from such records, in lower case."""
+    holder: str = ""
+    """The key of the account that the person's records share."""
+    manager_account: str = ""
+    """The ``holder`` of the person's manager."""
+    is_only_open_account: bool = False
+    """Whether it is due to close in favour of an account that someone has suspended in the LMS."""
     is_refreshed: bool = False
     """Whether ``seen`` has values from the LMS that are not stored yet."""
 
@@ -195,6 +207,8 @@ def _to_account_row(row: Row[Any]) -> AccountRow:
         row.has_shared_address,
         row.has_been_grouped,
         row.borrowed_emails or (),
+        row.holder,
+        row.manager_account,
     )
 
 
@@ -256,7 +270,8 @@ _IS_READY: Final = f"(a.not_before IS NULL OR a.not_before <= :now) AND {ACCOUNT
 _SELECT_ACCOUNTS: Final = (
     "SELECT a.person_id, a.revision, a.person, a.seen, a.matched, a.directory_name, a.closes_on, a.closed_on, "
     f"a.refused, a.stream, a.file_no, a.taken, a.dirty, {HAS_SHARED_ADDRESS} AS has_shared_address, "
-    "a.own_person IS NOT NULL AS has_been_grouped, a.borrowed_emails FROM outbound.accounts a"
+    "a.own_person IS NOT NULL AS has_been_grouped, a.borrowed_emails, a.holder, "
+    f"{MANAGER_ACCOUNT} AS manager_account FROM outbound.accounts a"
 )
 
 _IS_OPEN: Final = build_write_condition("accounts", "a")

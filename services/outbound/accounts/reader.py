@@ -72,6 +72,7 @@ class AccountReader:
         taken = await find_taken_values(self._accounts, own, day)
         rows = [replace(row, taken=taken.get(row.person_id, {})) if row.taken or taken else row for row in rows]
         rows = [await self._check_suspension(row, day) for row in rows]
+        rows = await self._check_kept_accounts(rows, day)
         keys = [
             row.seen.idnumber for row in rows if row.seen and self._needs_read(row, names.get(row.person_id, ""), day)
         ]
@@ -87,6 +88,39 @@ class AccountReader:
         if current is None or current.suspended:
             return row
         return replace(row, seen=replace(row.seen, suspended=False), is_refreshed=True)
+
+    async def _check_kept_accounts(self, rows: list[AccountRow], day: date) -> list[AccountRow]:
+        """Mark the merged records' accounts whose suspension would leave the person without an open one."""
+        closing = {
+            row.seen.idnumber: row.holder
+            for row in rows
+            if row.seen and not row.seen.suspended and row.holder not in ("", row.seen.idnumber)
+        }
+        observed = await read_accounts(self._accounts, sorted({*closing, *closing.values()}))
+        suspended = {key for key, account in observed.items() if account.suspended}
+        needed = set()
+        for key, holder in closing.items():
+            if holder in suspended and key not in suspended and await self._stays_suspended(holder, day):
+                needed.add(key)
+        return [
+            replace(row, is_only_open_account=True) if row.seen and row.seen.idnumber in needed else row for row in rows
+        ]
+
+    async def _stays_suspended(self, key: str, day: date) -> bool:
+        """Whether a suspended account should be open, but the bridge will not reactivate it."""
+        vpd, _, person_id = key.partition("-")
+        async with self._work.reading() as connection:
+            rows = await pending.load_accounts(connection, vpd, [person_id])
+        return any(
+            (row.closes_on is None or row.closes_on > day)
+            and (
+                not row.seen.suspended
+                or is_suspended_by_lms(self._trust, row)
+                or not self._trust.accounts.reactivate_on_rehire
+            )
+            for row in rows
+            if row.seen
+        )
 
     def _needs_read(self, row: AccountRow, directory_name: str, day: date) -> bool:
         desired, _ = build_desired_account(self._trust, row, directory_name, day)

@@ -22,7 +22,9 @@ def list_lms_owned(trust: TrustConfig, row: AccountRow) -> frozenset[ownership.P
 
 def build_desired_account(trust: TrustConfig, row: AccountRow, directory_name: str, day: date) -> tuple[Account, str]:
     """Return the desired account and its warning codes."""
-    source = desired_account(trust.vpd, row.person, trust.accounts, day, directory_name)
+    source = desired_account(
+        trust.vpd, row.person, trust.accounts, day, directory_name, manager_account=row.manager_account
+    )
     capabilities = trust.lms.accounts_capabilities
     source, warnings = substitute_refused_values(source, row.seen, row.person.preferred_name, capabilities)
     desired = _replace_taken_values(source, _list_unusable_values(trust, row, source))
@@ -50,7 +52,7 @@ def choose_step(trust: TrustConfig, row: AccountRow, desired: Account) -> Accoun
     lms_suspends = "suspended" in list_lms_owned(trust, row)
     reactivates = trust.accounts.reactivate_on_rehire and not is_suspended_by_lms(trust, row)
     step = next_step(desired, row.seen, reactivates=reactivates)
-    if step is not None and step.operation == "suspend" and lms_suspends:
+    if row.is_only_open_account or (step is not None and step.operation == "suspend" and lms_suspends):
         return None
     # After a refusal the suspension goes ahead, because it matters more.
     if desired.suspended and row.seen and row.has_been_grouped and not row.refused:

@@ -47,6 +47,8 @@ from shared.lms.product import Capability
 from shared.lms.writer_port import Account, Accounts, OperationResult
 from shared.messaging.tracing.tracer import TRACER
 
+KEPT_ACCOUNT_SUSPENDED: Final = "kept-account-suspended"
+
 _EVENTS: Final = {"suspend": events.AccountSuspended, "reactivate": events.AccountReactivated}
 
 
@@ -194,6 +196,7 @@ class AccountSync:
                     look_on=self._next_check_day(row, name, day),
                     closed_on=day if desired.suspended and row.is_suspended_externally else None,
                     warnings=warnings,
+                    refused=KEPT_ACCOUNT_SUSPENDED if row.is_only_open_account else "",
                 )
                 up_to_date.append(result)
             else:
@@ -235,7 +238,7 @@ class AccountSync:
         is_leaver = row.closes_on is not None and row.closes_on <= day
         awaits_directory = needs_directory_lookup(row.person, self._trust.accounts) and not name
         awaits_reactivation = is_suspended_by_lms(self._trust, row) and not is_leaver
-        if awaits_directory or awaits_reactivation or (row.taken and not is_leaver):
+        if awaits_directory or awaits_reactivation or row.is_only_open_account or (row.taken and not is_leaver):
             return day + timedelta(days=1)
         return None if is_leaver else row.closes_on
 
@@ -312,8 +315,12 @@ class AccountSync:
     ) -> AccountResult:
         _publish_change(uow, self._trust.vpd, row, step)
         lms_id = result.lms_id or (row.seen.lms_id if row.seen else "")
+        # A suspension after a refusal has skipped giving up the values that another record's account needs.
+        has_values_to_free = step.operation == "suspend" and row.has_been_grouped and bool(row.refused)
         return replace(
-            self._build_result(row, replace(step.account, lms_id=lms_id), done=step.is_final),
+            self._build_result(
+                row, replace(step.account, lms_id=lms_id), done=step.is_final and not has_values_to_free
+            ),
             closed_on=day if step.operation == "suspend" else None,
             look_on=self._next_check_day(row, names.get(row.person_id, ""), day) if step.is_final else None,
             warnings=build_desired_account(self._trust, row, names.get(row.person_id, ""), day)[1],

@@ -42,6 +42,9 @@ async def regroup(connection: AsyncConnection, keys: Collection[str], policies: 
         if (role.holder, related) != (row.holder, row.related):
             values = {"holder": role.holder, "related": related}
             await connection.execute(_SAVE_GROUP, {"vpd": row.vpd, "person_id": row.person_id} | values)
+        fields = policies.get(row.vpd, AccountPolicy()).fields
+        if role.holder != row.holder and any(field.source == "manager" for field in fields):
+            await connection.execute(_REQUEUE_REPORTS, {"vpd": row.vpd, "person_id": row.person_id})
         if role.person != msgspec.convert(row.person, Person):
             await _save_person(connection, row, role, rows.get(role.current, row), policies.get(row.vpd))
 
@@ -73,6 +76,7 @@ async def choose_holder(connection: AsyncConnection, holder: str, replaced: str,
         if row.holder == replaced:
             values = {"vpd": row.vpd, "person_id": row.person_id, "holder": holder, "related": row.related}
             await connection.execute(_SAVE_GROUP, values)
+            await connection.execute(_REQUEUE_REPORTS, {"vpd": row.vpd, "person_id": row.person_id})
     await regroup(connection, rows, policies)
 
 
@@ -80,7 +84,10 @@ def _to_member(row: Row[Any], policy: AccountPolicy) -> Member:
     account = None
     if row.has_account:
         is_usable = not row.is_suspended or (policy.reactivate_on_rehire and not row.is_locked_by_lms)
-        account = AccountUse(is_usable, row.completions or 0, row.last_login or "", row.matched == "linked")
+        is_usable &= bool(row.is_suspended) or not row.observed.get("suspended")  # not if it was suspended by hand
+        account = AccountUse(
+            is_usable, row.completions or 0, row.observed.get("last_login") or "", row.matched == "linked"
+        )
     return Member(row.vpd, msgspec.convert(row.own_person, Person), row.holder, account)
 
 
@@ -126,8 +133,8 @@ SELECT a.vpd, a.person_id, a.person, COALESCE(a.own_person, a.person) AS own_per
         WHERE (m.vpd, m.person_id) = (a.vpd, a.person_id)), '') AS lms_id,
     (SELECT jsonb_array_length(h.completions) FROM outbound.training_history h
         WHERE (h.vpd, h.person_id) = (a.vpd, a.person_id)) AS completions,
-    (SELECT o.account->>'last_login' FROM outbound.observed_accounts o
-        WHERE (o.vpd, o.person_id) = (a.vpd, a.person_id)) AS last_login
+    COALESCE((SELECT o.account FROM outbound.observed_accounts o
+        WHERE (o.vpd, o.person_id) = (a.vpd, a.person_id)), '{{}}') AS observed
 FROM {_KEYS} CROSS JOIN LATERAL (
     SELECT * FROM outbound.accounts a WHERE (a.vpd, a.person_id) = (t.vpd, t.person_id) FOR UPDATE) a
 """)
@@ -136,6 +143,12 @@ _SAVE_GROUP: Final = text(
     "UPDATE outbound.accounts SET holder = :holder, related = :related, own_person = COALESCE(own_person, person) "
     "WHERE (vpd, person_id) = (:vpd, :person_id)"
 )
+
+_REQUEUE_REPORTS: Final = text("""
+UPDATE outbound.accounts SET dirty = true
+WHERE vpd = :vpd AND person->>'manager_person_id' = :person_id AND seen IS NOT NULL
+""")
+"""A profile field may name the manager's account."""
 
 _SAVE_PERSON: Final = text("""
 UPDATE outbound.accounts SET own_person = COALESCE(own_person, person), person = CAST(:person AS jsonb),

@@ -9,7 +9,7 @@ import msgspec
 from sqlalchemy import text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
-from services.outbound.accounts.pending import AccountRow
+from services.outbound.accounts.pending import MANAGER_ACCOUNT, AccountRow
 from services.outbound.accounts.shared_addresses import HAS_SHARED_ADDRESS
 from services.outbound.reconciliation.comparison import Delivery
 from services.outbound.reconciliation.delivery_sql import IS_LIVE, UNWANTED_COPIES
@@ -28,6 +28,7 @@ class _StoredPerson(msgspec.Struct, array_like=True, gc=False):
     closed_on: date | None
     taken: dict[str, str]
     has_shared_address: bool
+    manager_account: str
     is_disputed: bool
     deliveries: list[Delivery] | None
     completions: list[LmsCompletion] | None
@@ -74,6 +75,7 @@ def _to_records(stored: _StoredPerson) -> PersonRecords:
         closed_on=stored.closed_on,
         taken=stored.taken,
         has_shared_address=stored.has_shared_address,
+        manager_account=stored.manager_account,
     )
     return PersonRecords(
         row,
@@ -95,7 +97,7 @@ _OBSERVED_TRAINING: Final = text(
 
 _PAGE: Final = text(f"""
 SELECT CAST(json_build_array(a.person_id, a.revision, a.person, a.seen, a.matched, a.directory_name, a.closed_on,
-    a.taken, {HAS_SHARED_ADDRESS},
+    a.taken, {HAS_SHARED_ADDRESS}, {MANAGER_ACCOUNT},
     COALESCE((SELECT m.state = 'returning' OR m.state = 'asked' AND (m.reason <> 'account-gone' OR m.candidates <> '[]')
         AND a.matched = 'asked' FROM outbound.matches m WHERE (m.vpd, m.person_id) = (a.vpd, a.person_id)), false),
     (SELECT json_agg(json_build_array(d.person_id, d.key, d.kind, COALESCE(d.content->>'certification', ''),

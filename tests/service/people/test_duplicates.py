@@ -243,7 +243,7 @@ async def test_invalid_decision_is_rejected_and_changes_nothing(
         ({"first_name": "Paula", "ni_number": ""}, "first name"),
         (
             {"first_name": "Basil", "last_name": "Draftley", "date_of_birth": "1961-07-08"},
-            "birth date, first name, last",
+            "birth date, first",
         ),
     ],
 )

@@ -4,6 +4,7 @@ from itertools import permutations
 
 import pytest
 from msgspec.structs import replace
+from sqlalchemy import text
 
 from services.outbound.store import count_by_state
 from shared import events
@@ -118,6 +119,28 @@ async def test_reports_follow_their_manager_to_the_kept_account(bench, manager_j
         await outbound.sync_people(make_person(OLD, "applicant", revision=2, same_as=NEW, links=link(NEW)))
         jobs = {row["idnumber"]: (row["account"], row["manager"]) for row in outbound.lms.jobs()}
         assert jobs == {"999-42": (f"999-{OLD}", ""), "999-43": (f"999-{REPORT}", f"999-{OLD}")}
+
+
+async def test_manager_field_names_the_kept_account_until_the_merge_is_undone(bench):
+    async with bench(accounts={"fields": [{"from": "manager", "to": "boss"}]}) as outbound:
+        await outbound.sync_people(make_person(OLD), make_person(NEW), make_person(REPORT, manager_person_id=NEW))
+        await outbound.handle_events(history(OLD))
+        for revision, same_as, manager in ((2, NEW, OLD), (3, "", NEW)):
+            await outbound.sync_people(make_person(OLD, revision=revision, same_as=same_as))
+            assert outbound.account(REPORT)["fields"]["boss"] == f"{VPD}-{manager}"
+
+
+async def test_suspended_duplicate_gives_up_its_address_although_that_was_refused_once(bench):
+    async with bench() as outbound:
+        await outbound.sync_people(make_person(OLD), make_person(NEW))
+        await outbound.handle_events(history(OLD))
+        await outbound.handle_events(
+            events.EmployeeChanged(vpd=VPD, cause=FEED, person=make_person(OLD, revision=2, same_as=NEW))
+        )
+        async with outbound.work.engine.begin() as connection:
+            await connection.execute(text(f"UPDATE outbound.accounts SET refused = 'busy' WHERE person_id = '{NEW}'"))
+        await outbound.reconcile()
+        assert (list_open(outbound), outbound.account(NEW)["email"]) == ([OLD], f"{VPD}-{NEW}@no-mail.invalid")
 
 
 async def test_undo_takes_the_address_and_job_of_the_record_that_leaves_a_group(bench):
