@@ -26,6 +26,7 @@ create view if not exists plugin_user as select u.*, coalesce(
 create table if not exists plugin_token (id integer primary key autoincrement, token text not null unique)
 """
 
+GONE_SECONDS: Final = 30 * 86_400
 NO_DATES: Final = {"completed": 0, "expires": 0, "opens": 0, "origin": "", "replaces": ""}
 
 _INSERT_STATUS: Final = (
@@ -43,8 +44,13 @@ def find_users(db: sqlite3.Connection, key: str) -> list[sqlite3.Row]:
     ).fetchall()
 
 
-def update_feed(db: sqlite3.Connection, user: sqlite3.Row, rows: list[sqlite3.Row], statuses: list[Json]) -> bool:
-    """Replace a user's feed ``rows`` with ``statuses``, and return whether any changed. Those get new, higher ids."""
+def update_feed(
+    db: sqlite3.Connection, user: sqlite3.Row, rows: list[sqlite3.Row], statuses: list[Json], deleted_seconds: float
+) -> bool:
+    """Replace a user's feed ``rows`` with ``statuses``, and return whether any changed. Those get new, higher ids.
+
+    ``deleted_seconds`` is the time since the user was deleted, or 0.
+    """
     reported = {
         _identify_status(dict(row)): dict(row)
         for row in rows
@@ -54,6 +60,8 @@ def update_feed(db: sqlite3.Connection, user: sqlite3.Row, rows: list[sqlite3.Ro
     desired = {_identify_status(status): status for status in statuses}
     changes_before = db.total_changes
     for old in reported.values():
+        if old["status"] == "gone" and deleted_seconds > GONE_SECONDS:
+            continue
         if old["status"] != "removed" and (old["status"] != "history" or old["user"] != user["key"]):
             gone = {name: old[name] for name in old if name != "id"} | NO_DATES | {"status": "gone"}
             desired.setdefault(_identify_status(gone), gone)

@@ -114,8 +114,8 @@ class RealSite(RealProduct, Site):
         )
         return {row["name"]: row["digest"] for row in self.select(query)}
 
-    def delete_account(self, idnumber):
-        self.act("delete_account", user=idnumber)
+    def delete_account(self, idnumber, days_ago=0):
+        self.act("delete_account", user=idnumber, seconds=days_ago * 86_400)
 
     def redate(self, idnumber, certification, old_day, new_day, rows="all"):
         new_time = to_timestamp(new_day)

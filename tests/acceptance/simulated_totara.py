@@ -99,9 +99,16 @@ class SimulatedSite(Site):
             rows = {name: [tuple(row) for row in db.execute(f"select * from {name}")] for name in CHECKED_TABLES}
         return {name: hashlib.sha256(repr(content).encode()).hexdigest() for name, content in rows.items()}
 
-    def delete_account(self, idnumber):
+    def delete_account(self, idnumber, days_ago=0):
         username = self._username(idnumber)
-        self.totara.edit_user(username, deleted=1, idnumber="", email="", username=f"deleted_{username}")
+        self.totara.edit_user(
+            username,
+            deleted=1,
+            idnumber="",
+            email="",
+            username=f"deleted_{username}",
+            timemodified=self.totara._now() - days_ago * 86_400,
+        )
 
     def redate(self, idnumber, certification, old_day, new_day, rows="all"):
         self.totara.redate_completion(

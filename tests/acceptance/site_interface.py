@@ -196,7 +196,7 @@ class Site(ABC):
         """Return a digest of each table of accounts, jobs and training, without the service account's row."""
 
     @abstractmethod
-    def delete_account(self, idnumber: Person) -> None: ...
+    def delete_account(self, idnumber: Person, days_ago: int = 0) -> None: ...
 
     @abstractmethod
     def redate(self, idnumber: Person, certification: str, old_day: date, new_day: date, rows: str = "all") -> None:

@@ -131,7 +131,9 @@ final class admin_actions {
     }
 
     public function delete_account() {
+        global $DB;
         delete_user($this->user);
+        $DB->execute('UPDATE {user} SET timemodified = timemodified - ? WHERE id = ?', [$this->input['seconds'], $this->user->id]);
     }
 
     public function remove_evidence() {

@@ -127,6 +127,11 @@ final class account_writer {
             return writes::outcome('saved');
         }
         $code = $user ? (self::is_protected($user) ? 'protected-account' : '') : links::check_key($row['user']);
+        if ($user && !$code && (isset($changes['username']) || isset($changes['email']))) {
+            foreach (links::retire_merged($user->id) as $closed) {
+                unset($this->emailholders[strtolower($closed->email)][$closed->id]);
+            }
+        }
         if ($code = $code ?: $this->check_changes($changes, $user->id ?? 0) ?: (is_string($fields) ? $fields : '')) {
             return writes::refuse($code);
         }

@@ -205,6 +205,31 @@ final class links {
     }
 
     /**
+     * Takes the identifiers from suspended accounts that were merged into a user, who needs them now.
+     *
+     * A merge moves the link to the kept account, and leaves the closed one with the key as its ID number.
+     *
+     * @param int $userid
+     * @return \stdClass[] the closed accounts' ids and former addresses
+     */
+    public static function retire_merged(int $userid): array {
+        global $DB;
+        $closed = $DB->get_records_sql(
+            'SELECT u.id, u.email
+               FROM {local_esrbridge_link} l
+               JOIN {user} u ON u.idnumber = l.personkey AND u.suspended = 1 AND u.deleted = 0
+              WHERE l.userid = ? AND NOT EXISTS (SELECT 1 FROM {local_esrbridge_link} o WHERE o.userid = u.id)',
+            [$userid]
+        );
+        foreach ($closed as $user) {
+            $name = "unlinked-$user->id";
+            $values = ['idnumber' => $name, 'username' => $name, 'email' => "$name@no-mail.invalid"];
+            user_update_user((object) (['id' => $user->id] + $values), false);
+        }
+        return $closed;
+    }
+
+    /**
      * Sets one user's ID number. Moodle itself does not keep them unique.
      *
      * @param \stdClass $user
@@ -219,6 +244,7 @@ final class links {
         if (\core_text::strlen($idnumber) > 255) {
             return writes::refuse('idnumber-invalid');
         }
+        self::retire_merged($user->id);
         $isother = 'idnumber = ? AND id <> ? AND deleted = 0';
         if ($idnumber !== '' && $DB->record_exists_select('user', $isother, [$idnumber, $user->id])) {
             return writes::refuse('idnumber-taken');

@@ -28,7 +28,7 @@ namespace local_esrbridge;
 final class people {
     /** @var string The columns of every user that this class returns. */
     private const COLUMNS = 'u.id, u.idnumber, u.username, u.firstname, u.middlename, u.lastname, u.email, u.auth,
-        u.suspended, u.deleted, u.lastaccess, u.mnethostid';
+        u.suspended, u.deleted, u.lastaccess, u.mnethostid, u.timemodified';
 
     /**
      * Returns the users who meet a condition on u, by id.

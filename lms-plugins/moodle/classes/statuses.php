@@ -29,6 +29,9 @@ final class statuses {
     /** @var string The table of feed rows. */
     public const TABLE = 'local_esrbridge_status';
 
+    /** @var int How long after a user's deletion the feed keeps their key, so that the bridge can still learn of it. */
+    private const GONE_SECONDS = 30 * DAYSECS;
+
     /** @var array The columns that can change, with their empty values. */
     private const EMPTY_VALUES = [
         'status' => 'gone', 'timecompleted' => 0, 'timeexpires' => 0, 'timereset' => 0, 'origin' => '', 'timereplaced' => 0,
@@ -50,6 +53,10 @@ final class statuses {
             $haslostkey = $old['personkey'] !== $user->personkey;
             if ($old['status'] === 'removed' && $haslostkey && !$user->deleted) {
                 continue; // A removal under an earlier key stays until the user has that key again.
+            }
+            if ($old['status'] === 'gone' && $user->deleted && $user->timemodified < time() - self::GONE_SECONDS) {
+                $oldids[] = $old['id'];
+                continue;
             }
             if (!self::is_dated($old) || ($old['status'] === 'history' && $haslostkey)) {
                 $gone = array_diff_key($old, self::EMPTY_VALUES, ['id' => 0]) + self::EMPTY_VALUES;

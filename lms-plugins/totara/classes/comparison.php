@@ -35,7 +35,7 @@ final class comparison {
             return [];
         }
         [$in, $params] = $DB->get_in_or_equal(array_values(array_unique($userids)));
-        if (!$users = people::select("u.id $in", $params, 'id, idnumber, deleted')) {
+        if (!$users = people::select("u.id $in", $params, 'id, idnumber, deleted, timemodified')) {
             return [];
         }
         $programs = $DB->get_records_select('prog', 'certifid > 0', [], 'id DESC', 'id, certifid, idnumber');

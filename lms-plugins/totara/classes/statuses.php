@@ -15,6 +15,9 @@ final class statuses {
     /** Totara's status of a completed certification. */
     const STATUS_COMPLETED = 3;
 
+    /** How long after a user's deletion the feed keeps their key, so that the bridge can still learn of it. */
+    const GONE_SECONDS = 30 * DAYSECS;
+
     /** The columns that can change, with their empty values. */
     const EMPTY_VALUES = [
         'status' => 'gone', 'timecompleted' => 0, 'timeexpires' => 0, 'timewindowopens' => 0, 'origin' => null,
@@ -51,6 +54,10 @@ final class statuses {
             $haslostkey = $old['useridnumber'] !== $user->personkey;
             if ($old['status'] === 'removed' && $haslostkey && !$user->deleted) {
                 continue; // A removal under an earlier key stays until the user has that key again.
+            }
+            if ($old['status'] === 'gone' && $user->deleted && $user->timemodified < time() - self::GONE_SECONDS) {
+                $oldids[] = $old['id'];
+                continue;
             }
             if (!self::is_dated($old) || ($old['status'] === 'history' && $haslostkey)) {
                 $gone = array_diff_key($old, self::EMPTY_VALUES, ['id' => 0]) + self::EMPTY_VALUES;

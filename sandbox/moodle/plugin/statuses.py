@@ -17,7 +17,10 @@ def update_statuses(context: Context, users: Sequence[sqlite3.Row]) -> None:
     for user in users:
         statuses = list(_list_statuses(context, user, ledgers[user["id"]])) if user["id"] in ledgers else []
         reported = db.execute("select * from plugin_status where userid = ?", (user["id"],)).fetchall()
-        has_changed |= plugin_feed.update_feed(db, user, reported, statuses)
+        # Moodle ends a deleted user's name with the time of the deletion.
+        deleted_at = user["username"].rpartition(".")[2] if user["deleted"] else ""
+        deleted_seconds = context.tick() / 1e6 - int(deleted_at) if deleted_at.isdecimal() else 0
+        has_changed |= plugin_feed.update_feed(db, user, reported, statuses, deleted_seconds)
     if has_changed:
         plugin_feed.create_token(db)
 

@@ -66,7 +66,7 @@ class Comparison:
         reported = state.find(self.db, "plugin_status", **scope)
         if user["deleted"]:
             self.db.execute("delete from plugin_link where userid = ?", (user["id"],))
-        if update_feed(self.db, user, reported, statuses):
+        if update_feed(self.db, user, reported, statuses, self.now - user["timemodified"] if user["deleted"] else 0):
             create_token(self.db)
 
     def _update_days(self, key: Json, records: list[sqlite3.Row], stored: Days, change: BridgeChange | None) -> Days:

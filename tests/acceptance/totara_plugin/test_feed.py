@@ -149,6 +149,16 @@ async def test_changed_idnumber_and_deleted_account_remove_nothing(rig: PluginRi
     assert await rig.list_days() == {}
 
 
+@pytest.mark.parametrize(("days_ago", "kept"), [(29, {("gone", None, "", None)}), (31, set())])
+async def test_key_of_a_deleted_account_is_reported_and_stays_for_30_days(rig: PluginRig, days_ago, kept) -> None:
+    await rig.record(OLD)
+    await rig.read_feed()
+    rig.site.delete_account(LEARNER, days_ago)
+    assert await rig.read_feed() == {("gone", None, "", None)}
+    rig.cursor = ""
+    assert await rig.read_feed() == kept
+
+
 async def test_correction_by_the_bridge_is_no_edit_and_leaves_no_marker(rig: PluginRig) -> None:
     await rig.record(RECENT)
     await rig.read_feed()
