@@ -93,14 +93,16 @@ def test_someone_else_under_an_erased_persons_id_does_not_get_the_account(trust)
     student |= {"start": trust.ago(100), "end": "", "email": "zq@student.example"}
     newcomer = student | {"first_name": "Yusuf", "last_name": "Vantongeren", "email": "yv@student.example"}
     trust.write_register([student])
-    employee = trust.employ()
+    employee, colleague = trust.employ(), trust.employ()
     trust.run_nights()
     trust.lms.complete(account("N-S1"), "FIRE", completed := trust.clock.today())
+    for person in (employee, colleague):
+        trust.lms.complete(account(person), "RESUS", completed)
     trust.write_register([student | {"end": completed}])
     trust.esr.terminate(employee, completed)
     trust.run_nights()
     for person in ("N-S1", employee):
-        trust.run("people erase", person, *ERASE)
+        trust.run("people erase", person, *ERASE, "--force")  # so ESR's confirmation comes afterwards
     accounts = trust.lms.accounts()
 
     trust.write_register([newcomer | {"reference": "s1"}])
