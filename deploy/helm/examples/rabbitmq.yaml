@@ -19,6 +19,8 @@ spec:
     additionalConfig: |
       # Block publishers while there is still enough disk space to fix the problem.
       disk_free_limit.absolute = 2GB
+      # Acknowledged messages, with erased people's names, stay in the write-ahead log until it is full.
+      raft.wal_max_size_bytes = 16777216
   affinity:
     podAntiAffinity:
       requiredDuringSchedulingIgnoredDuringExecution:
