@@ -75,7 +75,7 @@ def build(context: Context) -> Component:
             file_profiles,
             list_neighbours(context.config, trust),
         )
-        sources[trust.vpd, "trust"] = NonStaffFileSource()
+        sources[trust.vpd, "trust"] = NonStaffFileSource(work.clock)
     pollers = [FeedPoller(work, trusts, archive.path, feed) for feed in list_feeds()]
     scanner = InboxScanner(work, sources, context.files, archive, context.settle_seconds)
     collector = FileCollector(work, context.config, context.files, context.settle_seconds, scanner.would_overwrite)

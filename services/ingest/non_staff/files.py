@@ -6,6 +6,7 @@ from pathlib import Path
 
 from services.ingest.domain import TRUST_STREAM
 from services.ingest.source import FileCheckResult, FileOffset, PersonMention, SourceLine
+from shared.common.clock import Clock
 from shared.lms.files import check_lms_file, non_staff_profile, read_completions
 from shared.messaging.topology import LMS
 
@@ -14,6 +15,9 @@ class NonStaffFileSource:
     """Reads lists of volunteers, students, bank and honorary staff. Each row adds or removes one person."""
 
     exchange = LMS
+
+    def __init__(self, clock: Clock | None = None) -> None:
+        self._clock = clock
 
     def canonical_name(self, name: str) -> str:
         """Return the name unchanged; any name is valid."""
@@ -39,7 +43,12 @@ class NonStaffFileSource:
         """Yield rows, numbered by their first line. An offset's line is the last line of the previous row."""
         del name
         rows = read_completions(
-            path, non_staff_profile(), offset=start.offset, line=start.line, position=start.position
+            path,
+            non_staff_profile(),
+            offset=start.offset,
+            line=start.line,
+            position=start.position,
+            today=self._clock.today() if self._clock else None,
         )
         for row in rows:
             action = row.fields.pop("action", "put")

@@ -2,6 +2,7 @@
 
 import re
 from collections.abc import Mapping
+from datetime import date
 from typing import Final
 from unicodedata import normalize
 
@@ -27,6 +28,9 @@ _NAME_FIELDS: Final = ("first_name", "middle_names", "last_name")
 _YEAR_RANGE: Final = ("1900", "2100")
 """The range of years for birth and start dates, as strings."""
 
+_MAX_YEARS_AHEAD: Final = 5
+"""A later start is a mistyped year, and the person would wait for an account unnoticed."""
+
 _REFERENCE: Final = re.compile(r"[A-Za-z0-9][A-Za-z0-9._-]{0,39}")
 """The reference becomes part of the account's idnumber, so it allows only characters that every LMS accepts."""
 
@@ -39,7 +43,8 @@ _SCIENTIFIC: Final = re.compile(r"([0-9])[.]([0-9]+)E[+]?([0-9]{1,2})", re.IGNOR
 class NonStaffRowParser:
     """Parses non-staff rows according to one profile."""
 
-    def __init__(self, profile: LmsProfile) -> None:
+    def __init__(self, profile: LmsProfile, today: date | None = None) -> None:
+        self._first_implausible_year = str(today.year + _MAX_YEARS_AHEAD + 1) if today else _YEAR_RANGE[1]
         self._profile = profile
         self._times = create_date_parsers(profile)
         self._fixed = {field.name: field.fixed for field in profile.fields if field.fixed}
@@ -103,7 +108,7 @@ class NonStaffRowParser:
                 iso = self._times[name][fields[name]]
                 if not iso:
                     errors.append(self._field_error(LmsCode.L103, name))
-                elif name != "end" and not _YEAR_RANGE[0] <= iso < _YEAR_RANGE[1]:
+                elif name != "end" and not _YEAR_RANGE[0] <= iso < self._first_implausible_year:
                     errors.append(self._field_error(LmsCode.L110, name))
                 fields[name] = iso or fields[name]
         if not errors and fields.get("end", "9") < fields.get("start", ""):

@@ -41,7 +41,11 @@ def create_row_parser(profile: LmsProfile, vpd: str, today: date | None = None) 
         return CertificationRowParser(profile, vpd, today)
     if profile.subject == SUBJECTS["standings"]:
         return StatusRowParser(profile, vpd, today)
-    return RowParser(profile, vpd, today) if profile.subject == SUBJECTS["completions"] else NonStaffRowParser(profile)
+    return (
+        RowParser(profile, vpd, today)
+        if profile.subject == SUBJECTS["completions"]
+        else NonStaffRowParser(profile, today)
+    )
 
 
 def read_completions(

@@ -172,6 +172,11 @@ async def test_impossible_dates_are_not_sent_and_future_esr_dates_are_ignored(tr
     assert ("2026-01-05" in certifications, "2052" in certifications) == (True, False)
 
 
+async def test_a_start_in_a_mistyped_year_is_a_dead_letter(trust):
+    put_list(trust, "list.csv", PEOPLE + IDRIS.replace("2026", "2062"))
+    assert (await trust.run_night())["dead_letters"] == {"L110": 1}
+
+
 # References
 
 
