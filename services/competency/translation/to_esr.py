@@ -131,7 +131,8 @@ def _decide_competence(
     sent = previous if previous is not None and previous.was_sent else None
     if sent is not None:
         days = {*sent.provenance.earlier_days, sent.achieved_on} - {base.provenance.day}
-        base = replace(base, provenance=replace(base.provenance, is_mapped=True, earlier_days=tuple(sorted(days))))
+        provenance = replace(base.provenance, is_mapped=True, ignores_case=False, earlier_days=tuple(sorted(days)))
+        base = replace(base, provenance=provenance)
     if definition is None:
         need = row.competence_reference if row else previous.competence_id if previous else ""
         return replace(base, verdict="parked_competence", need=need)
