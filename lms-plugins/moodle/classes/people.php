@@ -136,12 +136,14 @@ final class people {
         global $DB;
         [$idin, $ids] = $DB->get_in_or_equal(array_keys($users));
         [$keyin, $keys] = $DB->get_in_or_equal(array_values(array_unique(array_column($users, 'idnumber'))));
-        $sql = "SELECT l.userid, l.personkey
+        $sql = "SELECT l.personkey, l.userid
                   FROM {local_esrbridge_link} l
                   JOIN {user} u ON u.id = l.userid AND u.deleted = 0
-                 WHERE l.userid $idin OR l.personkey $keyin";
-        $links = $DB->get_records_sql_menu($sql, [...$ids, ...$keys]);
-        $linkedkeys = array_flip($links);
+                 WHERE l.userid $idin OR l.personkey $keyin
+              ORDER BY l.id DESC";
+        $linkedkeys = $DB->get_records_sql_menu($sql, [...$ids, ...$keys]);
+        // After a merge of accounts a user can have several links. The oldest counts.
+        $links = array_map('strval', array_flip($linkedkeys));
         foreach ($users as $user) {
             $user->islinked = isset($links[$user->id]);
             $user->personkey = $links[$user->id] ?? (isset($linkedkeys[$user->idnumber]) ? '' : $user->idnumber);

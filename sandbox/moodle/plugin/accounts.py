@@ -7,7 +7,7 @@ from typing import Final
 from sandbox.moodle import mail, params
 from sandbox.moodle.accounts import MAX_LENGTHS, is_email, is_email_taken, save_user
 from sandbox.moodle.plugin.context import Context, build_outcome, refuse
-from sandbox.moodle.plugin.links import check_key, store_link
+from sandbox.moodle.plugin.links import check_key, retire_merged, store_link
 from sandbox.site_calendar import is_day
 from shared.common.json_types import Json
 
@@ -57,6 +57,8 @@ def _save_account(context: Context, row: Json, user: sqlite3.Row | None) -> Json
     if not (changes or suspension or fields or field_code):
         return build_outcome("saved")
     codes = [_check_protected(context, user) if user else check_key(row["user"])]
+    if user and not codes[0] and changes.keys() & {"username", "email"}:
+        retire_merged(db, user_id)
     codes += [_check_value(db, user_id, name, value) for name, value in changes.items()]
     if code := next(filter(None, codes), field_code):
         return refuse(code)

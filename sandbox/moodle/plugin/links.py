@@ -77,6 +77,18 @@ def store_link(db: sqlite3.Connection, key: str, user: int) -> None:
     )
 
 
+def retire_merged(db: sqlite3.Connection, user: int) -> None:
+    """Take the identifiers from suspended accounts that were merged into a user, and still have the key as idnumber."""
+    closed = db.execute(
+        'select u.id from plugin_link l join "user" u on u.idnumber = l.key and u.suspended and not u.deleted '
+        "where l.userid = ? and u.id not in (select userid from plugin_link)",
+        (user,),
+    )
+    for (closed_id,) in closed.fetchall():
+        name = f"unlinked-{closed_id}"
+        save_user(db, closed_id, {"idnumber": name, "username": name, "email": f"{name}@no-mail.invalid"})
+
+
 def check_key(key: str) -> str:
     """Return the code for why a key cannot be stored, or an empty string."""
     return "" if 0 < len(key) <= _MAX_KEY_LENGTH else "idnumber-invalid"
@@ -103,6 +115,7 @@ def _set_idnumber(context: Context, user_id: int, idnumber: str) -> Json:
     if not context.db.execute(f"{query} and id = ?", (idnumber, user_id)).fetchone():
         if len(idnumber) > MAX_LENGTHS["idnumber"]:
             return refuse("idnumber-invalid")
+        retire_merged(context.db, user_id)
         if idnumber and context.db.execute(query, (idnumber,)).fetchone():
             return refuse("idnumber-taken")
         save_user(context.db, user_id, {"idnumber": idnumber})

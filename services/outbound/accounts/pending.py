@@ -68,7 +68,7 @@ class AccountRow:
     manager_account: str = ""
     """The ``holder`` of the person's manager."""
     is_only_open_account: bool = False
-    """Whether it is due to close in favour of an account that someone has suspended in the LMS."""
+    """Whether it is due to close in favour of an account that someone has suspended or removed in the LMS."""
     is_refreshed: bool = False
     """Whether ``seen`` has values from the LMS that are not stored yet."""
 

@@ -12,7 +12,7 @@ from services.outbound.accounts.ownership import refresh_lms_values
 from services.outbound.accounts.pending import AccountResult, AccountRow
 from services.outbound.accounts.steps import build_desired_account, is_suspended_by_lms, list_lms_owned
 from services.outbound.accounts.taken_values import find_taken_values
-from services.outbound.desired_state import is_stand_in_address, needs_directory_lookup
+from services.outbound.desired_state import is_stand_in_address, make_idnumber, needs_directory_lookup
 from shared.config import TrustConfig
 from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.lms.writer_port import Accounts, Candidate
@@ -97,17 +97,18 @@ class AccountReader:
             if row.seen and not row.seen.suspended and row.holder not in ("", row.seen.idnumber)
         }
         observed = await read_accounts(self._accounts, sorted({*closing, *closing.values()}))
-        suspended = {key for key, account in observed.items() if account.suspended}
+        open_keys = {key for key, account in observed.items() if not account.suspended}
         needed = set()
         for key, holder in closing.items():
-            if holder in suspended and key not in suspended and await self._stays_suspended(holder, day):
+            is_visible = holder in observed or holder.startswith(make_idnumber(self._trust.vpd, ""))
+            if key in open_keys and is_visible and holder not in open_keys and await self._stays_closed(holder, day):
                 needed.add(key)
         return [
             replace(row, is_only_open_account=True) if row.seen and row.seen.idnumber in needed else row for row in rows
         ]
 
-    async def _stays_suspended(self, key: str, day: date) -> bool:
-        """Whether a suspended account should be open, but the bridge will not reactivate it."""
+    async def _stays_closed(self, key: str, day: date) -> bool:
+        """Whether a suspended or missing account should be open, but the bridge will not reactivate it."""
         vpd, _, person_id = key.partition("-")
         async with self._work.reading() as connection:
             rows = await pending.load_accounts(connection, vpd, [person_id])

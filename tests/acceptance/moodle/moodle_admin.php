@@ -138,6 +138,15 @@ switch ($argv[2]) {
     case 'delete_account':
         delete_user($user);
         break;
+    case 'merge_accounts':
+        if ($folder = core_component::get_component_directory('tool_mergeusers')) {
+            require_once("$folder/lib/autoload.php");
+            (new MergeUserTool())->merge($input['kept'], $user->id);
+            break;
+        }
+        $DB->set_field('local_esrbridge_link', 'userid', $input['kept'], ['userid' => $user->id]);
+        $DB->set_field('user', 'suspended', 1, ['id' => $user->id]);
+        break;
     case 'enrol':
         enrol_quietly($user, $course);
         break;

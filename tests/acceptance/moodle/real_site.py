@@ -76,6 +76,9 @@ class RealSite(RealProduct, MoodleSite):
     def delete_account(self, idnumber):
         self.act("delete_account", user=idnumber)
 
+    def merge_accounts(self, closed_id, kept_id):
+        self.act("merge_accounts", user=closed_id, kept=kept_id)
+
     def define_field(self, name, kind="text", *, is_visible=False):
         self.act("define_field", name=name, kind=kind, visible=is_visible)
 

@@ -67,6 +67,10 @@ class SimulatedSite(MoodleSite):
     def delete_account(self, idnumber):
         self.moodle.delete(self._require_user(idnumber), int(self.moodle.clock()))
 
+    def merge_accounts(self, closed_id, kept_id):
+        self._select("update plugin_link set userid = ? where userid = ?", kept_id, closed_id)
+        self.edit_account(closed_id, suspended=True)
+
     def define_field(self, name, kind="text", *, is_visible=False):
         if not self._select("update field set visible = ? where shortname = ? returning 1", is_visible, name):
             self.moodle.add_field(name, "datetime" if kind == "date" else "text", visible=is_visible)

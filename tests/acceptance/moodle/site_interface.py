@@ -207,6 +207,10 @@ class MoodleSite(ABC):
         """Cause the problem that has this code."""
 
     @abstractmethod
+    def merge_accounts(self, closed_id: int, kept_id: int) -> None:
+        """Merge as the Merge users plugin does: rows move to the kept account, and the other is suspended."""
+
+    @abstractmethod
     def add_competency(self, idnumber: str) -> None:
         """Add a competency to the framework, as the driver ``moodle-rest`` needs it."""
 
