@@ -185,10 +185,11 @@ _FLAG_UNMATCHED_RECORDS: Final = text(
     "WHERE (i.vpd, i.reference) = (m.vpd, m.reference)) THEN 'C103' ELSE 'C102' END, "
     "m.file_no, m.reference, m.sent_file, true FROM marked m WHERE m.person_id <> '' OR NOT EXISTS ("
     "SELECT FROM confirmations.sent_files s WHERE (s.vpd, s.sent_file) = (m.vpd, m.sent_file) "
+    "AND s.sent > (SELECT count(*) FROM confirmations.items i WHERE (i.vpd, i.sent_file) = (s.vpd, s.sent_file)) "
     "AND m.position BETWEEN 1 AND s.sent AND NOT EXISTS (SELECT FROM confirmations.items i "
     "WHERE (i.vpd, i.sent_file, i.position) = (m.vpd, m.sent_file, m.position))) ON CONFLICT DO NOTHING"
 )
-"""A position that was sent and has no item is that of a person who was erased before ESR answered."""
+"""In a file that has lost items, a position without one is that of a person who was erased before ESR answered."""
 
 _CLAIM_UNPUBLISHED: Final = text(
     "WITH o AS MATERIALIZED (SELECT n.vpd, n.file, n.line, n.reason, a.position "
