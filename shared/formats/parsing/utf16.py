@@ -4,6 +4,8 @@ import codecs
 import io
 from typing import BinaryIO, Final
 
+from shared.codes import LmsCode
+from shared.formats.parsing.rows import UnreadableFileError
 from shared.formats.parsing.text import BYTE_ORDER_MARKS
 
 _CHUNK_BYTES: Final = 64 * 1024
@@ -58,8 +60,11 @@ class _TranscodingReader(io.RawIOBase):
             raise io.UnsupportedOperation("only seeking from the start of the file is supported")
         if offset < self._position:
             self._rewind()
-        while self._position < offset and (step := len(self.read(min(_CHUNK_BYTES, offset - self._position)) or b"")):
-            del step
+        try:
+            while self._position < offset and self.read(min(_CHUNK_BYTES, offset - self._position)):
+                pass
+        except UnicodeDecodeError:  # it holds the file's content
+            raise UnreadableFileError(LmsCode.L001, 1) from None
         return self._position
 
     def tell(self) -> int:

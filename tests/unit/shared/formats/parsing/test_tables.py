@@ -22,6 +22,7 @@ from shared.formats.parsing import workbooks
 from shared.formats.parsing.headings import Heading, Headings, column_letters
 from shared.formats.parsing.rows import Row, UnreadableFileError
 from shared.formats.parsing.tables import CsvFormat, open_table
+from shared.formats.parsing.utf16 import as_utf_8
 
 HEADINGS = Headings(
     (Heading("staff_id"), Heading("Last Name"), Heading("ends"), Heading("post", needed=False)), "unlike"
@@ -169,6 +170,12 @@ def test_column_named_like_a_missing_one_is_reported(tmp_path: Path) -> None:
 def test_row_missing_a_required_column_is_not_padded(tmp_path: Path) -> None:
     rows = rows_of(write_file(tmp_path, "staff_id,Last Name,ends,Notes\r\n1,A,\r\n2,B\r\n3,C,,,x\r\n"))
     assert [len(row.cells) for row in rows] == [4, 2, 5]
+
+
+def test_damaged_utf_16_is_refused_also_where_reading_resumes() -> None:
+    with pytest.raises(UnreadableFileError) as raised:
+        as_utf_8(io.BytesIO(PLAIN.encode("utf-16") + b"\x00\xd8a\x00")).seek(10)
+    assert raised.value.file_code == "L001"
 
 
 def test_a_line_that_is_no_utf_8_among_others_that_are_is_damaged(tmp_path: Path) -> None:
