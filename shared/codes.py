@@ -134,7 +134,8 @@ class LmsCode(Code):
         "the reference belongs to someone with a different name or date of birth",
         (
             "If this is a different person, give them their own reference in the list and discard the record. If it "
-            "is the same person, change 1 detail at a time and send a separate list for each change."
+            "is the same person, change 1 detail at a time and send a separate list for each change, or if they were "
+            "erased, run 'esrbridge people readmit' and replay the record."
         ),
     )
     L301 = (

@@ -39,6 +39,7 @@ MATCH_REASONS: Final = {
     "details-differ": "The account may belong to this person, but some details contradict that.",
     "likely-account": "The account may belong to this person, but the evidence is not enough to link it automatically.",
     "account-not-found": "The LMS has no account with the ID that was chosen.",
+    "not-confirmed": "The account that was chosen has details that contradict the link, and they were not confirmed.",
     "link-refused": "The LMS refused to link the account.",
     "belongs-to-another": (
         "The account is already linked to someone else. If it is the same person's account in another trust, the "

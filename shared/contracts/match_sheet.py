@@ -40,8 +40,8 @@ _HEADINGS: Final = (
     *_EVIDENCE_HEADINGS,
     *_PERSON_COLUMNS,
     *_ACCOUNT_COLUMNS,
-    "Reason",
     CONFIRM,
+    "Reason",
 )
 _REQUIRED: Final = Headings((Heading(PERSON), Heading(ACCOUNT), Heading(DECISION), Heading(CONFIRM, needed=False)))
 _VERDICTS: Final[dict[str, Literal["link", "new"]]] = {"link": "link", "new": "new"}
@@ -114,8 +114,8 @@ def _build_row(match: OpenMatch, account: CandidateAccount | None) -> list[objec
         *evidence,
         *(match.person.get(name) for name in _PERSON_COLUMNS.values()),
         *(account.account.get(name) if account else None for name in _ACCOUNT_COLUMNS.values()),
-        MATCH_REASONS.get(match.reason, match.reason),
         None,
+        MATCH_REASONS.get(match.reason, match.reason),
     ]
 
 

@@ -113,13 +113,13 @@ def test_undo_reverses_a_wrong_link_in_the_lms_and_in_esr(trust):
     trust.esr.add(person, LOCAL, her_day)
     before = trust.lms.account(wrong), trust.lms.fields(wrong), jobs(wrong)
     trust.run_nights()
-    trust.run("accounts link", person, wrong, "--why", "the birth date is probably a typing error")
+    trust.run("accounts link", person, wrong, "--why", "the birth date is probably a typing error", "--confirm")
     trust.run_nights(2)
     assert (trust.lms.certified_on(wrong, "FIRE"), len(trust.lms.evidence(wrong))) == (her_day, 1)
     assert [job.name != "Porter" for job in jobs(wrong)] == [True] * has_jobs  # adopted, not added
     assert trust.esr.days(person, RESUSCITATION) == [namesakes_day]
 
-    trust.run("accounts link", person, right, "--why", "the other one is a namesake")
+    trust.run("accounts link", person, right, "--why", "the other one is a namesake", "--confirm")
     trust.run_nights(3)
 
     assert (trust.lms.account(wrong), trust.lms.fields(wrong), jobs(wrong)) == before
@@ -142,7 +142,7 @@ def test_second_account_is_given_up_for_the_old_one_without_losing_training(trus
     trust.lms.complete(second, "RESUS", in_lms)
     trust.run_nights(2)
 
-    trust.run("accounts link", person, old, "--why", "she had an account already")
+    trust.run("accounts link", person, old, "--why", "she had an account already", "--confirm")
     trust.run_nights(3)
 
     assert trust.lms.account(second).suspended

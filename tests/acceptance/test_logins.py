@@ -1,6 +1,6 @@
 """People end with one account that they can sign in to, and no password goes to a shared mailbox."""
 
-from tests.acceptance.established import LINK_BY_NUMBER, add_old_account, edit_person, read_person
+from tests.acceptance.established import LINK_BY_NUMBER, add_old_account, edit_person
 from tests.acceptance.trust import FIRE, RESUSCITATION, SAFEGUARDING, account
 
 WARD = "ward7@trust.example"
@@ -12,7 +12,7 @@ def test_second_account_is_found_and_linked(trust):
     trust.run_nights()
     first = trust.lms.account(account(person)).id
     trust.lms.complete(first, "SGA", in_first)
-    second = trust.lms.add_account(read_person(trust, person)["employee_number"], "from.directory", auth="ldap")
+    second = add_old_account(trust, person, username="from.directory", auth="ldap")
     trust.lms.complete(second, "RESUS", in_second)
     trust.run_nights()
     (question,) = trust.run("accounts matches")

@@ -67,7 +67,7 @@ class TrainingMachine(RuleBasedStateMachine):
                 self.trust.run("people undo", first, second, "--why", "a mistake")
                 del self.oracle.merged[first], self.oracle.merged[second]
             else:
-                self.trust.run("people same", first, second, "--why", "one person")
+                self.trust.run("people same", first, second, "--why", "one person", "--confirm")
                 self.oracle.merged |= {first: second, second: first}
             self.ever_merged |= {first, second}
         if self.lms_is_up:

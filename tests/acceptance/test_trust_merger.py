@@ -133,7 +133,9 @@ def test_plan_with_a_table_of_numbers_hands_accounts_over_and_can_be_reversed(tr
     assert "has not agreed" in import_table(code=2)
 
     old.settings["agreements"] = half
-    old.write_settings()
+    old.run_nights()
+    assert "row 2: these may be 2 different people" in import_table(code=2)
+    table.write_text(f"Old employee number,New person ID,Confirm\n{old_number},{moved[renamed]},yes\n", "utf-8")
     import_table(code=0)
     plan = make_plan()
     assert plan["link"] == set(moved.values())

@@ -73,7 +73,9 @@ def _set_up(trust, planning, merging):
 
 def _go_live(trust, planning, merging, people):
     table = trust.folder.parent / "numbers.csv"
-    table.write_text(f"Old person ID,New person ID\n{people.transferred},{people.arrived}\n", encoding="utf-8")
+    table.write_text(
+        f"Old person ID,New person ID,Confirm\n{people.transferred},{people.arrived},yes\n", encoding="utf-8"
+    )
     trust.run("merger import", table, *WHY)
     trust.apply_mappings(accept=[{"max_age_months": 36}], on_removal="withdraw")
     rules = [{"subject": "fire_safety"}, {"competence_id": RESUSCITATION}]

@@ -213,7 +213,7 @@ class AccountLinker:
             if not survey.is_claimable(account) and account.idnumber != make_idnumber(vpd, row.person_id):
                 changes[row.person_id] = _reopen(match, "belongs-to-another")
             elif match.reason == "decided" and has_unconfirmed(chosen, account.lms_id, match.evidence[account.lms_id]):
-                changes[row.person_id] = _reopen(match, "details-differ")
+                changes[row.person_id] = _reopen(match, "not-confirmed")
             elif account.idnumber in survey.former:  # it keeps the old trust's key until it is taken over
                 changes[row.person_id] = (
                     replace(match, state="linked") if driver else _reopen(match, "cannot-hand-over")

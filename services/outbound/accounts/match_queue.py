@@ -67,5 +67,6 @@ _REQUEUE_UNDECIDED: Final = text("""
 UPDATE outbound.accounts a SET matched = '', dirty = true
 WHERE a.vpd = :vpd AND a.seen IS NULL AND a.not_before IS NULL AND a.matched IN ('', 'new', 'asked') AND NOT EXISTS (
     SELECT FROM outbound.matches m WHERE (m.vpd, m.person_id) = (a.vpd, a.person_id)
-        AND (m.state = 'returning' OR m.reason IN ('decided', 'undone', 'account-not-found', 'link-refused')))
+        AND (m.state = 'returning'
+            OR m.reason IN ('decided', 'undone', 'account-not-found', 'link-refused', 'not-confirmed')))
 """)

@@ -70,6 +70,7 @@ MatchReason = Literal[
     "account-gone",
     "account-not-found",
     "link-refused",
+    "not-confirmed",
     "cannot-hand-over",
 ]
 

@@ -41,7 +41,7 @@ async def cancel_impossible_relinks(
             code = "account-not-found" if account is None else "belongs-to-another"
         elif has_unconfirmed(match, account.lms_id, evidence := survey.explain(row, account)):
             # The evidence is kept, so that the next attempt shows it and can confirm it.
-            code, match = "details-differ", replace(match, evidence={**match.evidence, account.lms_id: evidence})
+            code, match = "not-confirmed", replace(match, evidence={**match.evidence, account.lms_id: evidence})
         else:
             continue
         async with work.unit() as uow:

@@ -187,7 +187,7 @@ async def test_mistyped_id_of_an_account_that_was_never_read_comes_back_as_a_que
         await outbound.commands.decide_match(VPD, "9000001", "link", "a slip", "2")
         await outbound.reconcile()
         assert (await list_reasons(outbound), idnumbers(outbound)) == (
-            {"9000001": "details-differ"},
+            {"9000001": "not-confirmed"},
             {"old-17", "new-since"},
         )
         with pytest.raises(DecisionError, match=r"9000001: .*not the same: birth date\).* column 'Confirm'"):
