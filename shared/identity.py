@@ -40,7 +40,7 @@ _LABELS: Final = {"ni_number": "NI number"}
 class Evidence:
     """The names of the details that agree, are nearly the same, or differ. A missing detail is in none.
 
-    ``last_login`` differs if the account was last used outside the person's employment, or never by anyone.
+    ``last_login`` differs if the account was last used outside the person's employment, or is unused but not new.
     """
 
     agrees: tuple[str, ...] = ()
@@ -162,10 +162,11 @@ def list_contradictions(evidence: Evidence) -> set[str]:
 def list_to_confirm(evidence: Evidence, *, is_shown: bool = False) -> set[str]:
     """Return the contradictions that an operator has to confirm before linking.
 
-    Someone who answers a question that has shown the evidence is trusted about a slip or a changed last name.
+    Someone who answers a question that has shown the evidence is trusted about a changed last name, and a number or
+    date that is a slip away.
     """
     contradictions = list_contradictions(evidence) - {"last_login"}
-    return contradictions.intersection(evidence.differs) - {"last_name"} if is_shown else contradictions
+    return contradictions & {*evidence.differs, "first_name"} - {"last_name"} if is_shown else contradictions
 
 
 def describe_contradictions(details: Collection[str]) -> str:

@@ -26,7 +26,7 @@ def main() -> int:
     """Run the benchmark."""
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--people", type=int, default=18_000)
-    parser.add_argument("--seeds", type=int, nargs="+", default=range(41, 51), help="the rules were tuned below 20")
+    parser.add_argument("--seeds", type=int, nargs="+", default=range(51, 61), help="the rules were tuned up to 50")
     parser.add_argument("--untidiness", type=float, default=1.0, help="multiplies the faults")
     parser.add_argument("--without-splink", action="store_true")
     options = parser.parse_args()

@@ -230,7 +230,11 @@ class _Inventor:
 
     def _add_account(self, human: _Human, key: str, *, is_stale: bool = False, kind: str = "") -> str:
         rng, person = self._rng, human.person
-        lms_id = str(len(self._population.accounts) + 3)
+        used_on = human.last_day - timedelta(days=int(rng.expovariate(1 / 60)))
+        if not is_stale:
+            used_on = max(used_on, date.fromisoformat(person.hire_date))
+        created_on = min(used_on, date.fromisoformat(person.hire_date)) - timedelta(days=rng.randrange(60))
+        lms_id = f"{created_on.toordinal()}{len(self._population.accounts):06}"  # an LMS numbers accounts in order
         weights = [
             share * (self._untidiness if name in _WEAK_IDENTIFIERS else 1) for name, share in IDENTIFIERS.items()
         ]
@@ -254,9 +258,6 @@ class _Inventor:
         fields = self._invent_fields(person, kind, has_number=has_number)
         if kind == "employee number in a profile field":
             fields["payroll"] = rng.choice((number, f" {number}", f"E{number}"))
-        used_on = human.last_day - timedelta(days=int(rng.expovariate(1 / 60)))
-        if not is_stale:
-            used_on = max(used_on, date.fromisoformat(person.hire_date))
         account = Candidate(
             lms_id, idnumbers.get(kind, ""), usernames.get(kind, f"user{lms_id}"), *self._type_names(person), email,
             suspended=(is_stale or not key) and rng.random() < 0.5, fields=fields,

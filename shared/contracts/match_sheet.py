@@ -40,6 +40,8 @@ _HEADINGS: Final = (
     *_EVIDENCE_HEADINGS,
     *_PERSON_COLUMNS,
     *_ACCOUNT_COLUMNS,
+    "ESR middle names",
+    "LMS middle names",
     CONFIRM,
     "Reason",
 )
@@ -114,6 +116,8 @@ def _build_row(match: OpenMatch, account: CandidateAccount | None) -> list[objec
         *evidence,
         *(match.person.get(name) for name in _PERSON_COLUMNS.values()),
         *(account.account.get(name) if account else None for name in _ACCOUNT_COLUMNS.values()),
+        match.person.get("middle_names"),
+        account.account.get("middle_names") if account else None,
         None,
         MATCH_REASONS.get(match.reason, match.reason),
     ]

@@ -30,6 +30,7 @@ _PLACEHOLDER_DATES: Final = frozenset({date(1900, 1, 1), date(1901, 1, 1), date(
 _MIN_NUMBERS_TO_JUDGE: Final = 20
 _MIN_SHARE_OF_EMPLOYEE_NUMBERS: Final = 0.1
 _DAYS_OF_USE_AFTER_LEAVING: Final = timedelta(days=31)
+_DAYS_OF_ONBOARDING: Final = timedelta(days=183)
 
 IndexKey = tuple[str, ...]
 
@@ -81,6 +82,20 @@ def describe_accounts(
     ]
 
 
+def find_creation_limits(accounts: Sequence[Candidate]) -> dict[str, date]:
+    """Return, by LMS ID, a day by which each unused account existed.
+
+    An LMS numbers its accounts in order, so an account is older than the last login of any with a higher number.
+    """
+    limits, earliest = {}, ""
+    for account in sorted((item for item in accounts if item.lms_id.isdecimal()), key=lambda item: -int(item.lms_id)):
+        if account.last_login:
+            earliest = min(earliest or account.last_login, account.last_login)
+        elif earliest and account.last_login == "":
+            limits[account.lms_id] = date.fromisoformat(earliest)
+    return limits
+
+
 def is_comparable(ours: Details, theirs: Details) -> bool:
     """Whether a person and an account share an identifier, both names, or one name and something else."""
     if (
@@ -95,10 +110,13 @@ def is_comparable(ours: Details, theirs: Details) -> bool:
     return not differing or (differing == 1 and (has_same_birth_date or has_same_login(ours, theirs)))
 
 
-def compare(person: Person, ours: Details, account: Candidate, theirs: Details) -> Evidence:
-    """Compare a person with an account."""
+def compare(
+    person: Person, ours: Details, account: Candidate, theirs: Details, created_by: date | None = None
+) -> Evidence:
+    """Compare a person with an account. ``created_by`` is for an unused account, which may be a predecessor's."""
     evidence = compare_details(ours, theirs)
-    if _is_used_outside_employment(person, account):
+    is_too_old = created_by is not None and (created_by + _DAYS_OF_ONBOARDING).isoformat() < person.hire_date
+    if is_too_old or _is_used_outside_employment(person, account):
         return replace(evidence, differs=(*evidence.differs, "last_login"))
     return evidence
 

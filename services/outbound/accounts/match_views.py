@@ -62,10 +62,11 @@ async def list_unmatched_accounts(
 
 
 def _question_json(match: StoredMatch, person: dict[str, Any], *, reveal: bool) -> Json:
+    names = (*_PERSON_FIELDS, *(name for name in ("middle_names",) if person.get(name)))
     return {
         "person_id": match.person_id,
         "reason": match.reason,
-        "person": _mask({name: person.get(name, "") for name in _PERSON_FIELDS}, reveal=reveal),
+        "person": _mask({name: person.get(name, "") for name in names}, reveal=reveal),
         "candidates": [
             _account_json(account, reveal=reveal)
             | _evidence_json(match.evidence.get(account.lms_id) or _compare_plainly(person, account))
@@ -97,6 +98,7 @@ def _account_json(account: Candidate, *, reveal: bool) -> Json:
         "last_name": account.last_name,
         "email": account.email,
         "username": account.username,
+        **({"middle_names": account.middle_names} if account.middle_names else {}),
         **account.fields,
     }
     return {

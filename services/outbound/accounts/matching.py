@@ -18,6 +18,7 @@ from services.outbound.accounts.match_evidence import (
     IndexKey,
     compare,
     describe_accounts,
+    find_creation_limits,
     is_comparable,
     list_index_keys,
 )
@@ -246,7 +247,7 @@ def _list_claims(
     for key, count in Counter(key for details in people for key in set(list_index_keys(details))).items():
         if key in index:
             del index[key][max(_MAX_CANDIDATES, _MAX_PAIRS_PER_KEY // count) :]
-    rare_names = _find_rare_names(people)
+    rare_names, created_by = _find_rare_names(people), find_creation_limits(accounts)
     claims = []
     for claimant, ours in zip(claimants, people, strict=True):
         if claimant.person.same_as:
@@ -255,7 +256,7 @@ def _list_claims(
             account, theirs = accounts[position], described[position]
             if account.lms_id in claimant.excluded or not is_comparable(ours, theirs):
                 continue
-            evidence = compare(claimant.person, ours, account, theirs)
+            evidence = compare(claimant.person, ours, account, theirs, created_by.get(account.lms_id))
             if _is_plausible(evidence):
                 has_other_number = bool((theirs.employee_numbers - ours.numbers) & known_numbers)
                 is_rare = ours.full_name in rare_names

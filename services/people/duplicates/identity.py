@@ -24,9 +24,13 @@ def is_another_person(known: Entry, new: Entry, *, same_file: bool) -> bool:
     """
     first_differs, last_differs = (_differ(known, new, name, name) for name in ("first_name", "last_name"))
     same_birth, same_email = _agree(known, new, "date_of_birth"), _agree(known, new, "email")
-    is_new_engagement = same_file or same_birth is False or _agree(known, new, "start") is False
-    if is_new_engagement and not last_differs and _may_be_relatives(known, new):
-        return True  # relatives share an address, and twins a birth date
+    has_new_start = _agree(known, new, "start") is False
+    is_relative = (
+        (same_file or same_birth is False or has_new_start) and not last_differs and _may_be_relatives(known, new)
+    )
+    is_successor = has_new_start and not (same_birth or same_email) and (last_differs or same_birth is False)
+    if is_relative or (is_successor and not _are_swapped(known, new)):
+        return True
     if not (first_differs or last_differs) or _are_swapped(known, new):
         return False
     if same_birth is False:
@@ -43,6 +47,7 @@ def is_another_person(known: Entry, new: Entry, *, same_file: bool) -> bool:
 
 
 def _may_be_relatives(known: Entry, new: Entry) -> bool:
+    """Whether the first names differ, even slightly. Relatives share an address, and twins a birth date."""
     ours, theirs = (
         Person("", "non_staff", first_name=entry.get("first_name", ""), middle_names=entry.get("middle_names", ""))
         for entry in (known, new)

@@ -204,7 +204,9 @@ async def test_earlier_link_to_what_may_be_a_relatives_account_is_listed_once_an
         add_existing_account(outbound.lms, "29000002", last="Sampleton", **NAMES_ONLY)
         people = [make_person(first_name="Ferne"), make_person("9000002", last_name="Sampleton")]
         await outbound.sync_people(*people)
-        await outbound.commands.decide_match(VPD, "9000001", "link", "as the earlier rules did", "1")
+        with pytest.raises(DecisionError, match="not the same: first name"):
+            await outbound.commands.decide_match(VPD, "9000001", "link", "it was suggested", "1")
+        await outbound.commands.decide_match(VPD, "9000001", "link", "as the earlier rules did", "1", is_confirmed=True)
         await outbound.sync_people(make_person("9000002", last_name="Married", revision=2))
         async with outbound.work.engine.begin() as connection:
             await connection.execute(text("UPDATE outbound.matches SET reason = 'all-agree'"))
@@ -216,7 +218,9 @@ async def test_earlier_link_to_what_may_be_a_relatives_account_is_listed_once_an
         async with outbound.work.reading() as connection:
             assert (await questions.count_pending_decisions(connection, VPD))["matches"] == 1
 
-        await outbound.commands.decide_match(VPD, "9000001", verdict, "asked her", "1" * (verdict == "link"))
+        await outbound.commands.decide_match(
+            VPD, "9000001", verdict, "asked her", "1" * (verdict == "link"), is_confirmed=True
+        )
         await policy_change.apply_changes(outbound.work.engine, trust, outbound.work.clock.now())
         await outbound.reconcile()
         if verdict == "link":

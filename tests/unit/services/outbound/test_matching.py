@@ -283,6 +283,14 @@ def test_address_does_not_link_an_unused_account_that_has_training(records, verd
     assert match_account(FERN, [unused]).verdict == verdict
 
 
+@pytest.mark.parametrize(("lms_id", "verdict"), [("9", "ask"), ("21", "link")])
+def test_address_does_not_link_an_unused_account_from_before_the_hire(lms_id, verdict) -> None:
+    left_long_ago = replace(named("20", first="Rowan", last="Mockford"), last_login="2017-05-01")
+    assert (
+        match_account(FERN, [replace(named(lms_id, email=FERN.email), last_login=""), left_long_ago]).verdict == verdict
+    )
+
+
 def test_stale_account_with_the_identifier_is_not_preferred_to_the_one_in_use() -> None:
     stale, in_use = replace(account("17"), last_login="2021-01-04"), replace(named("18"), last_login="2026-02-02")
     assert match_account(FERN, [stale, in_use]) == Match("ask", "several-candidates", among=("17", "18"))

@@ -36,6 +36,8 @@ def test_a_correction_or_a_change_of_name_is_the_same_person(known, new):
         ("Fern,Sampleton,f@a.example", "Rowan,Sampleton,r@a.example"),
         ("Fern,Sampleton,home@a.example,1990-01-15", "Rowan,Sampleton,home@a.example,1962-05-01"),
         ("Fern,Sampleton,,1990-01-15", "Fern,Mockford,,1962-05-01"),
+        ("Zoe,Hart,zh@a.example,,2025-01-06", "Zoe,Quinn,zq@a.example,2007-09-09,2026-03-02"),
+        ("Ian,Peat,i@a.example,2004-06-06,2025-01-06", "Ian,Peat,i2@a.example,1975-07-07,2026-03-02"),
         ("Paula,Sampleton,,1990-01-15", "Paul,Sampleton,,1988-05-01"),
         ("Paula,Sampleton,home@a.example,,2025-01-06", "Paul,Sampleton,home@a.example,,2026-03-02"),
         ("Anna Maria,Sampleton,,2002-04-17,2025-01-06", "Anna Sofia,Sampleton,,2002-04-17,2026-03-02"),
