@@ -7,6 +7,7 @@ from msgspec.structs import replace
 from sqlalchemy import func, select
 from sqlalchemy.ext.asyncio import AsyncConnection
 
+from services.ingest.domain import FEED_STREAM
 from services.ingest.schema import FILES
 from services.ingest.source import SourceLine
 from shared.config.bridge import BridgeConfig
@@ -42,8 +43,9 @@ async def find_erased_users(work: UnitOfWorkFactory, vpd: str, idnumbers: Iterab
 
 async def inspect(config: BridgeConfig, connection: AsyncConnection, subject: DataSubject) -> Findings:
     """Describe the raw files that remain. They are not searched, so any of them may contain the person."""
-    query = select(func.count(), func.max(FILES.c.received_at))
-    count, newest = (
+    is_held = (FILES.c.status == "held") & (FILES.c.stream == FEED_STREAM)
+    query = select(func.count(), func.max(FILES.c.received_at), func.count().filter(is_held))
+    count, newest, held = (
         await connection.execute(query.where(FILES.c.vpd == subject.vpd, FILES.c.purged_at.is_(None)))
     ).one()
     trust = config.last_said_of(subject.vpd)
@@ -61,4 +63,5 @@ async def inspect(config: BridgeConfig, connection: AsyncConnection, subject: Da
             "Files that others put into the trust's folders, until you delete them or set "
             "retention.purge_delivered_files."
         )
-    return Findings(remains=remains)
+    reason = "a file from ESR is on hold, and may correct their record"
+    return Findings(waits=dict.fromkeys(subject.person_ids if held else (), reason), remains=remains)

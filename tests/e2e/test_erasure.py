@@ -277,3 +277,10 @@ async def test_mistyped_leaving_years_wait_30_days_and_then_stop_because_they_ar
         trust.clock.set(trust.clock.now() + timedelta(days=days))
         await trust.bridge.until_idle()
         assert (await trust.list_people(), await list_held()) == (everyone, held)
+
+
+async def test_nobody_is_erased_while_a_file_that_may_correct_them_is_on_hold(trust):
+    trust.sequence += 1  # the file before it is missing
+    await trust.deliver([feed.person(RECENT)])
+    with pytest.raises(RefusedError, match="a file from ESR is on hold"):
+        await trust.erase(RECENT)
