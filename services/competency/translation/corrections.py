@@ -16,7 +16,8 @@ def apply_corrections(lms: LmsRecords, lineage: Lineage) -> None:
     by_reference: dict[tuple[str, str], list[LmsRecord]] = defaultdict(list)
     for record in (*lms.live, *lms.withdrawals):
         if record.completion.reference:
-            by_reference[record.completion.reference, record.completion.certification_idnumber].append(record)
+            reference = record.completion.reference.casefold().lstrip("0")  # as a spreadsheet or a typist leaves it
+            by_reference[reference, record.completion.certification_idnumber].append(record)
     for records in by_reference.values():
         for old, new in _find_corrections(records, lineage) if len(records) > 1 else ():
             new.earlier_days = (*new.earlier_days, old.day)

@@ -63,6 +63,8 @@ class Headings:
 
     wanted: tuple[Heading, ...]
     further: ExtraColumnPolicy = "ignore"
+    ignored: frozenset[str] = frozenset()
+    """Folded headings that are accepted under any policy."""
     _folded: dict[str, str] = field(init=False, repr=False, compare=False, default_factory=dict)
     _aliases: dict[str, set[str]] = field(init=False, repr=False, compare=False, default_factory=dict)
 
@@ -101,7 +103,8 @@ class Headings:
         }
         unexpected = []
         for index, cell in enumerate(cells):
-            if index in known or not cell.strip():  # spreadsheets often export columns with no heading
+            # Spreadsheets often export columns with no heading.
+            if index in known or not cell.strip() or fold_heading(cell) in self.ignored:
                 continue
             similar = next((name for name, words in absent.items() if words & _significant_words(cell)), "")
             if similar or self.further == "refuse":

@@ -35,7 +35,8 @@ def is_footnote(filled: Sequence[str]) -> bool:
 def find_data_among_titles(titles: Iterable[Row], below: Iterable[Row], columns: Mapping[int, Heading]) -> int:
     """Return the line of the first row above the headings that looks like data, or 0. Sorting a sheet leaves such rows.
 
-    It has the shape of a row ``below`` the headings, or most required columns filled and two IDs or dates in place.
+    It has the shape of a row ``below`` the headings, or most required columns filled and two IDs or dates in
+    place, or many filled and an e-mail address.
     """
     shapes = [_describe(row, columns) for row in below]  # first, because both may read from one file
     needed = {index for index, heading in columns.items() if heading.needed}
@@ -46,7 +47,12 @@ def find_data_among_titles(titles: Iterable[Row], below: Iterable[Row], columns:
             continue
         values = [index for index, kind in shape.items() if kind != "text"]
         in_place = all((shape[index] == "date") == columns[index].is_date for index in values)
-        if shape in shapes or (len(values) > 1 and in_place and 2 * len(needed & shape.keys()) > len(needed)):
+        has_address = len(texts) > len(needed) and any("@" in text for text in texts)
+        if (
+            shape in shapes
+            or has_address
+            or (len(values) > 1 and in_place and 2 * len(needed & shape.keys()) > len(needed))
+        ):
             return row.line
     return 0
 

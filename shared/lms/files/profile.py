@@ -16,7 +16,7 @@ from shared.errors import ConfigurationError
 from shared.esr.specification.extension import EXTENDS, require_complete
 from shared.esr.specification.yaml_source import Section, parse_yaml
 from shared.formats.file_snapshot import read_snapshot_or_file
-from shared.formats.parsing.headings import ExtraColumnPolicy, Heading, Headings
+from shared.formats.parsing.headings import ExtraColumnPolicy, Heading, Headings, fold_heading
 from shared.formats.parsing.text import NotTextError
 from shared.lms.files.extension import extend_lms_profile
 from shared.lms.files.patterns import has_month_first, read_formats, read_time_zone
@@ -90,6 +90,8 @@ class LmsProfile:
     ignore_rows_without: str = ""
     subject: Subject = SUBJECTS["completions"]
     statuses: Mapping[str, str] = field(default_factory=dict)
+    ignored_columns: frozenset[str] = frozenset()
+    """Folded headings of columns that are known not to matter."""
 
     @property
     def headings(self) -> Headings:
@@ -105,7 +107,7 @@ class LmsProfile:
             for column in self.fields
             if column.header
         ]
-        return Headings(tuple(columns), self.further_columns)
+        return Headings(tuple(columns), self.further_columns, self.ignored_columns)
 
     @property
     def month_first(self) -> bool:
@@ -201,7 +203,7 @@ def _build_profile(source: Section) -> LmsProfile:
     source.only(_SETTINGS)
     require_complete(source, "lms_profile")
     file, times, columns = source.section("file"), source.section("times"), source.section("columns")
-    file.only(("encoding", "delimiter", "quote", "further_columns"))
+    file.only(("encoding", "delimiter", "quote", "further_columns", "ignored_columns"))
     subject = SUBJECTS[source.one_of("subject", tuple(SUBJECTS), "completions")]
     times.only(("zone", *subject.times))
     columns.only(subject.fields)
@@ -227,6 +229,7 @@ def _build_profile(source: Section) -> LmsProfile:
         ignore_rows_without=filter_field,
         subject=subject,
         statuses=_read_statuses(source, fields, subject),
+        ignored_columns=frozenset(map(fold_heading, file.texts("ignored_columns", ()))),
     )
 
 

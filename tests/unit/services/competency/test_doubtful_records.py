@@ -64,6 +64,12 @@ def test_each_later_file_corrects_the_date_under_the_same_key():
     assert person.counted == [("2024-02-12", "2025-02-12")]
 
 
+@pytest.mark.parametrize(("first", "second"), [("C9", "c9"), ("00001", "1")])
+def test_a_reference_in_other_capitals_or_without_its_zeros_is_the_same(first, second):
+    person = Person().receive(row("2026-02-11", 1, reference=first)).receive(row("2025-11-02", 2, reference=second))
+    assert list(person.for_esr.values()) == ["2025-11-02"]
+
+
 def test_the_later_file_wins_in_any_order_of_arrival():
     first, second = row("2026-02-11", 1), row("2025-11-02", 2)
     for person in (Person().receive(first, second), Person().receive(second).receive(first)):

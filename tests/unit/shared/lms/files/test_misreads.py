@@ -82,7 +82,12 @@ def test_a_completions_file_needs_no_optional_column(check):
         ("Notes", "In progress", "refused"),
         ("", "Did not attend", "refused"),
         ("Renewal due", "01/03/2028", "refused"),
-        ("Status", "Completed (passed)", "valid"),
+        ("Grade", "Fail (45%)", "refused"),
+        ("Notes", "Failed - resit booked", "refused"),
+        ("DNA", "Yes", "refused"),
+        ("Result", "Pass mark not reached", "refused"),
+        ("Refresher due", "May-27", "refused"),
+        ("Site", "Failsworth", "valid"),
         ("Deleted", "No", "valid"),
         ("Employment status", "Active", "valid"),
         ("Enrolled", "01/02/2026", "valid"),
@@ -95,6 +100,29 @@ def test_completions_wait_while_an_ignored_column_may_change_their_meaning(check
     assert check(content, replace(native_profile(), further_columns="ignore"))[0] == "valid"
 
 
+@pytest.mark.parametrize(
+    ("heading", "values", "status"),
+    [
+        ("Attended", ("Y", ""), "refused"),
+        ("Next due", ("TBC", "01/03/2027", "n/a"), "refused"),
+        ("Result", ("Completed (passed)", "Pass (2nd attempt)", "Distinction", "Present"), "valid"),
+    ],
+)
+def test_a_column_is_judged_by_all_its_rows(check, heading, values, status):
+    rows = "".join(f"C{number},999-1,FIRE,01/03/2026,{value}\n" for number, value in enumerate(values))
+    assert check(f"{COMPLETIONS},{heading}\n{rows}", native_profile())[0] == status
+
+
+def test_a_profile_excuses_only_the_columns_that_it_names(check, tmp_path):
+    path = tmp_path / "ours.yaml"
+    path.write_text("extends: esrbridge-completions\nfile: {ignored_columns: [room STATUS, Course name]}\n")
+    content = f"{COMPLETIONS},Room status,Course name,Result\nC1,999-1,FIRE,01/03/2026,Booked,Fire,"
+    assert [check(content + result, load_lms_profile(str(path)))[0] for result in ("Pass", "Fail")] == [
+        "valid",
+        "refused",
+    ]
+
+
 def test_a_withdrawn_completion_may_say_that_it_was_failed(check):
     content = f"{COMPLETIONS},withdrawn,Status\nC1,999-1,FIRE,01/03/2026,Yes,Failed\n"
     assert check(content, native_profile())[0] == "valid"
@@ -105,7 +133,11 @@ def test_a_withdrawn_completion_may_say_that_it_was_failed(check):
     [
         ("Placement finishes", "30/01/2026", "refused"),
         ("Status", "Left", "refused"),
-        ("Placement finishes,end", "30/01/2026,", "valid"),
+        ("Placement finishes,end", "30/01/2026,", "refused"),
+        ("Active?", "N", "refused"),
+        ("Leaver", "Yes", "refused"),
+        ("Notes", "Left in June", "refused"),
+        ("Dominant hand,Induction,Leaver", "Left,Finished,No", "valid"),
         ("Status,end", "Left,30/01/2026", "valid"),
         ("DBS checked", "01/12/2025", "valid"),
         ("Extension", "51234", "valid"),
@@ -122,6 +154,10 @@ def test_a_list_waits_while_an_ignored_column_may_end_a_placement(check, heading
 def test_a_person_above_the_headings_is_not_taken_for_a_title(check, below):
     status, errors, _ = check(f"Volunteers\nA-2,bank,,Mockford,03/11/2025\n{PEOPLE}\n{below}")
     assert (status, list_locations(errors), "Mockford" in errors[0].text) == ("refused", [("L002", 2, None)], False)
+
+
+def test_an_incomplete_person_above_the_headings_is_known_by_their_address(check):
+    assert check(f"V-9,Vol,Cy,Stray,tbc,cy@m.example\n{PEOPLE},email\n{FERN},\n")[0] == "refused"
 
 
 @pytest.mark.parametrize(
