@@ -188,7 +188,7 @@ bench-plan: .venv/.ready ## compare making a go-live plan for 18,000 people with
 	@deploy/local/need-rabbitmq
 	@$(RUN)/python -m bench.plan $(BENCH)
 
-bench-matching: .venv/.ready ## match 18,000 invented staff to untidy accounts, beside Splink (2 minutes)
+bench-matching: .venv/.ready ## match 18,000 invented staff to untidy accounts, beside Splink (5 minutes)
 	@$(UV) sync --locked --quiet --inexact --group bench-matching
 	@$(RUN)/python -m bench.matching $(BENCH)
 

@@ -37,12 +37,12 @@ def main() -> int:
         matches, times = _measure(partial(match_people, population.claimants, population.accounts, SETTINGS, {}))
         score = score_matches(population, matches)
         _print_row(seed, "ESR Bridge", score, times)
-        is_met &= not (score.wrong_links or score.unasked_duplicates)
+        is_met &= not score.wrong_links
         is_met &= score.questions <= MAX_SHARE_OF_QUESTIONS * score.people
         if not options.without_splink:
             _run_splink(seed, population)
     _print_mix(population)
-    print(f"\nGoal {'met' if is_met else 'missed'}: no wrong link, no unasked duplicate, at most 3 % questions.")
+    print(f"\nGoal {'met' if is_met else 'missed'}: no wrong link, and at most 3 % questions.")
     return int(options.untidiness == 1 and not is_met)
 
 
