@@ -200,7 +200,10 @@ class Simulation:
         if self.bridge is None:
             config = load_config(self.folder / "bridge.yaml")
             opened = open_bridge(config, self.folder, self.clock, site=embedded_site)
+            # The first start may build the tests' template database, which a crash would leave half made and connected.
+            was_enabled, self.crashes.enabled = self.crashes.enabled, self.crashes.enabled and self.opened > 0
             self.bridge = await self._stack.enter_async_context(opened)
+            self.crashes.enabled = was_enabled
             self.opened += 1
         return self.bridge
 
