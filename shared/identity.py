@@ -40,7 +40,7 @@ _LABELS: Final = {"ni_number": "NI number"}
 class Evidence:
     """The names of the details that agree, are nearly the same, or differ. A missing detail is in none.
 
-    ``last_login`` differs if the account was last used outside the person's employment, or is unused but not new.
+    ``last_login`` differs if the account was last used outside the person's employment, or is unused but old or closed.
     """
 
     agrees: tuple[str, ...] = ()

@@ -166,9 +166,8 @@ def _has_esr_length(number: str) -> bool:
 
 
 def _is_used_outside_employment(person: Person, account: Candidate) -> bool:
-    if not account.last_login:  # training in an unused account was uploaded, perhaps for a predecessor
-        has_history = account.suspended or bool(account.learning_records)
-        return account.last_login == "" and has_history and person.state != "leaver"
+    if not account.last_login:
+        return account.last_login == "" and account.suspended and person.state != "leaver"
     if person.state == "leaver" and person.termination_date:
         last_day = date.fromisoformat(person.termination_date)
         if date.fromisoformat(account.last_login) - last_day > _DAYS_OF_USE_AFTER_LEAVING:

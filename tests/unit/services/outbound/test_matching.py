@@ -277,12 +277,6 @@ def test_address_at_a_public_provider_is_a_home_address_wherever_it_was_entered(
     assert describe_person(Person("1", "non_staff", email=f"@{domain}")).has_home_email == is_home
 
 
-@pytest.mark.parametrize(("records", "verdict"), [(0, "link"), (3, "ask")])
-def test_address_does_not_link_an_unused_account_that_has_training(records, verdict) -> None:
-    unused = replace(named(email=FERN.email), last_login="", learning_records=records)
-    assert match_account(FERN, [unused]).verdict == verdict
-
-
 @pytest.mark.parametrize(("lms_id", "verdict"), [("9", "ask"), ("21", "link")])
 def test_address_does_not_link_an_unused_account_from_before_the_hire(lms_id, verdict) -> None:
     left_long_ago = replace(named("20", first="Rowan", last="Mockford"), last_login="2017-05-01")
