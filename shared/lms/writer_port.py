@@ -382,6 +382,19 @@ class SupportsMissingAccountCheck(Protocol):
 
 
 @runtime_checkable
+class SupportsDeletedAccounts(Protocol):
+    """An accounts driver that can tell a deleted account from a lost one."""
+
+    async def find_deleted_accounts(self, lms_ids: Sequence[str]) -> set[str]:
+        """Return the user IDs whose accounts someone deleted, which leaves a marked row in the LMS.
+
+        An account that was lost in a restore or on a rebuilt site has no row, and is not returned. Raises
+        ListingUnsupportedError if the plugin is missing or too old.
+        """
+        ...
+
+
+@runtime_checkable
 class SupportsAccountListing(Protocol):
     """An accounts driver that can read all of a trust's accounts in bulk."""
 

@@ -45,6 +45,31 @@ final class accounts {
     }
 
     /**
+     * Returns which user ids are those of deleted accounts, for local_esrbridge_ask.
+     *
+     * @param array $input rows: user ids
+     * @return array
+     */
+    public static function check_deleted(array $input): array {
+        require_capability('moodle/user:viewalldetails', \context_system::instance());
+        $ids = array_map('intval', $input['rows']);
+        $deleted = array_flip(self::find_deleted($ids));
+        return array_map(fn($id) => isset($deleted[$id]), $ids);
+    }
+
+    /**
+     * Returns the ids of the users who are marked as deleted.
+     *
+     * @param array $ids
+     * @return array
+     */
+    public static function find_deleted(array $ids): array {
+        global $DB;
+        [$in, $params] = $DB->get_in_or_equal($ids, onemptyitems: 0);
+        return $DB->get_fieldset_select('user', 'id', "deleted = 1 AND id $in", $params);
+    }
+
+    /**
      * Returns the accounts that have any of these values. Only keys are compared in their letter case.
      *
      * @param array $keys keys or ID numbers

@@ -31,6 +31,7 @@ final class external extends external_api {
     /** @var array Each operation checks its own capability. */
     private const OPERATIONS = [
         'accounts' => [accounts::class, 'check_idnumbers'],
+        'deleted' => [accounts::class, 'check_deleted'],
         'ratings' => [ratings::class, 'read'],
         'rate' => [ratings::class, 'write'],
     ];

@@ -49,6 +49,13 @@ $functions = [
         'type' => 'read',
         'capabilities' => 'local/esrbridge:exchange, moodle/user:viewalldetails',
     ],
+    'local_esrbridge_find_deleted' => [
+        'classname' => local_esrbridge\external\accounts::class,
+        'methodname' => 'find_deleted',
+        'description' => 'Returns those of the given users who are marked as deleted.',
+        'type' => 'read',
+        'capabilities' => 'local/esrbridge:exchange, moodle/user:viewalldetails',
+    ],
     'local_esrbridge_list_accounts' => [
         'classname' => local_esrbridge\external\accounts::class,
         'methodname' => 'list_accounts',

@@ -50,6 +50,10 @@ function xmldb_local_esrbridge_upgrade(int $oldversion): bool {
         $DB->set_field_select('local_esrbridge_link', 'managed', 1, $haswritten);
         upgrade_plugin_savepoint(true, 2026122900, 'local', 'esrbridge');
     }
+    if ($oldversion < 2026122902) {
+        local_esrbridge_upgrade_services('find_accounts', ['find_deleted']);
+        upgrade_plugin_savepoint(true, 2026122902, 'local', 'esrbridge');
+    }
     return true;
 }
 

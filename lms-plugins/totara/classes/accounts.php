@@ -34,6 +34,18 @@ final class accounts {
     }
 
     /**
+     * Returns the ids of the users who are marked as deleted. Text that is not an id matches nobody.
+     *
+     * @param array $input ids
+     */
+    public static function find_deleted(array $input): array {
+        global $DB;
+        $ids = array_filter(operations::keys($input, 'ids'), [operations::class, 'is_id']);
+        [$in, $params] = $DB->get_in_or_equal($ids ?: [0]);
+        return ['ids' => array_map('strval', array_keys(people::select("u.deleted = 1 AND u.id $in", $params, 'id, idnumber')))];
+    }
+
+    /**
      * Returns users as the bridge expects them, with their profile fields.
      *
      * @param \stdClass[] $users COLUMNS and personkey, by id

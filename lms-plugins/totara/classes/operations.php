@@ -11,7 +11,7 @@ defined('MOODLE_INTERNAL') || die();
 final class operations {
 
     /** The version of the requests and responses. The bridge rejects a version older than it needs. */
-    const PROTOCOL = 4;
+    const PROTOCOL = 5;
 
     const CAPABILITY = 'local/esrbridge:exchange';
 
@@ -24,6 +24,7 @@ final class operations {
         'health' => [health::class, 'check'],
         'certifications' => [certifications::class, 'all'],
         'accounts' => [accounts::class, 'find'],
+        'deleted_accounts' => [accounts::class, 'find_deleted'],
         'account_list' => [listing::class, 'list_accounts'],
         'training_list' => [listing::class, 'list_training'],
         'changes' => [feed::class, 'read_changes'],
@@ -79,10 +80,10 @@ final class operations {
     /**
      * Returns an input's list of keys, which may be empty.
      */
-    public static function keys(array $input): array {
-        $keys = $input['idnumbers'] ?? [];
+    public static function keys(array $input, string $name = 'idnumbers'): array {
+        $keys = $input[$name] ?? [];
         if (!is_array($keys) || count($keys) > self::MAX_ROWS) {
-            throw new \moodle_exception('inputinvalid', 'local_esrbridge', '', 'idnumbers');
+            throw new \moodle_exception('inputinvalid', 'local_esrbridge', '', $name);
         }
         return array_map('strval', array_values($keys));
     }

@@ -49,6 +49,7 @@ _lookup = partial(Function, writes=False, takes_lock=False)
 _BY_SHORT_NAME: Final = {
     "get_site": _lookup(listing.get_site, {}, (ALL_DETAILS,)),
     "find_accounts": _lookup(listing.find_accounts, _SEARCH, (EXCHANGE, ALL_DETAILS)),
+    "find_deleted": _lookup(listing.find_deleted, _values(rows=_rows("id")), (EXCHANGE, ALL_DETAILS)),
     "list_accounts": _lookup(listing.list_accounts, _values("prefix", "cursor"), (EXCHANGE, ALL_DETAILS)),
     "save_accounts": Function(accounts.save_accounts, _values("create", rows=_ACCOUNTS), (EXCHANGE, CREATE, UPDATE)),
     "set_suspended": Function(accounts.set_suspended, _values("suspended", rows=_rows("user")), _UPDATING),

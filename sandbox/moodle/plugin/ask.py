@@ -29,6 +29,13 @@ def _check_accounts_exist(db: sqlite3.Connection, caller: Caller, payload: Json)
     return [idnumber in existing for idnumber in payload["rows"]]
 
 
+def _check_deleted(db: sqlite3.Connection, caller: Caller, payload: Json) -> list[bool]:
+    if not caller.has_capability(access.ALL_DETAILS):
+        raise no_permission("View all details")
+    deleted = {row["id"] for row in db.execute('select id from "user" where deleted')}
+    return [user in deleted for user in payload["rows"]]
+
+
 def _read_ratings(db: sqlite3.Connection, caller: Caller, payload: Json) -> list[Json]:
     if not caller.has_capability(access.RATING_VIEW):
         raise no_permission("View a user competency")
@@ -69,6 +76,7 @@ def _write_rating(db: sqlite3.Connection, caller: Caller, item: Json) -> bool:
 
 _OPERATIONS: Final[dict[str, Callable[[sqlite3.Connection, Caller, Json], Sequence[Any]]]] = {
     "accounts": _check_accounts_exist,
+    "deleted": _check_deleted,
     "ratings": _read_ratings,
     "rate": _write_ratings,
 }

@@ -14,7 +14,7 @@ from sandbox.moodle.plugin.context import EXCHANGE, Context
 from sandbox.moodle.plugin.ledger import REMOVED, WITHDRAWN
 from shared.common.json_types import Json
 
-PROTOCOL: Final = 3
+PROTOCOL: Final = 4
 MAX_ACCOUNTS_PER_PAGE: Final = 1000
 MIN_RECORDS_PER_PAGE: Final = 4000
 """A page of training ends with the batch of users that takes it past this size."""
@@ -68,6 +68,12 @@ def find_accounts(
         [json.dumps(values) for values in (keys, *folded)],
     )
     return _describe_accounts(context, users.fetchall())
+
+
+def find_deleted(context: Context, rows: list[Json]) -> list[Json]:
+    """Return those of the users who are marked as deleted."""
+    ids = {row["id"] for row in rows}
+    return [{"id": user} for (user,) in context.db.execute('select id from "user" where deleted') if user in ids]
 
 
 def list_accounts(context: Context, prefix: str, cursor: str) -> Json:

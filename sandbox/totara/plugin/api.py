@@ -23,12 +23,13 @@ REFUSED: Final = (
 )
 
 _RENEWALS: Final = {number: name for name, number in METHODS.items()}
-_VERSIONS: Final = {1: "2026121800", 2: "2026122600", 3: "2026122601", 4: "2026122900"}
+_VERSIONS: Final = {1: "2026121800", 2: "2026122600", 3: "2026122601", 4: "2026122900", 5: "2026122902"}
 _FIRST_PROTOCOL: Final = {
     **dict.fromkeys(("changes", "account_list", "training_list"), 2),
     **dict.fromkeys(("site_accounts", "link_accounts", "unlink_accounts", "set_idnumbers", "job_list"), 3),
     **dict.fromkeys(("adopt_jobs", "restore_jobs", "send_login_messages", "preview_completions"), 3),
     "health": 4,
+    "deleted_accounts": 5,
 }
 
 Handler = Callable[[Comparison, Json], Json]
@@ -46,7 +47,7 @@ class SandboxPlugin:
 
     def upgrade(self) -> None:
         """Upgrade to the newest protocol. Cursors stay valid. From protocol 1, completions get an unknown origin."""
-        earlier_protocol, self._settings.plugin_protocol = self._settings.plugin_protocol, 4
+        earlier_protocol, self._settings.plugin_protocol = self._settings.plugin_protocol, 5
         if earlier_protocol > 1:
             return
         with database.transaction(self._path) as db:
@@ -77,6 +78,7 @@ class SandboxPlugin:
             "health": partial(health.check_site, self._settings),
             "certifications": lambda comparison, _: _list_certifications(comparison),
             "accounts": listing.find_accounts,
+            "deleted_accounts": listing.find_deleted_accounts,
             "account_list": listing.list_accounts,
             "site_accounts": listing.list_site_accounts,
             "link_accounts": links.link_accounts,

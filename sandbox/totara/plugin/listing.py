@@ -47,6 +47,12 @@ def find_accounts(comparison: Comparison, params: Json) -> Json:
     return {"items": _describe_accounts(comparison, users)}
 
 
+def find_deleted_accounts(comparison: Comparison, params: Json) -> Json:
+    """Return the given ids of users who are marked as deleted."""
+    deleted = (str(user["id"]) for user in state.find(comparison.db, "user", deleted=1))
+    return {"ids": [userid for userid in deleted if userid in params["ids"]]}
+
+
 def list_accounts(comparison: Comparison, params: Json) -> Json:
     """Return a page of the accounts that have a key."""
     return _build_account_page(comparison, _select_users(comparison.db, params))

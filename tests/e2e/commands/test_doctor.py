@@ -49,7 +49,7 @@ def totara(tmp_path):
 def test_totara_and_its_plugins_version(folder, totara):
     site, lms = totara
     users = site.users()
-    assert "(protocol 4), Totara 17.3" in run_doctor(folder, 0, lms=lms)["lms.plugin"]["detail"]
+    assert "(protocol 5), Totara 17.3" in run_doctor(folder, 0, lms=lms)["lms.plugin"]["detail"]
     site.settings.plugin_protocol = 2
     assert run_doctor(folder, 0, lms=lms)["lms.plugin"]["status"] == "warning"
     site.settings.plugin = False
@@ -76,7 +76,7 @@ def test_moodle(folder, tmp_path):
     (tmp_path / "token").write_text(TOKEN)
     with serve_app(moodle_http.create_app(site)) as url:
         lms = {"driver": "moodle-plugin", "url": url, "token_file": tmp_path / "token"}
-        assert "protocol 3" in run_doctor(folder, 0, lms=lms)["lms.plugin"]["detail"]
+        assert "protocol 4" in run_doctor(folder, 0, lms=lms)["lms.plugin"]["detail"]
         assert run_doctor(folder, 1, lms=lms | {"time_zone": "Europe/Paris"})["lms"]["code"] == "time-zone"
 
 

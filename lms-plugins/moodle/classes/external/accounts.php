@@ -70,6 +70,35 @@ final class accounts extends base {
     }
 
     /**
+     * Describes the parameters of find_deleted().
+     *
+     * @return external_function_parameters
+     */
+    public static function find_deleted_parameters(): external_function_parameters {
+        return self::row_parameters(['id']);
+    }
+
+    /**
+     * Returns those of the users who are marked as deleted.
+     *
+     * @param array $rows
+     * @return array
+     */
+    public static function find_deleted(array $rows): array {
+        [$rows] = self::begin(__FUNCTION__, func_get_args(), ['moodle/user:viewalldetails']);
+        return array_map(fn($id) => ['id' => $id], \local_esrbridge\accounts::find_deleted(array_column($rows, 'id')));
+    }
+
+    /**
+     * Describes the result of find_deleted().
+     *
+     * @return external_multiple_structure
+     */
+    public static function find_deleted_returns(): external_multiple_structure {
+        return self::rows(['id']);
+    }
+
+    /**
      * Describes the parameters of list_accounts().
      *
      * @return external_function_parameters

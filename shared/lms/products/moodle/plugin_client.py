@@ -6,7 +6,9 @@ from typing import Any, Final
 
 from shared.errors import LmsMisconfiguredError, LmsUnavailableError
 from shared.lms.products.moodle.accounts.search import MoodleSearch
+from shared.lms.products.moodle.plugin.accounts import to_user_id
 from shared.lms.web_services.client import MoodleClient
+from shared.lms.writer_port import ListingUnsupportedError
 
 FUNCTION: Final = "local_esrbridge_ask"
 
@@ -58,3 +60,25 @@ class MoodlePlugin:
                 raise LmsUnavailableError("Moodle did not respond to an account lookup")
             missing += [idnumber for idnumber, exists in zip(batch, results, strict=True) if not exists]
         return missing
+
+    async def find_deleted_accounts(self, lms_ids: Sequence[str]) -> set[str]:
+        """Return the user IDs whose accounts are marked as deleted. Raises ListingUnsupportedError."""
+        unsupported = ListingUnsupportedError(
+            "To recognise deleted accounts, install the ESR Bridge plugin for Moodle from this release, and add the "
+            f"function {FUNCTION} to the bridge's external service."
+        )
+        if not await self.is_available():
+            raise unsupported
+        deleted: set[str] = set()
+        for first in range(0, len(lms_ids), MAX_IDNUMBERS_PER_CALL):
+            batch = lms_ids[first : first + MAX_IDNUMBERS_PER_CALL]
+            try:
+                results = await self.request("deleted", [to_user_id(lms_id) for lms_id in batch])
+            except LmsMisconfiguredError as error:
+                if error.finding != "plugin-old":
+                    raise
+                raise unsupported from None
+            if results is None:
+                raise LmsUnavailableError("Moodle did not respond to an account lookup")
+            deleted.update(lms_id for lms_id, is_deleted in zip(batch, results, strict=True) if is_deleted)
+        return deleted

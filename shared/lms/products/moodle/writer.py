@@ -129,6 +129,10 @@ class MoodleRest:
         """Return the idnumbers that no account has, if the site can check them in bulk."""
         return await self._plugin.find_missing_accounts(idnumbers)
 
+    async def find_deleted_accounts(self, lms_ids: Sequence[str]) -> set[str]:
+        """Return the user IDs whose accounts are marked as deleted. Needs the plugin."""
+        return await self._plugin.find_deleted_accounts(lms_ids)
+
     async def find_candidates(self, sought: Sequence[AccountSearchCriteria]) -> list[list[Candidate]]:
         """For each person, return the accounts with a matching idnumber, username, e-mail address or last name.
 

@@ -8,6 +8,7 @@ from shared.errors import LmsMisconfiguredError
 from shared.lms.linking_port import AccountLink, ExistingJob, IdnumberChange, LoginMessage
 from shared.lms.products.totara import plugin_listing
 from shared.lms.products.totara.plugin_client import (
+    DELETIONS_PROTOCOL_VERSION,
     LINKS_PROTOCOL_VERSION,
     MAX_LIGHT_ROWS_PER_CALL,
     PluginClient,
@@ -40,6 +41,21 @@ class PluginAccountOperations:
         """Yield pages of all accounts except the built-in ones."""
         async for page in plugin_listing.list_site_accounts(self._get_plugin("list all accounts"), self._zone):
             yield page
+
+    async def find_deleted_accounts(self, lms_ids: Sequence[str]) -> set[str]:
+        """Return the user IDs whose accounts are marked as deleted. Raises ListingUnsupportedError."""
+        plugin = self._get_plugin("recognise deleted accounts")
+        try:
+            await require_protocol(plugin, DELETIONS_PROTOCOL_VERSION, "recognise deleted accounts")
+        except LmsMisconfiguredError as error:
+            if error.finding != "plugin-missing":
+                raise
+            raise ListingUnsupportedError(error.sentence) from None
+        deleted: set[str] = set()
+        for start in range(0, len(lms_ids), MAX_LIGHT_ROWS_PER_CALL):
+            batch = lms_ids[start : start + MAX_LIGHT_ROWS_PER_CALL]
+            deleted.update((await plugin.request("deleted_accounts", {"ids": batch}))["ids"])
+        return deleted
 
     async def link_accounts(self, links: Sequence[AccountLink]) -> list[OperationResult]:
         """Store links. An account that is linked to another key is rejected."""

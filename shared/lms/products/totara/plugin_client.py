@@ -29,6 +29,9 @@ LINKS_PROTOCOL_VERSION: Final = 3
 HEALTH_PROTOCOL_VERSION: Final = 4
 """The first protocol version that reports the site's health, marks purges, and leaves extensions out of expiries."""
 
+DELETIONS_PROTOCOL_VERSION: Final = 5
+"""The first protocol version that tells which accounts were deleted."""
+
 MAX_LIGHT_ROWS_PER_CALL: Final = 500
 """The plugin's own limit, for operations that import nothing."""
 
@@ -82,6 +85,7 @@ OPERATIONS: Final[Mapping[str, Operation]] = {
         )},
     ),
     "accounts": Operation("query", "accounts_input", {"items": _ACCOUNT}),
+    "deleted_accounts": Operation("query", "ids_input", _fields("ids")),
     "account_list": Operation("query", "list_input", {"items": _ACCOUNT, **_PAGING}),
     "training_list": Operation("query", "list_input", {"records": {}, **_PAGING}),
     "standings": Operation("query", "standings_input", {"items": _STATUS, "restarted": {}, **_PAGING}),

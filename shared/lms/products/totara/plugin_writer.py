@@ -14,6 +14,7 @@ from shared.lms.linking_port import CompletionPreview
 from shared.lms.products.totara import health, plugin_listing
 from shared.lms.products.totara.plugin_client import (
     CORRECTIONS_PROTOCOL_VERSION,
+    DELETIONS_PROTOCOL_VERSION,
     HEALTH_PROTOCOL_VERSION,
     LINKS_PROTOCOL_VERSION,
     MAX_LIGHT_ROWS_PER_CALL,
@@ -48,6 +49,7 @@ PREREQUISITE_ADVICE: Final[Mapping[str, str]] = {
 """Advice for each missing prerequisite that the plugin can report."""
 
 _ADDED_BY_PROTOCOL: Final = {
+    DELETIONS_PROTOCOL_VERSION: "recognise deleted accounts",
     HEALTH_PROTOCOL_VERSION: "report the site's health, purges and extensions",
     LINKS_PROTOCOL_VERSION: "link accounts without replacing their ID numbers",
     CORRECTIONS_PROTOCOL_VERSION: "carry corrections",
@@ -95,12 +97,14 @@ class TotaraPlugin:
         """Ask the plugin for its version, Totara's, and the site's health."""
         site = await self._plugin.request("site")
         version = f"plugin {site['plugin']} (protocol {site['protocol']}), Totara {site['totara']}"
-        if limits := [limit for protocol, limit in _ADDED_BY_PROTOCOL.items() if site["protocol"] < protocol]:
-            return PluginDescription(version, f"which cannot {', or '.join(limits)}")
+        missing = [limit for protocol, limit in _ADDED_BY_PROTOCOL.items() if site["protocol"] < protocol]
+        limits = f"which cannot {', or '.join(missing)}" if missing else ""
+        if site["protocol"] < HEALTH_PROTOCOL_VERSION:
+            return PluginDescription(version, limits)
         report = await self._plugin.request("health", {"capabilities": list(self._capabilities)})
         problems = health.describe_problems((item["code"], item["subject"]) for item in report["problems"])
         listed = (await self._plugin.request("certifications"))["items"]
-        return PluginDescription(version, "", problems, frozenset(item["idnumber"] for item in listed))
+        return PluginDescription(version, limits, problems, frozenset(item["idnumber"] for item in listed))
 
     async def close(self) -> None:
         """Close connections."""

@@ -4,12 +4,18 @@ from collections.abc import AsyncIterator, Sequence
 from contextlib import suppress
 from typing import Final
 
+from shared.errors import LmsMisconfiguredError
 from shared.lms.linking_port import AccountLink, IdnumberChange, LoginMessage
 from shared.lms.products.moodle.accounts.adopt import BRIDGE_IDNUMBER
 from shared.lms.products.moodle.accounts.rules import is_sendable, normalise_account
-from shared.lms.products.moodle.plugin.client import MAX_ROWS_PER_CALL, PluginClient, ReplyLostError
-from shared.lms.products.moodle.plugin.responses import Page, User
-from shared.lms.writer_port import Account, AccountSearchCriteria, Candidate, OperationResult
+from shared.lms.products.moodle.plugin.client import (
+    DELETIONS_PROTOCOL_VERSION,
+    MAX_ROWS_PER_CALL,
+    PluginClient,
+    ReplyLostError,
+)
+from shared.lms.products.moodle.plugin.responses import Page, User, UserId
+from shared.lms.writer_port import Account, AccountSearchCriteria, Candidate, ListingUnsupportedError, OperationResult
 
 MAX_SLOW_ROWS_PER_CALL: Final = 50
 """For rows that each hash a password and send an e-mail, or compare a user's training."""
@@ -62,6 +68,25 @@ class PluginAccounts:
         matches = [{key: user for value in values for key, user in index.get(value, {}).items()} for values in searches]
         return [[users[key].to_candidate() for key in sorted(users)] for users in matches]
 
+    async def find_deleted_accounts(self, lms_ids: Sequence[str]) -> set[str]:
+        """Return the user IDs whose accounts are marked as deleted. Raises ListingUnsupportedError."""
+        try:
+            site = await self._plugin.fetch_site()
+        except LmsMisconfiguredError as error:
+            if error.finding != "plugin-missing":
+                raise
+            raise ListingUnsupportedError(error.sentence) from None
+        if site.protocol < DELETIONS_PROTOCOL_VERSION:
+            raise ListingUnsupportedError(
+                "The ESR Bridge plugin in Moodle is too old to recognise deleted accounts. Install the plugin from "
+                "this release."
+            )
+        return {
+            str(user.id)
+            for rows in self._plugin.split([[{"id": to_user_id(lms_id)}] for lms_id in lms_ids])
+            for user in await self._plugin.request("find_deleted", list[UserId], rows=rows)
+        }
+
     async def adopt(self, lms_id: str, idnumber: str, *, instead_of: str = "") -> OperationResult:
         """Set an account's idnumber. A key is also linked to it, unless the account is linked to someone else."""
         if instead_of:
@@ -81,16 +106,18 @@ class PluginAccounts:
 
     async def link_accounts(self, links: Sequence[AccountLink]) -> list[OperationResult]:
         """Store links. An account that is linked to another key is rejected."""
-        return await self._send_rows("link_accounts", [{"user": link.key, "id": _to_id(link.lms_id)} for link in links])
+        return await self._send_rows(
+            "link_accounts", [{"user": link.key, "id": to_user_id(link.lms_id)} for link in links]
+        )
 
     async def unlink_accounts(self, links: Sequence[AccountLink], *, retracts_training: bool) -> list[OperationResult]:
         """Remove links. Training cannot be retracted from an account that still has the key as its idnumber."""
-        rows = [{"user": link.key, "id": _to_id(link.lms_id)} for link in links]
+        rows = [{"user": link.key, "id": to_user_id(link.lms_id)} for link in links]
         return await self._send_rows("unlink_accounts", rows, MAX_SLOW_ROWS_PER_CALL, retract=retracts_training)
 
     async def set_idnumbers(self, changes: Sequence[IdnumberChange]) -> list[OperationResult]:
         """Set accounts' own idnumbers."""
-        rows = [{"id": _to_id(change.lms_id), "idnumber": change.idnumber} for change in changes]
+        rows = [{"id": to_user_id(change.lms_id), "idnumber": change.idnumber} for change in changes]
         return await self._send_rows("set_idnumbers", rows)
 
     async def send_login_messages(self, messages: Sequence[LoginMessage]) -> list[OperationResult]:
@@ -150,7 +177,7 @@ def _to_row(account: Account) -> dict[str, object]:
     }
 
 
-def _to_id(lms_id: str) -> int:
+def to_user_id(lms_id: str) -> int:
     """Return a user id, or 0 for an operator's text that is none, which would make Moodle refuse the whole call."""
     return int(lms_id) if lms_id.isascii() and lms_id.isdecimal() and len(lms_id) < 19 else 0
 

@@ -17,6 +17,9 @@ PageT = TypeVar("PageT", bound=Page[Any])
 PREFIX: Final = "local_esrbridge_"
 SITE_FUNCTION: Final = f"{PREFIX}get_site"
 
+DELETIONS_PROTOCOL_VERSION: Final = 4
+"""From this version on, the plugin tells which accounts were deleted."""
+
 MAX_VARIABLES: Final = 5_000
 """The number of form variables that Moodle requires PHP to read."""
 

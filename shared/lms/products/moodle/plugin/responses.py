@@ -103,6 +103,12 @@ class User(msgspec.Struct, frozen=True, gc=False):
         )
 
 
+class UserId(msgspec.Struct, frozen=True, gc=False):
+    """A reference to an account."""
+
+    id: int
+
+
 class Training(msgspec.Struct, frozen=True, gc=False):
     """A completion, a removal or an item of evidence."""
 

@@ -10,12 +10,14 @@ import pytest
 
 from sandbox.moodle.access import FUNCTIONS, PLUGIN
 from sandbox.moodle.http import create_app
+from sandbox.moodle.plugin import ask
+from sandbox.moodle.plugin import listing as plugin_listing
 from sandbox.moodle.site import TOKEN, SandboxMoodle
 from shared.errors import LmsMisconfiguredError
 from shared.lms.products.moodle import listing
 from shared.lms.products.moodle.writer import MoodleRest
 from shared.lms.writer_port import Certification, Evidence, ListingUnsupportedError, ObservedTraining
-from tests.unit.shared.lms.conformance.rig_moodle import FIELDS, create_site, settings
+from tests.unit.shared.lms.conformance.rig_moodle import FIELDS, create_site, open_plugin_writer, settings
 from tests.unit.shared.lms.conformance.rigs import LEARNER
 from tests.unit.shared.lms.memory_storage import FakeBridgeRecords
 
@@ -114,3 +116,17 @@ async def test_whole_site_is_listed_in_pages_without_the_service_account(site, d
     accounts = await read_all(driver.list_site_accounts())
     known = {account.username for account in accounts if account.idnumber == settings().moodle.known_user}
     assert {account.username for account in accounts} - known == {"u0", "u1", "u2", *(f"old{n}" for n in range(5))}
+
+
+@pytest.mark.parametrize("is_installed", [True, False])
+async def test_deleted_accounts_need_plugin_4(site, driver, monkeypatch, is_installed):
+    monkeypatch.setattr(plugin_listing, "PROTOCOL", 3)
+    monkeypatch.delitem(ask._OPERATIONS, "deleted")
+    if is_installed:
+        site.plugin.set_up()
+    else:
+        site.offer(*FUNCTIONS)
+    async with open_plugin_writer(site) as writer:
+        for accounts in (driver, writer):
+            with pytest.raises(ListingUnsupportedError, match="nstall"):
+                await accounts.find_deleted_accounts(["5"])

@@ -220,3 +220,13 @@ async def test_hidden_fields_are_written_but_not_verified(site: SandboxTotara, c
     assert (site.user(ZOE.idnumber)["lastname"], site.user(TOM.idnumber)["suspended"]) == ("Married", 1)
     with pytest.raises(ListingUnsupportedError, match=capability):
         await anext(accounts.list_accounts("999-"))
+
+
+async def test_deleted_accounts_need_plugin_5(site: SandboxTotara, driver: TotaraPlugin) -> None:
+    site.settings.plugin_protocol, site.settings.cron_stopped = 4, True
+    description = await driver.describe_plugin()
+    assert ("deleted" in description.limits, len(description.problems)) == (True, 1)
+    for is_installed, plugin in ((True, new_plugin(site)), (False, new_plugin(site)), (False, None)):
+        site.settings.plugin = is_installed
+        with pytest.raises(ListingUnsupportedError, match="nstall"):
+            await new_graphql(site, plugin=plugin).find_deleted_accounts(["4"])

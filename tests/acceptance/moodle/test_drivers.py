@@ -1,0 +1,56 @@
+"""What both Moodle drivers read from the plugin, without the rest of the bridge."""
+
+from datetime import timedelta
+
+import pytest
+
+from shared.config.lms import LmsSettings
+from shared.lms.products.moodle.plugin.client import PluginClient
+from shared.lms.products.moodle.plugin.writer import MoodlePluginWriter
+from shared.lms.products.moodle.writer import MoodleRest
+from shared.lms.web_services.client import MoodleClient
+from tests.unit.shared.lms.conformance.rigs import LEARNER
+from tests.unit.shared.lms.memory_storage import FakeBridgeRecords
+
+KEY = LEARNER.idnumber
+
+
+class MoodleRig:
+    def __init__(self, site, clock):
+        self.site, self.clock, self._today = site, clock, clock.today()
+        moodle = {"known_user": KEY, "framework": site.framework, "evidence_competency": "OTHER"}
+        settings = LmsSettings.model_validate(site.lms_settings | {"driver": "moodle-rest", "moodle": moodle})
+        token = settings.token_file.read_text("ascii")
+        client = PluginClient(MoodleClient(settings.url, lambda: token, timeout=30, variables=1000))
+        self.plugin = MoodlePluginWriter(client, (), settings.time_zone)
+        self.rest = MoodleRest(settings, (), lambda: token, records=FakeBridgeRecords(LEARNER))
+
+    def day(self, days_ahead):
+        return self._today + timedelta(days=days_ahead)
+
+
+@pytest.fixture
+async def rig(site_opener, tmp_path):
+    with site_opener(tmp_path) as (site, clock):
+        site.add_certification("FIRE")
+        site.add_account(KEY)
+        rig = MoodleRig(site, clock)
+        yield rig
+        await rig.plugin.close()
+        await rig.rest.close()
+
+
+async def test_deleted_account_is_told_from_a_lost_one(rig):
+    site = rig.site
+    deleted, not_asked_about = site.add_account("999-2"), site.add_account("999-3")
+    suspended = site.add_account("999-4", suspended=True)
+    site.delete_account(deleted)
+    site.delete_account(not_asked_about)
+    backup = site.back_up()
+    lost = site.add_account("999-5")
+    site.restore(backup)
+
+    unused = map(str, range(10_000, 10_500))  # fills a call
+    lms_ids = [*unused, "", "x", "9" * 30, *map(str, (site.account(KEY).id, deleted, suspended, lost))]
+    for driver in (rig.plugin, rig.rest):
+        assert await driver.find_deleted_accounts(lms_ids) == {str(deleted)}
