@@ -32,6 +32,17 @@ class SupportsResets(Protocol):
         """
         ...
 
+    async def list_waiting_resets(self, prefix: str) -> list[DueReset]:
+        """Return the resets that wait for approval in accounts whose idnumber starts with ``prefix``.
+
+        No call is made if this driver's last ``check`` or ``describe_plugin`` found none waiting on the site.
+        """
+        ...
+
+    async def approve_resets(self, resets: Sequence[DueReset]) -> None:
+        """Approve those of these resets that still wait with the same day. The plugin's next night does them."""
+        ...
+
     async def undo_resets(self, prefix: str) -> None:
         """Stop managing the accounts, and put back their work wherever that is possible."""
         ...

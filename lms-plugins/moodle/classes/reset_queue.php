@@ -32,6 +32,9 @@ final class reset_queue {
     /** @var float The automatic limit as a share of the managed accounts' completions: a week's worth, if all are annual. */
     private const LIMIT_SHARE = 0.02;
 
+    /** @var int Users in one page of the resets that wait. */
+    private const USERS_PER_PAGE = 1000;
+
     /**
      * Returns how many resets may fall due in one night without approval.
      *
@@ -144,14 +147,80 @@ final class reset_queue {
      * @return int
      */
     public static function approve_waiting(string $checksum): int {
-        global $DB;
         $waiting = self::list_waiting();
-        if (!$waiting || $checksum !== self::compute_checksum($waiting)) {
-            return 0;
+        return $checksum === self::compute_checksum($waiting) ? self::approve(array_column($waiting, 'id')) : 0;
+    }
+
+    /**
+     * Returns a page of the resets that wait in a trust's accounts, as the bridge names them.
+     *
+     * @param string $prefix
+     * @param int $cursor the last user id of the previous page
+     * @return array
+     */
+    public static function list_waiting_page(string $prefix, int $cursor): array {
+        [$where, $params] = people::prefix_condition($prefix);
+        $where .= " AND u.deleted = 0 AND u.id > ?
+                    AND u.id IN (SELECT userid FROM {local_esrbridge_reset} WHERE state = 'waiting')";
+        $page = people::select($where, [...$params, $cursor], self::USERS_PER_PAGE);
+        $users = array_filter($page, fn($user) => $user->personkey !== '' && str_starts_with($user->personkey, $prefix));
+        return [
+            'items' => array_values(self::describe_waiting($users)),
+            'cursor' => (string) array_key_last($page),
+            'more' => count($page) === self::USERS_PER_PAGE,
+        ];
+    }
+
+    /**
+     * Approves the resets that the bridge names, if they still wait, and returns their number.
+     *
+     * @param array $rows user (the key), course (its ID number) and completed
+     * @return int
+     */
+    public static function approve_named(array $rows): int {
+        $name = fn($row) => json_encode([$row['user'], $row['course'], $row['completed']]);
+        $named = array_flip(array_map($name, $rows));
+        $waiting = self::describe_waiting(array_filter(people::by_key(array_column($rows, 'user'))));
+        return self::approve(array_keys(array_filter($waiting, fn($row) => isset($named[$name($row)]))));
+    }
+
+    /**
+     * Approves resets, logs that, and returns their number.
+     *
+     * @param array $ids
+     * @return int
+     */
+    private static function approve(array $ids): int {
+        global $DB;
+        foreach (array_chunk($ids, 1000) as $chunk) {
+            [$in, $params] = $DB->get_in_or_equal($chunk);
+            $DB->set_field_select(resets::TABLE, 'state', resets::APPROVED, "id $in", $params);
         }
-        $DB->set_field(resets::TABLE, 'state', resets::APPROVED, ['state' => resets::WAITING]);
-        event\resets_approved::create(['other' => ['count' => count($waiting)]])->trigger();
-        return count($waiting);
+        if ($ids) {
+            event\resets_approved::create(['other' => ['count' => count($ids)]])->trigger();
+        }
+        return count($ids);
+    }
+
+    /**
+     * Returns the user's key, the course's ID number and the day of each reset that waits for users, by its id.
+     *
+     * @param array $users
+     * @return array
+     */
+    private static function describe_waiting(array $users): array {
+        global $DB;
+        $keys = array_column($users, 'personkey', 'id');
+        $courses = courses::load();
+        [$in, $params] = $DB->get_in_or_equal(array_keys($keys), onemptyitems: 0);
+        $rows = [];
+        foreach (self::select("state = 'waiting' AND userid $in", $params) as $reset) {
+            if ($course = $courses[$reset->courseid] ?? null) {
+                $day = clock::day($reset->timecompleted);
+                $rows[$reset->id] = ['user' => $keys[$reset->userid], 'course' => $course->idnumber, 'completed' => $day];
+            }
+        }
+        return $rows;
     }
 
     /**

@@ -182,6 +182,20 @@ $functions = [
         'type' => 'read',
         'capabilities' => 'local/esrbridge:exchange',
     ],
+    'local_esrbridge_list_waiting_resets' => [
+        'classname' => local_esrbridge\external\expiry::class,
+        'methodname' => 'list_waiting_resets',
+        'description' => 'Returns a page of the resets that wait for approval.',
+        'type' => 'read',
+        'capabilities' => 'local/esrbridge:exchange',
+    ],
+    'local_esrbridge_approve_resets' => [
+        'classname' => local_esrbridge\external\expiry::class,
+        'methodname' => 'approve_resets',
+        'description' => 'Approves the named resets, if they still wait.',
+        'type' => 'write',
+        'capabilities' => 'local/esrbridge:exchange',
+    ],
     'local_esrbridge_undo_resets' => [
         'classname' => local_esrbridge\external\expiry::class,
         'methodname' => 'undo_resets',

@@ -52,6 +52,7 @@ function xmldb_local_esrbridge_upgrade(int $oldversion): bool {
     }
     if ($oldversion < 2026122902) {
         local_esrbridge_upgrade_services('find_accounts', ['find_deleted']);
+        local_esrbridge_upgrade_services('set_managed', ['list_waiting_resets', 'approve_resets']);
         upgrade_plugin_savepoint(true, 2026122902, 'local', 'esrbridge');
     }
     return true;

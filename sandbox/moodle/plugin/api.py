@@ -72,6 +72,8 @@ _BY_SHORT_NAME: Final = {
     "list_managed": _lookup(links.list_managed, _values("prefix")),
     "set_managed": Function(links.set_managed, _values("managed", "planned", rows=_rows("user"))),
     "preview_resets": Function(resets.preview_resets, _values(rows=_rows("user")), writes=False),
+    "list_waiting_resets": _lookup(resets.list_waiting_resets, _values("prefix", "cursor")),
+    "approve_resets": Function(resets.approve_resets, _values(rows=_rows("user", "course", "completed"))),
     "undo_resets": Function(resets.undo_resets, _values("prefix", "cursor")),
 }
 FUNCTIONS: Final = {f"local_esrbridge_{name}": function for name, function in _BY_SHORT_NAME.items()}

@@ -66,6 +66,19 @@ def preview_resets(context: Context, rows: list[Json]) -> list[Json]:
     ]
 
 
+def list_waiting_resets(context: Context, prefix: str, cursor: str) -> Json:
+    """Return the resets that wait for approval in a trust's accounts."""
+    items = [row for row in _describe_waiting(context).values() if row["user"].startswith(prefix)]
+    return {"items": items, "cursor": cursor, "more": False}
+
+
+def approve_resets(context: Context, rows: list[Json]) -> Json:
+    """Approve the named resets that still wait."""
+    ids = [reset for reset, row in _describe_waiting(context).items() if row in rows]
+    context.db.executemany("update plugin_reset set state = 'approved' where id = ?", zip(ids))
+    return {"count": len(ids)}
+
+
 def undo_resets(context: Context, prefix: str, cursor: str) -> Json:
     """Put back the work of a trust's users, where that is possible."""
     query = (
@@ -80,6 +93,15 @@ def undo_for_users(context: Context, users: list[int]) -> int:
     count = sum(map(work.undo_latest_reset, list_ledgers(context, users)))
     list_ledgers(context, users if count else [])
     return count
+
+
+def _describe_waiting(context: Context) -> dict[int, Json]:
+    to_day = context.calendar.to_day
+    return {
+        reset: {"user": account["key"], "course": context.courses[course].idnumber, "completed": to_day(completed)}
+        for (user, course, completed), reset in _select(context, work.WAITING).items()
+        if (account := context.get_user(user)) and account["key"] and course in context.courses
+    }
 
 
 def _select(context: Context, state: str) -> dict[tuple[int, int, int], int]:

@@ -1,13 +1,16 @@
 """What both Moodle drivers read from the plugin, without the rest of the bridge."""
 
+from dataclasses import replace
 from datetime import timedelta
 
 import pytest
 
 from shared.config.lms import LmsSettings
+from shared.lms.linking_port import AccountLink
 from shared.lms.products.moodle.plugin.client import PluginClient
 from shared.lms.products.moodle.plugin.writer import MoodlePluginWriter
 from shared.lms.products.moodle.writer import MoodleRest
+from shared.lms.reset_port import DueReset
 from shared.lms.web_services.client import MoodleClient
 from tests.unit.shared.lms.conformance.rigs import LEARNER
 from tests.unit.shared.lms.memory_storage import FakeBridgeRecords
@@ -54,3 +57,28 @@ async def test_deleted_account_is_told_from_a_lost_one(rig):
     lms_ids = [*unused, "", "x", "9" * 30, *map(str, (site.account(KEY).id, deleted, suspended, lost))]
     for driver in (rig.plugin, rig.rest):
         assert await driver.find_deleted_accounts(lms_ids) == {str(deleted)}
+
+
+async def test_only_the_named_resets_that_still_wait_are_approved(rig):
+    site, driver, day = rig.site, rig.plugin, rig.day(-400)
+    own, others = [f"999-{number}" for number in range(2, 12)], ["998-1"]  # together more than a night's limit
+    users = {key: site.add_account(f"HR{key}") for key in own + others}
+    for user in users.values():
+        site.complete(user, "FIRE", day)
+    await driver.link_accounts([AccountLink(key, str(user)) for key, user in users.items()])
+    for prefix, keys in (("999-", own), ("998-", others)):
+        await driver.set_managed_accounts(prefix, frozenset(keys), is_planned=False)
+    site.run_cron()
+    await driver.describe_plugin()
+
+    waiting = [DueReset(key, "FIRE", str(day)) for key in own]
+    assert set(await driver.list_waiting_resets("999-")) == set(waiting)
+    wrong = [replace(waiting[1], completed_on=str(rig.day(-401))), replace(waiting[2], certification="IG")]
+    for _ in range(2):
+        await driver.approve_resets([waiting[0], *wrong, replace(waiting[3], idnumber="999-404")])
+    assert set(await driver.list_waiting_resets("999-")) == set(waiting[1:])
+    site.run_cron()
+    assert [site.certified_on(user, "FIRE") for user in users.values()] == [None] + [day] * 10
+
+    site.approve_resets()
+    assert await driver.list_waiting_resets("99") == []

@@ -17,7 +17,7 @@
 namespace local_esrbridge\event;
 
 /**
- * An administrator approved the resets that were waiting.
+ * An administrator, or the bridge for its operator, approved resets that were waiting.
  *
  * @package    local_esrbridge
  * @copyright  2026 ESR Bridge contributors

@@ -28,7 +28,7 @@ use local_esrbridge\resets;
 use local_esrbridge\writes;
 
 /**
- * The functions by which the bridge previews, starts, stops and undoes resets.
+ * The functions by which the bridge previews, starts, approves, stops and undoes resets.
  *
  * @package    local_esrbridge
  * @copyright  2026 ESR Bridge contributors
@@ -138,6 +138,65 @@ final class expiry extends base {
      */
     public static function preview_resets_returns(): external_multiple_structure {
         return self::rows(['user', 'course', 'completed']);
+    }
+
+    /**
+     * Describes the parameters of list_waiting_resets().
+     *
+     * @return external_function_parameters
+     */
+    public static function list_waiting_resets_parameters(): external_function_parameters {
+        return new external_function_parameters(self::values(['prefix', 'cursor']));
+    }
+
+    /**
+     * Returns a page of the resets that wait for approval in a trust's accounts.
+     *
+     * @param string $prefix
+     * @param string $cursor
+     * @return array
+     */
+    public static function list_waiting_resets(string $prefix, string $cursor): array {
+        [$prefix, $cursor] = self::begin(__FUNCTION__, func_get_args());
+        return reset_queue::list_waiting_page($prefix, (int) $cursor);
+    }
+
+    /**
+     * Describes the result of list_waiting_resets().
+     *
+     * @return external_single_structure
+     */
+    public static function list_waiting_resets_returns(): external_single_structure {
+        return self::page(['user', 'course', 'completed']);
+    }
+
+    /**
+     * Describes the parameters of approve_resets().
+     *
+     * @return external_function_parameters
+     */
+    public static function approve_resets_parameters(): external_function_parameters {
+        return self::row_parameters(['user', 'course', 'completed']);
+    }
+
+    /**
+     * Approves the named resets that still wait. It needs no further capability, because set_managed() approves too.
+     *
+     * @param array $rows
+     * @return array
+     */
+    public static function approve_resets(array $rows): array {
+        [$rows] = self::begin(__FUNCTION__, func_get_args());
+        return ['count' => writes::run_locked(fn() => reset_queue::approve_named($rows))];
+    }
+
+    /**
+     * Describes the result of approve_resets().
+     *
+     * @return external_single_structure
+     */
+    public static function approve_resets_returns(): external_single_structure {
+        return new external_single_structure(self::values(['count']));
     }
 
     /**

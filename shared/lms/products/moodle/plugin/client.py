@@ -44,6 +44,8 @@ class PluginClient:
         self._call = call
         self.protocol = 0
         """The plugin's protocol version, once ``fetch_site`` has been called."""
+        self.problem_codes: frozenset[str] = frozenset()
+        """The problems that the last ``fetch_site`` found."""
 
     async def close(self) -> None:
         """Close connections."""
@@ -54,6 +56,7 @@ class PluginClient:
         site = await self.request("get_site", Site)
         self._call.variables = min(site.maxvariables, MAX_VARIABLES)
         self.protocol = site.protocol
+        self.problem_codes = frozenset(problem.code for problem in site.problems)
         return site
 
     async def request(self, function: str, result_type: type[ResultT], **params: object) -> ResultT:

@@ -8,6 +8,9 @@ from shared.lms.writer_port import PluginDescription, SiteProblem
 RESETS_PROTOCOL_VERSION: Final = 3
 """From this version on, the plugin archives work, and resets only the accounts that the bridge names."""
 
+APPROVALS_PROTOCOL_VERSION: Final = 4
+"""From this version on, the bridge can list and approve the resets that wait."""
+
 _TASKS: Final = "Site administration, Server, Scheduled tasks"
 
 _SENTENCES: Final = {

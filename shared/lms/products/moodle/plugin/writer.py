@@ -12,7 +12,7 @@ from shared.lms.linking_port import CompletionPreview
 from shared.lms.products.moodle.plugin.accounts import PluginAccounts
 from shared.lms.products.moodle.plugin.checks import check_site
 from shared.lms.products.moodle.plugin.client import PluginClient
-from shared.lms.products.moodle.plugin.health import RESETS_PROTOCOL_VERSION, describe_site
+from shared.lms.products.moodle.plugin.health import APPROVALS_PROTOCOL_VERSION, RESETS_PROTOCOL_VERSION, describe_site
 from shared.lms.products.moodle.plugin.responses import Page, Reset, Training
 from shared.lms.reset_port import DueReset
 from shared.lms.writer_port import (
@@ -99,6 +99,22 @@ class MoodlePluginWriter(PluginAccounts):
             rows = [{"user": key} for key in sorted(keys)]
             await self._plugin.send_rows("set_managed", rows, managed=is_managed, planned=is_planned)
 
+    async def list_waiting_resets(self, prefix: str) -> list[DueReset]:
+        """Return the resets that wait for approval, unless the site's last report had none."""
+        if not await self._has_resets(APPROVALS_PROTOCOL_VERSION) or "resets-waiting" not in self._plugin.problem_codes:
+            return []
+        return [
+            DueReset(*msgspec.structs.astuple(reset))
+            async for page in self._plugin.fetch_pages("list_waiting_resets", Page[Reset], prefix=prefix)
+            for reset in page.items
+        ]
+
+    async def approve_resets(self, resets: Sequence[DueReset]) -> None:
+        """Approve those of these resets that still wait with the same day."""
+        if resets and await self._has_resets(APPROVALS_PROTOCOL_VERSION):
+            for rows in self._plugin.split([[_to_row(reset)] for reset in resets]):
+                await self._plugin.request("approve_resets", object, rows=rows)
+
     async def undo_resets(self, prefix: str) -> None:
         """Stop managing the accounts, and put back their work wherever that is possible."""
         if await self._has_resets():
@@ -133,12 +149,12 @@ class MoodlePluginWriter(PluginAccounts):
             async for page in self._plugin.fetch_pages("list_training", Page[Training], prefix=prefix, keys=keys):
                 yield [record.to_observed() for record in page.items]
 
-    async def _has_resets(self) -> bool:
-        return (self._plugin.protocol or (await self._plugin.fetch_site()).protocol) >= RESETS_PROTOCOL_VERSION
+    async def _has_resets(self, version: int = RESETS_PROTOCOL_VERSION) -> bool:
+        return (self._plugin.protocol or (await self._plugin.fetch_site()).protocol) >= version
 
 
 _Previewed = Literal["certified", "history", "held", "refused"]
 
 
-def _to_row(item: Certification) -> dict[str, str]:
+def _to_row(item: Certification | DueReset) -> dict[str, str]:
     return {"user": item.idnumber, "course": item.certification, "completed": item.completed_on}

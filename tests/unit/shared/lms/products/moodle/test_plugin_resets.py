@@ -4,7 +4,7 @@ from datetime import timedelta
 
 import pytest
 
-from sandbox.moodle.plugin import listing
+from sandbox.moodle.plugin import listing, resets
 from shared.lms.linking_port import AccountLink
 from shared.lms.reset_port import DueReset
 from tests.unit.shared.lms.conformance.rig_moodle import open_plugin_writer
@@ -80,3 +80,17 @@ async def test_plugin_that_deletes_work_needs_attention_and_gets_no_unknown_call
         await writer.set_managed_accounts("999-", KEYS, is_planned=False)
         await writer.undo_resets("999-")
     assert {name for name, _ in site.calls} == {"local_esrbridge_get_site"}
+
+
+@pytest.mark.parametrize(("protocol", "limit", "count"), [(4, 0, 1), (4, 10, 0), (3, 0, 0)])
+async def test_waiting_resets_are_fetched_only_if_the_site_has_some(site, monkeypatch, protocol, limit, count):
+    monkeypatch.setattr(listing, "PROTOCOL", protocol)
+    monkeypatch.setattr(resets, "MIN_LIMIT", limit)
+    async with open_plugin_writer(site) as writer:
+        await writer.set_managed_accounts("999-", KEYS, is_planned=False)
+        site.plugin.run_nightly_task()
+        await writer.describe_plugin()
+        site.calls.clear()
+        assert (len(await writer.list_waiting_resets("999-")), len(site.calls)) == (count, count)
+        await writer.approve_resets([DueReset(LEARNER.idnumber, "FIRE", str(LONG_AGO.date()))])
+    assert get_state_next_morning(site) == ("reset" if protocol == 4 else "current")
