@@ -1,5 +1,6 @@
 """Creates, updates and deletes job assignments with the behaviour of Totara's API."""
 
+import re
 import sqlite3
 from datetime import date, datetime, time
 from typing import Final
@@ -118,4 +119,5 @@ def _check_days(start: int | None, end: int | None) -> None:
 def _format_job(db: sqlite3.Connection, job: int) -> Json:
     row = state.find(db, "job", id=job)[0]
     shown = dict(row) | {"id": str(job), "positionid": row["position"], "organisationid": row["organisation"]}
+    shown["fullname"] = row["fullname"] and re.sub(" +", " ", row["fullname"])  # the API formats it as plain text
     return {"job_assignment": shown}

@@ -144,7 +144,8 @@ class JobAssignmentWriter:
             return OperationResult("unknown", "fields-missing")
         returned = result["job_assignment"]
         days = [int(returned[name]) if returned[name] else None for name in ("startdate", "enddate")]
-        same = returned["fullname"] == job.full_name and days == [
+        # Totara stores repeated spaces, but returns them as one.
+        same = (returned["fullname"] or "").split() == job.full_name.split() and days == [
             self._to_timestamp(job.start),
             self._to_timestamp(job.end),
         ]

@@ -142,7 +142,7 @@ class ImportState:
         self._state.put("log", "time", max(seconds, int(self._log_value("time", 0))))
 
     def drop_row(self, element: str, key: str) -> None:
-        """Forget a row that the LMS rejected, so that it is resent with a new time."""
+        """Forget a row, so that it is resent with a new time."""
         self._state.delete(element, key)
 
     def _log_value(self, name: str, default: Any) -> Any:  # noqa: ANN401 - JSON

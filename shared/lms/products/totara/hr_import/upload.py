@@ -85,7 +85,10 @@ class ImportUploader:
 
     async def deliver_jobs(self, new_rows: Iterable[Row], *, untracked: Collection[str] = ()) -> None:
         """Deliver ``jobassignment.csv`` unless it is empty. ``untracked`` rows get no results: they will be resent."""
-        await self.deliver("jobassignment", rows.job_columns(self._settings), list(new_rows), untracked=untracked)
+        file_rows = list(new_rows)
+        for row in file_rows:  # with its earlier time, a repeated row would not undo an edit in Totara
+            self._state.drop_row("jobassignment", row["idnumber"])
+        await self.deliver("jobassignment", rows.job_columns(self._settings), file_rows, untracked=untracked)
 
     async def require_no_pending_file(self, element: str) -> None:
         """Raise LmsBusyError if a file of this kind is still waiting to be imported."""
