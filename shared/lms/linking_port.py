@@ -32,7 +32,7 @@ class IdnumberChange:
 
 @dataclass(frozen=True, slots=True)
 class ExistingJob:
-    """A job assignment as the LMS holds it. Its references are the LMS's own idnumbers, and may be empty."""
+    """A job assignment as the LMS holds it. People are named by their keys, and its references may be empty."""
 
     lms_id: str
     job: JobAssignment
@@ -94,7 +94,11 @@ class SupportsJobAdoption(Protocol):
     """A jobs driver that can take over job assignments that the bridge did not create."""
 
     async def list_jobs(self, idnumbers: Sequence[str]) -> list[ExistingJob]:
-        """Return all job assignments of these accounts, each person's first job first."""
+        """Return all job assignments of these accounts, each person's first job first.
+
+        A job lists as ``put_job_assignment`` wrote it, except that its name is stripped and in Unicode's form NFC,
+        and a date before 2 January 1970 may be empty.
+        """
         ...
 
     async def adopt_jobs(self, idnumber_by_lms_id: Sequence[tuple[str, str]]) -> list[OperationResult]:

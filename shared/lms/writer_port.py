@@ -182,6 +182,13 @@ class ObservedTraining:
     """The certification's idnumber, or the evidence's reference."""
     completed_on: str
     expires_on: str = ""
+    """For origin ``bridge``, the expiry in the terms in which the bridge wrote it, whether or not it has passed.
+
+    It differs from what was written only if the record has changed since, and writing the same day again (with
+    ``is_repeat``, or for evidence with that day in ``replaces``) puts it back. It is empty if there is no expiry, if
+    the LMS cannot tell, or if the bridge's date does not govern it, as where the LMS calculates or shortens it.
+    For another origin, it is the LMS's own expiry.
+    """
     origin: Literal["bridge", "lms", ""] = ""
     """Who wrote it; empty if the LMS cannot tell."""
     is_removed: bool = False

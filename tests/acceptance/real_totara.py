@@ -18,6 +18,7 @@ from tests.acceptance.site_interface import (
     SiteJob,
     SiteRecord,
     build_lms_settings,
+    replace_expiry,
     to_account,
     to_day,
     to_field_value,
@@ -87,6 +88,12 @@ class RealSite(RealProduct, Site):
         values["startdate"] = job.start and to_timestamp(job.start)
         self.act("add_job", user=idnumber, values=values, manager=job.manager)
 
+    def remove_job(self, idnumber, job_idnumber):
+        self.act("remove_job", user=idnumber, job=job_idnumber)
+
+    def add_hierarchy_item(self, kind, idnumber):
+        self.act("add_hierarchy_item", kind=kind, idnumber=idnumber)
+
     def jobs(self, idnumber):
         rows = self.select(
             f"SELECT c.*, m.userid AS manager FROM {{job_assignment}} c {_OF_PERSON} "
@@ -123,6 +130,13 @@ class RealSite(RealProduct, Site):
 
     def remove(self, idnumber, certification, day, rows="all"):
         self.act("remove", user=idnumber, certification=certification, day=str(day), rows=rows)
+
+    def edit_expiry(self, idnumber, certification, day):
+        self.act("edit_expiry", user=idnumber, certification=certification, time=to_timestamp(day))
+
+    def edit_evidence_expiry(self, idnumber, reference, day):
+        (item,) = [item for item in self._select_evidence(idnumber) if item["idnumber"] == f"ESR-{reference}"]
+        self.act("edit_evidence", id=item["id"], shortname=replace_expiry(item["shortname"], day))
 
     def remove_evidence(self, idnumber, reference):
         for item in self._select_evidence(idnumber):
@@ -194,6 +208,9 @@ class RealSite(RealProduct, Site):
     def _edit_account(self, idnumber, values):
         self.act("edit_account", user=idnumber, values=values)
 
+    def _edit_job(self, idnumber, job_idnumber, values):
+        self.act("edit_job", user=idnumber, job=job_idnumber, values=values)
+
     def _complete(self, idnumber, certification, at):
         self.act("complete", user=idnumber, certification=certification, time=at)
 
@@ -204,6 +221,7 @@ class RealSite(RealProduct, Site):
         )
         return self.select(
             f"SELECT i.id, i.name, {value % 'completiondate'} AS completed, "
+            f"{value % 'certificationshortname'} AS shortname, "
             f"{value % 'certificationidnumber'} AS idnumber "
             f"FROM {{totara_evidence_item}} i JOIN {{user}} u ON u.id = i.user_id AND {_IS_PERSON}",
             idnumber=idnumber,

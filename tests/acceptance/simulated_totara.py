@@ -18,6 +18,7 @@ from tests.acceptance.site_interface import (
     SiteJob,
     SiteRecord,
     build_lms_settings,
+    replace_expiry,
     to_account,
     to_day,
     to_field_value,
@@ -68,6 +69,15 @@ class SimulatedSite(Site):
         with self._transaction() as db:
             state.insert(db, "job", values)
 
+    def remove_job(self, idnumber, job_idnumber):
+        job_id = self._find_job(idnumber, job_idnumber)
+        with self._transaction() as db:
+            db.execute("update job set managerjaid = null where managerjaid = ?", (job_id,))
+            db.execute("delete from job where id = ?", (job_id,))
+
+    def add_hierarchy_item(self, kind, idnumber):
+        self.totara.add_item(kind, idnumber)
+
     def jobs(self, idnumber):
         return [
             SiteJob(
@@ -117,6 +127,14 @@ class SimulatedSite(Site):
 
     def remove(self, idnumber, certification, day, rows="all"):
         self.totara.remove_completion(self._username(idnumber), certification, day, **_select_rows(rows))
+
+    def edit_expiry(self, idnumber, certification, day):
+        self.totara.edit_expiry(self._username(idnumber), certification, to_timestamp(day))
+
+    def edit_evidence_expiry(self, idnumber, reference, day):
+        (item,) = self._find("cert_evidence", userid=self.account(idnumber).id, idnumber=f"ESR-{reference}")
+        with self._transaction() as db:
+            state.update(db, "cert_evidence", item["id"], {"shortname": replace_expiry(item["shortname"], day)})
 
     def remove_evidence(self, idnumber, reference):
         self.totara.remove_evidence(self._username(idnumber), f"ESR-{reference}")
@@ -202,6 +220,15 @@ class SimulatedSite(Site):
 
     def _edit_account(self, idnumber, values):
         self.totara.edit_user(self._username(idnumber), **values)
+
+    def _edit_job(self, idnumber, job_idnumber, values):
+        job_id = self._find_job(idnumber, job_idnumber)
+        with self._transaction() as db:
+            state.update(db, "job", job_id, values)
+
+    def _find_job(self, idnumber, job_idnumber):
+        (job,) = self._find("job", userid=self.account(idnumber).id, idnumber=job_idnumber)
+        return job["id"]
 
     def _complete(self, idnumber, certification, at):
         username = self._username(idnumber)

@@ -25,6 +25,8 @@ COLUMNS = {
 }
 """Totara's names for the fields of ``SiteAccount``, where they differ."""
 
+JOB_COLUMNS = {"name": "fullname", "start": "startdate", "end": "enddate"}
+
 
 @dataclass(frozen=True)
 class SiteAccount:
@@ -139,6 +141,11 @@ class Site(ABC):
         """Change fields of ``SiteAccount``."""
         self._edit_account(idnumber, {COLUMNS.get(name, name): value for name, value in values.items()})
 
+    def edit_job(self, idnumber: Person, job_idnumber: str, /, **values: str | date | None) -> None:
+        """Change a job assignment's ``name``, ``start`` or ``end``."""
+        stored = {name: to_timestamp(value) if isinstance(value, date) else value for name, value in values.items()}
+        self._edit_job(idnumber, job_idnumber, {JOB_COLUMNS[name]: value for name, value in stored.items()})
+
     def complete(self, idnumber: Person, certification: str, when: date | datetime) -> None:
         """Let a learner complete a certification, at noon if ``when`` is a day.
 
@@ -178,6 +185,13 @@ class Site(ABC):
         """Add a job assignment. It reports to the first job of ``job.manager``."""
 
     @abstractmethod
+    def remove_job(self, idnumber: Person, job_idnumber: str) -> None:
+        """Delete a job assignment. Those that reported to it lose their manager."""
+
+    @abstractmethod
+    def add_hierarchy_item(self, kind: Literal["organisation", "position"], idnumber: str) -> None: ...
+
+    @abstractmethod
     def jobs(self, idnumber: Person) -> list[SiteJob]: ...
 
     @abstractmethod
@@ -208,6 +222,14 @@ class Site(ABC):
     @abstractmethod
     def remove(self, idnumber: Person, certification: str, day: date, rows: str = "all") -> None:
         """Remove a completion in the editor. If it was current, the newest unexpired one takes its place."""
+
+    @abstractmethod
+    def edit_expiry(self, idnumber: Person, certification: str, day: date) -> None:
+        """Change the current record's expiry in the editor. Unlike an extension, it moves the baseline and window."""
+
+    @abstractmethod
+    def edit_evidence_expiry(self, idnumber: Person, reference: str, day: date) -> None:
+        """Change the date in the field *Certification short name* of the bridge's evidence."""
 
     @abstractmethod
     def remove_evidence(self, idnumber: Person, reference: str) -> None: ...
@@ -276,6 +298,9 @@ class Site(ABC):
     def _edit_account(self, idnumber: Person, values: Mapping[str, str | bool]) -> None: ...
 
     @abstractmethod
+    def _edit_job(self, idnumber: Person, job_idnumber: str, values: Mapping[str, str | int | None]) -> None: ...
+
+    @abstractmethod
     def _complete(self, idnumber: Person, certification: str, at: int) -> None: ...
 
 
@@ -285,6 +310,10 @@ def build_lms_settings(url: str, client_id: str, secret_file: str) -> dict[str, 
         "url": url,
         "graphql": {"client_id": client_id, "client_secret_file": secret_file},
     }
+
+
+def replace_expiry(evidence_name: str, day: date) -> str:
+    return f"{evidence_name.partition(' (until ')[0]} (until {day})"
 
 
 def to_account(user: Mapping[str, Any]) -> SiteAccount:

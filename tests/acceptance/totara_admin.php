@@ -82,6 +82,26 @@ final class admin_actions {
         \totara_job\job_assignment::create(['userid' => $this->user->id, 'managerjaid' => $manager] + $this->input['values']);
     }
 
+    public function edit_job() {
+        \totara_job\job_assignment::get_with_idnumber($this->user->id, $this->input['job'])->update($this->input['values']);
+    }
+
+    public function remove_job() {
+        $job = \totara_job\job_assignment::get_with_idnumber($this->user->id, $this->input['job']);
+        \totara_job\job_assignment::delete($job);
+    }
+
+    public function add_hierarchy_item() {
+        global $CFG, $DB, $USER;
+        require_once($CFG->dirroot . '/totara/hierarchy/lib.php');
+        $table = hierarchy::get_short_prefix($this->input['kind']) . '_framework';
+        $values = ['fullname' => $this->input['idnumber'], 'idnumber' => $this->input['idnumber'], 'visible' => 1,
+            'timecreated' => time(), 'timemodified' => time(), 'usermodified' => $USER->id];
+        $framework = ['sortorder' => 1, 'hidecustomfields' => 0, 'showitemfullname' => 1, 'showdepthfullname' => 1];
+        $frameworkid = $DB->get_field($table, 'MIN(id)', []) ?: $DB->insert_record($table, $values + $framework);
+        hierarchy::load_hierarchy($this->input['kind'])->add_hierarchy_item((object) $values, 0, $frameworkid);
+    }
+
     /** Enables the columns that each file has, imports it, and prints the errors as the last line. */
     public function import_files() {
         global $CFG, $DB;
@@ -134,6 +154,13 @@ final class admin_actions {
         global $DB;
         delete_user($this->user);
         $DB->execute('UPDATE {user} SET timemodified = timemodified - ? WHERE id = ?', [$this->input['seconds'], $this->user->id]);
+    }
+
+    public function edit_evidence() {
+        $values = (object) ['customfield_certificationshortname' => $this->input['shortname']];
+        $item = \totara_evidence\models\evidence_item::load_by_id($this->input['id']);
+        $values->typeid = $item->typeid;
+        $item->update($values);
     }
 
     public function remove_evidence() {
@@ -261,6 +288,13 @@ final class admin_actions {
         if ([$current, $progress] = $this->select_current()) {
             $this->save_current($this->set_dates($current, $this->input['time']), $progress);
         }
+    }
+
+    public function edit_expiry() {
+        [$current, $progress] = certif_load_completion($this->program->id, $this->user->id);
+        $current->timeexpires = $current->baselinetimeexpires = $this->input['time'];
+        $current->timewindowopens = get_timewindowopens($current->timeexpires, $this->terms->windowperiod);
+        $this->save_current($current, $progress);
     }
 
     public function remove() {

@@ -87,6 +87,7 @@ final class listing {
             'reference' => $reference,
             'completed' => clock::day($record->timecompleted),
             'expires' => $isremoved ? '' : clock::day($record->timeexpires),
+            'calculated' => isset($record->timelimit) && $record->timelimit != $record->timeexpires,
             'origin' => $record->origin ?? 'bridge',
             'removed' => $isremoved,
             'replaces' => clock::day($record->timereplaced ?? 0),

@@ -142,9 +142,10 @@ def _list_records(context: Context, keys: dict[int, str]) -> Iterator[Json]:
             for day, record in ledger.records.items():
                 if record.state != WITHDRAWN:
                     is_removed = record.state == REMOVED
-                    dates = {"completed": day, "expires": "" if is_removed else to_day(record.expires)}
+                    dates: Json = {"completed": day, "expires": "" if is_removed else to_day(record.expires)}
+                    dates["calculated"] = record.expires != record.esr_expires
                     yield names | dates | {"origin": record.origin, "removed": is_removed, "replaces": record.replaces}
         for item in context.db.execute("select * from plugin_evidence where user = ? order by rowid", (user,)):
             names = {"user": keys[user], "kind": "evidence", "reference": item["reference"]}
-            dates = {"completed": to_day(item["completed"]), "expires": to_day(item["expires"])}
+            dates = {"completed": to_day(item["completed"]), "expires": to_day(item["expires"]), "calculated": False}
             yield names | dates | {"origin": "bridge", "removed": False, "replaces": ""}

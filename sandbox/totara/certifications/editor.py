@@ -55,6 +55,14 @@ class TotaraCompletionEditor(TotaraCertifications):
                 state.insert(db, "certif_history", edited | {"id": row["id"], "unassigned": row["unassigned"]})
                 self._log_edit(db, key, row["completed"], at)
 
+    def edit_expiry(self, username: str, certification: str, expires: int) -> None:
+        """Give the current record another expiry and baseline. Its window keeps its length."""
+        with database.transaction(self._path) as db:
+            key = self._key(db, username, certification)
+            old = certs.get_record(db, *key)
+            opens = expires - (old.baseline - old.opens)
+            self._save_current(db, key, replace(old, opens=opens, expires=expires, baseline=expires, due=expires))
+
     def remove_completion(
         self, username: str, certification: str, day: date, *, current: bool = True, history: bool = True
     ) -> None:

@@ -109,7 +109,7 @@ def _list_evidence(comparison: Comparison, userid: int) -> Iterator[Record]:
         if not item["idnumber"].startswith(EVIDENCE_PREFIX):
             continue
         reference = item["idnumber"].removeprefix(EVIDENCE_PREFIX)
-        day, expiry = comparison.calendar.to_day(item["completiondate"]), _EXPIRY_IN_NAME.search(item["name"])
+        day, expiry = comparison.calendar.to_day(item["completiondate"]), _EXPIRY_IN_NAME.search(item["shortname"])
         if reference not in written:
             written[reference] = day
             state.insert(db, "plugin_evidence", {"userid": userid, "reference": reference, "day": day})

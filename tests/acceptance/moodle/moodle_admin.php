@@ -174,6 +174,16 @@ switch ($argv[2]) {
             writes::run_locked(fn() => completions::correct($record, $input['time']));
         }
         break;
+    case 'edit_expiry':
+        $copy = ['userid' => $user->id, 'courseid' => $course->id, 'state' => 'current', 'origin' => 'bridge'];
+        $id = $DB->get_field('local_esrbridge_record', 'id', $copy, MUST_EXIST);
+        $time = clock::midnight($input['day']);
+        $DB->update_record('local_esrbridge_record', ['id' => $id, 'timelimit' => $time, 'timeexpires' => $time]);
+        break;
+    case 'edit_evidence_expiry':
+        $id = $DB->get_field('local_esrbridge_evidence', 'id', ['userid' => $user->id, 'reference' => $input['reference']], MUST_EXIST);
+        $DB->set_field('local_esrbridge_evidence', 'timeexpires', clock::midnight($input['day']), ['id' => $id]);
+        break;
     case 'delete_row':
         $DB->delete_records('course_completions', $key);
         cache_helper::purge_by_definition('core', 'coursecompletion');

@@ -18,6 +18,7 @@ from sandbox.moodle.plugin.health import TASK_FAULTS
 from sandbox.moodle.plugin.listing import read_fields
 from sandbox.moodle.ratings import find_competency
 from sandbox.moodle.site import TOKEN, SandboxMoodle
+from sandbox.site_calendar import SiteCalendar
 from shared.common.clock import LONDON, Clock, SystemClock
 from tests.acceptance.moodle.site_interface import MoodleSite, build_lms_settings, to_work_rows
 from tests.acceptance.site_interface import (
@@ -103,6 +104,20 @@ class SimulatedSite(MoodleSite):
 
     def remove(self, idnumber, course, day):
         self.moodle.plugin.correct(*self._require_pair(idnumber, course), str(day), 0)
+
+    def edit_expiry(self, idnumber, course, day):
+        assert self._select(
+            "update plugin_record set esr_expires = ?1, expires = ?1 where course = ?2 and user = ?3 "
+            "and state = 'current' and origin = 'bridge' returning 1",
+            SiteCalendar(LONDON.key).to_midnight(str(day)),
+            *self._require_pair(idnumber, course),
+        )
+
+    def edit_evidence_expiry(self, idnumber, reference, day):
+        query = "update plugin_evidence set expires = ? where user = ? and reference = ? returning 1"
+        assert self._select(
+            query, SiteCalendar(LONDON.key).to_midnight(str(day)), self._require_user(idnumber), reference
+        )
 
     def delete_row(self, idnumber, course):
         self.moodle.courses.delete_completion(*self._require_pair(idnumber, course))

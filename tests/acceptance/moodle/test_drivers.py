@@ -12,6 +12,7 @@ from shared.lms.products.moodle.plugin.writer import MoodlePluginWriter
 from shared.lms.products.moodle.writer import MoodleRest
 from shared.lms.reset_port import DueReset
 from shared.lms.web_services.client import MoodleClient
+from shared.lms.writer_port import Certification, Evidence
 from tests.unit.shared.lms.conformance.rigs import LEARNER
 from tests.unit.shared.lms.memory_storage import FakeBridgeRecords
 
@@ -82,3 +83,62 @@ async def test_only_the_named_resets_that_still_wait_are_approved(rig):
 
     site.approve_resets()
     assert await driver.list_waiting_resets("99") == []
+
+
+async def list_expiries(driver):
+    records = [record async for page in driver.list_training("999-") for record in page]
+    return {(record.reference, record.completed_on): record.expires_on for record in records}
+
+
+async def test_expiry_is_listed_as_written_unless_the_period_gave_it(rig):
+    site, driver = rig.site, rig.plugin
+    site.add_certification("IG")
+    fire = Certification(KEY, "FIRE", str(rig.day(-20)), str(rig.day(100)))
+    earlier = replace(fire, completed_on=str(rig.day(-300)), expires_on=str(rig.day(-10)))
+    shortened = replace(fire, certification="IG", expires_on=str(rig.day(700)))
+    unlimited = replace(earlier, certification="IG", expires_on="")
+    item = Evidence(KEY, "E1", "Induction", fire.completed_on, str(rig.day(50)))
+    await driver.record_completion([fire, earlier, shortened, unlimited])
+    await driver.add_evidence([item])
+    written = {
+        ("FIRE", fire.completed_on): fire.expires_on,
+        ("FIRE", earlier.completed_on): earlier.expires_on,
+        ("IG", shortened.completed_on): "",
+        ("IG", unlimited.completed_on): "",
+        ("E1", item.completed_on): item.expires_on,
+    }
+    assert await list_expiries(driver) == written
+
+    site.edit_expiry(KEY, "FIRE", rig.day(30))
+    site.edit_evidence_expiry(KEY, "E1", rig.day(30))
+    edited = {(name, fire.completed_on): str(rig.day(30)) for name in ("FIRE", "E1")}
+    assert await list_expiries(driver) == written | edited
+
+    await driver.record_completion([replace(fire, is_repeat=True)])
+    await driver.add_evidence([replace(item, replaces=(item.completed_on,))])
+    assert await list_expiries(driver) == written
+    rig.clock.set(rig.clock.now() + timedelta(days=102))
+    site.run_cron()
+    assert (site.certified_on(KEY, "FIRE"), await list_expiries(driver)) == (None, written)
+
+
+async def test_rating_has_an_expiry_only_if_it_can_be_written_again(rig):
+    driver = rig.rest
+    for competency in ("FIRE", "OTHER"):
+        rig.site.add_competency(competency)
+    earlier = Certification(KEY, "FIRE", str(rig.day(-300)), str(rig.day(10)))
+    fire = replace(earlier, completed_on=str(rig.day(-20)), expires_on=str(rig.day(100)))
+    item = Evidence(KEY, "E1", "Induction", fire.completed_on, str(rig.day(50)))
+    await driver.record_completion([earlier, replace(fire, expires_on=str(rig.day(30)))])
+    await driver.add_evidence([replace(item, expires_on=str(rig.day(30)))])
+
+    await driver.record_completion([replace(fire, is_repeat=True)])
+    await driver.add_evidence([replace(item, replaces=(item.completed_on,))])
+    rig.clock.set(rig.clock.now() + timedelta(days=102))
+    rig.site.run_cron()
+
+    assert await list_expiries(driver) == {
+        ("FIRE", earlier.completed_on): "",
+        ("FIRE", fire.completed_on): fire.expires_on,
+        ("E1", item.completed_on): item.expires_on,
+    }

@@ -1,11 +1,12 @@
 """The Totara drivers list a trust's accounts and training as the site holds them now."""
 
 from contextlib import aclosing
+from dataclasses import replace
 
 import pytest
 
 from shared.lms.products.totara.graphql.writer import TotaraGraphql
-from shared.lms.writer_port import Account, ObservedTraining
+from shared.lms.writer_port import Account, Evidence, ObservedTraining
 from tests.acceptance.totara_plugin.conftest import LEARNER, PluginRig, days_ago
 
 
@@ -81,3 +82,29 @@ async def test_purge_is_marked_without_days_and_only_where_it_applied(rig):
 
     records = {(item.reference, item.completed_on, item.is_removed) for item in await rig.list_training()}
     assert records == {("FIRE", "", True), ("IG", str(days_ago(30)), True)}
+
+
+async def test_expiry_that_totara_calculated_is_listed_only_for_its_own_completions(rig: PluginRig) -> None:
+    rig.site.add_certification("IG")
+    rig.site.complete(LEARNER, "IG", days_ago(30))
+    await rig.record(days_ago(20))
+    for name in ("FIRE", "IG"):
+        rig.site.edit_expiry(LEARNER, name, days_ago(-100))
+        assert rig.site.record(LEARNER, name).expires_on == days_ago(-100)
+    expiries = {item.reference: (item.origin, item.expires_on) for item in await rig.list_training()}
+    assert expiries == {"FIRE": ("bridge", ""), "IG": ("lms", str(days_ago(-100)))}
+
+
+async def test_expiry_of_evidence_is_listed_as_written_and_can_be_put_back(rig: PluginRig) -> None:
+    async def list_expiries() -> dict[str, str]:
+        return {item.reference: item.expires_on for item in await rig.list_training()}
+
+    item = Evidence(LEARNER, "E1", "Moving & Handling (level 2)", str(days_ago(400)), str(days_ago(-200)))
+    items = [item, replace(item, reference="E2", name="Long " * 60, expires_on=str(days_ago(35)))]
+    await rig.driver.add_evidence([*items, replace(item, reference="E3", expires_on="")])
+    written = {item.reference: item.expires_on for item in items} | {"E3": ""}
+    assert await list_expiries() == written
+    rig.site.edit_evidence_expiry(LEARNER, "E1", days_ago(-10))
+    assert await list_expiries() == written | {"E1": str(days_ago(-10))}
+    await rig.driver.add_evidence([replace(item, replaces=(item.completed_on,))])
+    assert (await list_expiries(), len(rig.site.evidence(LEARNER))) == (written, 3)

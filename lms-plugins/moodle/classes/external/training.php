@@ -236,7 +236,7 @@ final class training extends base {
      * @return external_single_structure
      */
     public static function list_training_returns(): external_single_structure {
-        return self::page(['user', 'kind', 'reference', 'completed', 'expires', 'origin', 'removed', 'replaces']);
+        return self::page(['user', 'kind', 'reference', 'completed', 'expires', 'calculated', 'origin', 'removed', 'replaces']);
     }
 
     /**

@@ -13,7 +13,7 @@ from shared.lms.account_limits import PROTECTED_USERNAMES
 from shared.lms.contexts import WriterRecords
 from shared.lms.products.moodle.accounts.rows import to_candidate
 from shared.lms.products.moodle.accounts.search import MoodleSearch
-from shared.lms.products.moodle.learning.notes import Note, parse_notes
+from shared.lms.products.moodle.learning.notes import Note, drop_corrected, parse_notes
 from shared.lms.products.moodle.plugin_client import FUNCTION, MoodlePlugin
 from shared.lms.products.moodle.settings import MoodleSettings
 from shared.lms.writer_port import Candidate, ListingUnsupportedError, ObservedTraining
@@ -94,12 +94,14 @@ class MoodleListing:
 def _to_records(idnumber: str, competency: str, notes: Sequence[Note]) -> Iterator[ObservedTraining]:
     """Yield a record for each day. ``notes`` are newest first, and the newest has the right expiry."""
     newest = {(note.reference, note.completed): note for note in reversed(notes)}
+    # Only the latest certification can be written again, because an earlier one would hide it.
+    latest = max((note.completed for note in drop_corrected(notes) if not note.reference), default="")
     for note in newest.values():
         yield ObservedTraining(
             idnumber,
             "evidence" if note.reference else "certification",
             note.reference or competency,
             note.completed,
-            note.expires,
+            note.expires if note.reference or note.completed == latest else "",
             origin="bridge",
         )

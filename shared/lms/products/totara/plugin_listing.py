@@ -66,7 +66,12 @@ async def list_training(
                 records = _RECORDS_DECODER.decode(page["records"])
             except msgspec.DecodeError:
                 raise LmsUnavailableError("the plugin's list of training cannot be read") from None
-            yield [ObservedTraining(*record) for record in records]
+            yield [_drop_calculated_expiry(ObservedTraining(*record)) for record in records]
+
+
+def _drop_calculated_expiry(record: ObservedTraining) -> ObservedTraining:
+    """Totara's import takes no expiry, so that of the bridge's certifications is always Totara's own."""
+    return replace(record, expires_on="") if (record.kind, record.origin) == ("certification", "bridge") else record
 
 
 async def _require_listing(plugin: PluginClient) -> int:

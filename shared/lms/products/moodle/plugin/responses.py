@@ -120,10 +120,16 @@ class Training(msgspec.Struct, frozen=True, gc=False):
     origin: Literal["bridge", "lms", ""]
     removed: bool
     replaces: str
+    calculated: bool = True
+    """Before protocol 4, the plugin does not say whether a course's period gave the expiry."""
 
     def to_observed(self) -> ObservedTraining:
-        """Return the record as the port describes it, which has the same order of fields."""
-        return ObservedTraining(*msgspec.structs.astuple(self))
+        """Return the record as the port describes it."""
+        is_comparable = self.kind == "evidence" or not self.calculated
+        expires = self.expires if is_comparable or self.origin != "bridge" else ""
+        return ObservedTraining(
+            self.user, self.kind, self.reference, self.completed, expires, self.origin, self.removed, self.replaces
+        )
 
 
 class Status(msgspec.Struct, frozen=True, gc=False):

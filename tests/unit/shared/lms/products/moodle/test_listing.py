@@ -15,6 +15,7 @@ from sandbox.moodle.plugin import listing as plugin_listing
 from sandbox.moodle.site import TOKEN, SandboxMoodle
 from shared.errors import LmsMisconfiguredError
 from shared.lms.products.moodle import listing
+from shared.lms.products.moodle.plugin.responses import Training
 from shared.lms.products.moodle.writer import MoodleRest
 from shared.lms.writer_port import Certification, Evidence, ListingUnsupportedError, ObservedTraining
 from tests.unit.shared.lms.conformance.rig_moodle import FIELDS, create_site, open_plugin_writer, settings
@@ -130,3 +131,12 @@ async def test_deleted_accounts_need_plugin_4(site, driver, monkeypatch, is_inst
         for accounts in (driver, writer):
             with pytest.raises(ListingUnsupportedError, match="nstall"):
                 await accounts.find_deleted_accounts(["5"])
+
+
+@pytest.mark.parametrize(
+    ("kind", "origin", "listed"),
+    [("certification", "bridge", ""), ("certification", "lms", "2027-03-02"), ("evidence", "bridge", "2027-03-02")],
+)
+def test_older_plugin_cannot_tell_whether_a_copy_has_the_bridges_expiry(kind, origin, listed):
+    record = Training("999-1", kind, "FIRE", "2026-03-02", "2027-03-02", origin, removed=False, replaces="")
+    assert record.to_observed().expires_on == listed
