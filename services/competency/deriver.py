@@ -81,7 +81,7 @@ class DecisionDeriver:
             stored, person_facts = before.get(key, {}), facts.get(key, ())
             if not stored and not person_facts:  # no training facts now or in the past
                 continue
-            decided = decide(known, person_facts, catalogues[key[0]], all_decisions(stored), day)
+            decided = decide(known, person_facts, catalogues[key[0]], all_decisions(stored), day, list_refusals(stored))
             changes.holdings[key] = compute_holdings(catalogues[key[0]], decided)
             withdraws = mappings[key[0]].on_removal == "withdraw"
             _apply_decisions(uow, key, decided, stored, _latest_cause(affected[key], person_facts), withdraws, changes)
@@ -120,6 +120,11 @@ def all_decisions(stored: Dictionary[tuple[str, str], StoredDecision]) -> dict[t
         identity: _as_unseen(entry.decision) if entry.is_withdrawn_from_esr else entry.decision
         for identity, entry in stored.items()
     }
+
+
+def list_refusals(stored: Dictionary[tuple[str, str], StoredDecision]) -> dict[str, str]:
+    """Return the items whose content ESR refused, by decision key."""
+    return {entry.decision.key: entry.refusal for entry in stored.values() if entry.refusal}
 
 
 def _as_unseen(decision: Decision) -> Decision:

@@ -6,7 +6,7 @@ every correction of its source.
 """
 
 from collections import defaultdict
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from datetime import date, timedelta
 
 import msgspec
@@ -56,11 +56,13 @@ def decide(
     catalogue: Catalogue,
     before: PreviousDecisions,
     day: date = date.min,
+    refusals: Mapping[str, str] | None = None,
 ) -> dict[tuple[str, str], Decision]:
     """Decide what each of one person's facts means.
 
     ``known`` is the person's state from ``people``. ``before`` holds all earlier decisions, including removed ones. An
-    achievement that expired before the business ``day`` is not written to the LMS as a certification.
+    achievement that expired before the business ``day`` is not written to the LMS as a certification. ``refusals``
+    identifies, by decision key, the last item sent to ESR if ESR refused its content.
     """
     person = known if isinstance(known, PersonState) else PersonState("employee" if known else "")
     all_facts = respell_certifications(facts, catalogue, before)
@@ -70,8 +72,9 @@ def decide(
     copies = {record.completion.key for record in lms.live if lineage.is_copy(record)}
     own = [record for record in lms.live if record.completion.key not in copies]
     imports = shared_imports.read_imports(all_facts, person, catalogue, before)
-    shared_days = {(item.definition.competence_id, item.day) for item in imports}
-    context = PersonContext(person, catalogue, lineage, own, lineage.assign_identities(lms.live), day, shared_days)
+    shared_days = shared_imports.list_shared_days(imports, before)
+    identities = lineage.assign_identities(lms.live)
+    context = PersonContext(person, catalogue, lineage, own, identities, day, shared_days, refusals or {})
     parsed = [
         parse_achievement(fact, msgspec.convert(fact.data, Element), context)
         for fact in all_facts

@@ -11,6 +11,7 @@ from sqlalchemy import text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from shared import events
+from shared.contracts.confirmation_codes.remedies import get_remedy
 
 ConfirmationEvent = events.CompletionAnswer | events.ConfirmationOverdue
 
@@ -20,9 +21,18 @@ def filter_confirmations(received: Iterable[events.Event]) -> list[ConfirmationE
     return [event for event in received if isinstance(event, events.CompletionAnswer | events.ConfirmationOverdue)]
 
 
-def list_withdrawn_people(confirmations: Iterable[ConfirmationEvent]) -> set[tuple[str, str]]:
-    """Return the trust and person ID of each item that withdraws a completion."""
-    return {(event.vpd, event.person_id) for event in confirmations if event.change == "withdrawal"}
+def list_affected_people(confirmations: Iterable[ConfirmationEvent]) -> set[tuple[str, str]]:
+    """Return the trust and person ID of each item that may change a decision.
+
+    ESR may have reported a deletion before it confirmed the withdrawal, and a mapping may have moved before ESR refused
+    the content.
+    """
+    return {
+        (event.vpd, event.person_id)
+        for event in confirmations
+        if event.change == "withdrawal"
+        or (isinstance(event, events.CompletionRejected) and get_remedy(event.code) == "content")
+    }
 
 
 async def save_confirmations(

@@ -111,8 +111,7 @@ class CompetencyHandlers:
         if confirmations := esr_confirmations.filter_confirmations(received):
             async with self._work.engine.begin() as connection:
                 await esr_confirmations.save_confirmations(connection, confirmations, self._work.clock.now())
-            # ESR may have reported the deletion before it confirmed that the bridge asked for it.
-            affected = dict.fromkeys(esr_confirmations.list_withdrawn_people(confirmations), NO_CAUSE) | affected
+            affected = dict.fromkeys(esr_confirmations.list_affected_people(confirmations), NO_CAUSE) | affected
         async with self._work.unit() as uow:
             mappings = await self.deriver.lock_mappings(uow, {vpd for vpd, _ in affected}) if affected else {}
             await self.deriver.derive_people(uow, mappings, affected)

@@ -14,6 +14,7 @@ from services.competency.mappings.lms_certifications import load_certifications
 from services.competency.schema import DECISIONS, FACTS, METADATA, PEOPLE, SCHEMA
 from services.competency.translation.shared_training import NO_LINKS, PersonLinks
 from shared.config.mappings import MappingSet
+from shared.contracts.confirmation_codes.remedies import get_remedy
 from shared.db.bulk import build_bulk_insert
 from shared.events import Person, PersonEvent
 
@@ -32,6 +33,8 @@ class StoredDecision(msgspec.Struct, frozen=True, gc=False):
     revision: int
     is_withdrawn_from_esr: bool = False
     """Whether the bridge has taken the completion out of ESR and not sent it again, as in a rollback."""
+    refusal: str = ""
+    """The file and position of the last item sent, if ESR refused its content."""
 
 
 async def lock_people(connection: AsyncConnection, keys: Iterable[PersonKey]) -> dict[PersonKey, PersonState]:
@@ -120,9 +123,10 @@ async def load_decisions(
         _DECISIONS, {"vpd": [vpd for vpd, _ in ordered], "person_id": [person_id for _, person_id in ordered]}
     )
     by_person: dict[PersonKey, dict[tuple[str, str], StoredDecision]] = defaultdict(dict)
-    for vpd, person_id, revision, encoded, is_withdrawn in rows.all():
+    for vpd, person_id, revision, encoded, is_withdrawn, refused in rows.all():
         decision = _DECISION.decode(encoded)
-        by_person[vpd, person_id][decision.identity] = StoredDecision(decision, revision, is_withdrawn)
+        refusal = refused[1] if refused and get_remedy(refused[0]) == "content" else ""
+        by_person[vpd, person_id][decision.identity] = StoredDecision(decision, revision, is_withdrawn, refusal)
     return by_person
 
 
@@ -217,8 +221,14 @@ _IS_WITHDRAWN: Final = """CASE WHEN starts_with(d.answer, 'withdrawal ') THEN (
     FROM competency.answers a WHERE (a.vpd, a.person_id, a.key) = (d.vpd, d.person_id, d.key)) ELSE false END"""
 """The last record sent must be among those withdrawn, because withdrawing a duplicate leaves the completion in ESR."""
 
+_REFUSED: Final = """CASE WHEN d.answer LIKE 'rejected %' OR d.answer LIKE 'correction rejected %' THEN (
+    SELECT ARRAY[a.code, a.sent_file || '~' || a.position] FROM competency.answers a
+    WHERE (a.vpd, a.person_id, a.key) = (d.vpd, d.person_id, d.key) ORDER BY a.sent_file DESC, a.position DESC LIMIT 1
+) END"""
+"""The code and the item, if ESR rejected the last record sent."""
+
 _DECISIONS: Final = text(
-    f"SELECT d.vpd, d.person_id, d.revision, CAST(d.decision AS text), {_IS_WITHDRAWN} "
+    f"SELECT d.vpd, d.person_id, d.revision, CAST(d.decision AS text), {_IS_WITHDRAWN}, {_REFUSED} "
     f"FROM {_KEYS} CROSS JOIN LATERAL ("
     "SELECT * FROM competency.decisions d WHERE (d.vpd, d.person_id) = (t.vpd, t.person_id) OFFSET 0) d"
 )

@@ -90,10 +90,10 @@ class ScriptedEsr(SandboxEsr):
             department.rehire(person, self._clock.today())
 
     def add_version(self, competence_id: str, new_id: str, name: str, first_day: date) -> None:
-        """Define another version of a competence, and leave the old one open."""
+        """Define another version of a competence, with no end. The old one is left as it is."""
         with self._open() as stores:
             values = {"competence_id": new_id, "competence_name": name, "date_from": format_day(first_day)}
-            stores.ledger.put("CDA", stores.ledger.get_latest("CDA", competence_id) | values)
+            stores.ledger.put("CDA", stores.ledger.get_latest("CDA", competence_id) | values | {"date_to": ""})
 
     def add(self, person: str, competence_id: str, day: date, until: date | None = None) -> str:
         """Enter an achievement and return its element ID. Without ``until``, the renewal period applies."""

@@ -5,7 +5,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from typing import Any, Final
 
 from services.competency import queue, store
-from services.competency.deriver import active_decisions, all_decisions
+from services.competency.deriver import active_decisions, all_decisions, list_refusals
 from services.competency.domain import Decision, PersonState, decide
 from services.competency.store import PersonKey
 from services.competency.translation.catalogue import competence_names
@@ -57,8 +57,10 @@ class MappingPreviewer:
                 stored = await store.load_decisions(connection, keys)
                 for key in keys:
                     person_decisions = stored.get(key, {})
-                    before = all_decisions(person_decisions)
-                    decided = decide(known.get(key, PersonState()), facts.get(key, ()), catalogue, before, day)
+                    before, refusals = all_decisions(person_decisions), list_refusals(person_decisions)
+                    decided = decide(
+                        known.get(key, PersonState()), facts.get(key, ()), catalogue, before, day, refusals
+                    )
                     _compare(key, active_decisions(person_decisions).values(), decided.values(), gains, losses)
                 people += len(keys)
                 if len(keys) < PEOPLE_PER_PAGE:

@@ -38,8 +38,14 @@ class PersonContext:
     identities: Mapping[str, str]
     """The identity of each live completion, by its key."""
     day: date
-    shared_days: Collection[tuple[str, date]] = ()
+    shared_days: Collection[tuple[str, date]]
     """The competence and day of the training that the person's other records share."""
+    refusals: Mapping[str, str]
+    """The last item sent to ESR, by decision key, if ESR refused its content."""
+
+    def is_refused(self, sent: Decision) -> bool:
+        """Whether ESR refused a completion as the competence that it has now."""
+        return self.refusals.get(sent.key, "") not in ("", sent.provenance.refusal)
 
     def is_plausible_date(self, day: date) -> bool:
         """Whether ``day`` is not in the future; future dates outrank nothing. ``date.min`` means no business day."""

@@ -2,6 +2,7 @@
 
 from collections import defaultdict
 from collections.abc import Iterable, Mapping, Sequence
+from itertools import product
 
 from services.competency.translation.decision import Decision, PreviousDecisions
 from services.competency.translation.lms_records import LmsRecord
@@ -39,6 +40,7 @@ class Lineage:
             if decision.was_sent and (provenance.identity or provenance.shared_from):
                 days = (decision.achieved_on, *provenance.earlier_days)
                 self._sent_days.update((decision.competence_id, day) for day in days)
+                self._sent_days.update(product(provenance.earlier_competences, provenance.earlier_days))
 
     def was_sent_to_esr(self, competence_id: str, day: str) -> bool:
         """Whether an ESR record with this competence and day is the bridge's copy, in any version ever sent."""

@@ -60,6 +60,10 @@ class Provenance(msgspec.Struct, frozen=True, omit_defaults=True, gc=False):
     """Whether an unmapped completion may take a mapping with other capitals. Those of earlier releases may not."""
     earlier_days: tuple[str, ...] = ()
     """The days under which it was sent to ESR before it was corrected."""
+    earlier_competences: tuple[str, ...] = ()
+    """The other versions of its competence that it was sent as."""
+    refusal: str = ""
+    """The refused item after which it last changed version. That refusal says nothing about the present version."""
     seen_in_esr: bool = False
     """Whether ESR's files have shown the record that was sent for ``day``."""
     is_outranked: bool = False

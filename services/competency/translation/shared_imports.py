@@ -18,7 +18,13 @@ from services.competency.translation.decision import Decision, PreviousDecisions
 from services.competency.translation.provenance import Provenance
 from services.competency.translation.shared_exports import find_competences, make_element_id
 from services.competency.translation.shared_training import ENTITY, SharedTraining
-from services.competency.translation.to_esr import EsrAchievements, check_esr_copy, find_reason_not_to_send
+from services.competency.translation.to_esr import (
+    EsrAchievements,
+    check_esr_copy,
+    find_reason_not_to_send,
+    may_change_version,
+    track_versions,
+)
 from services.competency.translation.to_lms import CertificationContext, decide_achievement
 from services.competency.translation.training_records import Element
 from services.competency.translation.validity import determine_validity
@@ -113,10 +119,41 @@ def decide_for_esr(
         is_due = achieved.is_accepted and item.day == newest.get(family) and _is_for_esr(item, context)
         outgoing = _build_completion(item, achieved, previous)
         if previous is not None and previous.was_sent and (is_due or previous.verdict == "to_esr"):
+            version = _choose_version(item, previous, in_esr, context)
+            if version is not item.definition:
+                as_version = Import(item.fact, item.training, item.link, version)
+                expiry = _to_achievement(as_version, context).expiry
+                outgoing = _build_completion(as_version, replace(achieved, expiry=expiry), previous)
+            outgoing = track_versions(outgoing, previous, context)
             decisions.append(check_esr_copy(outgoing, previous, in_esr.get(family, ()), context.day))
         elif is_due and not find_reason_not_to_send(item.day, in_esr.get(family, ()), context.catalogue)[0]:
             decisions.append(outgoing)
     return decisions
+
+
+def list_shared_days(imports: Sequence[Import], before: PreviousDecisions) -> set[tuple[str, date]]:
+    """Return the competence and day of each import, and the same for the version that it was sent to ESR as."""
+    days = {(item.definition.competence_id, item.day) for item in imports}
+    for item in imports:
+        sent = before.get(("lms", item.training.element_id))
+        if sent is not None and sent.verdict == "to_esr":
+            days.add((sent.competence_id, item.day))
+    return days
+
+
+def _choose_version(item: Import, sent: Decision, in_esr: EsrAchievements, context: PersonContext) -> Definition:
+    """Return the version to send an import as again. A changed mapping moves it only if ESR refused it."""
+    catalogue, family = context.catalogue, version_family(item.definition)
+    sent_as = catalogue.definitions.get(sent.competence_id)
+    if sent_as is None or version_family(sent_as) != family:
+        return item.definition
+    if may_change_version(sent, item.day, sent_as, in_esr, context):
+        names = {row.certification for row in catalogue.mapping_set.mappings}
+        mapped = [found for name in names for _, found in catalogue.competences_for(name, item.day) if found]
+        versions = [found for found in mapped if version_family(found) == family]
+        return _pick_version(versions, item.day) or sent_as
+    has_lost_mapping = item.link.purpose != "duplicate" and not catalogue.rows_for(sent_as)
+    return sent_as if sent.provenance.refusal or has_lost_mapping else item.definition
 
 
 def _find_definition(training: SharedTraining, link: RecordLink, catalogue: Catalogue) -> Definition | None:
@@ -129,7 +166,11 @@ def _find_definition(training: SharedTraining, link: RecordLink, catalogue: Cata
         return named
     versions = [item for item in catalogue.definitions.values() if version_family(item) == skill.kind]
     mapped = [item for item in versions if catalogue.rows_for(item)]
-    return max(mapped, key=lambda item: (item.covers(day), item.date_from, item.competence_id), default=named)
+    return _pick_version(mapped, day) or named
+
+
+def _pick_version(versions: Iterable[Definition], day: date) -> Definition | None:
+    return max(versions, key=lambda item: (item.covers(day), item.date_from, item.competence_id), default=None)
 
 
 def _make_foreign_definition(training: SharedTraining, link: RecordLink) -> Definition:

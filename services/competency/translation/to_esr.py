@@ -1,7 +1,8 @@
 """Translates LMS completions into ESR competences: one per mapping, sent once. No I/O.
 
 Records that came from ESR, or that ESR already holds, are not sent. Only the LMS can take back a decision to send. A
-completion whose date it corrects keeps its decision keys, so that ESR receives a correction.
+completion whose date it corrects keeps its decision keys, so that ESR receives a correction. So does one
+that ESR refused, when it follows its mapping to another version of the competence.
 """
 
 from collections import defaultdict
@@ -64,7 +65,7 @@ def decide_completion(
     if record.fact.owner.startswith(NON_STAFF_PREFIX):  # ESR has no record of them, whatever their current state
         return [base]
     previous = context.lineage.by_identity.get(identity, {})
-    targets = _find_targets(record, identity, previous, catalogue)
+    targets = _find_targets(record, identity, previous, in_esr, context)
     if not targets and is_mapped:
         return [replace(base, verdict="not_for_esr")]
     if not targets:
@@ -97,9 +98,10 @@ def _describe_impossible_edit(record: LmsRecord) -> tuple[str, str] | None:
 
 
 def _find_targets(
-    record: LmsRecord, identity: str, previous: Mapping[str, Decision], catalogue: Catalogue
+    record: LmsRecord, identity: str, previous: Mapping[str, Decision], in_esr: EsrAchievements, context: PersonContext
 ) -> dict[str, _Target]:
     """Return the competences to send a completion as, by decision key. A changed mapping withdraws nothing."""
+    catalogue = context.catalogue
     mapped = catalogue.competences_for(record.completion.certification_idnumber, record.day)
     targets: dict[str, _Target] = {f"{identity}|{row.competence_reference}": (row, found) for row, found in mapped}
     for key, sent in previous.items():
@@ -107,15 +109,40 @@ def _find_targets(
             continue
         row, mapped_definition = targets.pop(key, (None, None))
         definition = catalogue.find(sent.competence_id, sent.competence_name) or mapped_definition
+        is_free = may_change_version(sent, record.day, mapped_definition or definition, in_esr, context)
+        if is_free and mapped_definition:  # a mapping by name, which another version now has
+            definition = mapped_definition
         was_redated = sent.achieved_on != record.day.isoformat()
         for other_key, (other_row, other) in list(targets.items()):
             is_sent = other_key in previous and previous[other_key].verdict == "to_esr"
             if other and definition and not is_sent and version_family(other) == version_family(definition):
                 del targets[other_key]  # the same training under another name or version
-                if was_redated and not definition.covers(record.day):
+                has_moved_here = other is definition and bool(sent.provenance.earlier_competences)
+                if is_free or has_moved_here or (was_redated and not definition.covers(record.day)):
                     row, definition = other_row, other
         targets[key] = (row, definition)
     return targets
+
+
+def may_change_version(
+    sent: Decision, day: date, definition: Definition | None, in_esr: EsrAchievements, context: PersonContext
+) -> bool:
+    """Whether ESR refused a completion and still needs it. Someone may have entered it there by hand since.
+
+    The competence's dates prove nothing: ESR keeps what it loaded before the competence was ended.
+    """
+    if definition is None or not context.is_refused(sent):
+        return False
+    return not find_reason_not_to_send(day, in_esr.get(version_family(definition), ()), context.catalogue)[0]
+
+
+def track_versions(outgoing: Decision, sent: Decision, context: PersonContext) -> Decision:
+    """Note the other versions of its competence that a completion was sent as, and the refusal that moved it."""
+    earlier = {*sent.provenance.earlier_competences, sent.competence_id} - {outgoing.competence_id}
+    has_moved = sent.competence_id != outgoing.competence_id
+    refusal = context.refusals.get(sent.key, "") if has_moved else sent.provenance.refusal
+    provenance = replace(outgoing.provenance, earlier_competences=tuple(sorted(earlier)), refusal=refusal)
+    return replace(outgoing, provenance=provenance)
 
 
 def _decide_competence(
@@ -165,7 +192,7 @@ def _decide_competence(
         outgoing = replace(outgoing, provenance=replace(outgoing.provenance, conflict=conflict, **marks))
     achievements = in_esr.get(version_family(definition), ())
     if sent is not None:  # ESR's record may be the one that we sent
-        return check_esr_copy(outgoing, sent, achievements, context.day)
+        return check_esr_copy(track_versions(outgoing, sent, context), sent, achievements, context.day)
     if base.provenance.is_copy:
         return replace(
             outgoing, verdict="held_by_esr", why="brought", reason="the bridge copied it from ESR to the LMS"

@@ -252,6 +252,45 @@ def test_completion_before_a_new_version_starts_is_sent_as_the_old_one() -> None
         assert summarise(run_decide(now, completion(day="2026-04-02"))) == {("to_esr", NEWER, "FIRE")}
 
 
+def send_as_ended_version() -> tuple[dict[Identity, Decision], str]:
+    sent = run_decide(make_catalogue(row(FIRE, "FIRE"), ended={FIRE: date(2026, 3, 2)}), completion())
+    ((_, key),) = sent
+    return sent, key
+
+
+MOVED = make_catalogue(row(NEWER, "FIRE"), ended={FIRE: date(2026, 3, 2)})
+
+
+@pytest.mark.parametrize(
+    ("refusal", "in_esr", "expected"),
+    [("F1~1", [], NEWER), ("", [], FIRE), ("F1~1", [achievement(NEWER)], FIRE)],
+    ids=["refused", "loaded or unconfirmed", "refused and entered by hand"],
+)
+def test_sent_completion_follows_its_mapping_only_if_esr_refused_it_and_lacks_it(
+    refusal: str, in_esr: list[Fact], expected: str
+) -> None:
+    sent, key = send_as_ended_version()
+    after = decide(EMPLOYEE, [completion(), *in_esr], MOVED, sent, refusals={key: refusal})
+    assert {item.key: item.competence_id for item in after.values() if item.verdict == "to_esr"} == {key: expected}
+
+
+def test_one_refusal_moves_a_completion_once() -> None:
+    sent, key = send_as_ended_version()
+    moved = decide(EMPLOYEE, [completion()], MOVED, sent, refusals={key: "F1~1"})
+    assert decide(EMPLOYEE, [completion()], MOVED, moved, refusals={key: "F1~1"}) == moved
+    undone = make_catalogue(row(FIRE, "FIRE"))
+    for refusal, expected in (("F1~1", NEWER), ("F2~1", FIRE)):
+        after = decide(EMPLOYEE, [completion()], undone, moved, refusals={key: refusal})
+        assert summarise(after) == {("to_esr", expected, "FIRE")}
+
+
+def test_moved_completion_follows_the_expiry_of_its_new_mapping() -> None:
+    sent, key = send_as_ended_version()
+    moved = decide(EMPLOYEE, [completion()], MOVED, sent, refusals={key: "F1~1"})
+    local = make_catalogue(row(NEWER, "FIRE", expiry="local", period="3 years"))
+    assert run_decide(local, completion(), before=moved)["lms", key].expires_on.startswith("2029")
+
+
 def test_later_mapping_does_not_write_the_lms_own_completion_back() -> None:
     before = run_decide(make_catalogue(), achievement(), completion())
     assert {decision.verdict for decision in before.values()} == {"evidence", "unmapped"}
