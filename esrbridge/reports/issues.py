@@ -8,7 +8,7 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.competency import attention as competency
 from services.confirmations.ledger import attention as confirmations
-from services.confirmations.ledger.stats import HAS_UNSETTLED
+from services.confirmations.stats import HAS_UNSETTLED
 from services.console import attention as console
 from services.console.erasure import attention as erasures
 from services.ingest import attention as ingest

@@ -11,8 +11,8 @@ from esrbridge.folder import select_trusts
 from esrbridge.reports.issues import CHECKS, list_issues
 from esrbridge.reports.late_steps import HAS_DUE_RUNS, list_late_steps
 from services.competency import summary as competency
+from services.confirmations import stats
 from services.confirmations import store as confirmations
-from services.confirmations.ledger import stats
 from services.console import store as console
 from services.console.issues import acknowledgements
 from services.ingest import store as ingest

@@ -16,7 +16,6 @@ from services.competency.compliance import store as compliance
 from services.competency.compliance.holdings import Holding, compute_holdings
 from services.competency.decision_events import line_outcome, publish_decision, publish_ended_mirror, publish_history
 from services.competency.domain import Catalogue, Decision, decide
-from services.competency.mappings import versions
 from services.competency.sharing.exporter import export_training
 from services.competency.sharing.store import note_updates
 from services.competency.store import PersonKey, StoredDecision
@@ -24,6 +23,7 @@ from services.competency.translation.history import TrainingHistory, summarise_h
 from services.competency.translation.lms_records import read_lms_records
 from services.competency.translation.shared_exports import TrainingSource
 from services.competency.translation.spelling import respell_certifications
+from services.competency.versioning import mappings as versions
 from shared.accounting import Fate
 from shared.common.clock import Clock
 from shared.config import BridgeConfig

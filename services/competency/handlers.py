@@ -10,11 +10,10 @@ from datetime import date
 from functools import partial
 from typing import Final
 
-from services.competency import esr_confirmations, queue, reinstatement, store
+from services.competency import esr_confirmations, lms_certifications, queue, reinstatement, store
 from services.competency.comparison.comparer import FullFileComparer
 from services.competency.compliance import store as compliance
 from services.competency.deriver import DecisionDeriver, Mappings
-from services.competency.mappings import lms_certifications
 from services.competency.mappings.commands import MappingCommands
 from services.competency.record_parsing import parse_deletion, parse_fact
 from services.competency.rules.commands import RequirementCommands

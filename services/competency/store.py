@@ -10,7 +10,7 @@ from sqlalchemy import text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.competency.domain import Catalogue, Decision, Definition, PersonState
-from services.competency.mappings.lms_certifications import load_certifications
+from services.competency.lms_certifications import load_certifications
 from services.competency.schema import DECISIONS, FACTS, METADATA, PEOPLE, SCHEMA
 from services.competency.translation.shared_training import NO_LINKS, PersonLinks
 from shared.config.mappings import MappingSet

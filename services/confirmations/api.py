@@ -7,9 +7,8 @@ from typing import Final
 from fastapi import APIRouter, HTTPException
 from sqlalchemy.ext.asyncio import AsyncConnection
 
-from services.confirmations import store
+from services.confirmations import stats, store
 from services.confirmations.ledger import completions as ledger
-from services.confirmations.ledger import stats
 from shared.common.json_types import Json
 from shared.config import BridgeConfig
 from shared.contracts import confirmations as contract

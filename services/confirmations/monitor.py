@@ -11,9 +11,9 @@ import structlog
 from sqlalchemy import Row, and_, func, select, text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
+from services.confirmations import stats
 from services.confirmations.deadlines import due_at, latest_overdue_day
 from services.confirmations.intake import CMC_STREAM
-from services.confirmations.ledger import stats
 from services.confirmations.schema import FILES_READ, ITEMS
 from shared import events
 from shared.common.metrics.registry import Metrics

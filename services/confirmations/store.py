@@ -5,7 +5,8 @@ from typing import Any, Final
 from sqlalchemy import Row, literal, select, tuple_
 from sqlalchemy.ext.asyncio import AsyncConnection
 
-from services.confirmations.ledger.stats import (
+from services.confirmations.schema import ITEMS, METADATA, SCHEMA
+from services.confirmations.stats import (
     MAX_PAGE_ROWS,
     count_by_state,
     count_refused,
@@ -13,7 +14,6 @@ from services.confirmations.ledger.stats import (
     summarise_open,
     was_resent,
 )
-from services.confirmations.schema import ITEMS, METADATA, SCHEMA
 
 __all__: Final = (
     "ITEMS",

@@ -19,7 +19,7 @@ from shared.contracts import dead_letters as contract
 from shared.contracts.base import Reason
 from shared.db.engine import TrustReader
 from shared.db.unit_of_work import UnitOfWorkFactory
-from shared.platform.service.routing import Vpd, handle
+from shared.platform.service.routing import Vpd, handle, reject_nul_characters
 
 
 def make_router(
@@ -167,10 +167,3 @@ def _create_id_resolver(reader: TrustReader) -> Callable[[str, str], Awaitable[s
 def to_selection(body: contract.LetterSelection) -> Selection:
     """Convert a request body to a dead letter selection."""
     return Selection(ids=tuple(body.ids), search=Search(**dict(body.match)) if body.match else None)
-
-
-async def reject_nul_characters(request: Request) -> None:
-    """Reject URLs containing NUL characters, which PostgreSQL cannot store."""
-    values = (*request.path_params.values(), *request.query_params.values())
-    if any("\0" in str(value) for value in values):
-        raise HTTPException(422, "a value contains a character that cannot be stored")

@@ -5,13 +5,12 @@ from dataclasses import replace
 from fastapi import APIRouter, Depends, HTTPException
 
 from services.console import audit_trail, store
-from services.console.api import reject_nul_characters
 from services.console.audit_trail import AuditCursor, AuditFilter
 from services.console.search_hashes import hash_staff_number
 from shared.common.json_types import Json
 from shared.contracts import console as contract
 from shared.db.engine import TrustReader
-from shared.platform.service.routing import Vpd, handle
+from shared.platform.service.routing import Vpd, handle, reject_nul_characters
 
 
 def make_audit_router(reader: TrustReader) -> APIRouter:

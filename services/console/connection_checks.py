@@ -5,7 +5,6 @@ from functools import partial
 
 from fastapi import APIRouter, Depends
 
-from services.console.api import reject_nul_characters
 from services.console.notifications.channels.mail import Mailer
 from services.console.web.app import create_identity_provider
 from shared.config import BridgeConfig
@@ -14,7 +13,7 @@ from shared.contracts import connections as contract
 from shared.contracts.connections import ConnectionCheck
 from shared.network.service_client import ServiceClient, ServiceError
 from shared.platform.connection_checks import Probe, get_served_trust, report_failure, run_probes
-from shared.platform.service.routing import Vpd, handle
+from shared.platform.service.routing import Vpd, handle, reject_nul_characters
 
 
 async def check_connections(config: BridgeConfig) -> list[ConnectionCheck]:

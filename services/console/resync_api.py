@@ -4,13 +4,12 @@ from collections.abc import Awaitable, Callable
 
 from fastapi import APIRouter, Depends, HTTPException
 
-from services.console.api import reject_nul_characters
 from services.console.peers import SERVICES
 from shared.contracts import common
 from shared.contracts import console as contract
 from shared.contracts.base import Reason
 from shared.network.service_client import ServiceClient, ServiceError
-from shared.platform.service.routing import Vpd, handle
+from shared.platform.service.routing import Vpd, handle, reject_nul_characters
 
 
 def make_full_resync_router(client: ServiceClient) -> APIRouter:

@@ -19,9 +19,9 @@ from sqlalchemy import (
 )
 from sqlalchemy.dialects.postgresql import ARRAY, JSONB
 
-from services.console.issues import schema as needs
-from services.console.notifications import schema as notices
-from services.console.web import schema as web
+from services.console.tables import issues as needs
+from services.console.tables import notifications as notices
+from services.console.tables import web
 from shared.db import tables
 
 SCHEMA: Final = "console"

@@ -5,13 +5,12 @@ from datetime import date
 
 from fastapi import APIRouter, Depends, HTTPException
 
-from services.console.api import reject_nul_characters
 from shared.common.clock import Clock
 from shared.common.json_types import Json
 from shared.contracts import starters as contract
 from shared.contracts.starters import AccountStatus, StartersQuery, StartersReport, resolve_period
 from shared.network.service_client import ServiceClient, ServiceError
-from shared.platform.service.routing import Vpd, handle
+from shared.platform.service.routing import Vpd, handle, reject_nul_characters
 
 
 async def collect_starters(

@@ -3,7 +3,7 @@
 from collections import defaultdict
 from collections.abc import Iterable, Mapping, Sequence
 from datetime import datetime
-from typing import TYPE_CHECKING, Any, Final
+from typing import Any, Final
 
 import msgspec
 from sqlalchemy import ARRAY, Column, Row, Text, TextClause, cast, func, insert, select, text, true, update
@@ -11,15 +11,12 @@ from sqlalchemy.dialects.postgresql import insert as upsert
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.console.schema import ACTIONS, EDITS, ITEMS, KEYS, LETTERS, METADATA, SCHEMA, STAFF
-from services.console.search_hashes import SearchHashes, compute_search_hashes, generate_key
+from services.console.search_hashes import SearchHashes, generate_key
 from shared.accounting import LineFate
 from shared.db.bulk import build_bulk_insert
 from shared.db.conditions import has_rows
 from shared.db.ledger import FileKey
 from shared.messaging.message import Message
-
-if TYPE_CHECKING:  # slow to import, and the status of a folder does not need it
-    from services.console.dead_letters.validation import RecordValidator
 
 __all__ = ["ACTIONS", "LETTERS", "METADATA", "SCHEMA"]
 
@@ -166,21 +163,6 @@ async def resolve_letters(
         await connection.execute(update(ITEMS).where(sent).values(state=outcome, at=now))
 
 
-async def backfill_causes(connection: AsyncConnection, schemas: "RecordValidator", limit: int = 200) -> int:
-    """Fill in the cause of dead letters that an earlier release stored without one; return how many."""
-    rows = (await connection.execute(_UNDESCRIBED, {"rows": limit})).all()
-    for row in rows:
-        message = decode_current(row)
-        hashes = compute_search_hashes(
-            await get_or_create_staff_key(connection, row.vpd), message, schemas.get_key_columns(message)
-        )
-        cause = make_cause(row.code, row.queue, row.type)
-        values = {"cause": cause, "staff": list(hashes.staff), "subject": hashes.subject}
-        await update_letters(connection, row.vpd, [row.id], values)
-        await add_staff_hashes(connection, [(row.vpd, value, row.id) for value in hashes.staff])
-    return len(rows)
-
-
 async def add_staff_hashes(connection: AsyncConnection, hashes: Sequence[tuple[str, str, str]]) -> None:
     """Index dead letters by staff number hash, given as ``(trust, hash, id)``."""
     if hashes:
@@ -228,8 +210,4 @@ _MATCH_BY_CTID: Final = (
 _MATCH_IDS: Final = text(_MATCH_BY_CTID.format(LETTERS.fullname, "id = t.letter"))
 _MATCH_SENT_ITEMS: Final = text(
     _MATCH_BY_CTID.format(ITEMS.fullname, "letter = t.letter AND state IN ('sent', 'parked')")
-)
-
-_UNDESCRIBED: Final = text(
-    "SELECT * FROM console.dead_letters WHERE cause = '' ORDER BY vpd, id LIMIT :rows FOR UPDATE SKIP LOCKED"
 )

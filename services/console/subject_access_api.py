@@ -4,14 +4,13 @@ from typing import Any
 
 from fastapi import APIRouter, Depends, HTTPException
 
-from services.console.api import reject_nul_characters
 from services.console.subject_access import export_and_audit
 from shared.contracts import common
 from shared.contracts import console as contract
 from shared.db.engine import TrustReader
 from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.network.service_client import ServiceClient, ServiceError
-from shared.platform.service.routing import Vpd, handle
+from shared.platform.service.routing import Vpd, handle, reject_nul_characters
 
 
 def make_person_router(reader: TrustReader, work: UnitOfWorkFactory, client: ServiceClient) -> APIRouter:

@@ -6,8 +6,8 @@ from collections.abc import Mapping
 from functools import partial
 from typing import TYPE_CHECKING, Final
 
-from services.ingest import attention, erasure, erasure_record, metrics, scheduled_tasks, store
-from services.ingest.arrival import archive_recovery, inbox_scanner, reingest, unread
+from services.ingest import attention, erasure, erasure_record, metrics, reingest, scheduled_tasks, store
+from services.ingest.arrival import archive_recovery, inbox_scanner, unread
 from services.ingest.arrival.archive import Archive, ArchivePurger
 from services.ingest.arrival.archive_recovery import ArchiveRecovery
 from services.ingest.arrival.calendar_monitor import CalendarMonitor

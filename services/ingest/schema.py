@@ -18,7 +18,7 @@ from sqlalchemy import (
 )
 from sqlalchemy.dialects.postgresql import JSONB
 
-from services.ingest.lms.file_names import OWN_PREFIXES
+from services.ingest.file_names import OWN_PREFIXES
 from shared.accounting import Fate
 from shared.db import tables
 

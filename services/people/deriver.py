@@ -12,6 +12,7 @@ from msgspec.structs import replace
 
 from services.people import org_units, restriction_store, store
 from services.people.derivation.hierarchy import OrgUnit, OrgUnitDetails
+from services.people.derivation.partners import NO_PARTNERS, Partners, find_connected_trusts, read_partners
 from services.people.derivation.restriction import Restriction
 from services.people.derivation.result import DerivationRules, DerivedPerson, referenced_org_units, with_cause
 from services.people.derivation.transitions import event_for_change, with_revision
@@ -21,7 +22,6 @@ from services.people.duplicates.rules import Identity
 from services.people.links import audit
 from services.people.links.linker import add_links
 from services.people.links.locking import LockedRecords, lock_related
-from services.people.links.partners import NO_PARTNERS, Partners, find_connected_trusts, read_partners
 from services.people.links.store import close_open_pairs
 from services.people.org_units import OrgUnitKey, StoredItem
 from services.people.store import PersonKey, PersonRow

@@ -8,7 +8,7 @@ import msgspec
 from sqlalchemy import Row, insert, select, text, update
 from sqlalchemy.ext.asyncio import AsyncConnection
 
-from services.people.links.partners import NO_PARTNERS, Partners
+from services.people.derivation.partners import NO_PARTNERS, Partners
 from services.people.schema import ACTIONS, RESTRICTIONS
 from shared.common.credentials import describe_credential
 from shared.config.people import PeopleSettings

@@ -12,7 +12,7 @@ from services.competency.compliance.export import MEDIA_TYPES, Format, export_re
 from services.competency.compliance.figure_cache import FigureCache
 from services.competency.compliance.reports import ComplianceScope
 from services.competency.compliance.trend import compute_trend
-from services.competency.rules.versions import load_settings
+from services.competency.versioning.requirements import load_settings
 from shared.common.clock import Clock
 from shared.common.json_types import Json
 from shared.config import BridgeConfig

@@ -16,8 +16,8 @@ from services.competency.compliance.reporting.expiries import ExpiryTable
 from services.competency.compliance.requirements import Requirements
 from services.competency.compliance.staff import Individual, Staff, combine_records
 from services.competency.compliance.status import NEVER_EXPIRES
-from services.competency.rules.versions import load_settings
 from services.competency.store import load_definitions
+from services.competency.versioning.requirements import load_settings
 from shared.common.json_types import Json
 from shared.config import BridgeConfig
 from shared.config.compliance import ComplianceSettings

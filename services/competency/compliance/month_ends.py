@@ -7,7 +7,7 @@ from typing import Final
 
 from services.competency.compliance import month_end_store
 from services.competency.compliance.reports import ComplianceScope, count_figures
-from services.competency.rules.versions import load_settings
+from services.competency.versioning.requirements import load_settings
 from shared.config import BridgeConfig
 from shared.db.unit_of_work import UnitOfWorkFactory
 from shared.errors import DecisionError

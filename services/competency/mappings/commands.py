@@ -8,14 +8,14 @@ from sqlalchemy import select
 
 from services.competency import queue, store
 from services.competency.deriver import DecisionDeriver
-from services.competency.mappings import versions
-from services.competency.mappings.lms_certifications import load_certifications, load_completed_idnumbers
+from services.competency.lms_certifications import load_certifications, load_completed_idnumbers
 from services.competency.mappings.preview import MappingPreviewer, changed_rows
 from services.competency.mappings.proposal import build_proposal
 from services.competency.mappings.successors import propose_successors
 from services.competency.mappings.validation import validate_mappings
 from services.competency.schema import MAPPING_VERSIONS
 from services.competency.translation.catalogue import Catalogue, competence_names
+from services.competency.versioning import mappings as versions
 from services.competency.versioning.commands import SYSTEM_ACTOR, VersionCommands
 from services.competency.versioning.store import BRIDGE_YAML, MAPPINGS, ActiveVersion
 from shared.common.json_types import Json

@@ -1,1 +1,1 @@
-"""Editing a trust's training requirements: versions, checks, previews and pick lists."""
+"""Editing a trust's training requirements: commands, checks, previews and pick lists."""

@@ -6,13 +6,14 @@ from datetime import date
 
 from services.competency.compliance.loading import build_requirements, load_holdings, load_individuals
 from services.competency.compliance.requirements import Requirements
+from services.competency.compliance.rule_warnings import RuleWarning
 from services.competency.compliance.staff import Individual
-from services.competency.rules.checks import RuleWarning, count_esr_requirements, find_warnings, measure_rules
+from services.competency.rules.checks import count_esr_requirements, find_warnings, measure_rules
 from services.competency.rules.choices import list_choices
 from services.competency.rules.population import Population
 from services.competency.rules.preview import compare_requirements
-from services.competency.rules.versions import load_version
 from services.competency.versioning.commands import VersionCommands
+from services.competency.versioning.requirements import load_version
 from services.competency.versioning.store import BRIDGE_YAML, REQUIREMENTS, ActiveVersion
 from shared.common.json_types import Json
 from shared.config import BridgeConfig

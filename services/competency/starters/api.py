@@ -13,11 +13,11 @@ from services.competency import store
 from services.competency.compliance import loading
 from services.competency.compliance.holdings import Holding, compute_holdings
 from services.competency.domain import Decision, PersonState, decide
-from services.competency.mappings import versions
 from services.competency.starters import totals
 from services.competency.starters.assessment import Assessment, StarterAssessor
 from services.competency.starters.selection import Start, select_starts
 from services.competency.starters.views import to_starter
+from services.competency.versioning import mappings as versions
 from shared.common.clock import Clock
 from shared.common.json_types import Json
 from shared.config import BridgeConfig

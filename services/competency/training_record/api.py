@@ -10,13 +10,13 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 from services.competency import store
 from services.competency.compliance.holdings import latest_expiries
 from services.competency.compliance.loading import load_holdings, load_individuals, load_requirements
-from services.competency.mappings import versions
-from services.competency.mappings.lms_certifications import load_certifications
+from services.competency.lms_certifications import load_certifications
 from services.competency.schema import SCHEMA
 from services.competency.training_record.rows import RecordInputs, build_rows
 from services.competency.training_record.trainings import PersonDecision, group_trainings
 from services.competency.translation.catalogue import Catalogue
 from services.competency.translation.training_records import Element
+from services.competency.versioning import mappings as versions
 from shared.common.clock import Clock
 from shared.config import BridgeConfig
 from shared.contracts import training_record as contract

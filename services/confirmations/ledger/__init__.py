@@ -1,1 +1,1 @@
-"""The completion ledger: the status of each completion, and overall statistics."""
+"""The completion ledger: the status of each completion, and what needs attention."""

@@ -7,8 +7,7 @@ from typing import Final
 from sqlalchemy import func, select
 from sqlalchemy.ext.asyncio import AsyncConnection
 
-from services.confirmations import store
-from services.confirmations.ledger import stats
+from services.confirmations import stats, store
 from services.confirmations.schema import FINDINGS
 from shared.config import TrustConfig
 from shared.contracts.issues import Issue, IssueKind

@@ -5,12 +5,11 @@ from contextlib import contextmanager
 
 from fastapi import APIRouter, Depends, HTTPException
 
-from services.console.api import reject_nul_characters
 from services.console.erasure.requests import ErasureRequests
 from services.console.erasure.retention import Retention
 from shared.contracts import erasure as contract
 from shared.network.service_client import ServiceError
-from shared.platform.service.routing import Vpd, handle
+from shared.platform.service.routing import Vpd, handle, reject_nul_characters
 
 
 def make_erasure_router(requests: ErasureRequests, retention: Retention) -> APIRouter:

@@ -4,13 +4,12 @@ from typing import Any
 
 from fastapi import APIRouter, Depends, HTTPException
 
-from services.console.api import reject_nul_characters
 from services.console.issues import acknowledgements
 from services.console.issues.collection import AttentionReport, collect_issues
 from shared.contracts import console as contract
 from shared.network.service_client import ServiceClient
 from shared.platform.service.component import Context, IssueReader
-from shared.platform.service.routing import Vpd, handle
+from shared.platform.service.routing import Vpd, handle, reject_nul_characters
 
 
 def make_attention_router(context: Context, client: ServiceClient, read_own_issues: IssueReader) -> APIRouter:

@@ -2,13 +2,12 @@
 
 from fastapi import APIRouter, Depends
 
-from services.console.api import reject_nul_characters
 from services.console.notifications.notifier import Notifier
 from services.console.notifications.recipients import HOSTING
 from shared.common.json_types import Json
 from shared.contracts import console as contract
 from shared.contracts.base import Reason
-from shared.platform.service.routing import Vpd, handle
+from shared.platform.service.routing import Vpd, handle, reject_nul_characters
 
 
 def make_notifications_router(notifier: Notifier) -> APIRouter:

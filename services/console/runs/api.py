@@ -4,14 +4,14 @@ from typing import Annotated
 
 from fastapi import APIRouter, Depends, Path
 
-from services.console.api import reject_nul_characters, to_selection
+from services.console.api import to_selection
 from services.console.runs.operations import get_operation, list_items, list_operations
 from services.console.runs.planning import BulkPlanner, RunOptions
 from shared.common.json_types import Json
 from shared.contracts import dead_letter_runs as contract
 from shared.contracts.base import MAX_BIGINT, Reason
 from shared.db.engine import TrustReader
-from shared.platform.service.routing import Vpd, handle
+from shared.platform.service.routing import Vpd, handle, reject_nul_characters
 
 RunNumber = Annotated[int, Path(ge=1, le=MAX_BIGINT)]
 

@@ -12,7 +12,7 @@ from typing import Final
 from sqlalchemy import or_, select
 from sqlalchemy.ext.asyncio import AsyncConnection
 
-from services.ingest.lms.file_names import OWN_PREFIXES
+from services.ingest.file_names import OWN_PREFIXES
 from services.ingest.schema import FILES
 from services.ingest.store import AnyRow, Arrival
 from shared.esr.faults import FileCode

@@ -6,9 +6,9 @@ from fnmatch import fnmatchcase
 from pathlib import Path
 from typing import Final
 
+from services.ingest import file_names
 from services.ingest.domain import LMS_STREAM as STREAM
 from services.ingest.domain import original_name
-from services.ingest.lms import file_names
 from services.ingest.lms.neighbours import is_neighbours_account
 from services.ingest.source import FileCheckResult, FileOffset, PersonMention, ReportRowKey, SnapshotReport, SourceLine
 from shared.accounting import Fate

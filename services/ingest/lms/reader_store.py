@@ -9,9 +9,10 @@ import structlog
 from sqlalchemy import select
 from sqlalchemy.dialects.postgresql import insert
 
+from services.ingest import file_names
 from services.ingest.arrival.accept import ArchivePathResolver, accept_file
 from services.ingest.erasure import find_erased_users
-from services.ingest.lms import file_names, report_store
+from services.ingest.lms import report_store
 from services.ingest.lms.batch import to_csv_bytes
 from services.ingest.lms.certification_list import publish_if_changed
 from services.ingest.schema import TOTARA_READS

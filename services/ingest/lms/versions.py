@@ -18,8 +18,8 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.ingest.arrival.accept import ArchivePathResolver
 from services.ingest.domain import HTTP_BATCH_PREFIX
+from services.ingest.file_names import FEED_PREFIXES
 from services.ingest.lms.batch import Batch
-from services.ingest.lms.file_names import FEED_PREFIXES
 from services.ingest.schema import FILES
 from shared.esr.faults import FileCode
 

@@ -9,8 +9,8 @@ import msgspec
 from msgspec.structs import replace
 
 from services.people.derivation.hierarchy import OrgUnits
+from services.people.derivation.partners import NO_PARTNERS, Partners
 from services.people.derivation.restriction import EVERYONE, Restriction
-from services.people.links.partners import NO_PARTNERS, Partners
 from shared import events
 from shared.facts import Fact, newest
 

@@ -6,6 +6,7 @@ from itertools import product
 
 from msgspec.structs import replace
 
+from services.people.derivation.partners import Partners
 from services.people.links.model import (
     NO_PAIR,
     CrossKey,
@@ -15,7 +16,6 @@ from services.people.links.model import (
     get_group,
     make_shared_site_key,
 )
-from services.people.links.partners import Partners
 from services.people.links.placements import merge_periods
 from shared.events import RecordLink
 

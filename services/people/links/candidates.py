@@ -5,12 +5,12 @@ from collections.abc import Mapping, Sequence
 
 from sqlalchemy.ext.asyncio import AsyncConnection
 
+from services.people.derivation.partners import Partners
 from services.people.derivation.slices import NonStaff
 from services.people.duplicates import pairs
 from services.people.duplicates.rules import Identity
 from services.people.links import store
 from services.people.links.model import NO_PAIR, CrossKey, CrossPair, CrossPairs, RecordKey, make_shared_site_key
-from services.people.links.partners import Partners
 from services.people.links.placements import fold_number, names_employee
 from shared.facts import Fact
 

@@ -7,6 +7,7 @@ from datetime import date
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from services.people import store
+from services.people.derivation.partners import Partners
 from services.people.derivation.slices import NonStaff, parse_facts
 from services.people.derivation.transitions import NON_STAFF
 from services.people.duplicates import pairs
@@ -14,7 +15,6 @@ from services.people.duplicates.pairs import PairKey, PairState
 from services.people.duplicates.rules import Identity, build_identity
 from services.people.links.candidates import find_cross_pairs
 from services.people.links.model import CrossKey, CrossPair
-from services.people.links.partners import Partners
 from services.people.store import PersonKey, StoredPerson
 from shared.db.facts import FactStore
 from shared.facts import Fact

@@ -7,6 +7,7 @@ from typing import Final, Literal
 
 from msgspec.structs import replace
 
+from services.people.derivation.partners import Partners
 from services.people.derivation.slices import END_OF_TIME, NonStaff
 from services.people.duplicates.rules import choose_primary, find_contradictions
 from services.people.links.model import (
@@ -19,7 +20,6 @@ from services.people.links.model import (
     Records,
     may_link_anew,
 )
-from services.people.links.partners import Partners
 
 Reason = Literal["no-agreement", "unknown-number", "details-differ"]
 

@@ -7,8 +7,8 @@ from sqlalchemy import Row, delete, text, tuple_, update
 from sqlalchemy.dialects.postgresql import insert
 from sqlalchemy.ext.asyncio import AsyncConnection
 
+from services.people.derivation.partners import Partners
 from services.people.links.model import CrossKey, CrossPair, CrossPairs, RecordKey, make_shared_site_key
-from services.people.links.partners import Partners
 from services.people.schema import LINKS, UNLINKED_PLACEMENTS
 from services.people.store import key_columns
 

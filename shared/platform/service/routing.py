@@ -5,7 +5,7 @@ from collections.abc import Awaitable, Callable
 from functools import wraps
 from typing import Annotated, Any, TypeVar
 
-from fastapi import APIRouter, HTTPException, Path, Query, Response
+from fastapi import APIRouter, HTTPException, Path, Query, Request, Response
 
 from shared.contracts.operation import AnyOperation
 from shared.errors import DecisionError
@@ -79,3 +79,10 @@ def _read_request_from_query(signature: inspect.Signature, operation: AnyOperati
         for parameter in signature.parameters.values()
     ]
     return signature.replace(parameters=parameters)
+
+
+async def reject_nul_characters(request: Request) -> None:
+    """Reject URLs containing NUL characters, which PostgreSQL cannot store."""
+    values = (*request.path_params.values(), *request.query_params.values())
+    if any("\0" in str(value) for value in values):
+        raise HTTPException(422, "a value contains a character that cannot be stored")

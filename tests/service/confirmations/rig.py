@@ -10,10 +10,9 @@ from sqlalchemy import text
 from sqlalchemy.ext.asyncio import AsyncConnection
 
 from esrbridge.embedded import as_role
-from services.confirmations import store
+from services.confirmations import stats, store
 from services.confirmations.domain import ConfirmationDetail
 from services.confirmations.handlers import ConfirmationHandlers
-from services.confirmations.ledger import stats
 from services.confirmations.monitor import ConfirmationMonitor
 from shared import events, records
 from shared.accounting import Fate

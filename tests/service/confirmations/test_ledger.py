@@ -6,8 +6,7 @@ from typing import Any
 
 import pytest
 
-from services.confirmations import store
-from services.confirmations.ledger import stats
+from services.confirmations import stats, store
 from services.confirmations.ledger.completions import load_ledger
 from shared import events
 from shared.config import TrustConfig

@@ -17,9 +17,9 @@ from services.competency.compliance.organisations import Organisation, Organisat
 from services.competency.compliance.reporting.expiries import ExpiryTable
 from services.competency.compliance.reporting.scope import ComplianceScope, Exclusion, Member
 from services.competency.compliance.requirements import Requirement, Requirements
+from services.competency.compliance.rule_warnings import find_unresolved_esr_requirements
 from services.competency.compliance.staff import Individual
 from services.competency.compliance.status import STATUS_FILTERS, STATUSES, status_on
-from services.competency.rules.checks import find_unresolved_esr_requirements
 
 
 class Counts(msgspec.Struct, frozen=True, array_like=True, gc=False):

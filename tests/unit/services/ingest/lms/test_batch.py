@@ -10,8 +10,8 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from services.ingest.file_names import COMPLETIONS_NAME
 from services.ingest.lms.batch import MAX_BATCH_RECORDS, Batch, BatchTooLargeError, read_batch
-from services.ingest.lms.file_names import COMPLETIONS_NAME
 from services.ingest.lms.files import LmsFileSource
 from services.ingest.source import FileOffset, SourceLine
 from shared.codes import LmsCode
